@@ -268,10 +268,11 @@ static void told_to_stop(uv_signal_t *handle, int number)
     stop(server);
 }
 
-static void reloaded(void *state, int rc, const struct pl_reason *why)
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
 {
     struct server *server = state;
 
+    (void)modules;
     server->reloads--;
     if (rc == 0)
         pl_log(&server->logger, PL_LOG_INFO, "loaded the Lua modules anew", "%s", "");
@@ -286,7 +287,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
 
     (void)number;
     server->reloads++;
-    rc = pl_node_reload(server->attachment, reloaded, server);
+    rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
     if (rc != 0)
         reloaded(server, rc, NULL);
     pl_attachment_flush(server->attachment);

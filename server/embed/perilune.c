@@ -396,10 +396,11 @@ int pl_perilune_tail_position(struct pl_perilune_tail *tail, struct pl_buf *out)
 
 /* ---- other calls ------------------------------------------------------------------------------------ */
 
-static void take_answer(void *state, int rc, const struct pl_reason *why)
+static void take_answer(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
 {
     struct pl_perilune *db = state;
 
+    (void)modules;
     db->answered = true;
     db->answer = rc;
     pl_reason_set(&db->why, rc, "%s", pl_reason_text(why, rc));
@@ -411,7 +412,7 @@ int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why)
 
     end_snapshot(db);
     db->answered = false;
-    rc = pl_node_reload(db->attachment, take_answer, db);
+    rc = pl_node_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db);
     if (rc != 0)
         return rc;
     if (!db->answered)

@@ -291,10 +291,11 @@ static void run_operation(struct pl_connection *c, struct pl_request *request)
     }
 }
 
-static void reloaded(void *state, int rc, const struct pl_reason *why)
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
 {
     struct pl_request *request = state;
 
+    (void)modules;
     pl_operation_fail(&request->op, rc, why);
     came_back(request);
 }
@@ -316,7 +317,7 @@ static void run_admin(struct pl_connection *c, struct pl_request *request)
     int rc;
 
     if (request->line.verb == &pl_verbs[PL_VERB_RELOAD])
-        rc = pl_node_reload(attachment(c), reloaded, request);
+        rc = pl_node_reload(attachment(c), pl_bytes(NULL, 0), reloaded, request);
     else
         rc = pl_node_check(attachment(c), checked, request);
     if (rc == 0) {

@@ -159,9 +159,14 @@ int pl_node_attach(struct pl_node *node, void (*wake)(void *state), void *state,
 /**
  * Load the Lua modules again. When the new ones are wrong, the old ones stay, and `why` gives the reason, or
  * is NULL when there is none to give. `done` is called on the attachment's thread.
+ *
+ * `modules` is empty, to read the scripts directory, or a packed set from another node, which is copied and checked. When they
+ * load but this node does not lead, `done` gets PL_ENOTLEADER and the packed set for the leader, good during the call.
+ * Loading the same set twice is harmless.
  */
-typedef void (*pl_node_done_fn)(void *state, int rc, const struct pl_reason *why);
-int pl_node_reload(struct pl_attachment *attachment, pl_node_done_fn done, void *state);
+typedef void (*pl_node_done_fn)(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules);
+int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                   void *state);
 
 /**
  * Compare all stored data with each other, as `perilune check` does; `report` receives a JSON object. Runs on

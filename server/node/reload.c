@@ -21,7 +21,7 @@ static void finish_reload(struct pl_attachment_job *job)
 
     if (reload->op.reply.rc == 0)
         pl_node_warn_of_missing_modules(reload->node);
-    reload->done(reload->state, reload->op.reply.rc, reload->op.reply.why);
+    reload->done(reload->state, reload->op.reply.rc, reload->op.reply.why, pl_bytes(NULL, 0));
     pl_operation_deinit(&reload->op);
     pl_scripts_deinit(&reload->scripts);
     pl_trigger_scripts_deinit(&reload->trigger_scripts);
@@ -83,11 +83,13 @@ static void run_reload(struct pl_attachment_job *job)
     pthread_mutex_unlock(&node->reloading);
 }
 
-int pl_node_reload(struct pl_attachment *attachment, pl_node_done_fn done, void *state)
+int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                   void *state)
 {
     struct reload *reload = calloc(1, sizeof *reload);
     int rc;
 
+    (void)modules;
     if (reload == NULL)
         return PL_ENOMEM;
     reload->node = pl_attachment_node(attachment);

@@ -253,10 +253,11 @@ static void take_report(void *state, int rc, struct pl_bytes report)
     pl_buf_append_bytes(&rig->reply, report);
 }
 
-static void take_reload(void *state, int rc, const struct pl_reason *why)
+static void take_reload(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
 {
     struct rig *rig = state;
 
+    (void)modules;
     rig->rc = rc;
     rig->answered = true;
     pl_buf_append_bytes(&rig->reply, pl_str(pl_reason_text(why, rc)));
@@ -268,7 +269,7 @@ static int administer(struct rig *rig, enum pl_verb_name verb)
 
     rig->answered = false;
     rc = verb == PL_VERB_CHECK ? pl_node_check(rig->attachment, take_report, rig)
-                               : pl_node_reload(rig->attachment, take_reload, rig);
+                               : pl_node_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
     if (rc != 0)
         return rc;
     await(rig);

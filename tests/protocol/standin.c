@@ -235,10 +235,10 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
         op->done(op);
     }
     if (s->reloaded != NULL && !atomic_load(&s->hold)) {
-        void (*reloaded)(void *, int, const struct pl_reason *) = s->reloaded;
+        pl_node_done_fn reloaded = s->reloaded;
 
         s->reloaded = NULL;
-        reloaded(s->reload_state, 0, NULL);
+        reloaded(s->reload_state, 0, NULL, pl_bytes(NULL, 0));
     }
 }
 
@@ -354,10 +354,12 @@ void pl_stream_reader_close(struct pl_stream_reader *tail)
     free(tail);
 }
 
-int pl_node_reload(struct pl_attachment *attachment, pl_node_done_fn done, void *state)
+int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                   void *state)
 {
     struct standin *s = (struct standin *)attachment;
 
+    (void)modules;
     s->reloaded = done;
     s->reload_state = state;
     return 0;

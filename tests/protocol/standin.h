@@ -28,7 +28,7 @@ struct standin {
         *deferred_last; /* GETs that wait for the flush, as the router's do */
     void (*wake)(void *wake_state);
     void *wake_state;
-    void (*reloaded)(void *state, int rc, const struct pl_reason *why);
+    pl_node_done_fn reloaded;
     void *reload_state;
     struct pl_arena arena;
     struct pl_buf key;
