@@ -42,6 +42,8 @@
     CLUSTER(cluster_secret, TEXT, "cluster-secret", "", 0, 0, "FILE",                                        \
             "of all nodes of a cluster: perilune secret makes it")                                           \
     CLUSTER(voters, CHOICE, "voters", "3", 0, 0, "1|3", "nodes that vote, once there are so many")           \
+    CLUSTER(copy_bytes_per_second, NUMBER, "copy-bytes-per-second", "67108864", 65536, UINT64_C(1) << 40,    \
+            "N", "how fast this node copies the data when it joins")                                         \
     CLIENTS(access_keys, ACCESS_KEYS, "access-keys", "", 0, 0, "ID:SECRET,...",                              \
             "who may use the server, by either port; none: anybody")                                         \
     CLIENTS(line_access, CHOICE, "line-access", "keys", 0, 0, "keys|open",                                   \

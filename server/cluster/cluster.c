@@ -295,6 +295,7 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
                                                 .ask_copy = ask_copy,
                                                 .send_copy = send_copy,
                                                 .state = cluster };
+    cluster->member.copy_bytes_per_second = options->settings.copy_bytes_per_second;
     if (options->settings.cluster_secret != NULL)
         rc = pl_secrets_read(options->settings.cluster_secret, &cluster->secrets, why);
     if (rc == 0)

@@ -211,6 +211,7 @@ static struct pl_shard_options shard_options(struct pl_node *node)
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,
                                         .founders = node->cluster.founders,
+                                        .copy_bytes_per_second = node->cluster.copy_bytes_per_second,
                                         .joins = pl_datadir_facts(node->dir)->joined };
 
     /* An attachment has two readers: for requests, and for the streams that it reads. */

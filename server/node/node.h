@@ -30,6 +30,7 @@ struct pl_node_cluster {
     bool found;
     /** A new directory waits for a copy of the cluster's state. At the next start it says so itself. */
     bool joins;
+    uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
 
     /** Messages to others, linked by `next`, oldest first: the callee's now. Called on the shard's thread: it must not wait. */
     void (*send)(void *state, struct pl_group_message *first);
