@@ -289,7 +289,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
     server->reloads++;
     rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
     if (rc != 0)
-        reloaded(server, rc, NULL);
+        reloaded(server, rc, NULL, pl_bytes(NULL, 0));
     pl_attachment_flush(server->attachment);
 }
 
