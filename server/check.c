@@ -22,6 +22,7 @@ struct check {
     const char *path;
     struct pl_disk system, disk;
     bool read_only;
+    bool member; /* of a cluster */
     cJSON *json;
     struct pl_reason *why; /* the first fault, or the failure */
     bool faulty;
@@ -126,15 +127,27 @@ static int check_shard(struct check *check, const struct pl_datadir *dir, uint32
     return rc;
 }
 
-static int check_files(struct check *check)
+/* As what it is: a one-node database, or a member's of a cluster. */
+static int open_directory(const struct pl_disk *disk, const char *path, struct pl_datadir **out,
+                          struct pl_reason *why)
 {
     struct pl_datadir_options options = { .must_exist = true, .random = pl_random_system() };
+    struct pl_datadir_facts facts;
+
+    if (pl_datadir_look(disk, path, &facts, NULL) == 0)
+        options.node = facts.node;
+    return pl_datadir_open(disk, path, &options, out, why);
+}
+
+static int check_files(struct check *check)
+{
     struct pl_datadir *dir;
     cJSON *shards;
-    int rc = pl_datadir_open(&check->disk, check->path, &options, &dir, check->why);
+    int rc = open_directory(&check->disk, check->path, &dir, check->why);
 
     if (rc != 0)
         return found(check, check->json, rc);
+    check->member = pl_datadir_facts(dir)->node != 0;
     add_number(check->json, "format", pl_datadir_facts(dir)->format);
     add_number(check->json, "partitions", pl_datadir_facts(dir)->partition_count);
     shards = cJSON_AddArrayToObject(check->json, "shards");
@@ -181,9 +194,23 @@ static int look_inside(struct check *check, struct pl_node *node)
     return rc != 0 ? rc : check->contents_rc;
 }
 
+/* Its contents are those of the entries that it knows to be committed. A part of a copy need not agree with itself. */
+static int look_at_member(struct check *check, struct pl_node *node)
+{
+    struct pl_node_standing standing = pl_node_standing(node);
+    cJSON *part = cJSON_AddObjectToObject(check->json, "member");
+
+    cJSON_AddStringToObject(part, "node", pl_node_facts(node)->name);
+    cJSON_AddBoolToObject(part, "whole", standing.whole);
+    add_number(part, "applied", standing.applied_entry);
+    return standing.whole ? look_inside(check, node) : 0;
+}
+
 static int check_contents(struct check *check)
 {
+    static const struct pl_node_cluster without_links;
     struct pl_node_options options = { .settings.path = check->path,
+                                       .cluster = check->member ? &without_links : NULL,
                                        .no_background_work = true,
                                        .read_only = check->read_only,
                                        .clock = pl_clock_system(),
@@ -194,7 +221,7 @@ static int check_contents(struct check *check)
 
     if (rc != 0)
         return found(check, check->json, rc);
-    rc = look_inside(check, node);
+    rc = check->member ? look_at_member(check, node) : look_inside(check, node);
     pl_node_close(node);
     return found(check, check->json, rc);
 }

@@ -407,6 +407,11 @@ static void *drive(void *arg)
 
 /* ---- without threads -------------------------------------------------------------------------------- */
 
+static bool is_at_rest(const struct pl_driver *driver)
+{
+    return driver->member && !driver->threads;
+}
+
 /* Do here what the workers do otherwise. True when there is more to do at once. */
 static bool turn_inline(struct pl_driver *driver)
 {
@@ -441,6 +446,8 @@ static void drive_inline(struct pl_driver *driver)
     uint32_t stuck_turns = 0;
     bool more;
 
+    if (is_at_rest(driver))
+        return;
     do {
         more = turn_inline(driver);
         if (pl_shard_failed(shard, NULL) != 0) {
@@ -524,7 +531,7 @@ int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_driver
     driver->member = pl_shard_lease(shard) != NULL;
     driver->hands_over = true;
     driver->messages_end = &driver->messages;
-    PL_ASSERT(threads || !driver->member);
+    driver->stats = pl_shard_stats(shard);
     pthread_mutex_init(&driver->lock, NULL);
     pl_sleeper_init(&driver->sleeper);
     pl_sleeper_init(&driver->sync.sleeper);
@@ -580,7 +587,7 @@ int pl_driver_stop(struct pl_driver *driver, struct pl_reason *why)
         pl_shard_stop_background_work(driver->shard);
         drive_inline(driver);
     }
-    rc = pl_shard_close(driver->shard, true, why);
+    rc = pl_shard_close(driver->shard, !is_at_rest(driver), why);
     free_driver(driver);
     return rc;
 }
@@ -588,6 +595,7 @@ int pl_driver_stop(struct pl_driver *driver, struct pl_reason *why)
 void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, struct pl_operation *last)
 {
     if (!driver->threads) {
+        PL_ASSERT(!driver->member);
         pl_shard_submit(driver->shard, first);
         drive_inline(driver);
         return;

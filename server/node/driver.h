@@ -15,7 +15,8 @@
  *                               synced│      ▼
  *                                    sync thread            checkpointer: checkpoints, journal segments
  *
- * A member of a cluster needs threads. Messages of the others come by the inbox too.
+ * In a cluster, messages of the other members come by the inbox too. A member without threads is at rest, to be checked: jobs
+ * run, but it takes no operations, and its log stays as it is.
  */
 struct pl_driver;
 

@@ -4,8 +4,8 @@ local server = require "server"
 local folder, data, log
 
 -- A server with five items, each made durable by itself, and killed before any checkpoint.
-local function leave_five_items()
-  local running = assert(server.start(log, "--data", data))
+local function leave_five_items(...)
+  local running = assert(server.start(log, "--data", data, ...))
   assert.are.equal(0, select(2, running:shell("-c", 'CREATE Notes {"partition_key":"Name:S"}')))
   for i = 1, 5 do
     assert.are.equal(0, select(2, running:shell("-c", ('PUT Notes {"Name":"note-%d"}'):format(i))))
@@ -69,6 +69,19 @@ describe("perilune check", function()
     local said, code = server.run("check", "--cut-journal", data)
     assert.are.equal(0, code, said)
     assert.is_truthy(server.run("check", data):find('"items":5', 1, true))
+  end)
+
+  it("looks at what a member of a cluster knows to be committed, and leaves its log as it is", function()
+    leave_five_items("--peer", "127.0.0.1:0")
+    local said, code = server.run("check", data)
+    assert.are.equal(0, code, said)
+    assert.is_truthy(said:find('"member":{"node":"data","whole":true,"applied":', 1, true), said)
+    assert.is_truthy(said:find '"items":[45]', said) -- only a later entry or a checkpoint says that of the last
+    assert.are.equal(said, (server.run("check", data)))
+    local running = assert(server.start(log, "--data", data, "--peer", "127.0.0.1:0"))
+    assert.are.equal("OK\n", (running:shell("-c", 'PUT Notes {"Name":"note-6"}')))
+    assert.are.equal(0, running:stop())
+    assert.is_truthy(server.run("check", data):find('"items":6', 1, true))
   end)
 
   it("does not touch a directory that a server has open", function()
