@@ -26,6 +26,7 @@ struct server {
     struct pl_log_quota log_quota;
     struct pl_cluster *cluster; /* NULL: this node is in none */
     struct pl_node *node;
+    struct pl_forwarding *forwarding; /* in a cluster */
     struct pl_loop **loops;
     uint32_t loop_count;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
@@ -63,6 +64,11 @@ static bool speaks_http(const struct pl_config *config)
     return config->server.http.host[0] != '\0';
 }
 
+static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
+{
+    pl_forwarding_adopt(((struct server *)state)->forwarding, node, origin, socket);
+}
+
 static int open_cluster(struct server *server, FILE *out)
 {
     struct pl_cluster_options options = {
@@ -71,6 +77,8 @@ static int open_cluster(struct server *server, FILE *out)
         .has_access_keys = server->config->clients.access_keys.count > 0,
         .logger = &server->logger,
         .out = out,
+        .linked = linked,
+        .state = server,
     };
     struct pl_reason why = { { 0 } };
     int rc = pl_cluster_check(&options, &why);
@@ -101,6 +109,30 @@ static int open_node(struct server *server)
     }
     rc = pl_node_open(&options, &server->node, &why);
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
+enum { LEADER_WAIT_MS = 3000, WAITING_MAX = 10000, WAITING_BYTES_MAX = 64 << 20 };
+
+static void dial(void *cluster, uint16_t node, uint32_t origin)
+{
+    pl_cluster_dial_for_requests(cluster, node, origin);
+}
+
+static int open_forwarding(struct server *server)
+{
+    struct pl_forwarding_options options = {
+        .role = pl_node_role(server->node),
+        .self = pl_node_facts(server->node)->node,
+        .loop_count = loop_count(server->config),
+        .dial = dial,
+        .state = server->cluster,
+        .wait_ms = LEADER_WAIT_MS,
+        .waiting_max = WAITING_MAX,
+        .waiting_bytes_max = WAITING_BYTES_MAX,
+    };
+
+    server->forwarding = pl_forwarding_new(&options);
+    return server->forwarding != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
 }
 
 enum {
@@ -137,6 +169,7 @@ static int start_loops(struct server *server)
         .unsent_bytes_max = 1 << 20,
         .random = pl_random_system(),
         .http = http_options(server),
+        .forwarding = server->forwarding,
     };
     int rc = 0;
 
@@ -160,6 +193,13 @@ static int start_loops(struct server *server)
  */
 enum { DESCRIPTORS_RESERVED = 32, DESCRIPTORS_OF_CLUSTER = 32 };
 
+/* Each I/O thread of each member has a link to the leader. */
+static uint64_t descriptors_of_cluster(const struct server *server)
+{
+    return server->cluster == NULL ? 0
+                                   : DESCRIPTORS_OF_CLUSTER + (PL_NODE_MEMBERS_MAX + 1) * server->loop_count;
+}
+
 /*
  * Call this when everything else is open: the remaining descriptors are for connections. A server that uses
  * them all up cannot write its files either.
@@ -167,8 +207,7 @@ enum { DESCRIPTORS_RESERVED = 32, DESCRIPTORS_OF_CLUSTER = 32 };
 static int limit_connections(struct server *server)
 {
     uint32_t wanted = server->config->clients.connections_max;
-    uint64_t left = pl_descriptors_left(),
-             reserved = DESCRIPTORS_RESERVED + (server->cluster == NULL ? 0 : DESCRIPTORS_OF_CLUSTER);
+    uint64_t left = pl_descriptors_left(), reserved = DESCRIPTORS_RESERVED + descriptors_of_cluster(server);
     struct pl_reason why;
 
     if (left <= reserved) {
@@ -508,6 +547,8 @@ static int start(struct server *server, FILE *out)
     rc = open_cluster(server, out);
     if (rc == 0)
         rc = open_node(server);
+    if (rc == 0 && server->cluster != NULL)
+        rc = open_forwarding(server);
     if (rc == 0)
         rc = start_loops(server);
     if (rc == 0)
@@ -532,6 +573,7 @@ static void close_all(struct server *server)
     pl_loop_join_all(server->loops, server->loop_count);
     free(server->loops);
     pl_cluster_close_inbox(server->cluster);
+    pl_forwarding_free(server->forwarding);
     if (server->node != NULL)
         pl_node_close(server->node);
     pl_cluster_close(server->cluster);

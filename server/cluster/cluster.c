@@ -103,6 +103,13 @@ static void posted(void *state, uint16_t from, enum pl_frame_kind kind, struct p
         pl_node_take_copy(cluster->node, from, payload);
 }
 
+static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
+{
+    struct pl_cluster *cluster = state;
+
+    cluster->options.linked(cluster->options.state, node, origin, socket);
+}
+
 /* ---- who this node is ------------------------------------------------------------------------------- */
 
 static bool is_given(const struct pl_address *address)
@@ -166,7 +173,7 @@ static struct pl_peers_options peers_options(struct pl_cluster *cluster)
         .clock = pl_clock_system(),
         .random = pl_random_system(),
         .logger = cluster->options.logger,
-        .events = { .received = received, .posted = posted, .state = cluster },
+        .events = { .received = received, .posted = posted, .linked = linked, .state = cluster },
     };
 
     options.self.named = cluster->options.settings.node_name != NULL;
@@ -351,6 +358,14 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     pl_peers_open_inbox(peers, true);
     pl_neighbours_dial(&cluster->neighbours, peers);
     return 0;
+}
+
+void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin)
+{
+    struct pl_peers *peers = peers_of(cluster);
+
+    if (peers != NULL)
+        pl_peers_dial_for_requests(peers, node, origin);
 }
 
 void pl_cluster_tick(struct pl_cluster *cluster)

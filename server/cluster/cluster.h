@@ -4,6 +4,7 @@
 
 #include "base/settings.h"
 #include "net/address.h"
+#include "net/peer_link.h"
 #include "node/node.h"
 
 #include <stdio.h>
@@ -33,6 +34,9 @@ struct pl_cluster_options {
     bool has_access_keys; /* clients must prove who they are */
     const struct pl_logger *logger;
     FILE *out; /* for start lines */
+    /** Takes a link for forwarded requests (peers/peers.h). Called on the peers thread, until pl_cluster_close_inbox(). */
+    void (*linked)(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket);
+    void *state;
 };
 
 /** PL_ECONFIG, with a sentence: flags of a cluster that do not go together, or go without --peer. */
@@ -53,6 +57,9 @@ uint32_t pl_cluster_partitions(const struct pl_cluster *cluster);
 /** `clients` is where they reach this server. PL_ECONFIG, PL_EINUSE, with a sentence: it cannot listen for other nodes. */
 int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,
                        struct pl_reason *why);
+
+/** Ask for a link to `node`, which comes by `linked` or not at all. Any thread. */
+void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin);
 
 /** Take in who is new, remember where the others are, and log what has changed. NULL is allowed. */
 void pl_cluster_tick(struct pl_cluster *cluster);

@@ -46,7 +46,7 @@ static void enter(struct pl_client *c, struct pl_loop *loop, int fd)
 
     join_loop(c, loop);
     c->heard_ms = now_ms(c);
-    rc = pl_link_open(&c->link, &loop->uv, fd, loop->scratch, &link_events);
+    rc = pl_link_open(&c->link, &loop->uv, fd, &loop->scratch->wire, &link_events);
     if (rc != 0) {
         close(fd);
         pl_log(loop->options.logger, PL_LOG_ERROR, "refused a connection", "%s", pl_error_sentence(rc));

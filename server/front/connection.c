@@ -16,11 +16,6 @@ static struct pl_loop *loop_of(const struct pl_connection *c)
     return c->client.loop;
 }
 
-static struct pl_attachment *attachment(const struct pl_connection *c)
-{
-    return loop_of(c)->attachment;
-}
-
 static void mark_dirty(struct pl_connection *c)
 {
     pl_client_mark_dirty(&c->client);
@@ -28,39 +23,21 @@ static void mark_dirty(struct pl_connection *c)
 
 /* --- answering --- */
 
-static bool is_count(const struct pl_request *request)
-{
-    return request->line.verb == &pl_verbs[PL_VERB_COUNT];
-}
-
-static void write_report(struct pl_connection *c, struct pl_request *request)
-{
-    struct pl_operation *op = &request->op;
-    struct pl_bytes report = pl_buf_view(&request->answer);
-
-    if (op->reply.rc == 0 && pl_buf_status(&request->answer) == 0) {
-        pl_line_write_ok(out(c), request->line.tag, report);
-        return;
-    }
-    pl_line_write_error(out(c), request->line.tag, op->reply.rc != 0 ? op->reply.rc : PL_ENOMEM,
-                        op->reply.why);
-}
-
 static void answer(struct pl_connection *c, struct pl_request *request)
 {
     if (!pl_client_is_open(&c->client))
         return;
-    if (request->line.verb->kind == PL_VERB_ADMIN)
-        write_report(c, request);
+    if (request->written)
+        pl_link_append(&c->client.link, pl_buf_view(&request->reply));
     else
-        pl_line_write_reply(out(c), request->line.tag, &request->op);
+        pl_request_write_reply(request, out(c));
     mark_dirty(c);
 }
 
 /* The request is over, answered or not. May free the connection, when it has disconnected. */
 static void release(struct pl_connection *c, struct pl_request *request)
 {
-    pl_request_release(loop_of(c), request);
+    pl_request_release(request);
     pl_client_release(&c->client);
 }
 
@@ -104,7 +81,7 @@ static void reconsider(struct pl_connection *c)
 /* The reply of a request that did not end at once has come. */
 static void came_back(struct pl_request *request)
 {
-    struct pl_connection *c = request->connection;
+    struct pl_connection *c = request->owner;
 
     pl_client_heard(&c->client);
     /* Keep the connection while the requests below are released. */
@@ -124,109 +101,124 @@ static void came_back(struct pl_request *request)
     pl_client_release(&c->client);
 }
 
+/* --- forwarding --- */
+
+/*
+ * Replies of the leader are always read. So a client that does not read its own is held back beforehand, by what its requests
+ * weigh, and by the page that each reply of rows may be.
+ */
+enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
+
+static size_t weight_of(const struct pl_request *request)
+{
+    bool has_rows = request->forward.kind == PL_FORWARD_READ && request->op.name != PL_OP_GET;
+
+    return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
+}
+
+static bool is_refused(const struct pl_request *request)
+{
+    return request->op.reply.rc == PL_ENOTLEADER && request->loop->role != NULL &&
+           pl_request_may_travel(request->line.verb);
+}
+
+static void fail(struct pl_request *request, int rc, const struct pl_reason *why)
+{
+    request->op.reply = (struct pl_reply){ 0 };
+    pl_operation_fail(&request->op, rc, why);
+}
+
+static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
+{
+    struct pl_request *request = pl_container_of(forward, struct pl_request, forward);
+    struct pl_connection *c = request->owner;
+
+    c->forwarded_bytes -= weight_of(request);
+    request->written = rc == 0;
+    if (rc != 0)
+        fail(request, rc, why);
+    came_back(request);
+}
+
+static void forward(struct pl_connection *c, struct pl_request *request)
+{
+    pl_request_prepare_forward(request);
+    request->op.reply.rc = 0;
+    request->forward.done = forwarded;
+    c->forwarded_bytes += weight_of(request);
+    pl_forwarder_add(&loop_of(c)->forwarder, request->in_order ? &c->forwarded : NULL, &request->forward);
+}
+
+/* A lost lead gives requests back in any order. One without a tag is forwarded only when none is under way here any more. */
+static void forward_in_turn(struct pl_connection *c, struct pl_request *request)
+{
+    if (request->in_order && (c->running > 0 || c->has_refused))
+        c->has_refused = true;
+    else
+        forward(c, request);
+}
+
+/* All are back. As in forward.h, nothing is repeated that a later write has overtaken. */
+static void forward_refused(struct pl_connection *c)
+{
+    struct pl_request *request, *written = NULL;
+
+    for (request = c->first; request != NULL; request = request->next)
+        if (request->complete && pl_request_outcome(request) >= PL_OUTCOME_WRITTEN)
+            written = request;
+    for (request = c->first; request != NULL; request = request->next) {
+        if (request == written)
+            written = NULL;
+        if (request->complete || !is_refused(request))
+            continue;
+        request->complete = written != NULL;
+        if (request->complete)
+            fail(request, PL_ECLOSED, &pl_forward_overtaken);
+        else
+            forward(c, request);
+    }
+    c->has_refused = false;
+}
+
+/* A GET's item is a view of the database, and cannot wait for the leader's replies to the requests before it. */
+static void write_ahead(struct pl_request *request)
+{
+    pl_buf_clear(&request->reply);
+    pl_request_write_reply(request, &request->reply);
+    request->written = pl_buf_status(&request->reply) == 0;
+    if (!request->written)
+        fail(request, PL_ENOMEM, NULL);
+}
+
+/* One of this node's own that keeps order with others, in a cluster. */
+static void came_back_in_order(struct pl_connection *c, struct pl_request *request)
+{
+    if (c->has_refused && request->op.asked.consistent)
+        fail(request, PL_ENOTLEADER, NULL); /* it must not show an older state than the GET before it will */
+    request->complete = !is_refused(request);
+    if (!request->complete)
+        c->has_refused = true;
+    else if (request != c->first && request->op.name == PL_OP_GET)
+        write_ahead(request);
+    if (c->has_refused && c->running == 0)
+        forward_refused(c);
+    if (c->first->complete)
+        came_back(c->first);
+}
+
 /* --- running --- */
 
-static int row(struct pl_operation *op, struct pl_item item)
+static void done(struct pl_request *request)
 {
-    struct pl_request *request = op->owner;
-    struct pl_buf *to = out(request->connection);
+    struct pl_connection *c = request->owner;
 
-    pl_line_write_row(to, request->line.tag, op, item);
-    return pl_buf_status(to);
-}
-
-/* Add a page to the reply, which is for all pages. */
-static void add_page(struct pl_request *request)
-{
-    struct pl_reply *reply = &request->op.reply;
-    struct pl_capacity *used = &reply->capacity;
-
-    reply->count = request->pages.count += reply->count;
-    reply->scanned = request->pages.scanned += reply->scanned;
-    used->table_halves = request->pages.table_halves += used->table_halves;
-    if (used->index_count > 0)
-        used->indexes[0].halves = request->pages.index_halves += used->indexes[0].halves;
-}
-
-/* True when a COUNT has another page to read; it is then on the loop's list. */
-static bool goes_on_counting(struct pl_request *request)
-{
-    struct pl_connection *c = request->connection;
-    struct pl_reply *reply = &request->op.reply;
-
-    if (!is_count(request) || reply->rc != 0)
-        return false;
-    add_page(request);
-    if (!reply->has_last_key || !pl_client_is_open(&c->client))
-        return false;
-    pl_buf_clear(&request->answer);
-    pl_buf_append_bytes(&request->answer, reply->last_key.bytes);
-    if (pl_buf_status(&request->answer) != 0) {
-        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
-        return false;
-    }
-    return true;
-}
-
-static void count_next_turn(struct pl_request *request)
-{
-    struct pl_loop *loop = loop_of(request->connection);
-
-    /* A counting request is in two lists; the connection's list uses `next`. */
-    request->next_counting = loop->counting;
-    loop->counting = request;
-}
-
-static void done(struct pl_operation *op)
-{
-    struct pl_request *request = op->owner;
-
-    if (goes_on_counting(request))
-        count_next_turn(request);
+    c->running -= request->in_order;
+    if (request->in_order && loop_of(c)->role != NULL)
+        came_back_in_order(c, request);
+    else if (is_refused(request))
+        forward(c, request);
     else
         came_back(request);
-}
-
-static void wire(struct pl_request *request)
-{
-    struct pl_operation *op = &request->op;
-
-    op->owner = request;
-    op->done = done;
-    op->row = row;
-    op->asked.deferrable = true;
-    for (uint32_t i = 0; i < op->child_count; i++) {
-        op->children[i].owner = request;
-        op->children[i].row = row;
-    }
-}
-
-void pl_connection_count_on(struct pl_request *request)
-{
-    struct pl_connection *c = request->connection;
-    struct pl_operation *op = &request->op;
-    uint32_t size_bytes = op->reply.last_key.size_bytes;
-    struct pl_reason why;
-    int rc;
-
-    if (!pl_client_is_open(&c->client)) {
-        came_back(request);
-        return;
-    }
-    pl_operation_reset(op, PL_OP_SCAN);
-    why.text[0] = '\0';
-    rc = pl_line_parse(&request->line, op, &why);
-    if (rc != 0) {
-        pl_operation_fail(op, rc, &why);
-        came_back(request);
-        return;
-    }
-    op->asked.walk.has_start_key = true;
-    op->asked.walk.start_key =
-        (struct pl_item){ .bytes = pl_buf_view(&request->answer), .size_bytes = size_bytes };
-    wire(request);
-    if (pl_router_run(loop_of(c)->router, op))
-        done(op);
 }
 
 static bool is_write(enum pl_operation_name name)
@@ -262,100 +254,32 @@ static void wait_for_reply(struct pl_connection *c, struct pl_request *request)
     c->pipeline = pipeline_of(request->line.verb, request->op.name);
 }
 
-/* Copy the line when the request may outlive this call. Reads do not, so they use the input's bytes. */
-static int keep_line(struct pl_request *request, struct pl_reason *why)
-{
-    if (is_count(request)) {
-        struct pl_line *line = &request->line;
-
-        pl_buf_append_bytes(&request->text, line->text);
-        return pl_buf_status(&request->text) != 0 ? PL_ENOMEM
-                                                  : pl_line_read(pl_buf_view(&request->text), line, why);
-    }
-    if (request->line.verb->kind == PL_VERB_OPERATION && request->line.verb != &pl_verbs[PL_VERB_BATCH] &&
-        request->line.verb != &pl_verbs[PL_VERB_GET] &&
-        pl_operation_kind(request->line.verb->operation) == PL_OPERATION_READ)
-        return 0;
-    return pl_request_keep_line(request);
-}
-
-static void run_operation(struct pl_connection *c, struct pl_request *request)
-{
-    if (!pl_router_run(loop_of(c)->router, &request->op)) {
-        wait_for_reply(c, request);
-    } else if (goes_on_counting(request)) {
-        wait_for_reply(c, request);
-        count_next_turn(request);
-    } else {
-        finish(c, request);
-    }
-}
-
-static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
-{
-    struct pl_request *request = state;
-
-    (void)modules;
-    pl_operation_fail(&request->op, rc, why);
-    came_back(request);
-}
-
-static void checked(void *state, int rc, struct pl_bytes report)
-{
-    struct pl_request *request = state;
-
-    pl_operation_fail(&request->op, rc, NULL);
-    if (rc != 0)
-        pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
-                            (int)pl_bytes_shortened(report, 900).len, report.len > 0 ? report.data : "");
-    pl_buf_append_bytes(&request->answer, report);
-    came_back(request);
-}
-
-static void run_admin(struct pl_connection *c, struct pl_request *request)
-{
-    int rc;
-
-    if (request->line.verb == &pl_verbs[PL_VERB_RELOAD])
-        rc = pl_node_reload(attachment(c), pl_bytes(NULL, 0), reloaded, request);
-    else
-        rc = pl_node_check(attachment(c), checked, request);
-    if (rc == 0) {
-        wait_for_reply(c, request);
-        return;
-    }
-    pl_operation_fail(&request->op, rc, NULL);
-    finish(c, request);
-}
-
 static void run(struct pl_connection *c, const struct pl_line *line)
 {
     struct pl_request *request = pl_request_take(loop_of(c));
-    struct pl_reason why;
-    int rc;
 
     if (request == NULL) {
         pl_line_write_error(out(c), line->tag, PL_ENOMEM, NULL);
         return;
     }
     request->line = *line;
-    request->connection = c;
+    request->link = &c->client.link;
+    request->rows = out(c);
+    request->deferrable = true;
+    request->done = done;
+    request->owner = c;
     request->in_order = line->tag.len == 0;
+    request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
     pl_client_hold(&c->client);
-    why.text[0] = '\0';
-    rc = keep_line(request, &why);
-    if (rc == 0)
-        rc = pl_line_parse(&request->line, &request->op, &why);
-    if (rc != 0) {
-        pl_operation_fail(&request->op, rc, &why);
+    if (!pl_request_run(request)) {
+        wait_for_reply(c, request);
+        c->running += request->in_order;
+    } else if (is_refused(request)) {
+        wait_for_reply(c, request);
+        forward_in_turn(c, request);
+    } else {
         finish(c, request);
-        return;
     }
-    wire(request);
-    if (line->verb->kind == PL_VERB_ADMIN)
-        run_admin(c, request);
-    else
-        run_operation(c, request);
 }
 
 /* --- verbs that are answered here --- */
@@ -376,27 +300,6 @@ static void write_nodes(struct pl_connection *c, struct pl_bytes tag)
     pl_buf_clear(words);
     pl_node_nodes(loop_of(c)->options.node, words);
     pl_line_write_ok(out(c), tag, pl_buf_view(words));
-}
-
-static void write_stats(struct pl_connection *c, const struct pl_line *line)
-{
-    struct pl_buf *words = &loop_of(c)->words;
-    const struct pl_tables *tables = pl_router_tables(loop_of(c)->router);
-
-    if (line->word.len > 0 && pl_tables_find(tables, line->word) == NULL) {
-        struct pl_reason why;
-
-        pl_reason_set(&why, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
-                      (int)pl_bytes_shortened(line->word, 256).len, line->word.data);
-        pl_line_write_error(out(c), line->tag, PL_ENOTABLE, &why);
-        return;
-    }
-    pl_buf_clear(words);
-    pl_node_stats(attachment(c), line->word, words);
-    if (pl_buf_status(words) != 0)
-        pl_line_write_error(out(c), line->tag, PL_ENOMEM, NULL);
-    else
-        pl_line_write_ok(out(c), line->tag, pl_buf_view(words));
 }
 
 static void quit(struct pl_connection *c, struct pl_bytes tag)
@@ -443,9 +346,6 @@ static void control(struct pl_connection *c, struct pl_line *line)
     case PL_VERB_NODES:
         write_nodes(c, line->tag);
         break;
-    case PL_VERB_STATS:
-        write_stats(c, line);
-        break;
     default:
         PL_ASSERT(!"a control verb without an answer");
     }
@@ -480,6 +380,16 @@ static enum pl_operation_name operation_of(const struct pl_line *line)
 }
 
 /*
+ * In a cluster a GET may have to be repeated, so no write follows it. And a node that has begun to lead lets what it has
+ * forwarded come back, or a busy connection would go on forwarding to itself.
+ */
+static bool may_follow_in_cluster(const struct pl_connection *c, enum pl_pipeline next)
+{
+    return next == c->pipeline && !c->has_refused &&
+           (c->forwarded.first == NULL || pl_role_lead_term(loop_of(c)->role) == 0);
+}
+
+/*
  * May a request without a tag run now? Writes may follow writes. Both GETs and writes may follow GETs, which
  * are done before this turn's writes are sent. Everything else waits.
  */
@@ -490,7 +400,9 @@ static bool may_follow(struct pl_connection *c, const struct pl_line *line)
     if (c->first == NULL)
         return true;
     next = line->verb == NULL ? PL_PIPELINE_NONE : pipeline_of(line->verb, operation_of(line));
-    return next != PL_PIPELINE_NONE && c->pipeline != PL_PIPELINE_NONE && next >= c->pipeline;
+    if (next == PL_PIPELINE_NONE || c->pipeline == PL_PIPELINE_NONE)
+        return false;
+    return loop_of(c)->role == NULL ? next >= c->pipeline : may_follow_in_cluster(c, next);
 }
 
 static bool must_wait(struct pl_connection *c, const struct pl_line *line)
@@ -503,12 +415,12 @@ static void serve(struct pl_connection *c, struct pl_line *line)
 {
     if (pl_auth_is_due(c) && !line->verb->open)
         pl_line_write_error(out(c), line->tag, PL_ENEEDAUTH, NULL);
-    else if (line->verb->kind == PL_VERB_CONTROL)
-        control(c, line);
+    else if (pl_request_takes(line->verb))
+        run(c, line);
     else if (line->verb->kind == PL_VERB_LASTING)
         follow(c, line);
     else
-        run(c, line);
+        control(c, line);
 }
 
 /* False when the line must wait, and nothing was done. */
@@ -588,7 +500,7 @@ static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
     }
     if (c->tail != NULL)
         pl_tail_end(c->tail);
-    c->client.blocked = !pl_client_has_room(&c->client) ||
+    c->client.blocked = !pl_client_has_room(&c->client) || c->forwarded_bytes >= FORWARDED_BYTES_MAX ||
                         (len > most ? !refuse_long(c, rest)
                                     : !begin(c, pl_bytes(rest.data, len - (len > 0 && newline[-1] == '\r'))));
     if (c->client.blocked)

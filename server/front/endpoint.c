@@ -54,17 +54,29 @@ static void answer_not_found(struct pl_exchange *x)
     answer(x, 404, pl_bytes(NULL, 0), pl_str("<UnknownOperationException/>\n"));
 }
 
+/* A node of a cluster is of use to a balancer while it leads, or knows who does. */
+static bool is_healthy(const struct pl_role *role)
+{
+    return role == NULL || (pl_role_leader(role).node != 0 && !pl_role_is_isolated(role));
+}
+
 static void answer_health(struct pl_exchange *x)
 {
-    struct pl_buf *body = &x->dynamo.body;
+    struct pl_bytes region = shared(x)->options->settings.region;
+    struct pl_buf *body = &x->call.dynamo.body;
+    bool healthy = is_healthy(loop_of(x)->role);
+    struct pl_reason why;
 
-    pl_buf_append_bytes(body, pl_str("healthy: dynamodb."));
-    pl_buf_append_bytes(body, shared(x)->options->settings.region);
-    pl_buf_append_bytes(body, pl_str(".amazonaws.com "));
+    if (healthy) {
+        pl_buf_append_format(body, "healthy: dynamodb.%.*s.amazonaws.com ", (int)region.len, region.data);
+    } else {
+        pl_node_tell_leader(loop_of(x)->options.node, &why);
+        pl_buf_append_format(body, "unavailable %s\n", why.text);
+    }
     if (pl_buf_status(body) != 0)
         answer(x, 503, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
     else
-        answer(x, 200, pl_str("text/plain"), pl_buf_view(body));
+        answer(x, healthy ? 200 : 503, pl_str("text/plain"), pl_buf_view(body));
 }
 
 static const char amz_json[] = "application/x-amz-json-1.0", plain_json[] = "application/json";
@@ -94,66 +106,92 @@ static struct pl_bytes type_of_answer(const struct pl_exchange *x, struct pl_byt
 
 /* --- calls --- */
 
-static struct pl_dynamo_context context_of(struct pl_exchange *x, struct pl_bytes endpoint)
-{
-    return (struct pl_dynamo_context){
-        .tables = pl_router_tables(loop_of(x)->router),
-        .region = shared(x)->options->settings.region,
-        .account = shared(x)->options->settings.account,
-        .endpoint = endpoint,
-        .now_ms = pl_http_shared_now_ms(shared(x)),
-        .partition_count = pl_node_partition_count(loop_of(x)->options.node),
-        .table_delay_ms = shared(x)->options->settings.table_delay_ms,
-    };
-}
-
 static void conclude(struct pl_exchange *x)
 {
-    if (x->dynamo.op.reply.rc == PL_ENOTLEADER)
-        x->keep_alive = false; /* behind a name of several nodes the next connection may meet the leader */
-    answer(x, x->dynamo.status, x->reply.content_type, pl_buf_view(&x->dynamo.body));
+    answer(x, x->call.dynamo.status, x->reply.content_type, pl_buf_view(&x->call.dynamo.body));
 }
 
-/* Run the call's operations. Those that do not end at once continue in done(). */
-static void go_on(struct pl_exchange *x, enum pl_dynamo_step step)
+static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
-    while (step == PL_DYNAMO_RUN) {
-        struct pl_dynamo_context context;
-
-        x->dynamo.op.asked.deferrable = true;
-        if (!pl_router_run(loop_of(x)->router, &x->dynamo.op))
-            return;
-        context = context_of(x, pl_bytes(NULL, 0));
-        step = pl_dynamo_advance(&x->dynamo, &context);
-    }
+    pl_dynamo_request_reset(&x->call.dynamo);
+    pl_dynamo_fail(&x->call.dynamo, rc, why);
+    if (rc == PL_ENOTLEADER)
+        x->keep_alive =
+            false; /* behind a name of several nodes the next connection may meet one that is not cut off */
     conclude(x);
 }
 
-static void done(struct pl_operation *op)
+static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
-    struct pl_exchange *x = op->owner;
-    struct pl_dynamo_context context = context_of(x, pl_bytes(NULL, 0));
+    struct pl_exchange *x = pl_container_of(forward, struct pl_exchange, forward);
 
-    loop_of(x)->touched = true;
-    go_on(x, pl_dynamo_advance(&x->dynamo, &context));
+    x->call.dynamo.status = forward->status;
+    if (rc == 0)
+        conclude(x);
+    else
+        fail(x, rc, why);
+}
+
+static void done(struct pl_api_call *call)
+{
+    struct pl_exchange *x = pl_container_of(call, struct pl_exchange, call);
+
+    if (call->outcome != PL_OUTCOME_REFUSED) {
+        conclude(x);
+        return;
+    }
+    x->forward = (struct pl_forward){ .request = call->asked,
+                                      .kind = pl_api_call_kind(call),
+                                      .client = &x->connection->client.link,
+                                      .reply = &call->dynamo.body,
+                                      .done = forwarded };
+    pl_forwarder_add(&call->loop->forwarder, NULL, &x->forward);
+}
+
+/* In a cluster any call may be forwarded later, when the head is gone. */
+static bool keep_head(struct pl_api_call *call)
+{
+    call->asked.head = pl_arena_copy(&call->dynamo.arena, call->asked.head);
+    call->asked.host = pl_arena_copy(&call->dynamo.arena, call->asked.host);
+    return call->asked.head.data != NULL && call->asked.host.data != NULL;
+}
+
+static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes body)
+{
+    const struct pl_http_options *options = shared(x)->options;
+    struct pl_api_call *call = &x->call;
+
+    call->loop = loop_of(x);
+    call->asked =
+        (struct pl_forwarded_request){ .protocol = PL_FORWARDED_HTTP,
+                                       .head = target,
+                                       .body = body,
+                                       .host = pl_http_value(&x->head, PL_HTTP_HOST),
+                                       .region = options->settings.region,
+                                       .account = options->settings.account,
+                                       .table_delay_ms = (uint32_t)options->settings.table_delay_ms };
+    call->clock = options->clock;
+    call->deferrable = true;
+    call->done = done;
+    if (call->loop->role == NULL || keep_head(call))
+        pl_api_call_run(call);
+    else
+        fail(x, PL_ENOMEM, NULL);
 }
 
 static void call(struct pl_exchange *x, struct pl_bytes body)
 {
     struct pl_bytes target = pl_http_value(&x->head, PL_HTTP_X_AMZ_TARGET);
-    struct pl_dynamo_context context = context_of(x, pl_http_value(&x->head, PL_HTTP_HOST));
     struct pl_sigv4_request signature = { .head = &x->head,
                                           .body = pl_buf_view(&x->body),
-                                          .now_ms = context.now_ms };
+                                          .now_ms = pl_http_shared_now_ms(shared(x)) };
     struct pl_sigv4_refusal refusal;
 
-    x->dynamo.op.done = done;
-    x->dynamo.op.owner = x;
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
-        go_on(x, pl_dynamo_read(&x->dynamo, target, body, &context));
+        run(x, target, body);
         return;
     }
-    pl_dynamo_refuse(&x->dynamo, target, body, refusal.type, refusal.sentence);
+    pl_dynamo_refuse(&x->call.dynamo, target, body, refusal.type, refusal.sentence);
     conclude(x);
 }
 
@@ -185,8 +223,8 @@ void pl_endpoint_refuse(struct pl_exchange *x, unsigned status)
         answer(x, status, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
         return;
     }
-    pl_dynamo_fail(&x->dynamo, PL_EIO, &broken);
-    answer(x, 500, pl_str(amz_json), pl_buf_view(&x->dynamo.body));
+    pl_dynamo_fail(&x->call.dynamo, PL_EIO, &broken);
+    answer(x, 500, pl_str(amz_json), pl_buf_view(&x->call.dynamo.body));
 }
 
 void pl_endpoint_write_unavailable(struct pl_buf *out, int rc, const struct pl_reason *why)

@@ -16,13 +16,13 @@ struct pl_exchange *pl_exchange_take(struct pl_http_shared *shared)
     }
     exchange = calloc(1, sizeof *exchange);
     if (exchange != NULL)
-        pl_dynamo_request_init(&exchange->dynamo);
+        pl_dynamo_request_init(&exchange->call.dynamo);
     return exchange;
 }
 
 void pl_exchange_free(struct pl_exchange *exchange)
 {
-    pl_dynamo_request_deinit(&exchange->dynamo);
+    pl_dynamo_request_deinit(&exchange->call.dynamo);
     pl_buf_deinit(&exchange->head_text);
     pl_buf_deinit(&exchange->body);
     pl_buf_deinit(&exchange->unpacked);
@@ -47,7 +47,7 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
         pl_exchange_free(exchange);
         return;
     }
-    pl_dynamo_request_reset(&exchange->dynamo);
+    pl_dynamo_request_reset(&exchange->call.dynamo);
     keep_small(&exchange->head_text);
     keep_small(&exchange->body);
     keep_small(&exchange->unpacked);

@@ -2,9 +2,9 @@
 #ifndef PL_FRONT_EXCHANGE_H
 #define PL_FRONT_EXCHANGE_H
 
-#include "codec/dynamo/dynamo.h"
 #include "codec/encoding.h"
 #include "codec/http.h"
+#include "front/api_call.h"
 #include "front/http_shared.h"
 
 /**
@@ -30,7 +30,8 @@ struct pl_exchange {
     struct pl_buf more;     /* lines of the reply's head */
     char content_type[32];
     char request_id[PL_HTTP_REQUEST_ID_LEN];
-    struct pl_dynamo_request dynamo;
+    struct pl_api_call call;
+    struct pl_forward forward; /* set when it is forwarded */
 };
 
 /** An empty exchange, or NULL: no memory. */

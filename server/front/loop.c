@@ -3,6 +3,7 @@
 
 #include "front/connection.h"
 #include "front/http_shared.h"
+#include "front/peer_connection.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -143,6 +144,13 @@ static void wake(void *state)
     uv_async_send(&loop->wake);
 }
 
+static void join_cluster(struct pl_loop *loop)
+{
+    loop->role = pl_forwarding_options(loop->options.forwarding)->role;
+    loop->origin = pl_forwarding_join(loop->options.forwarding, loop);
+    pl_forwarder_open(&loop->forwarder, loop);
+}
+
 static void thread_main(void *arg)
 {
     struct pl_loop *loop = arg;
@@ -154,6 +162,8 @@ static void thread_main(void *arg)
         return;
     }
     loop->router = pl_attachment_router(loop->attachment);
+    if (loop->options.forwarding != NULL)
+        join_cluster(loop);
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
     uv_timer_start(&loop->tick, ticked, 1000, 1000);
@@ -257,6 +267,25 @@ static void open_mail(struct pl_loop *loop, const struct pl_loop_arrival *mail, 
             pl_client_open(loop, mail[i].kind, mail[i].fd);
 }
 
+struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
+                                                      const struct pl_peer_link_events *events)
+{
+    return (struct pl_peer_link_options){ .loop = &loop->uv, .scratch = loop->scratch, .events = events };
+}
+
+static void adopt_links(struct pl_loop *loop)
+{
+    struct pl_forwarding_link link;
+
+    while (pl_forwarding_take_link(loop->options.forwarding, loop->origin, &link))
+        if (link.dialled)
+            pl_leader_link_adopt(&loop->forwarder.link, link.node, link.socket);
+        else if (loop->stopping)
+            pl_peer_socket_close(link.socket);
+        else
+            pl_peer_connection_open(loop, link.node, link.socket);
+}
+
 static void adopt_migration(struct pl_loop *loop, struct pl_loop_migration wanted)
 {
     if (wanted.round != loop->migration.round)
@@ -300,6 +329,8 @@ static void woken(uv_async_t *async)
         open_mail(loop, mail, count);
         free(mail);
     }
+    if (loop->role != NULL)
+        adopt_links(loop);
     pl_attachment_deliver(loop->attachment);
     if (stop && !loop->stopping)
         begin_stop(loop);
@@ -329,7 +360,7 @@ static void go_on_counting(struct pl_loop *loop)
         struct pl_request *request = list;
 
         list = request->next_counting;
-        pl_connection_count_on(request);
+        pl_request_count_on(request);
     }
 }
 
@@ -367,10 +398,26 @@ static void send_replies(struct pl_loop *loop)
     }
 }
 
+/* True when a node that forwards to this one has more to be read. */
+static bool serve_cluster(struct pl_loop *loop)
+{
+    pl_forwarder_end_turn(&loop->forwarder);
+    return pl_peer_connections_flush(loop);
+}
+
+/* False: links to other nodes are still closing. */
+static bool leave_cluster(struct pl_loop *loop)
+{
+    if (!pl_forwarder_close(&loop->forwarder) || loop->peer_connections != NULL)
+        return false;
+    pl_forwarding_leave(loop->options.forwarding, loop->origin);
+    return true;
+}
+
 /* The last connection is closed: release everything, and let uv_run() end. */
 static void finish(struct pl_loop *loop)
 {
-    if (loop->attachment == NULL)
+    if (loop->role != NULL && !leave_cluster(loop))
         return;
     pl_attachment_close(loop->attachment);
     loop->attachment = NULL;
@@ -382,17 +429,21 @@ static void end_turn(struct pl_loop *loop)
 {
     bool work = loop->touched || loop->deferred != NULL || loop->counting != NULL || loop->tailing != NULL ||
                 loop->dirty != NULL;
+    bool peers_wait;
 
     if (!work || loop->attachment == NULL)
         return;
     loop->touched = false;
     go_on_reading(loop);
+    pl_peer_connections_resume(loop);
     go_on_counting(loop);
     go_on_tailing(loop);
     pl_attachment_flush(loop->attachment);
+    peers_wait = loop->role != NULL && serve_cluster(loop);
+    loop->touched = loop->touched || peers_wait;
     send_replies(loop);
     pl_router_release_snapshot(loop->router);
-    if (loop->deferred != NULL || loop->counting != NULL || loop->tailing != NULL)
+    if (peers_wait || loop->deferred != NULL || loop->counting != NULL || loop->tailing != NULL)
         uv_idle_start(&loop->idle, stay_awake);
     else
         uv_idle_stop(&loop->idle);
@@ -420,14 +471,18 @@ static void ticked(uv_timer_t *timer)
 {
     struct pl_loop *loop = pl_container_of(timer, struct pl_loop, tick);
     uint64_t now = now_ms();
+    bool overdue = loop->stopping && now > loop->stop_deadline_ms;
     struct pl_client *c, *next;
 
     loop->touched = true;
     for (c = loop->clients; c != NULL; c = next) {
         next = c->links.next;
-        if (loop->stopping && now > loop->stop_deadline_ms)
+        if (overdue)
             pl_client_cut(c);
         else
             pl_client_tick(c, now);
     }
+    pl_peer_connections_tick(loop, overdue);
+    if (overdue)
+        pl_leader_link_close(&loop->forwarder.link);
 }

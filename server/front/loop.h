@@ -7,6 +7,7 @@
 #include "base/settings.h"
 #include "codec/access_key.h"
 #include "front/auth_delay.h"
+#include "front/forwarder.h"
 #include "net/link.h"
 #include "node/node.h"
 
@@ -19,6 +20,7 @@
  *              replies of the shard come (the wake): the same
  *     check    end_turn():  connections that had more to do go on for a moment
  *                           the turn's writes go to the shard in one go
+ *                           in a cluster, what is for the leader leaves in one write
  *                           each connection's gathered replies leave in one write
  *                           the turn's snapshot is given back
  *
@@ -45,6 +47,7 @@ struct pl_loop_options {
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
     struct pl_random random; /* of nonces; asked only where there are access keys */
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
+    struct pl_forwarding *forwarding;   /* NULL: the node is in no cluster. Lent as long */
 };
 
 /** Start the thread. When this returns 0 it is attached and takes connections. */
@@ -100,6 +103,10 @@ struct pl_loop_arrival {
 /** Hand over a client of another loop, with its socket. PL_ECLOSED and PL_ENOMEM leave both with the caller. */
 int pl_loop_take_over(struct pl_loop *loop, struct pl_client *client, int fd);
 
+/** For a link to another node on this loop. */
+struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
+                                                      const struct pl_peer_link_events *events);
+
 /** Where connections move to. */
 struct pl_loop_migration {
     struct pl_loop *to; /* NULL: back to where each was opened */
@@ -119,7 +126,7 @@ struct pl_loop {
     uv_check_t check;
     uv_idle_t idle; /* running while there is deferred work, so that the loop does not sleep */
     uv_timer_t tick;
-    struct pl_link_scratch *scratch;
+    struct pl_peer_scratch *scratch;
 
     struct pl_client *clients;              /* all of them */
     struct pl_client *dirty;                /* have output to send this turn */
@@ -131,6 +138,12 @@ struct pl_loop {
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_auth_delay auth_delay;
     struct pl_http_shared *http_shared; /* what connections of HTTP share; NULL without options.http */
+
+    /* In a cluster; else `role` is NULL. */
+    struct pl_role *role;
+    uint32_t origin; /* this loop's number, for other nodes */
+    struct pl_forwarder forwarder;
+    struct pl_peer_connection *peer_connections; /* of nodes that forward to this one, newest first */
 
     struct pl_loop_migration migration;
     uint32_t migration_seen; /* clients in this round */

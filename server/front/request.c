@@ -3,7 +3,14 @@
 
 #include <stdlib.h>
 
-enum { SPARES_MAX = 1024, KEPT_BYTES_MAX = 64 * 1024 };
+enum {
+    SPARES_MAX = 1024,
+    KEPT_BYTES_MAX = 64 * 1024,
+    KEPT_REPLY_BYTES_MAX = 4096,
+    FORGOTTEN_AT = offsetof(struct pl_request, line)
+};
+
+/* --- memory --- */
 
 struct pl_request *pl_request_take(struct pl_loop *loop)
 {
@@ -16,8 +23,10 @@ struct pl_request *pl_request_take(struct pl_loop *loop)
         return request;
     }
     request = calloc(1, sizeof *request);
-    if (request != NULL)
-        pl_operation_init(&request->op, PL_OP_GET);
+    if (request == NULL)
+        return NULL;
+    request->loop = loop;
+    pl_operation_init(&request->op, PL_OP_GET);
     return request;
 }
 
@@ -26,24 +35,24 @@ static void request_free(struct pl_request *request)
     pl_operation_deinit(&request->op);
     pl_buf_deinit(&request->text);
     pl_buf_deinit(&request->answer);
+    pl_buf_deinit(&request->reply);
     free(request);
 }
 
-void pl_request_release(struct pl_loop *loop, struct pl_request *request)
+void pl_request_release(struct pl_request *request)
 {
+    struct pl_loop *loop = request->loop;
+
     /* Memory that a large request needed is not kept for small ones. */
-    if (loop->spare_count == SPARES_MAX || request->op.bytes.capacity > KEPT_BYTES_MAX) {
+    if (loop->spare_count == SPARES_MAX || request->op.bytes.capacity > KEPT_BYTES_MAX ||
+        request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
         request_free(request);
         return;
     }
     pl_operation_reset(&request->op, PL_OP_GET);
     pl_buf_deinit(&request->text);
     pl_buf_deinit(&request->answer);
-    request->text = request->answer = (struct pl_buf){ 0 };
-    request->line = (struct pl_line){ 0 };
-    request->connection = NULL;
-    request->in_order = request->complete = false;
-    memset(&request->pages, 0, sizeof request->pages);
+    memset((char *)request + FORGOTTEN_AT, 0, sizeof *request - FORGOTTEN_AT);
     request->next = loop->spare;
     loop->spare = request;
     loop->spare_count++;
@@ -60,7 +69,9 @@ void pl_request_free_spares(struct pl_loop *loop)
     loop->spare_count = 0;
 }
 
-int pl_request_keep_line(struct pl_request *request)
+/* --- the line --- */
+
+static int copy_line(struct pl_request *request)
 {
     struct pl_line *line = &request->line;
     struct pl_bytes copy = pl_arena_copy(&request->op.arena, line->text);
@@ -73,4 +84,289 @@ int pl_request_keep_line(struct pl_request *request)
         line->tag.data = copy.data + (line->tag.data - before);
     line->rest.data = copy.data + (line->rest.data - before);
     return 0;
+}
+
+static bool is_verb(const struct pl_request *request, enum pl_verb_name name)
+{
+    return request->line.verb == &pl_verbs[name];
+}
+
+/* The request will outlive the input. A COUNT outlives its operation's arena too. */
+static int keep_line(struct pl_request *request)
+{
+    request->kept = true;
+    if (!is_verb(request, PL_VERB_COUNT))
+        return copy_line(request);
+    pl_buf_append_bytes(&request->text, request->line.text);
+    return pl_buf_status(&request->text) != 0
+               ? PL_ENOMEM
+               : pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
+}
+
+/* Most reads do, so they use the input's bytes. */
+static bool ends_at_once(const struct pl_request *request)
+{
+    const struct pl_verb *verb = request->line.verb;
+
+    if (is_verb(request, PL_VERB_GET))
+        return !request->deferrable;
+    return verb->kind == PL_VERB_OPERATION && pl_operation_kind(verb->operation) == PL_OPERATION_READ &&
+           !is_verb(request, PL_VERB_BATCH) && !is_verb(request, PL_VERB_COUNT);
+}
+
+/* False: the request has failed. */
+static bool parse(struct pl_request *request)
+{
+    struct pl_reason why;
+    int rc;
+
+    why.text[0] = '\0';
+    rc = pl_line_parse(&request->line, &request->op, &why);
+    if (rc != 0)
+        pl_operation_fail(&request->op, rc, &why);
+    return rc == 0;
+}
+
+/* For the functions that return whether the request has its reply. */
+static bool end_with(struct pl_request *request, int rc)
+{
+    request->op.reply.rc = rc;
+    return true;
+}
+
+/* --- operations --- */
+
+static int row(struct pl_operation *op, struct pl_item item)
+{
+    struct pl_request *request = op->owner;
+
+    pl_line_write_row(request->rows, request->line.tag, op, item);
+    return pl_buf_status(request->rows);
+}
+
+/* Add a page to the reply, which is for all pages. */
+static void add_page(struct pl_request *request)
+{
+    struct pl_reply *reply = &request->op.reply;
+    struct pl_capacity *used = &reply->capacity;
+
+    reply->count = request->pages.count += reply->count;
+    reply->scanned = request->pages.scanned += reply->scanned;
+    used->table_halves = request->pages.table_halves += used->table_halves;
+    if (used->index_count > 0)
+        used->indexes[0].halves = request->pages.index_halves += used->indexes[0].halves;
+}
+
+/* True when a COUNT has another page to read; it is then on the loop's list. */
+static bool goes_on_counting(struct pl_request *request)
+{
+    struct pl_reply *reply = &request->op.reply;
+
+    if (!is_verb(request, PL_VERB_COUNT) || reply->rc != 0)
+        return false;
+    add_page(request);
+    if (!reply->has_last_key || request->link->closing)
+        return false;
+    pl_buf_clear(&request->answer);
+    pl_buf_append_bytes(&request->answer, reply->last_key.bytes);
+    if (pl_buf_status(&request->answer) != 0) {
+        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
+        return false;
+    }
+    request->next_counting = request->loop->counting;
+    request->loop->counting = request;
+    return true;
+}
+
+static void operation_done(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    if (!goes_on_counting(request))
+        request->done(request);
+}
+
+static bool is_for_leader(const struct pl_request *request)
+{
+    return pl_forwarder_takes(request->loop->role, &request->op) ||
+           (request->behind_forwarded && pl_forwarder_needs_leader(&request->op));
+}
+
+static bool run_operation(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    if (is_for_leader(request))
+        return end_with(request, PL_ENOTLEADER);
+    op->owner = request;
+    op->done = operation_done;
+    op->row = row;
+    op->asked.deferrable = request->deferrable;
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        op->children[i].owner = request;
+        op->children[i].row = row;
+    }
+    return pl_router_run(request->loop->router, op) && !goes_on_counting(request);
+}
+
+static bool count_page(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+    struct pl_item start_key = { .bytes = pl_buf_view(&request->answer),
+                                 .size_bytes = op->reply.last_key.size_bytes };
+
+    pl_operation_reset(op, PL_OP_SCAN);
+    if (!parse(request))
+        return true;
+    op->asked.walk.has_start_key = true;
+    op->asked.walk.start_key = start_key;
+    return run_operation(request);
+}
+
+void pl_request_count_on(struct pl_request *request)
+{
+    if (request->link->closing ? end_with(request, PL_ECLOSED) : count_page(request))
+        request->done(request);
+}
+
+/* --- verbs about the node --- */
+
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
+{
+    struct pl_request *request = state;
+
+    if (rc == PL_ENOTLEADER)
+        pl_buf_append_bytes(&request->answer, modules);
+    if (pl_buf_status(&request->answer) != 0)
+        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
+    else
+        pl_operation_fail(&request->op, rc, why);
+    request->done(request);
+}
+
+static void checked(void *state, int rc, struct pl_bytes report)
+{
+    struct pl_request *request = state;
+
+    pl_operation_fail(&request->op, rc, NULL);
+    if (rc != 0)
+        pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
+                            (int)pl_bytes_shortened(report, 900).len, report.len > 0 ? report.data : "");
+    pl_buf_append_bytes(&request->answer, report);
+    request->done(request);
+}
+
+static bool run_admin(struct pl_request *request)
+{
+    struct pl_attachment *attachment = request->loop->attachment;
+    int rc;
+
+    if (is_verb(request, PL_VERB_RELOAD))
+        rc = pl_node_reload(attachment, request->modules, reloaded, request);
+    else
+        rc = pl_node_check(attachment, checked, request);
+    return rc != 0 && end_with(request, rc);
+}
+
+/* A table's figures are the leader's, where its writes and triggers run. */
+static bool run_stats(struct pl_request *request)
+{
+    const struct pl_role *role = request->loop->role;
+    struct pl_bytes table = request->line.word;
+
+    if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 && !pl_role_is_isolated(role))
+        return end_with(request, PL_ENOTLEADER);
+    if (table.len > 0 && pl_tables_find(pl_router_tables(request->loop->router), table) == NULL)
+        return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
+                                                     "Requested resource not found: Table: %.*s not found",
+                                                     (int)pl_bytes_shortened(table, 256).len, table.data));
+    pl_node_stats(request->loop->attachment, table, &request->answer);
+    return true;
+}
+
+/* --- from line to reply --- */
+
+/* The leader parses what is forwarded. Of the most frequent writes the verb alone tells that they will be. */
+static bool travels_unparsed(struct pl_request *request)
+{
+    if (request->loop->role == NULL ||
+        !(is_verb(request, PL_VERB_PUT) || is_verb(request, PL_VERB_UPDATE) || is_verb(request, PL_VERB_DEL)))
+        return false;
+    request->op.name = request->line.verb->operation;
+    return is_for_leader(request);
+}
+
+static bool run(struct pl_request *request)
+{
+    if (!ends_at_once(request) && keep_line(request) != 0)
+        return end_with(request, PL_ENOMEM);
+    if (travels_unparsed(request))
+        return end_with(request, PL_ENOTLEADER);
+    if (!parse(request))
+        return true;
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        return run_operation(request);
+    return is_verb(request, PL_VERB_STATS) ? run_stats(request) : run_admin(request);
+}
+
+/* A lease may end between two rows. */
+bool pl_request_run(struct pl_request *request)
+{
+    size_t before_rows = request->rows->len;
+
+    if (!run(request))
+        return false;
+    if (request->op.reply.rc != PL_ENOTLEADER)
+        return true;
+    request->rows->len = before_rows;
+    if (!request->kept && keep_line(request) != 0)
+        request->op.reply = (struct pl_reply){ .rc = PL_ENOMEM };
+    return true;
+}
+
+void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out)
+{
+    const struct pl_reply *reply = &request->op.reply;
+
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        pl_line_write_reply(out, request->line.tag, &request->op);
+    else if (reply->rc == 0 && pl_buf_status(&request->answer) == 0)
+        pl_line_write_ok(out, request->line.tag, pl_buf_view(&request->answer));
+    else
+        pl_line_write_error(out, request->line.tag, reply->rc != 0 ? reply->rc : PL_ENOMEM, reply->why);
+}
+
+/* --- in a cluster --- */
+
+bool pl_request_may_travel(const struct pl_verb *verb)
+{
+    return pl_request_takes(verb) && verb != &pl_verbs[PL_VERB_CHECK];
+}
+
+enum pl_outcome pl_request_outcome(const struct pl_request *request)
+{
+    int rc = request->op.reply.rc;
+
+    if (request->line.verb->kind == PL_VERB_OPERATION || rc == PL_ENOTLEADER)
+        return pl_outcome_of(&request->op);
+    return request->line.verb->kind == PL_VERB_ADMIN && rc == 0 ? PL_OUTCOME_ALTERED : PL_OUTCOME_UNCHANGED;
+}
+
+static enum pl_forward_kind kind_of(const struct pl_request *request)
+{
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        return pl_forward_kind_of(&request->op);
+    return request->line.verb->kind == PL_VERB_ADMIN ? PL_FORWARD_WRITE : PL_FORWARD_READ;
+}
+
+void pl_request_prepare_forward(struct pl_request *request)
+{
+    request->forward = (struct pl_forward){
+        .request = { .protocol = PL_FORWARDED_LINE, .head = request->line.text },
+        .kind = kind_of(request),
+        .client = request->link,
+        .reply = &request->reply,
+    };
+    if (is_verb(request, PL_VERB_RELOAD))
+        request->forward.request.body = pl_buf_view(&request->answer);
 }

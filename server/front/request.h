@@ -6,19 +6,37 @@
 #include "front/loop.h"
 
 /**
- * One request that was read from a connection and is not answered yet. A loop keeps finished ones with their
- * memory for the next requests. So a request normally needs no allocation.
+ * One request of the line protocol, from its line to its reply. A client has sent it, or a node. A loop keeps finished ones with
+ * their memory for the next requests. So a request normally needs no allocation.
  */
 struct pl_request {
     struct pl_operation op;
-    struct pl_line line; /* views into the connection's input, into op.arena, or into `text` */
-    struct pl_connection *connection;
-    struct pl_request *next;          /* in the connection's queue, or among the spares */
+    struct pl_loop *loop;
+    struct pl_forward forward; /* set when it is forwarded */
+    struct pl_buf reply;       /* the leader's, or one that was written ahead of its turn */
+
+    /* What follows is zeroes in an empty request. The owner sets these: */
+    struct pl_line line;        /* views into the input, into op.arena, or into `text` */
+    struct pl_bytes modules;    /* of a RELOAD that another node has forwarded; lent while it begins */
+    const struct pl_link *link; /* once it is closing, nobody waits for the reply */
+    struct pl_buf *rows;        /* they are appended within pl_request_run() */
+    bool deferrable;            /* a GET may wait for the end of the turn */
+    bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
+    void (*done)(struct pl_request *request);
+    void *owner;
+
+    /* The owner's own. */
+    struct pl_request *next; /* in a connection's queue, or among the spares */
+    uint32_t number;         /* of the frame that has brought it */
+    bool in_order;           /* no tag: its reply waits for the replies before it */
+    bool complete;           /* its reply is known and waits for its turn */
+    bool written;            /* that reply is the bytes of `reply` */
+
+    bool kept;                        /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
-    bool in_order;                    /* no tag: its reply waits for the replies before it */
-    bool complete;                    /* its reply is known and waits for its turn */
     struct pl_buf text;               /* COUNT: the line, which is read again for each page */
-    struct pl_buf answer; /* ADMIN: the JSON of the reply. COUNT: the key where the next page starts */
+    /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. Other verbs: the reply's JSON. */
+    struct pl_buf answer;
     struct {
         uint64_t count, scanned, table_halves, index_halves;
     } pages; /* COUNT: the sums of the pages so far */
@@ -28,12 +46,35 @@ struct pl_request {
 struct pl_request *pl_request_take(struct pl_loop *loop);
 
 /** Release what the request holds, and the request itself. */
-void pl_request_release(struct pl_loop *loop, struct pl_request *request);
+void pl_request_release(struct pl_request *request);
 
 /** Frees the loop's spare requests. */
 void pl_request_free_spares(struct pl_loop *loop);
 
-/** Copy the line into the request's own memory, because the request will outlive the input. */
-int pl_request_keep_line(struct pl_request *request);
+/** Is the verb one that pl_request_run() takes? The others concern the connection, which answers them. */
+static inline bool pl_request_takes(const struct pl_verb *verb)
+{
+    return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN || verb == &pl_verbs[PL_VERB_STATS];
+}
+
+/** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */
+bool pl_request_run(struct pl_request *request);
+
+/** Read the next page of a COUNT. */
+void pl_request_count_on(struct pl_request *request);
+
+/** Append what follows its rows. Call it before the router rests: an item may be a view of the database. */
+void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out);
+
+/* --- in a cluster --- */
+
+/** May the leader answer such a request in this node's place? */
+bool pl_request_may_travel(const struct pl_verb *verb);
+
+/** Of one that has its reply. One that is refused has left no rows, and its line is kept. */
+enum pl_outcome pl_request_outcome(const struct pl_request *request);
+
+/** Make `forward` of one that is refused, all but its `done`. */
+void pl_request_prepare_forward(struct pl_request *request);
 
 #endif

@@ -22,6 +22,37 @@ void pl_frame_append(struct pl_buf *out, const struct pl_frame *frame)
     pl_buf_append_bytes(out, frame->payload);
 }
 
+size_t pl_frame_begin(struct pl_buf *out)
+{
+    static const char header[PL_FRAME_HEADER_BYTES];
+    size_t begun = out->len;
+
+    pl_buf_append(out, header, sizeof header);
+    return begun;
+}
+
+int pl_frame_finish(struct pl_buf *out, size_t begun, enum pl_frame_kind kind, uint32_t request)
+{
+    struct pl_frame frame = { .kind = kind,
+                              .request = request,
+                              .payload.len = out->len - begun - PL_FRAME_HEADER_BYTES };
+    int rc = pl_buf_status(out);
+
+    if (rc == 0 && frame.payload.len > PL_FRAME_PAYLOAD_MAX)
+        rc = PL_ELIMIT;
+    if (rc == 0)
+        pl_frame_encode_header(&frame, out->data + begun);
+    else
+        pl_frame_cancel(out, begun);
+    return rc;
+}
+
+void pl_frame_cancel(struct pl_buf *out, size_t begun)
+{
+    out->len = begun;
+    out->failed = false;
+}
+
 /* --- reading --- */
 
 static int read_header(const struct pl_frame_reader *reader, const char *from, struct pl_frame *out,

@@ -23,7 +23,11 @@ enum pl_frame_kind {
     PL_FRAME_NEIGHBOUR = 5,    /* where another node is reached, HOST:PORT */
     PL_FRAME_COPY_REQUEST = 6, /* the state, in pages: replica/copy.h */
     PL_FRAME_COPY_ANSWER = 7,
-    PL_FRAME_LAST = PL_FRAME_COPY_ANSWER,
+    PL_FRAME_OPEN = 8, /* this one and the next three carry forwarded requests: codec/forwarded.h */
+    PL_FRAME_REQUEST = 9,
+    PL_FRAME_REPLY = 10,
+    PL_FRAME_CLOSE = 11,
+    PL_FRAME_LAST = PL_FRAME_CLOSE,
 };
 
 struct pl_frame {
@@ -38,6 +42,18 @@ void pl_frame_encode_header(const struct pl_frame *frame, char to[PL_FRAME_HEADE
 
 /** Append a whole frame. Failures show in pl_buf_status(). */
 void pl_frame_append(struct pl_buf *out, const struct pl_frame *frame);
+
+/** For a payload that is written in place: leave room for the header. Returns where the frame begins. */
+size_t pl_frame_begin(struct pl_buf *out);
+
+/**
+ * All that was appended since is the payload. PL_ELIMIT: it is too long. PL_ENOMEM. After a failure `out` is as it was before the
+ * frame began.
+ */
+int pl_frame_finish(struct pl_buf *out, size_t begun, enum pl_frame_kind kind, uint32_t request);
+
+/** Take back a frame that was begun, and a lack of memory with it. */
+void pl_frame_cancel(struct pl_buf *out, size_t begun);
 
 /**
  * Cuts a stream of bytes into frames. Only a frame that comes in several pieces is copied, once. Zeroed memory with

@@ -23,10 +23,11 @@ enum {
     PL_REFUSAL_BYTES_MAX = 1000,
 };
 
-/** What a link is for. There are two between two nodes, so that no large reply holds up a heartbeat. */
+/** What a link is for. Each use has links of its own, so that no copy and no large reply holds up a heartbeat. */
 enum pl_link_use {
     PL_LINK_CONSENSUS, /* consensus and entries */
     PL_LINK_REST,
+    PL_LINK_REQUESTS, /* what one I/O thread forwards to the leader */
     PL_LINK_USES,
 };
 

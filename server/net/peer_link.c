@@ -289,6 +289,19 @@ int pl_peer_link_flush(struct pl_peer_link *p)
     return pl_link_flush(&p->link);
 }
 
+enum { KEPT_BYTES_MAX = 256 * 1024 };
+
+int pl_peer_link_flush_frames(struct pl_peer_link *p, struct pl_buf *frames)
+{
+    if (frames->len == 0)
+        return 0;
+    pl_peer_link_send(p, pl_buf_view(frames));
+    if (frames->capacity > KEPT_BYTES_MAX)
+        pl_buf_deinit(frames);
+    pl_buf_clear(frames);
+    return pl_link_flush(&p->link);
+}
+
 size_t pl_peer_link_unsent(const struct pl_peer_link *p)
 {
     return pl_link_unsent(&p->link);
@@ -303,6 +316,46 @@ static void drained(struct pl_link *link)
 
     if (rc != 0)
         fail(p, rc, &why);
+    else if (p->options.events->drained != NULL)
+        p->options.events->drained(p);
+}
+
+/* --- moving to another loop --- */
+
+void pl_peer_link_detach(struct pl_peer_link *p)
+{
+    int fd = p->link.closing || pl_link_unsent(&p->link) > 0 ? -1 : pl_link_duplicate(&p->link);
+
+    p->detached_fd = fd > 0 ? fd : 0;
+    pl_link_close(&p->link);
+}
+
+bool pl_peer_link_take_socket(struct pl_peer_link *p, struct pl_peer_socket *out)
+{
+    *out = (struct pl_peer_socket){ .fd = p->detached_fd, .tls = p->tls };
+    return p->detached_fd != 0;
+}
+
+int pl_peer_link_adopt(struct pl_peer_link *p, const struct pl_peer_link_options *options,
+                       struct pl_peer_socket socket)
+{
+    int rc = take_socket(p, options, socket.fd);
+
+    p->open = p->greeted = p->framed = true;
+    p->tls = socket.tls;
+    if (p->tls != NULL)
+        pl_tls_move(p->tls, pl_link_out(&p->link));
+    if (rc == 0)
+        rc = pl_link_read_start(&p->link);
+    if (rc != 0)
+        pl_link_close(&p->link);
+    return rc;
+}
+
+void pl_peer_socket_close(struct pl_peer_socket socket)
+{
+    close(socket.fd);
+    pl_tls_free(socket.tls);
 }
 
 /* --- ending --- */
@@ -312,6 +365,7 @@ static void ended(struct pl_link *link, int rc)
     struct pl_peer_link *p = of_link(link);
     struct pl_reason why = { { 0 } };
 
+    p->hung_up = pl_frame_end(&p->reader, NULL) == 0;
     if (rc == 0 && !p->open)
         pl_reason_set(&why, 0,
                       "it closed the connection before it had proven that it has the cluster's secret: "
@@ -330,8 +384,10 @@ static void closed(struct pl_link *link)
 {
     struct pl_peer_link *p = of_link(link);
 
-    pl_tls_free(p->tls);
-    p->tls = NULL;
+    if (p->detached_fd == 0) {
+        pl_tls_free(p->tls);
+        p->tls = NULL;
+    }
     pl_frame_reader_deinit(&p->reader);
     pl_buf_deinit(&p->wire);
     pl_buf_deinit(&p->plain);

@@ -25,6 +25,8 @@ struct pl_peer_link_events {
     void (*ended)(struct pl_peer_link *link, const struct pl_reason *why);
     /** The last call: from now on the owner may free or reuse the memory. */
     void (*closed)(struct pl_peer_link *link);
+    /** What a flush could not send has been sent. May be NULL. */
+    void (*drained)(struct pl_peer_link *link);
 };
 
 /** Shared by all links of a loop. */
@@ -48,9 +50,11 @@ struct pl_peer_link {
     struct pl_frame_reader reader; /* its owner may change `payload_max` between two frames */
     struct pl_buf wire, plain;     /* what came while the link was held */
     uint64_t heard_ms;             /* when bytes last came, by uv_now(); at first, when it began */
+    int detached_fd;               /* 0: the connection ends with this link */
     bool dials, open, held;
     bool greeted; /* bytes came */
     bool framed;  /* and a whole frame */
+    bool hung_up; /* the other side has closed it between two frames */
 };
 
 /** Take over a socket that was accepted. On failure `fd` is closed; `closed` is called later all the same. */
@@ -69,6 +73,9 @@ void pl_peer_link_send(struct pl_peer_link *link, struct pl_bytes frames);
 /** Send what was gathered. A failure means that the connection is broken, or there was no memory: close it. */
 int pl_peer_link_flush(struct pl_peer_link *link);
 
+/** Send the frames of a turn together, as few records of TLS, and flush. `frames` is empty afterwards. */
+int pl_peer_link_flush_frames(struct pl_peer_link *link, struct pl_buf *frames);
+
 size_t pl_peer_link_unsent(const struct pl_peer_link *link);
 
 /** Read nothing more, and give no further frame, until the link goes on. May be called for each frame that comes. */
@@ -78,5 +85,25 @@ void pl_peer_link_go_on(struct pl_peer_link *link);
 
 /** Closing twice is allowed and does nothing. Unsent bytes are lost. */
 void pl_peer_link_close(struct pl_peer_link *link);
+
+/** An open connection on its way from one loop to another. */
+struct pl_peer_socket {
+    int fd;
+    struct pl_tls *tls; /* NULL: plain */
+};
+
+/**
+ * Close the link, but not its connection. Nothing may be on its way in either direction. `closed` must call
+ * pl_peer_link_take_socket(), which returns false when the connection has ended all the same.
+ */
+void pl_peer_link_detach(struct pl_peer_link *link);
+bool pl_peer_link_take_socket(struct pl_peer_link *link, struct pl_peer_socket *out);
+
+/** Go on with the connection; `opened` is not called. Takes `socket`, also on failure: then `closed` is called later. */
+int pl_peer_link_adopt(struct pl_peer_link *link, const struct pl_peer_link_options *options,
+                       struct pl_peer_socket socket);
+
+/** For one that nobody adopts. */
+void pl_peer_socket_close(struct pl_peer_socket socket);
 
 #endif

@@ -217,6 +217,11 @@ void pl_tls_free(struct pl_tls *tls)
     free(tls);
 }
 
+void pl_tls_move(struct pl_tls *tls, struct pl_buf *out)
+{
+    tls->out = out;
+}
+
 bool pl_tls_is_open(const struct pl_tls *tls)
 {
     return tls->open;

@@ -36,6 +36,9 @@ int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct 
 /** NULL is allowed. */
 void pl_tls_free(struct pl_tls *tls);
 
+/** The connection has another owner: from now on it writes to `out`. */
+void pl_tls_move(struct pl_tls *tls, struct pl_buf *out);
+
 /** Both sides have proven themselves. Only then may anything be written. */
 bool pl_tls_is_open(const struct pl_tls *tls);
 

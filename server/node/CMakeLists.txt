@@ -10,6 +10,7 @@ add_library(pl_node STATIC
   node.c
   stream_reader.c
   reload.c
+  role.c
   scripts.c
   triggers.c
   watch.c)

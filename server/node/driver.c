@@ -31,6 +31,12 @@ struct worker {
     int (*body)(struct pl_shard *shard, struct pl_reason *why);
 };
 
+/* What a reply of the leader has said. */
+struct commit {
+    uint64_t term, entry;
+    bool unseen; /* by the shard's thread */
+};
+
 struct pl_driver {
     struct pl_shard *shard;
     struct pl_driver_callbacks callbacks;
@@ -40,6 +46,7 @@ struct pl_driver {
     uint64_t stuck_ms;     /* since when a durable batch finds no memory to be applied; 0: none does */
     bool hands_over;       /* others may still take the lead: see pl_shard_leave() */
     struct pl_buf request; /* scratch */
+    struct pl_role role;   /* a member's */
     pthread_t thread;
 
     pthread_mutex_t lock;      /* of everything below */
@@ -47,8 +54,9 @@ struct pl_driver {
     struct pl_operation *inbox_first, *inbox_last;
     struct pl_driver_job *jobs_first, *jobs_last;
     struct pl_group_message *messages, **messages_end; /* of other members */
-    bool leaves;                                       /* it hands the lead to others, whenever it has it */
-    bool has_left;                                     /* or there is nobody to take it */
+    struct commit commit;
+    bool leaves;       /* it hands the lead to others, whenever it has it */
+    bool has_left;     /* or there is nobody to take it */
     bool stop;         /* for the shard's thread: end when everything is finished */
     bool workers_stop; /* after it */
     struct worker sync, checkpointer, preparer;
@@ -141,6 +149,13 @@ static uint64_t now_ms(void)
     return (uint64_t)at.tv_sec * 1000 + (uint64_t)at.tv_nsec / 1000000;
 }
 
+static void publish_role(struct pl_driver *driver)
+{
+    struct pl_shard_role role = pl_shard_role(driver->shard);
+
+    pl_role_publish(&driver->role, &role, pl_lag_ms(&driver->lag, now_ms()));
+}
+
 static void hand_out(struct pl_driver *driver)
 {
     struct pl_tables *tables = pl_shard_take_tables(driver->shard);
@@ -150,6 +165,8 @@ static void hand_out(struct pl_driver *driver)
 
     if (tables != NULL)
         driver->callbacks.tables(driver->callbacks.state, tables);
+    if (driver->member)
+        publish_role(driver);
     /* Call this before any client gets a reply that shows the failure. */
     if (rc != 0 && !driver->told_failed) {
         driver->told_failed = true;
@@ -237,7 +254,7 @@ static uint32_t tick_ms(const struct pl_driver *driver)
 /* Under the lock. A member that stops may have to wait for others, and one that does not for its own workers alone. */
 static bool may_sleep(const struct pl_driver *driver)
 {
-    if (work_waits(driver) || driver->messages != NULL)
+    if (work_waits(driver) || driver->messages != NULL || driver->commit.unseen)
         return false;
     return !driver->stop || driver->member || has_busy_worker(driver);
 }
@@ -246,6 +263,7 @@ static bool may_sleep(const struct pl_driver *driver)
 struct inbox {
     struct pl_driver_job *jobs;
     struct pl_group_message *messages;
+    struct commit commit;
     bool leaves, stop;
 };
 
@@ -268,9 +286,11 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
     driver->inbox_first = driver->inbox_last = NULL;
     *out = (struct inbox){ .jobs = driver->jobs_first,
                            .messages = driver->messages,
+                           .commit = driver->commit,
                            .leaves = driver->leaves,
                            .stop = driver->stop };
     driver->jobs_first = driver->jobs_last = NULL;
+    driver->commit.unseen = false;
     driver->messages = NULL;
     driver->messages_end = &driver->messages;
     pthread_mutex_unlock(&driver->lock);
@@ -292,6 +312,8 @@ static void receive(struct pl_driver *driver, const struct inbox *inbox)
                                    listens ? pl_shard_receive(driver->shard, message) : 0);
         message = next;
     }
+    if (listens && inbox->commit.entry > pl_role_applied(&driver->role))
+        pl_shard_learn_commit(driver->shard, inbox->commit.term, inbox->commit.entry);
 }
 
 static void run_jobs(struct pl_driver *driver, struct pl_driver_job *job)
@@ -513,6 +535,7 @@ static void free_driver(struct pl_driver *driver)
     pl_sleeper_deinit(&driver->sync.sleeper);
     pl_sleeper_deinit(&driver->checkpointer.sleeper);
     pl_sleeper_deinit(&driver->preparer.sleeper);
+    pl_role_deinit(&driver->role);
     pl_buf_deinit(&driver->request);
     free(driver);
 }
@@ -533,6 +556,7 @@ int pl_driver_start(struct pl_shard *shard, bool threads, const struct pl_driver
     driver->messages_end = &driver->messages;
     driver->stats = pl_shard_stats(shard);
     pthread_mutex_init(&driver->lock, NULL);
+    pl_role_init(&driver->role);
     pl_sleeper_init(&driver->sleeper);
     pl_sleeper_init(&driver->sync.sleeper);
     pl_sleeper_init(&driver->checkpointer.sleeper);
@@ -616,6 +640,19 @@ void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *messag
     *driver->messages_end = message;
     driver->messages_end = &message->next;
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+}
+
+void pl_driver_learn_commit(struct pl_driver *driver, uint64_t term, uint64_t entry)
+{
+    pthread_mutex_lock(&driver->lock);
+    if (entry > driver->commit.entry)
+        driver->commit = (struct commit){ .term = term, .entry = entry, .unseen = true };
+    pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+}
+
+struct pl_role *pl_driver_role(struct pl_driver *driver)
+{
+    return &driver->role;
 }
 
 void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job)

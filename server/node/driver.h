@@ -2,6 +2,7 @@
 #ifndef PL_NODE_DRIVER_H
 #define PL_NODE_DRIVER_H
 
+#include "node/role.h"
 #include "shard/shard.h"
 
 #include <pthread.h>
@@ -55,6 +56,12 @@ void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, stru
 
 /** Hand over a message of another member, until `received` gives it back. Any thread. */
 void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *message);
+
+/** See pl_shard_learn_commit(). It also holds for entries that arrive later. Any thread. */
+void pl_driver_learn_commit(struct pl_driver *driver, uint64_t term, uint64_t entry);
+
+/** A member's. Lives as long as the driver. */
+struct pl_role *pl_driver_role(struct pl_driver *driver);
 
 /**
  * Run `body` on the shard's thread, between two turns. Any thread; returns at once (without

@@ -62,9 +62,6 @@ void pl_copies_free(struct pl_copies *copies);
 /** Of the one that this node takes, and has so much of. Any thread. NULL is allowed. */
 struct pl_node_copying pl_copies_progress(struct pl_copies *copies, uint32_t percent);
 
-/** Something was refused with PL_ENOTLEADER: say where it can be done. `why` may be NULL. */
-void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why);
-
 /** Log which tables miss their modules. */
 void pl_node_warn_of_missing_modules(struct pl_node *node);
 

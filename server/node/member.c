@@ -8,6 +8,16 @@ void pl_node_receive(struct pl_node *node, struct pl_group_message *message)
     pl_driver_receive(node->driver, message);
 }
 
+struct pl_role *pl_node_role(struct pl_node *node)
+{
+    return pl_driver_role(node->driver);
+}
+
+void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry)
+{
+    pl_driver_learn_commit(node->driver, term, entry);
+}
+
 void pl_node_leave(struct pl_node *node)
 {
     pl_driver_leave(node->driver);
@@ -179,6 +189,20 @@ static bool take_votes(const struct others *others, struct pl_members *members)
     return true;
 }
 
+enum { CONNECTING_MS = 3000 }; /* a node that has just started may not have its links yet */
+
+static bool is_isolated(const struct others *others, const struct pl_members *members, uint16_t leader)
+{
+    const struct pl_node *node = others->node;
+    uint64_t open_ms = (pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1000000;
+    uint16_t self = pl_node_facts(node)->node;
+    uint32_t present = 0;
+
+    for (uint32_t i = 0; i < members->voter_count; i++)
+        present += members->voters[i] == self || is_connected(others, members->voters[i]);
+    return 2 * present <= members->voter_count && !is_connected(others, leader) && open_ms >= CONNECTING_MS;
+}
+
 static void heed_others(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct others *others = pl_container_of(job, struct others, job);
@@ -187,6 +211,8 @@ static void heed_others(struct pl_shard *shard, struct pl_driver_job *job)
     pthread_mutex_lock(&others->node->lock);
     others->node->members = members;
     pthread_mutex_unlock(&others->node->lock);
+    pl_role_set_isolated(pl_node_role(others->node),
+                         is_isolated(others, &members, pl_shard_role(shard).leader));
     if (pl_shard_stats(shard).leads && members.old_voter_count == 0 &&
         (replace(shard, others, &members) || take_in(others, &members) ||
          give_votes(shard, others, &members) || take_votes(others, &members)))

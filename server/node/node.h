@@ -77,6 +77,15 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
  */
 void pl_node_receive(struct pl_node *node, struct pl_group_message *message);
 
+/** A member's, as long as the node is open. */
+struct pl_role *pl_node_role(struct pl_node *node);
+
+/** A node in `term` knows that the log is committed up to `entry`: apply it here as soon as it is stored. Any thread. */
+void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry);
+
+/** The sentence of PL_ENOTLEADER: who leads, or who is missing. `why` may be NULL. Any thread. */
+void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why);
+
 /** What node `from` has sent with `ask_copy` or `send_copy`; copied. Any thread, and not after pl_node_close() has begun. */
 void pl_node_answer_copy(struct pl_node *node, uint16_t from, struct pl_bytes request);
 void pl_node_take_copy(struct pl_node *node, uint16_t from, struct pl_bytes answer);

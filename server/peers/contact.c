@@ -65,6 +65,19 @@ void pl_contact_dial(struct pl_peer_node *node, enum pl_link_use use, const stru
         node->dialled[use] = NULL;
 }
 
+void pl_contact_dial_for_requests(struct pl_peers *peers, uint32_t origin, const struct sockaddr *to)
+{
+    struct pl_peer_link_options options = options_of(peers);
+    struct pl_contact *contact = new_contact(peers);
+
+    if (contact == NULL)
+        return;
+    contact->use = PL_LINK_REQUESTS;
+    contact->origin = origin;
+    contact->quiet = true; /* the links that are kept tell of a node that is lost */
+    (void)pl_peer_link_dial(&contact->link, &options, to);
+}
+
 static void note_remote(struct pl_contact *contact)
 {
     struct pl_remote remote;
@@ -92,10 +105,8 @@ void pl_contact_accept(struct pl_peers *peers, int fd)
 
 struct pl_buf *pl_contact_begin(struct pl_peers *peers)
 {
-    static const char header[PL_FRAME_HEADER_BYTES];
-
     pl_buf_clear(&peers->frame);
-    pl_buf_append(&peers->frame, header, sizeof header);
+    pl_frame_begin(&peers->frame);
     return &peers->frame;
 }
 
@@ -103,12 +114,9 @@ struct pl_buf *pl_contact_begin(struct pl_peers *peers)
 void pl_contact_send(struct pl_contact *contact, enum pl_frame_kind kind)
 {
     struct pl_buf *out = &contact->peers->frame;
-    struct pl_frame frame = { .kind = kind };
 
-    if (pl_buf_status(out) != 0)
+    if (pl_frame_finish(out, 0, kind, 0) != 0)
         return;
-    frame.payload = pl_bytes(out->data + PL_FRAME_HEADER_BYTES, out->len - PL_FRAME_HEADER_BYTES);
-    pl_frame_encode_header(&frame, out->data);
     pl_peer_link_send(&contact->link, pl_buf_view(out));
     contact->spoke_ms = uv_now(&contact->peers->uv);
 }
@@ -152,7 +160,10 @@ static void settle(struct pl_contact *contact)
     if (!contact->link.dials)
         say_hello(contact);
     contact->link.reader.payload_max = PL_FRAME_PAYLOAD_MAX;
-    pl_peer_node_settle(contact);
+    if (contact->use == PL_LINK_REQUESTS)
+        pl_peer_link_detach(&contact->link);
+    else
+        pl_peer_node_settle(contact);
 }
 
 /* Who dials itself finds that out by the answer, and forgets the address. */
@@ -179,6 +190,8 @@ static void hear_hello(struct pl_contact *contact, struct pl_bytes payload)
         contact->use = contact->hello.use;
     if (rc == 0)
         rc = pl_peer_node_judge(contact, &why);
+    if (rc == 0 && contact->use == PL_LINK_REQUESTS)
+        rc = pl_request_link_judge(contact, &why);
     if (rc == 0)
         settle(contact);
     else
@@ -314,6 +327,11 @@ static void hear_post(struct pl_contact *contact, const struct pl_frame *frame)
     uv_mutex_unlock(&peers->inbox_lock);
 }
 
+static bool is_post(const struct pl_frame *frame)
+{
+    return frame->kind == PL_FRAME_COPY_REQUEST || frame->kind == PL_FRAME_COPY_ANSWER;
+}
+
 static bool is_for(const struct pl_contact *contact, enum pl_link_use use)
 {
     return contact->settled && contact->use == use;
@@ -332,7 +350,7 @@ static void received(struct pl_peer_link *link, const struct pl_frame *frame)
         hear_message(contact, frame);
     } else if (frame->kind == PL_FRAME_NEIGHBOUR && is_for(contact, PL_LINK_REST)) {
         hear_neighbour(contact, frame->payload);
-    } else if (frame->kind > PL_FRAME_NEIGHBOUR && is_for(contact, PL_LINK_REST)) {
+    } else if (is_post(frame) && is_for(contact, PL_LINK_REST)) {
         hear_post(contact, frame);
     } else if (frame->kind != PL_FRAME_ALIVE || !contact->greeted) {
         pl_reason_set(&why, 0, "it sends a frame of kind %d out of turn", frame->kind);
@@ -359,6 +377,7 @@ static void closed(struct pl_peer_link *link)
 {
     struct pl_contact *contact = of_link(link);
 
+    pl_request_link_hand_over(contact);
     *contact->at = contact->next;
     if (contact->next != NULL)
         contact->next->at = contact->at;

@@ -11,16 +11,20 @@
 /**
  * What the files of this folder share, and nobody else sees:
  *
- *     peers.c    the thread, and the way from and to others
- *     node.c     the table of other nodes: who may connect, which links count, who is dialled when
- *     contact.c  one connection: HELLO, then frames
- *     lookup.c   the addresses of a host
+ *     peers.c         the thread, and the way from and to others
+ *     node.c          the table of other nodes: who may connect, which links count, who is dialled when
+ *     contact.c       one connection: HELLO, then frames
+ *     request_link.c  links for forwarded requests, until they are handed over
+ *     lookup.c        the addresses of a host
  *
  * All but the mailbox and the atomics belongs to the peers thread.
  */
 
 /** While so much was received and not given back, nothing more is read. */
 #define PL_PEERS_LENT_BYTES_MAX ((size_t)64 << 20)
+
+/** The uses whose links stay on this thread: one of each leads to every node. */
+enum { PL_LINKS_KEPT = PL_LINK_REQUESTS };
 
 /** One connection. It frees itself when it is closed. */
 struct pl_contact {
@@ -29,10 +33,11 @@ struct pl_contact {
     struct pl_contact *next, **at; /* all of them */
     struct pl_peer_node *node;     /* whom it dials, or who has come; NULL: nobody knows yet */
     enum pl_link_use use;
-    bool greeted; /* the other side has said HELLO */
-    bool settled; /* both have, and each may send messages */
-    bool quiet;   /* its end is nothing to log */
-    bool refused; /* one side has said why it ends */
+    uint32_t origin; /* of a link for requests that was dialled here */
+    bool greeted;    /* the other side has said HELLO */
+    bool settled;    /* both have, and each may send messages */
+    bool quiet;      /* its end is nothing to log */
+    bool refused;    /* one side has said why it ends */
     uint64_t began_ms, spoke_ms;
     struct pl_consensus_message beat; /* the last heartbeat of a leader there; no term: there was none */
     uint64_t beat_ms;                 /* when a message was delivered last */
@@ -46,8 +51,8 @@ struct pl_peer_node {
     struct pl_peers *peers;
     bool used;
     struct pl_peer_status status;
-    struct pl_contact *links[PL_LINK_USES]; /* those that count */
-    struct pl_contact *dialled[PL_LINK_USES];
+    struct pl_contact *links[PL_LINKS_KEPT]; /* those that count */
+    struct pl_contact *dialled[PL_LINKS_KEPT];
     uint64_t begun_ms, heard_ms; /* 0: never */
     struct pl_reason refused;    /* why this run of it is, since `refused_ms`; empty: it is not */
     uint64_t refused_run, refused_ms;
@@ -64,9 +69,10 @@ struct pl_peer_node {
 /** What another thread wants. */
 struct pl_peers_order {
     struct pl_peers_order *next;
-    enum { PL_ORDER_DIAL, PL_ORDER_FORGET, PL_ORDER_REFUSE, PL_ORDER_POST } what;
+    enum { PL_ORDER_DIAL, PL_ORDER_DIAL_FOR_REQUESTS, PL_ORDER_FORGET, PL_ORDER_REFUSE, PL_ORDER_POST } what;
     struct pl_address address;
     uint16_t node;
+    uint32_t origin;
     enum pl_frame_kind kind;
     struct pl_buf payload;
 };
@@ -84,6 +90,8 @@ struct pl_peers {
     struct pl_tls_keys *keys; /* NULL: plain, and on this machine alone */
     struct pl_contact *contacts;
     struct pl_peer_node nodes[PL_PEERS_MAX];
+    struct pl_wanted_link *wanted;
+    uint32_t request_link_attempts;
     struct pl_buf frame;      /* scratch for one that is sent */
     struct pl_reason refused; /* what was logged last of somebody refused, and when */
     uint64_t refused_ms;
@@ -113,6 +121,7 @@ void pl_peers_note_beat(struct pl_consensus_message *beat, const struct pl_conse
 
 /** Dial `node`, for links of this use. Nothing when there is no memory: it is tried again. */
 void pl_contact_dial(struct pl_peer_node *node, enum pl_link_use use, const struct sockaddr *to);
+void pl_contact_dial_for_requests(struct pl_peers *peers, uint32_t origin, const struct sockaddr *to);
 void pl_contact_accept(struct pl_peers *peers, int fd);
 /** Close it because of what `why` says. */
 void pl_contact_end(struct pl_contact *contact, const struct pl_reason *why);
@@ -148,5 +157,20 @@ void pl_peer_node_settle(struct pl_contact *contact);
 /** The connection has ended, or was never made. */
 void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why);
 void pl_peer_node_tick(struct pl_peer_node *node, uint64_t now_ms);
+/** A host may have several addresses: each attempt takes the next. */
+const struct sockaddr *pl_peer_node_choose_address(const struct addrinfo *found, uint32_t attempt);
+/** Another machine is dialled only with a secret. */
+bool pl_peer_node_may_dial(const struct pl_peers *peers, const struct sockaddr *to);
+
+/* --- request_link.c --- */
+
+/** Nothing when the node is not connected, or there is no memory. */
+void pl_request_link_want(struct pl_peers *peers, uint16_t number, uint32_t origin);
+/** Dial those whose hosts are looked up. When the thread stops, it drops all. */
+void pl_request_link_dial_wanted(struct pl_peers *peers);
+/** As pl_peer_node_judge(). */
+int pl_request_link_judge(const struct pl_contact *contact, struct pl_reason *why);
+/** The contact's link is closed: if it was detached, its connection goes to whoever serves requests. */
+void pl_request_link_hand_over(struct pl_contact *contact);
 
 #endif

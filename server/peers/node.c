@@ -136,7 +136,7 @@ static void close_quietly(struct pl_contact *contact)
 
 static void close_links(struct pl_peer_node *node)
 {
-    for (int use = 0; use < PL_LINK_USES; use++) {
+    for (int use = 0; use < PL_LINKS_KEPT; use++) {
         close_quietly(node->links[use]);
         close_quietly(node->dialled[use]);
         node->links[use] = node->dialled[use] = NULL;
@@ -444,6 +444,11 @@ static bool is_loopback(const struct sockaddr *address)
     return address->sa_family == AF_INET6 && IN6_IS_ADDR_LOOPBACK(six);
 }
 
+bool pl_peer_node_may_dial(const struct pl_peers *peers, const struct sockaddr *to)
+{
+    return peers->keys != NULL || is_loopback(to);
+}
+
 static void cannot_dial(struct pl_peer_node *node, const char *sentence)
 {
     char text[PL_ADDRESS_TEXT_MAX];
@@ -455,8 +460,7 @@ static void cannot_dial(struct pl_peer_node *node, const char *sentence)
     pl_log(node->peers->options.logger, PL_LOG_WARN, "cannot reach a node", "%s: %s", text, sentence);
 }
 
-/* A host may have several addresses: each attempt takes the next. */
-static const struct sockaddr *choose_address(const struct addrinfo *found, uint32_t attempt)
+const struct sockaddr *pl_peer_node_choose_address(const struct addrinfo *found, uint32_t attempt)
 {
     const struct addrinfo *at = found;
 
@@ -472,11 +476,11 @@ static bool lacks(const struct pl_peer_node *node, int use)
 
 static void dial_at(struct pl_peer_node *node, const struct sockaddr *to)
 {
-    if (node->peers->keys == NULL && !is_loopback(to)) {
+    if (!pl_peer_node_may_dial(node->peers, to)) {
         cannot_dial(node, "it is on another machine, and that takes a cluster secret");
         return;
     }
-    for (int use = 0; use < PL_LINK_USES; use++)
+    for (int use = 0; use < PL_LINKS_KEPT; use++)
         if (lacks(node, use))
             pl_contact_dial(node, (enum pl_link_use)use, to);
 }
@@ -489,7 +493,7 @@ static void dial_when_looked_up(struct pl_peer_node *node)
     if (node->lookup == NULL || !pl_lookup_has_ended(node->lookup, &found))
         return;
     if (found != NULL)
-        dial_at(node, choose_address(found, node->attempts));
+        dial_at(node, pl_peer_node_choose_address(found, node->attempts));
     else
         cannot_dial(node, "the host is not known");
     pl_lookup_free(node->lookup);
@@ -524,7 +528,7 @@ void pl_peer_node_tick(struct pl_peer_node *node, uint64_t now_ms)
     bool busy = node->lookup != NULL || node->dialled[PL_LINK_CONSENSUS] != NULL ||
                 node->dialled[PL_LINK_REST] != NULL;
 
-    for (int use = 0; use < PL_LINK_USES; use++)
+    for (int use = 0; use < PL_LINKS_KEPT; use++)
         if (node->links[use] != NULL && node->links[use]->link.heard_ms > node->heard_ms)
             node->heard_ms = node->links[use]->link.heard_ms;
     dial_when_looked_up(node);

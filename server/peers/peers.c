@@ -224,6 +224,13 @@ int pl_peers_dial(struct pl_peers *peers, const struct pl_address *address)
     return give_order(peers, &(struct pl_peers_order){ .what = PL_ORDER_DIAL, .address = *address });
 }
 
+void pl_peers_dial_for_requests(struct pl_peers *peers, uint16_t node, uint32_t origin)
+{
+    struct pl_peers_order order = { .what = PL_ORDER_DIAL_FOR_REQUESTS, .node = node, .origin = origin };
+
+    (void)give_order(peers, &order);
+}
+
 int pl_peers_forget(struct pl_peers *peers, uint16_t node)
 {
     return give_order(peers, &(struct pl_peers_order){ .what = PL_ORDER_FORGET, .node = node });
@@ -409,6 +416,8 @@ static void obey(struct pl_peers *peers, struct pl_peers_order *first)
         first = order->next;
         if (order->what == PL_ORDER_DIAL)
             pl_peer_node_dial(peers, &order->address);
+        else if (order->what == PL_ORDER_DIAL_FOR_REQUESTS)
+            pl_request_link_want(peers, order->node, order->origin);
         else if (order->what == PL_ORDER_FORGET)
             pl_peer_node_forget(peers, order->node);
         else if (order->what == PL_ORDER_REFUSE)
@@ -440,6 +449,7 @@ static void begin_stop(struct pl_peers *peers)
         pl_peer_link_close(&contact->link);
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + PL_PEERS_MAX; node++)
         pl_lookup_free(node->lookup); /* which may go on by itself */
+    pl_request_link_dial_wanted(peers);
     close_handles(peers);
 }
 
@@ -525,6 +535,7 @@ static void ticked(uv_timer_t *timer)
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + PL_PEERS_MAX; node++)
         if (node->used)
             pl_peer_node_tick(node, now_ms);
+    pl_request_link_dial_wanted(peers);
     repeat_beats(peers);
     flush_all(peers);
     show(peers);

@@ -7,6 +7,7 @@
 #include "net/address.h"
 #include "net/frame.h"
 #include "net/hello.h"
+#include "net/peer_link.h"
 #include "net/secret.h"
 #include "replica/group.h"
 
@@ -23,7 +24,7 @@ struct pl_peers;
 
 enum { PL_PEERS_MAX = 16 }; /* other nodes that are known at a time */
 
-/** Called on the peers thread, which serves all links: they must return soon. `met` and `posted` may be NULL. */
+/** Called on the peers thread, which serves all links: they must return soon. All but `received` may be NULL. */
 struct pl_peers_events {
     /**
      * A message for the shard. Give it back with pl_peers_take_back() when the shard has received it. While more than 64 MiB are
@@ -37,6 +38,11 @@ struct pl_peers_events {
     void (*met)(void *state, const struct pl_hello *hello);
     /** What another node has posted. `payload` is good until this returns. */
     void (*posted)(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload);
+    /**
+     * A connection for forwarded requests, which is the callee's now, and must end before pl_peers_stop(). `origin` is that of
+     * pl_peers_dial_for_requests(); 0: the other node has dialled.
+     */
+    void (*linked)(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket);
     void *state;
 };
 
@@ -58,7 +64,7 @@ struct pl_peers_options {
 int pl_peers_start(const struct pl_peers_options *options, struct pl_peers **out, struct pl_reason *why);
 
 /**
- * Whether `received` and `posted` may be called: at first not, and not any more when this returns after false. What comes
+ * Whether `received`, `posted` and `linked` may be called: at first not, and not any more when this returns after false. What comes
  * meanwhile is lost. So the links can be there before the shard is, and after it.
  */
 void pl_peers_open_inbox(struct pl_peers *peers, bool open);
@@ -78,6 +84,9 @@ const struct pl_address *pl_peers_address(const struct pl_peers *peers);
  * logged. Nodes tell each other whom they are connected with, so one address of a cluster is enough. PL_ENOMEM.
  */
 int pl_peers_dial(struct pl_peers *peers, const struct pl_address *address);
+
+/** Make one more connection to a node that is connected, for `linked`. Nobody is told when that fails: ask again. */
+void pl_peers_dial_for_requests(struct pl_peers *peers, uint16_t node, uint32_t origin);
 
 /** Close the links to a node, and dial it no more. It is heard again when it comes by itself. PL_ENOMEM. */
 int pl_peers_forget(struct pl_peers *peers, uint16_t node);

@@ -424,10 +424,10 @@ static bool misses_something(const struct pl_operation *op)
 
 bool pl_router_run(struct pl_router *router, struct pl_operation *op)
 {
-    bool leads = router->options.lease == NULL || pl_lease_epoch(router->options.lease) != 0;
+    uint64_t epoch = begin_to_read(router);
     bool complete = run(router, op);
 
-    if (complete && !leads && op->reply.rc != 0 && misses_something(op))
+    if (complete && op->reply.rc != 0 && misses_something(op) && !is_newest(router, epoch))
         refuse_without_lead(router, op);
     return complete;
 }
@@ -464,8 +464,20 @@ static void add_up(struct pl_operation *batch, struct pl_operation *child)
     pl_capacity_add(&batch->reply.capacity, &child->reply.capacity);
     if (child->reply.rc == 0)
         batch->reply.count++;
-    else if (batch->reply.rc == 0)
+    else if (batch->reply.rc == 0 || batch->reply.rc == PL_ENOTLEADER)
         adopt_failure(batch, child);
+}
+
+/* PL_ENOTLEADER says that nothing was done. When the lead was lost halfway, the rest is unprocessed instead. */
+static void leave_rest_to_next_leader(struct pl_operation *batch)
+{
+    if (batch->reply.rc != PL_ENOTLEADER || batch->reply.count == 0)
+        return;
+    batch->reply.rc = 0;
+    batch->reply.why = NULL;
+    for (uint32_t i = 0; i < batch->child_count; i++)
+        if (batch->children[i].reply.rc == PL_ENOTLEADER)
+            leave_out(batch, &batch->children[i]);
 }
 
 /* A transaction comes back with its children, a batch's child by itself. */
@@ -494,6 +506,7 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
     add_up(batch, op);
     if (--batch->pending > 0)
         return;
+    leave_rest_to_next_leader(batch);
     fail_if_all_left_out(batch);
     tell_what_was_done(batch);
     batch->done(batch);

@@ -456,6 +456,24 @@ bool pl_shard_leave(struct pl_shard *shard)
     return true;
 }
 
+struct pl_shard_role pl_shard_role(const struct pl_shard *shard)
+{
+    return (struct pl_shard_role){ .term = pl_group_term(shard->group),
+                                   .leader = pl_group_leader(shard->group),
+                                   .lead_term = pl_lease_epoch(&shard->lease),
+                                   .applied_entry = shard->applied_entry,
+                                   .whole = !shard->copy.under_way };
+}
+
+/* The leader of an earlier term may have other entries there. */
+void pl_shard_learn_commit(struct pl_shard *shard, uint64_t term, uint64_t entry)
+{
+    bool follows = pl_group_leader(shard->group) != pl_datadir_facts(shard->options.dir)->node;
+
+    if (shard->failed == 0 && follows && pl_group_term(shard->group) >= term)
+        pl_group_learn_commit(shard->group, entry);
+}
+
 uint64_t pl_shard_beat(const struct pl_shard *shard)
 {
     bool hands_over = pl_group_lease_ns(shard->group) == 0;

@@ -195,6 +195,19 @@ bool pl_shard_give_lead(struct pl_shard *shard, uint16_t node);
  */
 bool pl_shard_leave(struct pl_shard *shard);
 
+/** What decides where a client's request can be answered. */
+struct pl_shard_role {
+    uint64_t term;
+    uint16_t leader;    /* in that term; 0: none is known */
+    uint64_t lead_term; /* in which this node judges, and reads under its lease; 0: it does not */
+    uint64_t applied_entry;
+    bool whole; /* false: its state is still copied */
+};
+struct pl_shard_role pl_shard_role(const struct pl_shard *shard);
+
+/** A node in `term` knows that the log is committed up to `entry`: a follower need not wait for a heartbeat to apply it. */
+void pl_shard_learn_commit(struct pl_shard *shard, uint64_t term, uint64_t entry);
+
 /** The term in which this node leads, and does not hand over: it may tell the others that it is alive. 0: it must not. */
 uint64_t pl_shard_beat(const struct pl_shard *shard);
 

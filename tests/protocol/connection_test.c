@@ -24,20 +24,6 @@ static void requests_are_answered_in_their_order(void)
     stage_close(&stage);
 }
 
-static void a_refusal_says_which_node_leads(void)
-{
-    struct stage stage;
-    int fd;
-
-    stage_open(&stage, 0, 0);
-    fd = stage_client(&stage);
-    say(fd, "PUT Elsewhere {\"id\":1}\n#a GET Elsewhere {\"id\":1} CONSISTENT\nPING\n");
-    hear(fd, "ERR NotLeaderException 10.0.0.1:7890 leads: send it there\n"
-             "#a ERR NotLeaderException 10.0.0.1:7890 leads: send it there\nOK\n");
-    close(fd);
-    stage_close(&stage);
-}
-
 static void a_read_waits_for_the_writes_before_it_and_a_tag_does_not(void)
 {
     struct stage stage;
@@ -730,7 +716,6 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
     RUN(requests_are_answered_in_their_order);
     RUN(a_pipeline_behaves_as_if_each_request_waited_for_the_one_before);
-    RUN(a_refusal_says_which_node_leads);
     RUN(a_read_waits_for_the_writes_before_it_and_a_tag_does_not);
     RUN(batches_that_write_travel_with_other_writes);
     RUN(a_wrong_request_costs_nothing_else);

@@ -34,27 +34,6 @@ static void a_call_is_answered_and_the_connection_goes_on(void)
     stage_close(&stage);
 }
 
-/* SDKs repeat it over a new connection, which may be one to the node that leads. */
-static void where_another_node_leads_the_service_is_unavailable(void)
-{
-    struct stage stage;
-    struct heard heard;
-    int fd;
-
-    stage_open(&stage);
-    fd = stage_client(&stage);
-    say_call(fd, "PutItem", "{\"TableName\":\"Elsewhere\",\"Item\":{\"id\":{\"N\":\"1\"}}}");
-    hear_reply(fd, &heard, true);
-    CHECK(heard.status == 503 && heard_is(&heard, "Connection", "close"));
-    CHECK_MSG(strstr(heard.body,
-                     "#ServiceUnavailable\",\"message\":\"10.0.0.1:7890 leads: send it there\"") != NULL,
-              "%s", heard.body);
-    free(heard.body);
-    hear_end(fd);
-    close(fd);
-    stage_close(&stage);
-}
-
 static void the_answer_is_of_the_type_of_the_question(void)
 {
     static const char head[] =
@@ -850,7 +829,6 @@ int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
     RUN(a_call_is_answered_and_the_connection_goes_on);
-    RUN(where_another_node_leads_the_service_is_unavailable);
     RUN(the_answer_is_of_the_type_of_the_question);
     RUN(no_two_replies_have_one_id);
     RUN(the_server_says_that_it_is_healthy);

@@ -108,7 +108,7 @@ static void check_broken(struct pl_bytes bytes, const char *sentence)
 static void what_is_no_hello_is_refused_with_a_sentence(void)
 {
     static const char *const fields[] = {
-        "\x01\x01\0\x02", /* a link for nothing known */
+        "\x01\x01\0\x03", /* a link for nothing known */
         "\x02\x01\0\0",   /* an id of one byte */
         "\x04\x01\0\0",   /* a number that is too short */
         "\x07\x01\0\n",   /* a name of two lines */

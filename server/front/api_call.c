@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT */
+#include "front/api_call.h"
+
+static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
+{
+    return (struct pl_dynamo_context){
+        .tables = pl_router_tables(call->loop->router),
+        .region = call->asked.region,
+        .account = call->asked.account,
+        .endpoint = endpoint,
+        .now_ms = pl_clock_wall_ms(&call->clock),
+        .partition_count = pl_node_partition_count(call->loop->options.node),
+        .table_delay_ms = call->asked.table_delay_ms,
+    };
+}
+
+/* --- in a cluster --- */
+
+static bool is_named_as_read(struct pl_bytes target)
+{
+    static const char *const names[] = { ".Get",         ".Query",    ".Scan", ".BatchGet",
+                                         ".TransactGet", ".Describe", ".List" };
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (memmem(target.data, target.len, names[i], strlen(names[i])) != NULL)
+            return true;
+    return false;
+}
+
+/* Of PartiQL and transactions only the operation tells. A call that changes a table may describe it first. */
+enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call)
+{
+    if (call->dynamo.step > 0 && call->dynamo.op.name != PL_OP_DESCRIBE)
+        return pl_forward_kind_of(&call->dynamo.op);
+    return is_named_as_read(call->asked.head) ? PL_FORWARD_READ : PL_FORWARD_WRITE;
+}
+
+/* The codec goes by this node's tables, and the leader's may be newer. So a follower keeps only answers to reads that it has done. */
+static bool is_for_leader(const struct pl_api_call *call)
+{
+    const struct pl_role *role = call->loop->role;
+    const struct pl_dynamo_request *dynamo = &call->dynamo;
+
+    if (role == NULL || pl_role_lead_term(role) != 0 || call->outcome != PL_OUTCOME_UNCHANGED ||
+        dynamo->input == NULL)
+        return false;
+    if (dynamo->status != 200)
+        return dynamo->op.reply.rc != PL_ETHROUGHPUT && !pl_role_is_isolated(role);
+    return pl_api_call_kind(call) != PL_FORWARD_READ || (dynamo->step == 0 && !pl_role_serves_reads(role));
+}
+
+/* --- running --- */
+
+/* A call travels whole. Once a part of it is written, a refusal is the failure of the next part alone. */
+static enum pl_dynamo_step advance(struct pl_api_call *call)
+{
+    enum pl_outcome outcome =
+        call->loop->role == NULL ? PL_OUTCOME_UNCHANGED : pl_outcome_of(&call->dynamo.op);
+    struct pl_dynamo_context context;
+
+    if (outcome == PL_OUTCOME_REFUSED && call->outcome == PL_OUTCOME_UNCHANGED) {
+        call->outcome = PL_OUTCOME_REFUSED;
+        return PL_DYNAMO_ANSWERED;
+    }
+    if (outcome > call->outcome)
+        call->outcome = outcome;
+    context = context_of(call, pl_bytes(NULL, 0));
+    return pl_dynamo_advance(&call->dynamo, &context);
+}
+
+/* Run the call's operations. Those that do not end at once continue in done(). */
+static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
+{
+    struct pl_operation *op = &call->dynamo.op;
+
+    for (; step == PL_DYNAMO_RUN; step = advance(call)) {
+        op->asked.deferrable = call->deferrable;
+        if (pl_forwarder_takes(call->loop->role, op))
+            pl_operation_fail(op, PL_ENOTLEADER, NULL);
+        else if (!pl_router_run(call->loop->router, op))
+            return;
+    }
+    if (is_for_leader(call))
+        call->outcome = PL_OUTCOME_REFUSED;
+    call->done(call);
+}
+
+static void done(struct pl_operation *op)
+{
+    struct pl_api_call *call = op->owner;
+
+    call->loop->touched = true;
+    go_on(call, advance(call));
+}
+
+void pl_api_call_run(struct pl_api_call *call)
+{
+    struct pl_dynamo_context context = context_of(call, call->asked.host);
+
+    call->outcome = PL_OUTCOME_UNCHANGED;
+    call->dynamo.op.done = done;
+    call->dynamo.op.owner = call;
+    go_on(call, pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context));
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_API_CALL_H
+#define PL_FRONT_API_CALL_H
+
+#include "codec/dynamo/dynamo.h"
+#include "front/loop.h"
+
+/** One call of DynamoDB's API whose signature is good, from its target and body to its answer. A client has sent it, or a node. */
+struct pl_api_call {
+    /* The owner sets these. Views are lent until `done`; outside a cluster `head` and `host` only while the call begins. */
+    struct pl_loop *loop;
+    struct pl_forwarded_request asked;
+    struct pl_clock clock;
+    bool deferrable; /* a GetItem may wait for the end of the turn */
+    /** `dynamo` has status and body, unless `outcome` is PL_OUTCOME_REFUSED: then the call is the leader's to answer. */
+    void (*done)(struct pl_api_call *call);
+
+    enum pl_outcome outcome;
+    struct pl_dynamo_request dynamo; /* fresh, or reset */
+};
+
+/** `done` is called exactly once: now, or when the call's operations are back. */
+void pl_api_call_run(struct pl_api_call *call);
+
+/** Of one that was refused. */
+enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call);
+
+#endif
