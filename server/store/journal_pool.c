@@ -154,13 +154,16 @@ static bool take(struct pl_journal_pool *pool, uint64_t record_bytes, struct pl_
 int pl_journal_pool_take(struct pl_journal_pool *pool, uint64_t record_bytes,
                          struct pl_journal_segment *spare, struct pl_reason *why)
 {
-    while (!take(pool, record_bytes, spare)) {
-        int rc = pl_journal_pool_make(pool, record_bytes, false, why);
+    int rc = 0;
 
-        if (rc != 0)
-            return rc;
-    }
-    return 0;
+    if (take(pool, record_bytes, spare))
+        return 0;
+    /* The worker may be making one: then that is waited for, and no second one is made. */
+    pthread_mutex_lock(&pool->making);
+    while (rc == 0 && !take(pool, record_bytes, spare))
+        rc = make_or_note(pool, record_bytes, false, why);
+    pthread_mutex_unlock(&pool->making);
+    return rc;
 }
 
 uint64_t pl_journal_pool_room(struct pl_journal_pool *pool)
