@@ -6,6 +6,9 @@ enum {
     ANSWER_BYTES = 32,
     RECORD_BYTES = 6,
     PAGE_BYTES_MAX = 8 << 20,
+    CHECKPOINT_BYTES_MIN = 2 << 20,
+    CHECKPOINT_BYTES_MAX = 32 << 20,
+    CHECKPOINT_DIVISOR = 16,
     DELETES_MAX = 20000, /* for one page: they take memory, and time */
 };
 
@@ -236,6 +239,15 @@ static int remember(struct pl_copy *copy, struct pl_bytes last)
     return 0;
 }
 
+size_t pl_copy_checkpoint_bytes(const struct pl_copy *copy)
+{
+    uint64_t bytes = copy->taken_bytes / CHECKPOINT_DIVISOR;
+
+    if (copy->has_pages || bytes > CHECKPOINT_BYTES_MAX)
+        return CHECKPOINT_BYTES_MAX;
+    return bytes < CHECKPOINT_BYTES_MIN ? CHECKPOINT_BYTES_MIN : (size_t)bytes;
+}
+
 int pl_copy_put_page(struct pl_copy *copy, struct pl_state *state, struct pl_snapshot *snapshot,
                      const struct pl_copy_answer *page, pl_copy_own_fn is_own)
 {
@@ -243,6 +255,7 @@ int pl_copy_put_page(struct pl_copy *copy, struct pl_state *state, struct pl_sna
     bool whole;
     int rc;
 
+    copy->taken_bytes += page->records.len;
     if (page->index > copy->whole_at)
         copy->whole_at = page->index;
     merge.last = pl_buf_view(&copy->after);

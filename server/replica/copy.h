@@ -68,10 +68,17 @@ void pl_copy_stamp(struct pl_buf *answer, uint32_t partition_count, uint64_t ter
 struct pl_copy {
     bool under_way; /* the state is not whole: it may show a part of a transaction, or less */
     bool has_heads;
-    bool has_pages;      /* all of them */
-    uint64_t whole_at;   /* the newest entry that any page may show */
-    struct pl_buf after; /* the last key that was copied; empty: none */
+    bool has_pages;       /* all of them */
+    uint64_t whole_at;    /* the newest entry that any page may show */
+    struct pl_buf after;  /* the last key that was copied; empty: none */
+    uint64_t taken_bytes; /* since this process began with it; not kept */
 };
+
+/**
+ * So many bytes are worth a checkpoint, and no more are taken while one is written. What has none is copied again after a
+ * crash: a few MiB, or an eighth of what came since the last start.
+ */
+size_t pl_copy_checkpoint_bytes(const struct pl_copy *copy);
 
 /** Does it go on where the copy stands, with keys that grow? */
 bool pl_copy_is_page(const struct pl_copy *copy, const struct pl_copy_answer *page, pl_copy_own_fn is_own);

@@ -245,6 +245,81 @@ int pl_group_repeat_vote(struct pl_group *group, struct pl_reason *why)
     return group->consensus == NULL ? 0 : write_vote(group, PL_JOURNAL_SHRINK, why);
 }
 
+/* ---- the disks of followers ------------------------------------------------------------------------- */
+
+void pl_group_set_applied(struct pl_group *group, uint64_t index)
+{
+    group->applied = index;
+}
+
+void pl_group_set_full(struct pl_group *group, bool full)
+{
+    group->full = full;
+}
+
+static bool carries_report(const struct pl_consensus_message *head)
+{
+    return head->kind == PL_CONSENSUS_APPEND_REPLY && head->granted;
+}
+
+static void add_report(const struct pl_group *group, struct pl_group_message *message)
+{
+    uint64_t stored = pl_group_position(group, message->consensus.stored);
+    uint64_t applied = pl_group_position(group, group->applied);
+
+    message->consensus.last = stored > applied ? stored - applied : 0;
+    message->full = group->full;
+}
+
+static const struct pl_members *newest_members(const struct pl_group *group)
+{
+    return pl_consensus_members(group->consensus, pl_consensus_last(group->consensus));
+}
+
+static void take_report(struct pl_group *group, uint64_t now_ns, const struct pl_group_message *message)
+{
+    const struct pl_consensus_message *head = &message->consensus;
+    const struct pl_members *members = newest_members(group);
+    struct pl_follower_report report = { .node = head->from,
+                                         .copying = head->copying,
+                                         .full = message->full,
+                                         .stored = pl_group_position(group, head->stored),
+                                         .unapplied_bytes = head->last };
+
+    if (head->term != group->lead_term || head->stored + 1 < group->entries.first)
+        return;
+    for (uint32_t i = 0; i < members->voter_count; i++)
+        report.votes = report.votes || members->voters[i] == head->from;
+    pl_followers_hear(&group->followers, now_ns, &report, pl_journal_end(group->journal));
+}
+
+bool pl_group_is_throttled(const struct pl_group *group)
+{
+    return pl_followers_throttle(&group->followers, pl_journal_end(group->journal));
+}
+
+static bool is_majority(const struct pl_group *group, uint32_t voters)
+{
+    return 2 * voters > newest_members(group)->voter_count;
+}
+
+bool pl_group_majority_is_full(const struct pl_group *group, uint64_t now_ns)
+{
+    struct pl_followers_room room = pl_followers_room(&group->followers, now_ns);
+
+    return room.without > 0 && !is_majority(group, room.with + !group->full);
+}
+
+/* A leader without room hands over, if the others can go on without it. */
+static void heed_followers(struct pl_group *group, uint64_t now_ns)
+{
+    struct pl_followers_room room = pl_followers_room(&group->followers, now_ns);
+
+    pl_followers_tick(&group->followers, now_ns, pl_journal_end(group->journal));
+    if (group->full && is_majority(group, room.with))
+        (void)pl_group_give(group, now_ns, room.successor);
+}
+
 /* ---- messages --------------------------------------------------------------------------------------- */
 
 /* As many as fit, but a longer one goes alone; none when the first is neither in memory nor written yet: consensus takes that for a loss. */
@@ -278,6 +353,8 @@ static void post(struct pl_group *group, const struct pl_consensus_message *cons
         return;
     message->consensus = *consensus;
     message->after = group->vote_end;
+    if (carries_report(consensus))
+        add_report(group, message);
     if (consensus->kind == PL_CONSENSUS_APPEND && consensus->last > consensus->index &&
         !add_entries(group, message)) {
         pl_group_message_free(message);
@@ -326,6 +403,7 @@ static bool note_lead(struct pl_group *group, const struct pl_consensus_step *st
 
     if (term == group->lead_term)
         return false;
+    group->followers = (struct pl_followers){ 0 };
     group->lead_term = term;
     group->lead_index = term == 0 ? 0 : step->first;
     return true;
@@ -405,6 +483,8 @@ void pl_group_tick(struct pl_group *group, uint64_t now_ns)
     if (group->consensus == NULL)
         return;
     pl_group_stored(group, now_ns);
+    if (group->lead_term != 0)
+        heed_followers(group, now_ns);
     if (!make_room(group, 0, 0))
         return;
     pl_consensus_tick(group->consensus, now_ns, &step);
@@ -465,6 +545,8 @@ int pl_group_receive(struct pl_group *group, uint64_t now_ns, const struct pl_gr
         return 0;
     pl_consensus_receive(group->consensus, now_ns, head, &step);
     carry_out(group, &step, message, false);
+    if (carries_report(head))
+        take_report(group, now_ns, message);
     return 0;
 }
 
@@ -599,7 +681,7 @@ bool pl_group_is_alone(const struct pl_group *group)
 
     if (group->consensus == NULL)
         return true;
-    members = pl_consensus_members(group->consensus, pl_consensus_last(group->consensus));
+    members = newest_members(group);
     return members->voter_count == 1 && members->voters[0] == group->options.node &&
            members->old_voter_count == 0 && members->learner_count == 0;
 }

@@ -72,11 +72,15 @@ int pl_group_append(struct pl_group *group, uint16_t partition, uint64_t index, 
 
 /* ---- members of a cluster --------------------------------------------------------------------------- */
 
-/** What travels between members. Free with pl_group_message_free(). */
+/**
+ * What travels between members. Free with pl_group_message_free(). Consensus does not use `last` of an APPEND_REPLY that is
+ * granted: there it says how many bytes of the log its sender has stored and not yet applied.
+ */
 struct pl_group_message {
     struct pl_group_message *next;
     struct pl_consensus_message consensus;
     struct pl_buf entries; /* those that it speaks of, one behind the other (entry.h) */
+    bool full;             /* APPEND_REPLY: its sender has no room for puts */
     uint64_t after;        /* the sender's own: it leaves when the journal is durable up to here */
 };
 void pl_group_message_free(struct pl_group_message *message);
@@ -96,6 +100,16 @@ void pl_group_stored(struct pl_group *group, uint64_t now_ns);
 /** Replace the members, or hand over the lead: see consensus.h. False also when `to` cannot be members (entry.h). */
 bool pl_group_change_members(struct pl_group *group, uint64_t now_ns, const struct pl_members *to);
 bool pl_group_give(struct pl_group *group, uint64_t now_ns, uint16_t node);
+
+/** What this node tells its leader with each answer: the newest entry that it has applied, and whether it has room. */
+void pl_group_set_applied(struct pl_group *group, uint64_t index);
+void pl_group_set_full(struct pl_group *group, bool full);
+
+/** A leader's: a member lags so far that the next write must wait for a later tick (followers.h). */
+bool pl_group_is_throttled(const struct pl_group *group);
+
+/** A leader's: for want of room, no majority could keep more data. */
+bool pl_group_majority_is_full(const struct pl_group *group, uint64_t now_ns);
 
 /** Those that may leave, oldest first; yours. NULL: none. */
 struct pl_group_message *pl_group_take_messages(struct pl_group *group);

@@ -3,6 +3,7 @@
 #define PL_REPLICA_GROUP_INTERNAL_H
 
 #include "replica/entries.h"
+#include "replica/followers.h"
 #include "replica/group.h"
 
 /**
@@ -60,6 +61,10 @@ struct pl_group {
     uint64_t lead_term, lead_index; /* 0: this node does not lead */
     struct pl_group_message *messages, **messages_end;
     uint32_t message_count;
+
+    struct pl_followers followers; /* while this node leads */
+    uint64_t applied;              /* as the shard has last said */
+    bool full;                     /* likewise */
 };
 
 /** Forget changes that are void. */

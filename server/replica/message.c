@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 enum { HEAD_BYTES = 72 };
-enum { TRIAL = 1, TRANSFER = 2, GRANTED = 4, HAS_MEMBERS = 8, COPYING = 16 };
+enum { TRIAL = 1, TRANSFER = 2, GRANTED = 4, HAS_MEMBERS = 8, COPYING = 16, FULL = 128 };
 
 void pl_group_message_encode(const struct pl_group_message *message, struct pl_buf *out)
 {
@@ -14,9 +14,9 @@ void pl_group_message_encode(const struct pl_group_message *message, struct pl_b
     char head[HEAD_BYTES];
 
     head[0] = (char)from->kind;
-    head[1] =
-        (char)((from->trial ? TRIAL : 0) | (from->transfer ? TRANSFER : 0) | (from->granted ? GRANTED : 0) |
-               (from->has_members ? HAS_MEMBERS : 0) | (from->copying ? COPYING : 0));
+    head[1] = (char)((from->trial ? TRIAL : 0) | (from->transfer ? TRANSFER : 0) |
+                     (from->granted ? GRANTED : 0) | (from->has_members ? HAS_MEMBERS : 0) |
+                     (from->copying ? COPYING : 0) | (message->full ? FULL : 0));
     pl_put_le16(head + 2, from->from);
     pl_put_le16(head + 4, from->to);
     pl_put_le16(head + 6, (uint16_t)members_len);
@@ -40,7 +40,7 @@ static const uint8_t flags_of[] = {
     [PL_CONSENSUS_VOTE] = TRIAL | TRANSFER,
     [PL_CONSENSUS_VOTE_REPLY] = TRIAL | GRANTED,
     [PL_CONSENSUS_APPEND] = HAS_MEMBERS,
-    [PL_CONSENSUS_APPEND_REPLY] = GRANTED | COPYING,
+    [PL_CONSENSUS_APPEND_REPLY] = GRANTED | COPYING | FULL,
     [PL_CONSENSUS_STAND] = 0,
     [PL_CONSENSUS_COPY] = HAS_MEMBERS,
 };
@@ -134,6 +134,7 @@ int pl_group_message_decode(struct pl_bytes payload, struct pl_group_message **o
     if (message == NULL)
         return PL_ENOMEM;
     message->consensus = consensus;
+    message->full = ((uint8_t)payload.data[1] & FULL) != 0;
     pl_buf_append_bytes(&message->entries, entries);
     rc = pl_buf_status(&message->entries);
     if (rc != 0)

@@ -10,22 +10,25 @@ enum {
     PREPARE_RETRY_MS = 1000,
     FLUSH_FACTOR = 2,
     COPY_MS = 500,
-    COPY_BYTES = 16 << 20,
+    REPLAYED_BYTES = 1 << 20,
 };
 
 static void look_at_room(struct pl_shard *shard)
 {
     struct pl_store_room room;
-    bool full;
+    bool full_here, full;
 
     if (pl_store_room(shard->files.store, &room) != 0)
         return;
     /* What is in memory will need room in the store, and so will copies of the pages around it. */
-    full = room.low || room.disk_free_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
-           pl_journal_full(shard->files.journal) || shard->starved != 0;
+    full_here = room.low || room.disk_free_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
+                pl_journal_full(shard->files.journal) || shard->starved != 0;
+    pl_group_set_full(shard->group, full_here);
+    full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
     if (full != shard->full)
         pl_log(shard->options.logger, PL_LOG_WARN,
                !full                         ? "there is room again: puts go on"
+               : !full_here                  ? "other voters have no room: puts stop"
                : shard->starved == PL_ENOMEM ? "memory is short: puts stop"
                                              : "the disk is full: puts stop",
                "%llu bytes free", (unsigned long long)room.disk_free_bytes);
@@ -113,9 +116,16 @@ static bool has_pages_to_keep(const struct pl_shard *shard, uint64_t now)
 {
     size_t bytes = pl_state_active_bytes(shard->state);
 
-    return shard->copy.under_way &&
-           (bytes >= COPY_BYTES || bytes >= shard->options.checkpoint_journal_bytes ||
-            pl_shard_passed_ms(now, shard->checkpoint_ns, COPY_MS));
+    return shard->copy.under_way && (bytes >= pl_copy_checkpoint_bytes(&shard->copy) ||
+                                     bytes >= shard->options.checkpoint_journal_bytes ||
+                                     pl_shard_passed_ms(now, shard->checkpoint_ns, COPY_MS));
+}
+
+/* A member that is killed again and again before its first checkpoint would have more to replay at each start. */
+static bool has_replayed_much(const struct pl_shard *shard, uint64_t behind)
+{
+    return shard->member && shard->files.replayed_records > 0 &&
+           shard->checkpoint_position == shard->files.replay_from && behind >= REPLAYED_BYTES;
 }
 
 static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now)
@@ -131,6 +141,7 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now)
     if (shard->applied_changes == shard->checkpoint_changes)
         return false;
     return behind >= shard->options.checkpoint_journal_bytes || has_pages_to_keep(shard, now) ||
+           has_replayed_much(shard, behind) ||
            pl_shard_passed_ms(now, shard->checkpoint_ns, shard->options.checkpoint_interval_ms);
 }
 
@@ -308,6 +319,7 @@ void pl_shard_tick(struct pl_shard *shard)
     if (pl_journal_failed(shard->files.journal))
         pl_shard_fail(shard, PL_EIO, NULL); /* it may fail while no write is under way */
     if (shard->member && shard->failed == 0) {
+        pl_group_set_applied(shard->group, shard->applied_entry);
         pl_group_tick(shard->group, now);
         pl_shard_heed_group(shard);
         pl_shard_define_tables(shard);

@@ -75,9 +75,11 @@ void pl_shard_end_copy(struct pl_shard *shard)
 /* Records that are not in the store yet take memory, and those that are need room on the disk. */
 static bool has_room(const struct pl_shard *shard)
 {
+    size_t bytes = pl_state_active_bytes(shard->state);
+
     return !shard->full && shard->starved == 0 && shard->stuck == 0 &&
-           (shard->checkpoint == CHECKPOINT_NONE ||
-            pl_state_active_bytes(shard->state) < shard->options.checkpoint_journal_bytes);
+           (shard->checkpoint == CHECKPOINT_NONE || (bytes < shard->options.checkpoint_journal_bytes &&
+                                                     bytes < pl_copy_checkpoint_bytes(&shard->copy)));
 }
 
 uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)

@@ -219,7 +219,7 @@ static bool is_overfull(const struct pl_shard *shard)
  */
 static bool member_may_write(struct pl_shard *shard)
 {
-    return !pl_shard_waits_for_majority(shard) &&
+    return !pl_shard_waits_for_majority(shard) && !pl_group_is_throttled(shard->group) &&
            (shard->prepare_failed_ns != 0 || pl_journal_is_ahead(shard->files.journal));
 }
 
@@ -586,14 +586,28 @@ static int apply_next(struct pl_shard *shard, struct pl_reason *why)
     return rc != 0 ? rc : 1;
 }
 
+/*
+ * A follower with much to apply answers its leader in between, or what that sends would pile up in memory. But a catalog that
+ * has changed is only read at the end.
+ */
+static bool should_yield(const struct pl_shard *shard, uint64_t began_ns)
+{
+    return (!shard->catalog_stale || shard->copy.under_way) && others_wait(shard, began_ns);
+}
+
 void pl_shard_apply(struct pl_shard *shard)
 {
+    bool follows = !shard->leads && pl_group_leader(shard->group) != 0;
+    uint64_t began_ns = follows ? pl_shard_now_ns(shard) : 0;
     struct pl_reason why = { 0 };
     int rc = 1;
 
     shard->stuck = 0;
-    while (rc == 1 && shard->failed == 0)
+    while (rc == 1 && shard->failed == 0) {
         rc = apply_next(shard, &why);
+        if (follows && should_yield(shard, began_ns))
+            break;
+    }
     if (rc == PL_ENOMEM)
         shard->stuck = rc; /* it is in the journal; the next attempt sets all of it again */
     else if (rc < 0)

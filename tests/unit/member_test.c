@@ -660,22 +660,29 @@ static void a_journal_may_begin_within_an_entry(void)
     end(&r);
 }
 
-/* Memory must not have to hold a log that grew while this node was behind. */
-static void a_long_log_is_applied_with_checkpoints_in_between(void)
+static void kill_after_large_puts(struct rig *r)
 {
     char *json = malloc(LARGE + 100);
     struct pl_operation op;
-    struct rig r;
 
-    begin_member(&r);
-    wait_for_lead(&r);
-    CHECK(json != NULL && schema(&r, PL_OP_CREATE, "", things) == 0);
+    begin_member(r);
+    wait_for_lead(r);
+    CHECK(json != NULL && schema(r, PL_OP_CREATE, "", things) == 0);
     for (int i = 0; i < 8; i++) {
-        prepare_large_put(&r, &op, json, i);
-        CHECK(answer_to(&r, &op) == 0);
+        prepare_large_put(r, &op, json, i);
+        CHECK(answer_to(r, &op) == 0);
         pl_operation_deinit(&op);
     }
-    close_rig(&r, false);
+    close_rig(r, false);
+    free(json);
+}
+
+/* Memory must not have to hold a log that grew while this node was behind. */
+static void a_long_log_is_applied_with_checkpoints_in_between(void)
+{
+    struct rig r;
+
+    kill_after_large_puts(&r);
     r.options.checkpoint_journal_bytes = LARGE;
     CHECK(open_member(&r, 1) == 0);
     CHECK(pl_shard_stats(r.shard).applied_entry == 4);
@@ -687,7 +694,18 @@ static void a_long_log_is_applied_with_checkpoints_in_between(void)
     }
     CHECK(pl_shard_stats(r.shard).checkpoints >= 3);
     check_agreement(&r, 8);
-    free(json);
+    end(&r);
+}
+
+static void what_a_start_has_replayed_gets_a_checkpoint_at_once(void)
+{
+    struct rig r;
+
+    kill_after_large_puts(&r);
+    CHECK(open_member(&r, 1) == 0);
+    pass_ms(&r, 10);
+    CHECK(pl_shard_wants_checkpoint(r.shard));
+    checkpoint(&r);
     end(&r);
 }
 
@@ -716,5 +734,6 @@ int main(void)
     RUN(a_vote_outlives_trimming);
     RUN(a_journal_may_begin_within_an_entry);
     RUN(a_long_log_is_applied_with_checkpoints_in_between);
+    RUN(what_a_start_has_replayed_gets_a_checkpoint_at_once);
     return test_summary();
 }
