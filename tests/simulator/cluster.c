@@ -258,6 +258,7 @@ static void start(struct cluster *cluster, struct node *node)
     node->role = PL_CONSENSUS_FOLLOWER;
     node->written = node->issued = node->last_vote = 0;
     node->offset_ms = chance(cluster, 100000);
+    node->started_ns = node->quiet_ns = clock_of(cluster, node);
     if (pl_consensus_new(&options, clock_of(cluster, node), &node->core) != 0)
         abort();
     for (uint64_t i = disk->base + 1; i <= disk->last; i++)
@@ -552,6 +553,7 @@ static void deliver(struct cluster *cluster)
         } else {
             if (node->up) {
                 pl_consensus_receive(node->core, clock_of(cluster, node), &letter->message, &step);
+                check_receipt(cluster, node, &letter->message, &step);
                 carry_out(cluster, node, &step, letter);
             }
             free(letter);
@@ -575,6 +577,7 @@ static void pass_ms(struct cluster *cluster)
 
         if (runs(cluster, node) && (cluster->now_ms + i) % 10 == 0) {
             pl_consensus_tick(node->core, clock_of(cluster, node), &step);
+            check_tick(cluster, node);
             carry_out(cluster, node, &step, NULL);
         }
         if (runs(cluster, node) && pl_consensus_role(node->core) == PL_CONSENSUS_LEADER)

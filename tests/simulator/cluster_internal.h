@@ -61,8 +61,10 @@ struct node {
     struct pl_consensus *core;
     bool up;
     uint64_t paused_until_ms, slow_until_ms;
-    uint64_t rate;      /* of its clock, in 1000 */
-    uint64_t offset_ms; /* what its clock shows more than the cluster's; another one after each start */
+    uint64_t rate;       /* of its clock, in 1000 */
+    uint64_t offset_ms;  /* what its clock shows more than the cluster's; another one after each start */
+    uint64_t started_ns; /* by its clock */
+    uint64_t quiet_ns;   /* likewise: since when it follows, and no message has come */
     uint64_t applied, digest;
     struct log memory;
 
@@ -147,6 +149,10 @@ static inline uint64_t mix(uint64_t digest, const struct entry *entry)
 
 /** After each step of a node. */
 void check_step(struct cluster *cluster, struct node *node, const struct pl_consensus_step *step);
+/** After a step for a message that has come, and after one for a tick; both before check_step(). */
+void check_receipt(struct cluster *cluster, struct node *node, const struct pl_consensus_message *message,
+                   const struct pl_consensus_step *step);
+void check_tick(struct cluster *cluster, struct node *node);
 /** When a message leaves. */
 void check_message(struct cluster *cluster, struct node *node, const struct pl_consensus_message *message);
 /** Each millisecond. */

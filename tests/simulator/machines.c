@@ -3,6 +3,8 @@
 
 #include "model/key.h"
 #include "partition/counters.h"
+#include "replica/group_internal.h"
+#include "shard/internal.h"
 #include "store/state.h"
 #include "unit/scratch_tree.h"
 #include "unit/test.h"
@@ -179,6 +181,17 @@ static int open_shard(struct machine *machine, struct pl_reason *why)
     return rc;
 }
 
+static void check_vote(struct machine *machine)
+{
+    const struct pl_consensus *consensus = machine->shard->group->consensus;
+
+    if (machine->vote_term == 0 || pl_consensus_term(consensus) > machine->vote_term)
+        return;
+    if (pl_consensus_term(consensus) < machine->vote_term || pl_consensus_vote(consensus) != machine->vote)
+        MACHINES_FAIL(machine->all, "node %u has forgotten its vote of term %llu", machine->number,
+                      (unsigned long long)machine->vote_term);
+}
+
 void machine_start(struct machine *machine)
 {
     struct machines *machines = machine->all;
@@ -209,6 +222,7 @@ void machine_start(struct machine *machine)
     machines->resumed += machine->percent > 0 && machine->percent < 100;
     take_tables(machine);
     check_state(machine);
+    check_vote(machine);
 }
 
 /* A write and its sync may have come some way. */
@@ -240,6 +254,7 @@ void machine_lose_disk(struct machine *machine)
     (void)lossy_disk_revive(&machine->disk, &machine->all->random);
     scratch_remove(machine->path);
     machine->number += MACHINES;
+    machine->vote_term = 0;
 }
 
 /* ---- links ------------------------------------------------------------------------------------------ */
@@ -251,6 +266,7 @@ static struct pl_group_message *copy_message(const struct pl_group_message *mess
     if (copy == NULL)
         abort();
     copy->consensus = message->consensus;
+    copy->full = message->full;
     pl_buf_append_bytes(&copy->entries, pl_buf_view(&message->entries));
     return copy;
 }
@@ -360,6 +376,16 @@ static void open_letter(struct machine *machine, struct machines_letter *letter)
         MACHINES_FAIL(machine->all, "%.400s", why.text);
 }
 
+static void note_vote(struct machine *machine, const struct pl_consensus_message *message)
+{
+    bool stands = message->kind == PL_CONSENSUS_VOTE;
+
+    if (message->trial || !(stands || (message->kind == PL_CONSENSUS_VOTE_REPLY && message->granted)))
+        return;
+    machine->vote_term = message->term;
+    machine->vote = stands ? message->from : message->to;
+}
+
 static void collect_messages(struct machine *machine)
 {
     struct machines *machines = machine->all;
@@ -372,6 +398,7 @@ static void collect_messages(struct machine *machine)
 
         next = message->next;
         message->next = NULL;
+        note_vote(machine, &message->consensus);
         send(machines, &letter);
     }
 }
@@ -494,6 +521,30 @@ static void turn(struct machine *machine)
     collect_messages(machine);
     ask_copy(machine);
     look_at(machine);
+}
+
+/* ---- what a reply rests on -------------------------------------------------------------------------- */
+
+bool machine_has_lease(const struct machine *machine)
+{
+    return pl_group_lease_ns(machine->shard->group) > pl_clock_monotonic_ns(&machine->clock);
+}
+
+void machine_find_entry(const struct machine *machine, const struct pl_operation *op,
+                        struct machine_entry *out)
+{
+    for (const struct pl_batch *batch = machine->shard->durable; batch != NULL; batch = batch->next)
+        for (const struct pl_operation *at = batch->first; at != NULL; at = at->next)
+            if (at == op && op->reply.rc == 0 && batch->entry != 0)
+                *out = (struct machine_entry){ batch->entry, batch->term };
+}
+
+bool machine_knows_fate(const struct machine *machine, struct machine_entry entry)
+{
+    const struct pl_shard *shard = machine->shard;
+
+    return shard->applied_entry >= entry.index ||
+           pl_group_term_of(shard->group, shard->applied_entry) > entry.term;
 }
 
 /* ---- all of them ------------------------------------------------------------------------------------ */

@@ -39,6 +39,8 @@ struct machine {
     bool led;
     struct pl_snapshot *copied; /* for copies that others take */
     uint64_t starts;
+    uint64_t vote_term; /* of the last vote that it has sent; 0: none */
+    uint16_t vote;
     uint32_t percent; /* of a copy; 100: it has all of it */
 };
 
@@ -111,6 +113,19 @@ void machine_lose_disk(struct machine *machine);
 
 /** It is up, and not paused. */
 bool machine_runs(const struct machine *machine);
+
+bool machine_has_lease(const struct machine *machine);
+
+struct machine_entry {
+    uint64_t index, term;
+};
+
+/** The entry that holds the change of `op`, which waits there. `out` is untouched when none does. */
+void machine_find_entry(const struct machine *machine, const struct pl_operation *op,
+                        struct machine_entry *out);
+
+/** What it has applied decides whether `entry` is ever committed. */
+bool machine_knows_fate(const struct machine *machine, struct machine_entry entry);
 
 /** Repair everything, and start those that are down. */
 void machines_heal(struct machines *machines);

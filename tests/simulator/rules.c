@@ -3,6 +3,8 @@
 
 typedef unsigned long long ull;
 
+enum { ELECTION_MS = 300 }; /* the least; the most is twice that */
+
 /* ---- votes and leaders ------------------------------------------------------------------------------ */
 
 /* A vote, its own too, counts when it is on disk, and is the only one of its term. */
@@ -32,6 +34,45 @@ static void check_lead(struct cluster *cluster, struct node *node)
     if (*leader != 0 && *leader != number_of(cluster, node))
         FAIL(cluster, "nodes %u and %u both lead in term %llu", *leader, number_of(cluster, node), (ull)term);
     *leader = number_of(cluster, node);
+}
+
+/* Before its start it may have helped to grant a lease, which still runs. */
+void check_receipt(struct cluster *cluster, struct node *node, const struct pl_consensus_message *message,
+                   const struct pl_consensus_step *step)
+{
+    node->quiet_ns = clock_of(cluster, node);
+    if (HAS_LEASES && message->kind == PL_CONSENSUS_VOTE && !message->transfer && step->message_count > 0 &&
+        step->messages[0].granted && clock_of(cluster, node) - node->started_ns < ELECTION_MS * MS)
+        FAIL(cluster, "at %llu ms node %u votes, and has only just started", (ull)cluster->now_ms,
+             number_of(cluster, node));
+}
+
+static bool has_vote(const struct pl_members *members, uint16_t node)
+{
+    return is_listed(members->voters, members->voter_count, node) ||
+           is_listed(members->old_voters, members->old_voter_count, node);
+}
+
+/* By the newest members in its log, or by those before them while it does not know that they are replaced. */
+static bool may_be_needed(struct cluster *cluster, struct node *node)
+{
+    uint64_t commit = pl_consensus_commit(node->core), index = node->memory.last;
+
+    while (index > commit && !at(&node->memory, index)->has_members)
+        index--;
+    return has_vote(newest_members(node), number_of(cluster, node)) ||
+           (index > commit &&
+            has_vote(pl_consensus_members(node->core, index - 1), number_of(cluster, node)));
+}
+
+/* It may be the only one that can be elected. */
+void check_tick(struct cluster *cluster, struct node *node)
+{
+    if (ALWAYS_GOES_ON && node->role == PL_CONSENSUS_FOLLOWER &&
+        pl_consensus_role(node->core) == PL_CONSENSUS_FOLLOWER && node->last_vote <= node->written &&
+        clock_of(cluster, node) - node->quiet_ns > 2 * ELECTION_MS * MS && may_be_needed(cluster, node))
+        FAIL(cluster, "at %llu ms node %u hears nobody, and does not stand", (ull)cluster->now_ms,
+             number_of(cluster, node));
 }
 
 struct node *find_leader(struct cluster *cluster)
@@ -167,6 +208,8 @@ void check_step(struct cluster *cluster, struct node *node, const struct pl_cons
             check_answer(cluster, node, &step->messages[i]);
     check_lead(cluster, node);
     check_commits(cluster, node);
+    if (node->role != PL_CONSENSUS_FOLLOWER)
+        node->quiet_ns = clock_of(cluster, node);
     node->role = pl_consensus_role(node->core);
     node->role_term = pl_consensus_term(node->core);
 }

@@ -23,7 +23,9 @@ static const char *const definition =
 struct client {
     struct pl_operation op;
     enum { IDLE, SETTING, COUNTING, REFUSED, ABSENT, READING_REGISTER, READING_COUNTER } doing;
-    struct machine *machine; /* where `op` is */
+    struct machine *machine;    /* where `op` is */
+    uint64_t applied_before;    /* there, when `op` came */
+    struct machine_entry entry; /* of `op`, once it is known to have one */
     uint64_t next_ms;
     uint16_t home;  /* the node that it asks; now and then it moves */
     uint64_t value; /* of the register */
@@ -112,6 +114,8 @@ static void submit(struct client *client, struct machine *machine, int doing)
     }
     client->doing = doing;
     client->machine = machine;
+    client->applied_before = pl_shard_stats(machine->shard).applied_entry;
+    client->entry = (struct machine_entry){ 0 };
     pl_shard_submit(machine->shard, &client->op);
 }
 
@@ -205,7 +209,7 @@ static void begin_read(struct client *client, struct machine *machine, struct cl
     bool counter = doing == READING_COUNTER;
 
     client->epoch = pl_lease_epoch(pl_shard_lease(machine->shard));
-    if (client->epoch == 0 || pl_tables_find(machine->tables, pl_str(table)) == NULL)
+    if (pl_tables_find(machine->tables, pl_str(table)) == NULL)
         return;
     client->read_least = least_of(subject, counter);
     client->read = read_item(client, machine, subject, counter);
@@ -238,6 +242,8 @@ static void end_read(struct client *client)
     client->machine = NULL;
     if (!pl_lease_holds(pl_shard_lease(machine->shard), client->epoch, &machine->clock))
         return;
+    if (pl_lease_epoch(pl_shard_lease(machine->shard)) != client->epoch)
+        FAIL(simulation_of(machine), "node %u answers a read that began before it led", machine->number);
     simulation_of(machine)->outcome->reads++;
     check_read(client, machine, counter);
     if (client->subject != client)
@@ -271,12 +277,26 @@ static void succeed(struct client *client)
     }
 }
 
+/* A reply without grounds is wrong only now and then, so the grounds are asked for. */
+static void check_grounds(struct simulation *simulation, const struct client *client, bool answered)
+{
+    const struct machine *machine = client->machine;
+
+    if (answered && !machine_has_lease(machine) &&
+        pl_shard_stats(machine->shard).applied_entry == client->applied_before)
+        FAIL(simulation, "node %u answers with neither a lease nor a new entry", machine->number);
+    if (client->op.reply.rc == PL_ENOTLEADER && !machine_knows_fate(machine, client->entry))
+        FAIL(simulation, "node %u calls a write undone whose entry %llu may still be committed",
+             machine->number, (unsigned long long)client->entry.index);
+}
+
 static void take_reply(struct simulation *simulation, struct client *client)
 {
     int rc = client->op.reply.rc;
     bool expected = client->doing == REFUSED ? rc == PL_ECONDITION : rc == 0;
 
     client->next_ms = simulation->machines.now_ms + chance(simulation, simulation->think_ms + 1);
+    check_grounds(simulation, client, expected);
     if (expected) {
         simulation->outcome->writes++;
         succeed(client);
@@ -372,6 +392,8 @@ static void ask(struct simulation *simulation, struct client *client)
 {
     struct machine *machine;
 
+    if (client->doing == SETTING || client->doing == COUNTING)
+        machine_find_entry(client->machine, &client->op, &client->entry);
     if (simulation->machines.now_ms < client->next_ms)
         return;
     if (client->doing == READING_REGISTER || client->doing == READING_COUNTER) {
