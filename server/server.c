@@ -325,6 +325,11 @@ static void told_to_reload(uv_signal_t *handle, int number)
     int rc;
 
     (void)number;
+    if (server->cluster != NULL) {
+        pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
+               "SIGHUP does not change them; RELOAD does");
+        return;
+    }
     server->reloads++;
     rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
     if (rc != 0)
@@ -453,6 +458,7 @@ enum { MISSING_SHOWN_MAX = 10 };
 struct missing {
     FILE *out;
     const char *scripts_path;
+    bool clustered;
     uint32_t count;
 };
 
@@ -465,7 +471,9 @@ static void print_missing(void *state, const struct pl_missing_module *module)
     fprintf(missing->out, "  %s %.*s: its module %.*s is not ",
             module->refuses_writes ? "refuses writes" : "triggers wait ", (int)module->table.len,
             module->table.data, (int)module->module.len, module->module.data);
-    if (missing->scripts_path == NULL)
+    if (missing->clustered)
+        fputs("loaded: see the log\n", missing->out);
+    else if (missing->scripts_path == NULL)
         fputs("loaded, for --scripts DIR is missing\n", missing->out);
     else
         fprintf(missing->out, "in --scripts %s\n", missing->scripts_path);
@@ -477,7 +485,9 @@ static void print_missing(void *state, const struct pl_missing_module *module)
  */
 static void print_missing_modules(struct server *server, FILE *out)
 {
-    struct missing missing = { .out = out, .scripts_path = server->config->engine.scripts };
+    struct missing missing = { .out = out,
+                               .scripts_path = server->config->engine.scripts,
+                               .clustered = server->cluster != NULL };
 
     pl_node_missing_modules(server->node, print_missing, &missing);
     if (missing.count > MISSING_SHOWN_MAX)

@@ -144,11 +144,13 @@ void pl_tail_end(struct pl_tail *tail)
     end(tail, false);
 }
 
-static void fail(struct pl_tail *tail, int rc)
+static void fail(struct pl_tail *tail, int rc, const char *sentence)
 {
     struct pl_reason why = { .text = "" };
 
-    if (rc == PL_ETRIMMED)
+    if (sentence != NULL)
+        pl_reason_set(&why, rc, "%s", sentence);
+    else if (rc == PL_ETRIMMED)
         pl_reason_set(&why, rc, "records that were not told yet are kept no longer: start from oldest");
     pl_line_write_error(out(tail), pl_buf_view(&tail->tag), rc, &why);
     pl_client_mark_dirty(&tail->connection->client);
@@ -169,12 +171,14 @@ static void read_on(struct pl_tail *tail)
     uint64_t before = tail->count;
     int rc = pl_stream_reader_read_json(tail->reader, tell_record, tail, &progress);
 
+    if (rc == 0 && progress.pending)
+        return;
     if (tail->count > before)
         pl_client_mark_dirty(&tail->connection->client);
     if (rc == 0 && !progress.ended && !tail->told)
         tell(tail, pl_line_write_row_of, position_object(tail, false, false));
     if (rc != 0)
-        fail(tail, rc);
+        fail(tail, rc, progress.sentence);
     else if (progress.ended)
         end(tail, true);
     else if (progress.more)

@@ -4,6 +4,7 @@ add_library(pl_node STATIC
   copies.c
   driver.c
   lag.c
+  loader.c
   stats.c
   member.c
   modules.c

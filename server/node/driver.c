@@ -418,6 +418,8 @@ static void *drive(void *arg)
             driver->callbacks.beat(driver->callbacks.state, pl_shard_beat(driver->shard));
         more = turn(driver, inbox.jobs);
         ask_copy(driver);
+        if (driver->member)
+            driver->callbacks.turned(driver->callbacks.state, driver->shard);
         if (note_stuck(driver))
             more = false; /* the next turn need not come at once */
     }

@@ -36,6 +36,8 @@ struct pl_driver_callbacks {
     void (*received)(void *state, struct pl_group_message *message, int rc);
     /** The shard is at work, and leads in this term; 0: it does not. Called on its thread before each turn. */
     void (*beat)(void *state, uint64_t lead_term);
+    /** A member's shard has had a turn, which is every few milliseconds. Called on its thread: it must not wait. */
+    void (*turned)(void *state, struct pl_shard *shard);
     /** The state here is copied from node `from`: ask it for the next part (shard.h). Called on the shard's thread. */
     void (*ask_copy)(void *state, uint16_t from, struct pl_bytes request);
     void *state;

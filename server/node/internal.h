@@ -4,7 +4,7 @@
 
 #include "node/node.h"
 
-#include "node/scripts.h"
+#include "node/loader.h"
 #include "node/triggers.h"
 
 /**
@@ -31,6 +31,7 @@ struct pl_node {
     const struct pl_sequences *sequences; /* the shard's */
     const struct pl_lease *lease;         /* the shard's; NULL: it is no member of a cluster */
     struct pl_script_log *script_log;
+    struct pl_loader loader;
     struct pl_triggers *triggers; /* NULL: there are no modules, and so no functions to run */
     struct pl_copies *copies;     /* NULL: none are made */
     uint32_t partition_count;
@@ -43,6 +44,7 @@ struct pl_node {
     struct pl_tables *tables;
     struct pl_buf defined; /* by the modules that are loaded: see struct pl_scripts */
     struct pl_watchers watchers;
+    atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_int failed;
@@ -64,8 +66,5 @@ struct pl_node_copying pl_copies_progress(struct pl_copies *copies, uint32_t per
 
 /** Log which tables miss their modules. */
 void pl_node_warn_of_missing_modules(struct pl_node *node);
-
-/** What one run of a module's functions may take. */
-struct pl_script_limits pl_node_limits(const struct pl_node *node);
 
 #endif

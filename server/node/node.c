@@ -33,6 +33,16 @@ static void shard_failed(void *state, int rc, const char *sentence)
     atomic_store(&node->failed, rc);
 }
 
+static void shard_turned(void *state, struct pl_shard *shard)
+{
+    struct pl_node *node = state;
+
+    if (!node->options.no_background_work)
+        pl_loader_turn(&node->loader, shard);
+    if (atomic_load(&node->pending_readers) > 0)
+        pl_watchers_notify(&node->watchers);
+}
+
 static void shard_finished(void *state, struct pl_operation *first)
 {
     (void)state;
@@ -93,74 +103,10 @@ int pl_node_attach(struct pl_node *node, void (*wake)(void *state), void *state,
 
 /* ---- opening ---------------------------------------------------------------------------------------- */
 
-/* Loading runs Lua, which needs a larger stack, so it has its own thread while it runs. */
-struct load {
-    struct pl_node *node;
-    struct pl_scripts scripts;
-    struct pl_trigger_scripts trigger_scripts;
-    struct pl_reason *why;
-    int rc;
-};
-
-struct pl_script_limits pl_node_limits(const struct pl_node *node)
+/* A member may get modules from its cluster at any time. */
+static bool may_run_triggers(const struct pl_node_options *options)
 {
-    return (struct pl_script_limits){ .time_ms = (uint32_t)node->options.settings.script_time_ms,
-                                      .memory_bytes = node->options.settings.script_memory_bytes };
-}
-
-static void *load_scripts(void *arg)
-{
-    struct load *load = arg;
-    struct pl_script_limits limits = pl_node_limits(load->node);
-
-    load->rc = pl_scripts_load(load->node->options.settings.scripts, &limits, load->node->options.clock,
-                               load->node->script_log, &load->scripts, load->why);
-    if (load->rc == 0)
-        load->rc =
-            pl_triggers_load(load->node->triggers, load->scripts.script, &load->trigger_scripts, load->why);
-    return NULL;
-}
-
-/* Turn the shard until `op` is finished. It is the only operation, and the shard has no driver yet. */
-static int finish_load(struct pl_shard *shard, struct pl_operation *op, struct pl_reason *why)
-{
-    while (pl_shard_take(shard) == NULL) {
-        int rc = 0;
-
-        pl_shard_turn(shard);
-        if (pl_shard_wants_sync(shard)) {
-            rc = pl_shard_run_sync(shard, why);
-            pl_shard_end_sync(shard, rc, why);
-        }
-        pl_shard_apply(shard);
-        if (rc != 0)
-            return rc;
-        if (pl_shard_wants_apply(shard))
-            return PL_ENOMEM;
-    }
-    return op->reply.rc == 0 ? 0 : pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
-}
-
-/* The definitions become tables before the shard does anything else. */
-static int apply_scripts(struct pl_node *node, struct pl_shard *shard, struct pl_scripts *scripts,
-                         struct pl_reason *why)
-{
-    struct pl_operation op;
-    int rc;
-
-    pl_operation_init(&op, PL_OP_ALTER);
-    rc = pl_shard_load(shard, scripts->script, scripts->hashes, &op);
-    if (rc == 0) {
-        scripts->script = NULL;
-        node->defined = scripts->tables;
-        scripts->tables = (struct pl_buf){ 0 };
-        rc = finish_load(shard, &op, why);
-    } else {
-        pl_reason_set(why, rc, "%s", pl_reason_text(op.reply.why, rc));
-        rc = rc == PL_EINVALID ? PL_ECONFIG : rc;
-    }
-    pl_operation_deinit(&op);
-    return rc;
+    return !options->no_background_work && (options->settings.scripts != NULL || options->cluster != NULL);
 }
 
 static int new_triggers(struct pl_node *node)
@@ -174,31 +120,6 @@ static int new_triggers(struct pl_node *node)
                                            .script_log = node->script_log };
 
     return pl_triggers_new(&options, &node->triggers);
-}
-
-/* This comes before the data directory is opened: a wrong definition is reported at once and changes nothing there. */
-static int load_first_scripts(struct pl_node *node, struct pl_scripts *out, struct pl_reason *why)
-{
-    struct load load = { .node = node, .why = why };
-    pthread_t thread;
-    int rc;
-
-    if (node->options.settings.scripts == NULL)
-        return 0;
-    rc = node->options.no_background_work ? 0 : new_triggers(node);
-    if (rc != 0)
-        return rc;
-    rc = pl_driver_thread(&thread, "pl-scripts", load_scripts, &load);
-    if (rc != 0)
-        return rc;
-    pthread_join(thread, NULL);
-    if (load.rc != 0) {
-        pl_scripts_deinit(&load.scripts);
-        return load.rc;
-    }
-    pl_triggers_switch(node->triggers, &load.trigger_scripts);
-    *out = load.scripts;
-    return 0;
 }
 
 static struct pl_shard_options shard_options(struct pl_node *node)
@@ -229,12 +150,13 @@ static struct pl_shard_options shard_options(struct pl_node *node)
     return options;
 }
 
-static int open_shard(struct pl_node *node, struct pl_scripts *scripts, struct pl_reason *why)
+static int open_shard(struct pl_node *node, struct pl_reason *why)
 {
     struct pl_driver_callbacks callbacks = { .finished = shard_finished,
                                              .tables = shard_tables,
                                              .streamed = shard_streamed,
                                              .failed = shard_failed,
+                                             .turned = shard_turned,
                                              .messages = pl_node_send,
                                              .received = pl_node_take_back,
                                              .beat = pl_node_beat,
@@ -252,8 +174,7 @@ static int open_shard(struct pl_node *node, struct pl_scripts *scripts, struct p
     node->left_out = pl_shard_left_out(shard);
     node->sequences = pl_shard_sequences(shard);
     node->lease = pl_shard_lease(shard);
-    if (scripts->script != NULL)
-        rc = apply_scripts(node, shard, scripts, why);
+    rc = pl_loader_start(&node->loader, shard, why);
     if (node->options.no_background_work)
         pl_shard_stop_background_work(shard);
     if (rc == 0)
@@ -266,6 +187,7 @@ static int open_shard(struct pl_node *node, struct pl_scripts *scripts, struct p
 /* Triggers must be stopped and the shard closed. */
 static void free_node(struct pl_node *node)
 {
+    pl_loader_close(&node->loader);
     pl_triggers_free(node->triggers);
     pl_copies_free(node->copies);
     pl_script_log_free(node->script_log);
@@ -320,7 +242,6 @@ static int start_threads(struct pl_node *node)
 
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
 {
-    struct pl_scripts scripts = { 0 };
     struct pl_node *node = calloc(1, sizeof *node);
     int rc;
 
@@ -339,16 +260,17 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     atomic_init(&node->failed, 0);
     rc = pl_script_log_new(options->script_logger != NULL ? options->script_logger : options->logger,
                            options->clock, &node->script_log);
+    if (rc == 0 && may_run_triggers(options))
+        rc = new_triggers(node);
     if (rc == 0)
-        rc = load_first_scripts(node, &scripts, why);
+        rc = pl_loader_open(&node->loader, node, why);
     if (rc == 0)
         rc = open_dir(node, why);
     if (rc == 0) {
         node->partition_count = pl_datadir_facts(node->dir)->partition_count;
-        rc = open_shard(node, &scripts, why);
+        rc = open_shard(node, why);
     }
     prepare_attachments(node);
-    pl_scripts_deinit(&scripts);
     if (rc == 0)
         rc = start_threads(node);
     if (rc != 0) {

@@ -1,20 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/scripts.h"
 
+#include "node/internal.h"
+#include "script/pack.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <xxhash.h>
 
-/* The files' names and texts; both in `arena`. */
-struct texts {
-    struct pl_arena arena;
-    struct pl_script_file *files;
-    uint32_t count, capacity;
-};
-
-static int read_file(struct texts *texts, const char *dir, const char *name, struct pl_reason *why)
+static int read_file(struct pl_buf *packed, const char *dir, const char *name, struct pl_reason *why)
 {
     char path[4096];
     struct pl_buf text = { 0 };
@@ -35,14 +30,8 @@ static int read_file(struct texts *texts, const char *dir, const char *name, str
     } while (at != NULL && !feof(in) && !ferror(in) && text.len <= PL_SCRIPT_TEXT_MAX);
     rc = ferror(in) ? pl_reason_set(why, PL_EIO, "%s: %s", path, strerror(errno)) : pl_buf_status(&text);
     fclose(in);
-    if (rc == 0) {
-        struct pl_script_file *file = &texts->files[texts->count];
-
-        file->name = pl_arena_copy(&texts->arena, pl_str(name));
-        file->text = pl_arena_copy(&texts->arena, pl_buf_view(&text));
-        rc = file->name.data == NULL || file->text.data == NULL ? PL_ENOMEM : 0;
-        texts->count += rc == 0;
-    }
+    if (rc == 0)
+        pl_pack_add(packed, (struct pl_script_file){ .name = pl_str(name), .text = pl_buf_view(&text) });
     pl_buf_deinit(&text);
     return rc;
 }
@@ -64,40 +53,21 @@ static int byte_order(const struct dirent **a, const struct dirent **b)
     return strcmp((*a)->d_name, (*b)->d_name);
 }
 
-static int read_dir(struct texts *texts, const char *path, struct pl_reason *why)
+int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reason *why)
 {
     struct dirent **entries;
     int count = scandir(path, &entries, select_modules, byte_order), rc = 0;
 
     if (count < 0)
         return pl_reason_set(why, PL_ECONFIG, "the scripts directory %s: %s", path, strerror(errno));
-    texts->files = calloc((size_t)count + 1, sizeof *texts->files);
-    if (texts->files == NULL)
-        rc = PL_ENOMEM;
+    pl_pack_begin(&scripts->packed);
     for (int i = 0; i < count; i++) {
         if (rc == 0)
-            rc = read_file(texts, path, entries[i]->d_name, why);
+            rc = read_file(&scripts->packed, path, entries[i]->d_name, why);
         free(entries[i]);
     }
     free(entries);
-    return rc;
-}
-
-static int hash_texts(const struct texts *texts, struct pl_scripts *scripts)
-{
-    uint32_t count = pl_script_table_count(scripts->script);
-
-    scripts->hashes = calloc(count + 1, sizeof *scripts->hashes);
-    if (scripts->hashes == NULL)
-        return PL_ENOMEM;
-    for (uint32_t i = 0; i < count; i++) {
-        struct pl_bytes module = pl_script_definition(scripts->script, i)->module;
-
-        for (uint32_t f = 0; f < texts->count; f++)
-            if (pl_bytes_equal(texts->files[f].name, module))
-                scripts->hashes[i] = XXH3_64bits(texts->files[f].text.data, texts->files[f].text.len);
-    }
-    return 0;
+    return rc != 0 ? rc : pl_buf_status(&scripts->packed);
 }
 
 static int name_tables(struct pl_scripts *scripts)
@@ -121,33 +91,42 @@ bool pl_scripts_define(struct pl_bytes tables, struct pl_bytes table)
     return false;
 }
 
-int pl_scripts_load(const char *path, const struct pl_script_limits *limits, struct pl_clock clock,
-                    struct pl_script_log *log, struct pl_scripts *out, struct pl_reason *why)
+int pl_scripts_load(struct pl_scripts *scripts, struct pl_node *node, struct pl_reason *why)
 {
-    struct texts texts = { 0 };
-    struct pl_scripts scripts = { 0 };
-    int rc = read_dir(&texts, path, why);
+    struct pl_script_limits limits = { .time_ms = (uint32_t)node->options.settings.script_time_ms,
+                                       .memory_bytes = node->options.settings.script_memory_bytes };
+    int rc = pl_buf_status(&scripts->packed);
 
+    if (rc == 0 && node->options.cluster != NULL && scripts->packed.len > PL_PACK_BYTES_MAX)
+        rc = pl_reason_set(why, PL_ECONFIG,
+                           "the Lua modules have %zu bytes together, and a cluster takes at most %d",
+                           scripts->packed.len, (int)PL_PACK_BYTES_MAX);
     if (rc == 0)
-        rc = pl_script_load(limits, clock, log, texts.files, texts.count, &scripts.script, why);
+        rc = pl_pack_load(pl_buf_view(&scripts->packed), &limits, node->options.clock, node->script_log,
+                          &scripts->script, why);
     if (rc == 0)
-        rc = hash_texts(&texts, &scripts);
-    if (rc == 0)
-        rc = name_tables(&scripts);
-    pl_arena_deinit(&texts.arena);
-    free(texts.files);
-    if (rc != 0) {
-        pl_scripts_deinit(&scripts);
-        return rc;
-    }
-    *out = scripts;
-    return 0;
+        rc = name_tables(scripts);
+    return rc != 0 ? rc : pl_triggers_load(node->triggers, scripts->script, &scripts->trigger_scripts, why);
+}
+
+void pl_scripts_switch(struct pl_scripts *scripts, struct pl_node *node)
+{
+    struct pl_buf before;
+
+    scripts->script = NULL;
+    pthread_mutex_lock(&node->lock);
+    before = node->defined;
+    node->defined = scripts->tables;
+    pthread_mutex_unlock(&node->lock);
+    scripts->tables = before;
+    pl_triggers_switch(node->triggers, &scripts->trigger_scripts);
 }
 
 void pl_scripts_deinit(struct pl_scripts *scripts)
 {
+    pl_buf_deinit(&scripts->packed);
     pl_script_free(scripts->script);
-    free(scripts->hashes);
+    pl_trigger_scripts_deinit(&scripts->trigger_scripts);
     pl_buf_deinit(&scripts->tables);
     *scripts = (struct pl_scripts){ 0 };
 }

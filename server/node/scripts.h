@@ -2,21 +2,30 @@
 #ifndef PL_NODE_SCRIPTS_H
 #define PL_NODE_SCRIPTS_H
 
-#include "script/script.h"
+#include "node/triggers.h"
 
-/**
- * A `--scripts` directory as it is on disk: every `.lua` file in it, in the order of their names, loaded as
- * one set of modules. Files that begin with a dot are ignored.
- */
+/** A set of Lua modules on its way into a node: read, loaded, and then switched to. Begin with zeroes. */
 struct pl_scripts {
-    struct pl_script *script;
-    uint64_t *hashes;     /* of the text behind each definition, in the order of pl_script_definition() */
+    struct pl_buf packed;     /* script/pack.h */
+    struct pl_script *script; /* for the shard */
+    struct pl_trigger_scripts trigger_scripts;
     struct pl_buf tables; /* the names of the defined tables, each with a zero behind it */
 };
 
-/** PL_ECONFIG, with file, line and field, when a module has a mistake; PL_EIO when it cannot be read. */
-int pl_scripts_load(const char *path, const struct pl_script_limits *limits, struct pl_clock clock,
-                    struct pl_script_log *log, struct pl_scripts *out, struct pl_reason *why);
+/**
+ * Pack a `--scripts` directory: every `.lua` file in it that does not begin with a dot. PL_ECONFIG or PL_EIO when it cannot be
+ * read.
+ */
+int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reason *why);
+
+/**
+ * Load what is packed, on a thread with the stack that Lua needs. PL_ECONFIG, with file, line and field, when a module has a
+ * mistake.
+ */
+int pl_scripts_load(struct pl_scripts *scripts, struct pl_node *node, struct pl_reason *why);
+
+/** The shard has taken `script`: give the rest to the node. */
+void pl_scripts_switch(struct pl_scripts *scripts, struct pl_node *node);
 
 /** Is `table` among the names of `tables`, which came from a struct pl_scripts? */
 bool pl_scripts_define(struct pl_bytes tables, struct pl_bytes table);

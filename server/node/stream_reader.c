@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream_reader.h"
 
+#include "base/deadline.h"
+#include "node/internal.h"
 #include "stream/record_json.h"
 
 #include <stdlib.h>
@@ -8,9 +10,23 @@
 /* Of images, in one reading, so that others on the same thread do not wait long. */
 enum { READ_BYTES = 256 << 10 };
 
+enum {
+    TRANSIT_MS = 500, /* what a follower hears so long after a request, its leader has sent after it */
+    PENDING_MS_MAX = 10000,
+};
+
+struct pending {
+    struct pl_stream_reader_options options; /* with views into `words` */
+    uint64_t since_ns;
+    struct pl_reason why;
+    char words[];
+};
+
 struct pl_stream_reader {
     struct pl_watch watch;
     struct pl_attachment *attachment;
+    struct pl_node *node;
+    struct pending *pending; /* NULL: it has begun, and has the next two */
     struct pl_feed *feed;
     struct pl_table *table; /* a reference to the version at the beginning. Its keys never change */
     struct pl_buf keys, json;
@@ -63,26 +79,106 @@ static int find_table(struct pl_node *node, const struct pl_stream_reader_option
     return rc;
 }
 
+static int begin(struct pl_stream_reader *reader, const struct pl_stream_reader_options *options,
+                 struct pl_reason *why)
+{
+    struct pl_table *table = NULL;
+    struct pl_feed_source source;
+    int rc = find_table(reader->node, options, &table, why);
+
+    if (rc == 0)
+        rc = pl_attachment_feed_source(reader->attachment, &source);
+    if (rc == 0)
+        rc = pl_feed_open(&source, table->stream_id, options->from, &reader->feed, why);
+    if (rc == 0)
+        reader->table = table;
+    else
+        pl_table_unref(table);
+    return rc;
+}
+
+/* ---- on a follower that lags ------------------------------------------------------------------------ */
+
+static bool has_newest_state(const struct pl_node *node)
+{
+    return node->lease == NULL ||
+           pl_lease_holds(node->lease, pl_lease_epoch(node->lease), &node->options.clock);
+}
+
+/* Could a newer state give another result? */
+static bool may_be_early(int rc, struct pl_bytes from)
+{
+    uint32_t stream_id;
+
+    return (rc == PL_ENOTABLE || rc == PL_EINVALID) &&
+           (pl_bytes_equal(from, pl_str("oldest")) || pl_bytes_equal(from, pl_str("latest")) ||
+            pl_feed_position_stream(from, &stream_id));
+}
+
+static int begin_pending(struct pl_stream_reader *reader, const struct pl_stream_reader_options *options,
+                         struct pl_reason *why)
+{
+    struct pl_bytes name = options->table_name, from = options->from;
+    struct pending *pending = calloc(1, sizeof *pending + name.len + from.len);
+
+    if (pending == NULL)
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    pending->options.table_name = pl_bytes(memcpy(pending->words, name.data, name.len), name.len);
+    pending->options.from = pl_bytes(memcpy(pending->words + name.len, from.data, from.len), from.len);
+    pending->since_ns = pl_clock_monotonic_ns(&reader->node->options.clock);
+    reader->pending = pending;
+    atomic_fetch_add(&reader->node->pending_readers, 1);
+    return 0;
+}
+
+static void end_pending(struct pl_stream_reader *reader)
+{
+    atomic_fetch_sub(&reader->node->pending_readers, 1);
+    free(reader->pending);
+    reader->pending = NULL;
+}
+
+/* 0: it has begun, or is still pending. */
+static int try_again(struct pl_stream_reader *reader)
+{
+    struct pending *pending = reader->pending;
+    bool caught_up = has_newest_state(reader->node) || pl_driver_stats(reader->node->driver).current_ns >
+                                                           pending->since_ns + TRANSIT_MS * PL_MS_NS;
+    int rc;
+
+    pending->why.text[0] = '\0';
+    rc = begin(reader, &pending->options, &pending->why);
+    if (rc == 0)
+        end_pending(reader);
+    if (rc == 0 || caught_up || !may_be_early(rc, pending->options.from))
+        return rc;
+    if (pl_clock_monotonic_ns(&reader->node->options.clock) - pending->since_ns < PENDING_MS_MAX * PL_MS_NS)
+        return 0;
+    return pl_reason_set(&pending->why, PL_ECLOSED,
+                         "this node does not have that stream or position, and is behind its cluster or has "
+                         "no leader: try again, or ask another node");
+}
+
+/* ---- opening, reading, closing ---------------------------------------------------------------------- */
+
 int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stream_reader_options *options,
                           struct pl_stream_reader **out, struct pl_reason *why)
 {
     struct pl_stream_reader *reader = calloc(1, sizeof *reader);
-    struct pl_feed_source source;
+    bool newest = has_newest_state(pl_attachment_node(attachment));
     int rc;
 
     if (reader == NULL)
         return PL_ENOMEM;
     reader->attachment = attachment;
+    reader->node = pl_attachment_node(attachment);
     reader->ready = options->ready;
     reader->state = options->state;
     reader->watch.notified = notified;
-    rc = find_table(pl_attachment_node(attachment), options, &reader->table, why);
-    if (rc == 0)
-        rc = pl_attachment_feed_source(attachment, &source);
-    if (rc == 0)
-        rc = pl_feed_open(&source, reader->table->stream_id, options->from, &reader->feed, why);
+    rc = begin(reader, options, why);
+    if (!newest && may_be_early(rc, options->from))
+        rc = begin_pending(reader, options, why);
     if (rc != 0) {
-        pl_table_unref(reader->table);
         free(reader);
         return rc;
     }
@@ -96,6 +192,8 @@ void pl_stream_reader_close(struct pl_stream_reader *reader)
 {
     if (reader->ready != NULL)
         pl_attachment_unwatch(reader->attachment, &reader->watch);
+    if (reader->pending != NULL)
+        end_pending(reader);
     pl_feed_close(reader->feed);
     pl_table_unref(reader->table);
     pl_buf_deinit(&reader->keys);
@@ -109,7 +207,7 @@ void pl_stream_reader_close(struct pl_stream_reader *reader)
  */
 static bool has_ended(struct pl_stream_reader *reader)
 {
-    struct pl_tables *tables = pl_node_tables(pl_attachment_node(reader->attachment));
+    struct pl_tables *tables = pl_node_tables(reader->node);
     const struct pl_table *table = pl_tables_find_id(tables, reader->table->id);
     bool ended = table == NULL || table->stream_id != reader->table->stream_id;
 
@@ -148,14 +246,26 @@ static int give_as_json(void *arg, const struct pl_stream_record *record)
     return giving->give_json(giving->state, pl_buf_view(&reader->json));
 }
 
+/* While the state is copied there are no tables, though no stream has ended. A copy may begin or end during the call. */
+static int read_feed(struct giving *giving, pl_feed_give_fn give, struct pl_stream_reader_progress *progress)
+{
+    const struct pl_sequences *sequences = giving->reader->node->sequences;
+    bool ended = !pl_sequences_are_suspended(sequences) && has_ended(giving->reader);
+    int rc = pl_feed_read(giving->reader->feed, READ_BYTES, give, giving, &progress->more);
+
+    progress->ended = rc == 0 && ended && !progress->more && !pl_sequences_are_suspended(sequences);
+    return rc;
+}
+
 static int read_on(struct giving *giving, pl_feed_give_fn give, struct pl_stream_reader_progress *progress)
 {
-    bool ended = has_ended(giving->reader), more;
-    int rc = pl_feed_read(giving->reader->feed, READ_BYTES, give, giving, &more);
+    struct pl_stream_reader *reader = giving->reader;
+    int rc = reader->pending != NULL ? try_again(reader) : 0;
 
-    progress->more = more;
-    progress->ended = rc == 0 && ended && !more;
-    return rc;
+    *progress = (struct pl_stream_reader_progress){ .pending = reader->pending != NULL };
+    if (rc != 0)
+        progress->sentence = pl_reason_text(&reader->pending->why, rc);
+    return progress->pending ? rc : read_feed(giving, give, progress);
 }
 
 int pl_stream_reader_read(struct pl_stream_reader *reader, pl_stream_reader_give_fn give, void *state,
@@ -182,5 +292,8 @@ void pl_stream_reader_give_back(struct pl_stream_reader *reader, uint16_t partit
 
 void pl_stream_reader_position(const struct pl_stream_reader *reader, struct pl_buf *out)
 {
-    pl_feed_position(reader->feed, out);
+    if (reader->pending != NULL)
+        pl_buf_append_bytes(out, reader->pending->options.from);
+    else
+        pl_feed_position(reader->feed, out);
 }

@@ -8,6 +8,10 @@
 /**
  * Reads a table's stream, on an attachment and its thread. TAIL uses it for a connection, and db:tail() for a
  * program. It joins the feed (stream/feed.h), the table, and the notification when there is more.
+ *
+ * A follower may not have the table, the stream or the position yet that a client knows from another node. Then the reader is
+ * *pending*: it begins as soon as it can. It fails as its opening would have when this node has caught up, or with PL_ECLOSED
+ * when that takes too long.
  */
 struct pl_stream_reader;
 
@@ -32,8 +36,10 @@ typedef int (*pl_stream_reader_give_fn)(void *state, const struct pl_stream_reco
                                         struct pl_item keys);
 
 struct pl_stream_reader_progress {
-    bool more;  /* there is more to read at once */
-    bool ended; /* the stream was switched off, or its table dropped, and all of it has been given */
+    bool more;    /* there is more to read at once */
+    bool ended;   /* the stream was switched off, or its table dropped, and all of it has been given */
+    bool pending; /* it has not begun yet */
+    const char *sentence; /* why a pending reader has failed, until it is closed; else NULL */
 };
 
 /** As pl_feed_read(). */
@@ -48,7 +54,7 @@ int pl_stream_reader_read_json(struct pl_stream_reader *reader,
 /** As pl_feed_give_back(). */
 void pl_stream_reader_give_back(struct pl_stream_reader *reader, uint16_t partition, uint64_t sequence);
 
-/** Append the position as text. */
+/** Append the position as text; while it is pending, `from`. */
 void pl_stream_reader_position(const struct pl_stream_reader *reader, struct pl_buf *out);
 
 #endif

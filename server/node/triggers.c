@@ -278,6 +278,14 @@ static bool leads(const struct pl_triggers *triggers)
     return lease == NULL || pl_lease_epoch(lease) != 0;
 }
 
+/* A reply that there are no dead letters has no entry in the log, so only the lease proves it. */
+static bool holds_lease(const struct pl_triggers *triggers)
+{
+    const struct pl_lease *lease = triggers->options.attachments->lease;
+
+    return lease == NULL || pl_lease_holds(lease, pl_lease_epoch(lease), &triggers->options.clock);
+}
+
 /* What the lanes know is from before another node led: they end, and begin where their triggers have come meanwhile. */
 static void forget_last_lead(struct pl_triggers *triggers)
 {
@@ -351,12 +359,12 @@ static void do_job(struct worker *worker, struct pl_operation *op)
     const struct pl_trigger *trigger;
     const struct pl_table *table;
     struct pl_schedule_entry *entry = NULL;
-    int rc =
-        !leads(triggers) ? PL_ENOTLEADER : pl_dead_letters_find_trigger(op, tables(worker), &table, &trigger);
+    int rc = !holds_lease(triggers) ? PL_ENOTLEADER
+                                    : pl_dead_letters_find_trigger(op, tables(worker), &table, &trigger);
 
     if (rc == 0) {
         entry = hold(triggers, trigger->id, &source);
-        rc = entry != NULL ? 0 : PL_EINUSE;
+        rc = entry != NULL ? 0 : leads(triggers) ? PL_EINUSE : PL_ENOTLEADER;
     }
     if (rc == 0)
         pl_dead_letters_run(&worker->context, source, op);
@@ -406,7 +414,6 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     struct pl_operation *job;
     bool taken = false, learned = true;
 
-    take_fresh(worker);
     pthread_mutex_lock(&triggers->lock);
     job = take_job(triggers);
     if (job == NULL) {
@@ -416,6 +423,7 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     if (!learned && !taken && *due_ns > now_ns + LEARN_PAUSE_NS)
         *due_ns = now_ns + LEARN_PAUSE_NS;
     pthread_mutex_unlock(&triggers->lock);
+    take_fresh(worker); /* only now: a node gets its modules just before it begins to lead */
     if (job != NULL)
         do_job(worker, job);
     else if (taken)
@@ -507,9 +515,10 @@ static void append_job(struct pl_triggers *triggers, struct pl_operation *op)
     triggers->jobs_last = op;
 }
 
-static void refuse_job(struct pl_operation *op)
+/* In a cluster another node can do it. */
+static void refuse_job(const struct pl_triggers *triggers, struct pl_operation *op)
 {
-    pl_operation_fail(op, PL_ECLOSED, NULL);
+    pl_operation_fail(op, triggers->options.attachments->lease != NULL ? PL_ENOTLEADER : PL_ECLOSED, NULL);
     pl_attachment_return(op, op);
 }
 
@@ -526,7 +535,7 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
     wake_at_once(triggers);
     pthread_mutex_unlock(&triggers->lock);
     if (ending)
-        refuse_job(op);
+        refuse_job(triggers, op);
     else if (!triggers->options.threads)
         do_next(&triggers->workers[0], &due_ns);
 }
@@ -589,7 +598,7 @@ static void refuse_jobs(struct pl_triggers *triggers)
     while (op != NULL) {
         struct pl_operation *next = op->next;
 
-        refuse_job(op);
+        refuse_job(triggers, op);
         op = next;
     }
 }

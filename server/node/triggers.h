@@ -37,7 +37,7 @@ int pl_triggers_new(const struct pl_triggers_options *options, struct pl_trigger
 int pl_triggers_start(struct pl_triggers *triggers, const struct pl_sequences *sequences,
                       uint32_t partition_count);
 /**
- * Stop all workers. Running functions are ended, and requests for dead letters fail with PL_ECLOSED. NULL is
+ * Stop all workers. Running functions are ended, and requests for dead letters fail with PL_ECLOSED (in a cluster those that have not begun with PL_ENOTLEADER). NULL is
  * allowed, and so is a second call.
  */
 void pl_triggers_stop(struct pl_triggers *triggers);

@@ -65,6 +65,19 @@ static bool is_there(const struct pl_progress_update *progress_update, const str
     return false;
 }
 
+/* Another leader may have replayed or purged them since they were read. */
+static int check_letters(struct pl_bytes effects, const struct pl_write_view *view)
+{
+    struct pl_effect effect;
+    struct pl_bytes value;
+    int rc = 0;
+
+    while (rc == 0 && pl_change_take(&effects, &effect) == 1)
+        if (effect.kind != PL_EFFECT_COUNT)
+            rc = pl_write_view_get(view, effect.key, &value);
+    return rc == PL_ENOTFOUND ? PL_EINUSE : rc;
+}
+
 int pl_progress_update_check(const struct pl_progress_update *progress_update, uint16_t partition,
                              const struct pl_tables *tables, const struct pl_write_view *view)
 {
@@ -76,7 +89,7 @@ int pl_progress_update_check(const struct pl_progress_update *progress_update, u
     if (!is_there(progress_update, tables))
         return PL_ENOTFOUND;
     if (!progress_update->moves)
-        return 0;
+        return progress_update->needs_letters ? check_letters(progress_update->effects, view) : 0;
     rc = pl_write_view_get(
         view, pl_progress_key(key, partition, progress_update->trigger_id, progress_update->slot), &value);
     if (rc == 0)

@@ -44,7 +44,7 @@ void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger
  * happens or nothing.
  *
  * PL_ENOTFOUND: the trigger no longer exists. PL_EINUSE: the slot does not stand at `from`, because somebody
- * else has moved it. Otherwise a child's failure, with its sentence.
+ * else has moved it, or a dead letter is gone. Otherwise a child's failure, with its sentence.
  */
 struct pl_progress_update {
     uint32_t table_id, trigger_id;
@@ -53,6 +53,7 @@ struct pl_progress_update {
     uint64_t from;
     struct pl_progress to;
     struct pl_bytes effects; /* of a change (change.h): dead letters, other slots */
+    bool needs_letters;      /* the effects replace or delete dead letters, which must still be there */
 };
 
 /** Is the update allowed, as of the newest change? 0, PL_ENOTFOUND, PL_EINUSE, or a failure of the store. */

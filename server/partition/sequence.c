@@ -7,6 +7,7 @@
 
 int pl_sequences_init(struct pl_sequences *sequences, uint32_t partition_count)
 {
+    atomic_init(&sequences->suspended, false);
     sequences->at = calloc(partition_count, sizeof *sequences->at);
     sequences->partition_count = sequences->at == NULL ? 0 : partition_count;
     return sequences->at == NULL ? PL_ENOMEM : 0;
@@ -96,4 +97,14 @@ uint64_t pl_sequences_trims(const struct pl_sequences *sequences, uint16_t parti
 {
     return atomic_load_explicit(&((struct pl_sequences *)sequences)->at[partition].trims,
                                 memory_order_acquire);
+}
+
+void pl_sequences_suspend(struct pl_sequences *sequences, bool suspended)
+{
+    atomic_store(&sequences->suspended, suspended);
+}
+
+bool pl_sequences_are_suspended(const struct pl_sequences *sequences)
+{
+    return atomic_load(&((struct pl_sequences *)sequences)->suspended);
 }

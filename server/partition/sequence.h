@@ -28,6 +28,7 @@ struct pl_sequences {
         atomic_uint_fast64_t grouped[PL_SEQUENCE_GROUPS]; /* the last ones of the streams in each group */
         atomic_uint_fast64_t trims;                       /* how often any of its streams was trimmed */
     } * at;
+    atomic_bool suspended;
 };
 
 int pl_sequences_init(struct pl_sequences *sequences, uint32_t partition_count);
@@ -56,5 +57,12 @@ uint64_t pl_sequences_applied_of(const struct pl_sequences *sequences, uint16_t 
 
 /** Any thread. Another answer than before: ask again how far the streams are trimmed (stream.h). */
 uint64_t pl_sequences_trims(const struct pl_sequences *sequences, uint16_t partition);
+
+/**
+ * While the state is replaced by a copy of another node's, records that count as applied may be missing. Any thread asks, after
+ * pl_sequences_applied().
+ */
+void pl_sequences_suspend(struct pl_sequences *sequences, bool suspended);
+bool pl_sequences_are_suspended(const struct pl_sequences *sequences);
 
 #endif

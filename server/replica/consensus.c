@@ -183,6 +183,8 @@ static void begin(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_s
 void pl_consensus_wait(struct pl_consensus *c)
 {
     c->due_ns = c->now_ns + c->election_ns + pl_random_next(&c->options.random) % c->election_ns;
+    if (c->reluctant)
+        c->due_ns += 2 * c->election_ns;
 }
 
 static void follow(struct pl_consensus *c, uint16_t leader)
@@ -765,6 +767,11 @@ int pl_consensus_restore(struct pl_consensus *c, uint64_t term, const struct pl_
 }
 
 /* What is not on disk yet was never answered for. Votes that are on their way must not make it lead. */
+void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant)
+{
+    c->reluctant = reluctant;
+}
+
 void pl_consensus_set_copying(struct pl_consensus *c, bool copying)
 {
     if (copying && !c->copying)

@@ -145,6 +145,9 @@ bool pl_consensus_change(struct pl_consensus *c, uint64_t now_ns, const struct p
 bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node,
                        struct pl_consensus_step *step);
 
+/** This node could not do a leader's work, so it lets the others stand first. It must stand at last: its log may be the newest. */
+void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant);
+
 /**
  * The state that belongs to this node's log is still being copied. It follows and votes, but does not stand, and no entry is
  * committed because it is here.

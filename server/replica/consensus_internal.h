@@ -49,6 +49,7 @@ struct pl_consensus {
 
     /* Since there was a leader last, this node has refused its vote to a voter whose log is older. */
     bool obstructs;
+    bool reluctant;
 
     /* A candidate's. */
     bool trial, transfer;

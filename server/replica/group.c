@@ -619,6 +619,11 @@ void pl_group_learn_commit(struct pl_group *group, uint64_t index)
     pl_consensus_learn_commit(group->consensus, index);
 }
 
+void pl_group_set_reluctant(struct pl_group *group, bool reluctant)
+{
+    pl_consensus_set_reluctant(group->consensus, reluctant);
+}
+
 bool pl_group_is_whole(const struct pl_group *group, uint16_t node)
 {
     return group->lead_term != 0 && pl_consensus_is_whole(group->consensus, node);

@@ -8,12 +8,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <xxhash.h>
 
 /* A file, the table that it defines, and its functions in the present state. */
 struct pl_table_script {
     struct pl_script *script;
     char *file;           /* owned, with a NUL */
     struct pl_bytes text; /* owned */
+    uint64_t hash;        /* of the text as it was given */
     struct pl_module module;
     struct pl_functions functions;
 };
@@ -124,10 +126,12 @@ static int copy_file(struct pl_table_script *table, const struct pl_script_file 
     if (file->text.len > PL_SCRIPT_TEXT_MAX)
         return pl_reason_set(why, PL_ECONFIG, "%.*s: the file has %zu bytes, at most %d are allowed",
                              (int)file->name.len, file->name.data, file->text.len, (int)PL_SCRIPT_TEXT_MAX);
-    table->file = strndup(file->name.data, file->name.len);
+    table->hash = XXH3_64bits(file->text.data, file->text.len);
+    table->file = calloc(1, file->name.len + 1);
     table->text = pl_bytes(malloc(file->text.len + 1), file->text.len);
     if (table->file == NULL || table->text.data == NULL)
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    memcpy(table->file, file->name.data, file->name.len);
     if (file->text.len > 0)
         memcpy((char *)table->text.data, file->text.data, file->text.len);
     return clean_text(table, why);
@@ -217,6 +221,11 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table)
 {
     return table->module.table;
+}
+
+uint64_t pl_table_script_hash(const struct pl_table_script *table)
+{
+    return table->hash;
 }
 
 /* Before a call: replace the state if an earlier call has used up its memory. */

@@ -57,6 +57,9 @@ struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_byte
 /** The definition that these functions were read from: it says which of them exist. */
 const struct pl_table *pl_table_script_definition(const struct pl_table_script *table);
 
+/** The hash of their file's text. The catalog stores it with the table. */
+uint64_t pl_table_script_hash(const struct pl_table_script *table);
+
 /**
  * The calls. `arena` and `buf` receive the result's bytes. The result is a view into `*buf`, or into `new` or
  * `old` when the function returned one of those unchanged. A failure leaves `out` unchanged, and does not

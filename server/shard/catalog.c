@@ -3,6 +3,7 @@
 
 #include "model/key.h"
 #include "partition/change.h"
+#include "script/pack.h"
 
 #include <stdlib.h>
 
@@ -14,6 +15,18 @@ static struct pl_bytes catalog_key(uint8_t key[KEY_BYTES], uint32_t id)
     key[2] = PL_KIND_CATALOG;
     pl_put_be32(key + 3, id);
     return pl_bytes(key, KEY_BYTES);
+}
+
+static struct pl_bytes modules_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 0 };
+
+    return pl_bytes(key, sizeof key);
+}
+
+bool pl_catalog_is_modules(struct pl_bytes key)
+{
+    return pl_bytes_equal(key, modules_key());
 }
 
 int pl_catalog_init(struct pl_catalog *catalog)
@@ -183,6 +196,14 @@ static int load_record(struct pl_catalog *catalog, uint32_t id, struct pl_bytes 
     }
 }
 
+static int load_modules_hash(struct pl_catalog *catalog, struct pl_bytes value, struct pl_reason *why)
+{
+    if (value.len < 8)
+        return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of the Lua modules cannot be read");
+    catalog->modules_hash = pl_get_le64(value.data);
+    return 0;
+}
+
 int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     struct pl_bytes key, value;
@@ -198,7 +219,22 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
         if (rc == 0)
             rc = pl_snapshot_next(snapshot, &key, &value);
     }
+    if (rc == 0 && pl_catalog_is_modules(key))
+        return load_modules_hash(catalog, value, why);
     return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out)
+{
+    struct pl_bytes value;
+    int rc = pl_snapshot_get(snapshot, modules_key(), &value);
+
+    if (rc != 0)
+        return rc;
+    if (value.len < 8 || pl_get_le64(value.data) != pl_pack_hash(pl_bytes(value.data + 8, value.len - 8)))
+        return PL_ECORRUPT;
+    *out = pl_bytes(value.data + 8, value.len - 8);
+    return 0;
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------- */
@@ -229,6 +265,21 @@ int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uin
     if (rc == 0)
         rc = remember_code(catalog, table->id, code_hash);
     return rc != 0 ? rc : replace_tables(catalog, table->id, table);
+}
+
+int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change)
+{
+    uint64_t hash = pl_pack_hash(packed);
+    uint8_t head[8];
+    size_t begun;
+
+    catalog->modules_hash = hash;
+    pl_put_le64(head, hash);
+    begun = pl_change_begin_put(change, modules_key());
+    pl_buf_append(change, head, sizeof head);
+    pl_buf_append_bytes(change, packed);
+    pl_change_end_put(change, begun);
+    return pl_buf_status(change);
 }
 
 int pl_catalog_forget_table(struct pl_catalog *catalog, uint32_t id)

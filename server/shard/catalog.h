@@ -14,6 +14,12 @@
  *             03 ▸ next id u32                          under id 0
  *             04 ▸ closed ms u64 ▸ pl_table_encode()    a closed stream, under its id, and its table as it was
  *
+ * A cluster's catalog also has its Lua modules. Their key is the last one and a byte longer, so a release that does not know
+ * them stops reading before it:
+ *
+ *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 00
+ *     value   hash u64 ▸ the packed set (script/pack.h)
+ *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
  * keyspaces become garbage, which is swept in the background. Only its stream stays readable until its
@@ -34,6 +40,7 @@ struct pl_catalog {
         uint64_t hash; /* of the text of the module that the table's index functions came from */
     } * codes;
     uint32_t code_count;
+    uint64_t modules_hash; /* pl_pack_hash(); 0: it has no such record */
 };
 
 /** An empty catalog. */
@@ -55,6 +62,12 @@ void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, u
 /** The hash of the module whose functions the table uses; 0 when there never was one. */
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id);
 
+/** True for the key of the modules' record. */
+bool pl_catalog_is_modules(struct pl_bytes key);
+
+/** The packed set, as a view into the snapshot. PL_ENOTFOUND: there is none. PL_ECORRUPT: it has another hash than it says. */
+int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out);
+
 /*
  * Each of these changes the catalog in memory and appends the effects to `change`. After PL_ENOMEM the caller
  * must free both.
@@ -64,6 +77,7 @@ int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uin
 int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind,
                            struct pl_buf *change);
 void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change);
+int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change);
 
 /** The table's stream takes no more records from now on, and is readable until it is forgotten. */
 int pl_catalog_close_stream(struct pl_catalog *catalog, struct pl_table *table, int64_t closed_ms,

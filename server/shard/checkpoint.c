@@ -322,7 +322,6 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_group_set_applied(shard->group, shard->applied_entry);
         pl_group_tick(shard->group, now);
         pl_shard_heed_group(shard);
-        pl_shard_define_tables(shard);
     }
     check_room(shard, now);
     begin_checkpoint(shard, now);

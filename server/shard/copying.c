@@ -167,6 +167,7 @@ static int drop_state(struct pl_shard *shard)
         return rc;
     pl_shard_drop_view(shard);
     pl_shard_show_catalog(shard, &empty);
+    pl_sequences_suspend(&shard->sequences, true);
     pl_state_hold(shard->state);
     pl_state_publish(shard->state);
     shard->half_applied = false;

@@ -23,7 +23,7 @@
  *     member.c            in a cluster: leading and following
  *     copying.c           in a cluster: copying a state, and giving one's own
  *     judge.c             one operation: a write, a change of schema
- *     modules.c           a new set of Lua modules
+ *     modules.c           a new set of Lua modules; in a cluster, those of the catalog
  *     transaction.c       a transaction, and its token
  *     progress.c          a trigger's step forward, with what it has written
  *     background_turn.c   filling and sweeping, a step at a time
@@ -64,8 +64,12 @@ struct pl_shard {
     uint64_t catalog_batch;      /* which has that change */
     struct pl_tables *published; /* as of the last applied batch; NULL once taken */
     struct pl_script *script;    /* NULL: no modules */
-    uint64_t *hashes;            /* a member's: of its texts */
-    bool undefined;              /* the tables are not yet what it says */
+    struct pl_shard_modules {
+        uint64_t hash;                   /* a member's: of the set that `script` was loaded from */
+        struct pl_buf first;             /* that set, packed, if it may become the cluster's first */
+        uint64_t failed_hash, failed_ns; /* of the last one that did not load */
+        uint32_t retry_ms;               /* 0: none has failed */
+    } modules;
 
     /* Evaluation. */
     struct pl_inflight *inflight;
@@ -80,13 +84,14 @@ struct pl_shard {
     bool member;                 /* of a cluster */
     bool leads;                  /* judges writes, and does what time brings */
     uint64_t lead_term;
-    bool unfit; /* it has won, and leaves the lead to a node whose modules are those of the tables */
-    uint64_t unfit_since_ns, unfit_seen_ns;
-    uint32_t heir; /* which voter the lead was offered to last: see pl_shard_leave() */
+    uint64_t declined_term, declined_ns; /* when it was last elected, and lacked the modules */
+    uint32_t heir;                       /* which voter the lead was offered to last: see pl_shard_leave() */
     uint64_t applied_entry;
     struct pl_batch *received; /* where entries of the log are unpacked */
     bool catalog_stale;        /* it is not what is applied */
     struct pl_lease lease;
+    uint64_t told_commit,
+        told_ns; /* the oldest commit index from a leader that is not applied yet; 0: none */
 
     /* The state that another node's is copied to. */
     struct pl_copy copy;
@@ -234,6 +239,10 @@ void pl_shard_retire_oldest(struct pl_shard *shard);
 /** What belongs to a member of a cluster, after the files are open. */
 int pl_shard_join_group(struct pl_shard *shard, struct pl_reason *why);
 
+/** True: this node is elected and has applied all that is older. It may append a change, and must take the lead if it does. */
+bool pl_shard_prepare_lead(struct pl_shard *shard);
+void pl_shard_take_lead(struct pl_shard *shard);
+
 /** The group may have given or taken the lead. */
 void pl_shard_heed_group(struct pl_shard *shard);
 
@@ -296,11 +305,12 @@ int pl_shard_check_room(const struct pl_shard *shard, const struct pl_operation 
 
 /* ---- modules.c ---- */
 
-/** A table whose functions are others here, or are missing; NULL: there is none. */
-const struct pl_table *pl_shard_foreign_table(const struct pl_shard *shard);
+/** Those of the catalog are loaded; loading them has failed. Neither: they are being loaded. */
+bool pl_shard_has_modules(const struct pl_shard *shard);
+bool pl_shard_lacks_modules(const struct pl_shard *shard);
 
-/** This node leads: the tables become what its modules say, if that has not happened yet. */
-void pl_shard_define_tables(struct pl_shard *shard);
+/** This node is about to lead: a catalog without modules gets its own. Without memory, call it again. */
+void pl_shard_define_first(struct pl_shard *shard);
 
 /* ---- transaction.c ---- */
 

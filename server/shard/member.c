@@ -19,8 +19,7 @@
  */
 enum {
     FATE_MS = 3000,
-    UNFIT_MS = 3000,       /* for so long the lead is offered to others */
-    UNFIT_PAUSE_MS = 1000, /* they have taken it */
+    DECLINE_PAUSE_MS = 500,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
     CATCH_UP_FACTOR_MAX = 2, /* times the journal bytes between two checkpoints */
 };
@@ -65,8 +64,8 @@ static void lose_lead(struct pl_shard *shard)
 {
     pl_lease_end(&shard->lease);
     shard->leads = false;
-    shard->catalog_stale = true;              /* it may have what did not happen */
-    shard->undefined = shard->script != NULL; /* another leader may change the tables */
+    shard->catalog_stale = true;                     /* it may have what did not happen */
+    pl_expiry_cursors_reset(&shard->reaper.cursors); /* and they may have passed it */
     pl_inflight_clear(shard->inflight);
     pl_shard_drop_view(shard);
     drop_gathering(shard);
@@ -143,44 +142,61 @@ static bool touches_catalog(struct pl_bytes change)
 
 /* ---- roles ------------------------------------------------------------------------------------------ */
 
-/* The lead comes back to it again and again: no other node has the tables' modules either. */
-static bool is_left_with_lead(struct pl_shard *shard)
+bool pl_shard_prepare_lead(struct pl_shard *shard)
 {
-    uint64_t now = pl_shard_now_ns(shard);
-
-    if (shard->unfit_seen_ns == 0 || pl_shard_passed_ms(now, shard->unfit_seen_ns, UNFIT_PAUSE_MS))
-        shard->unfit_since_ns = now;
-    shard->unfit_seen_ns = now;
-    return pl_shard_passed_ms(now, shard->unfit_since_ns, UNFIT_MS);
-}
-
-/* Another may have the modules that the tables were made with. */
-static bool is_fit(struct pl_shard *shard)
-{
-    const struct pl_table *foreign = pl_shard_foreign_table(shard);
-    bool fit = foreign == NULL || is_left_with_lead(shard) || !pl_shard_leave(shard);
-
-    if (!fit && !shard->unfit)
-        pl_log(shard->options.logger, PL_LOG_WARN, "this node does not lead: its Lua modules are others",
-               "table %.*s: give each node the same, and RELOAD", (int)foreign->name.len, foreign->name.data);
-    shard->unfit = !fit;
-    return fit;
-}
-
-/* Everything up to this node's first entry is applied: from here on it judges. */
-static void begin_to_lead(struct pl_shard *shard, uint64_t term)
-{
-    struct pl_reason why = { 0 };
-
-    if (reload_catalog(shard, &why) != 0 || !is_fit(shard))
-        return; /* the next event tries again */
+    if (pl_group_lead_term(shard->group) == 0 || shard->applied_entry < pl_group_lead_index(shard->group) ||
+        reload_catalog(shard, NULL) != 0)
+        return false;
     for (uint32_t p = 0; p < shard->partition_count; p++)
         shard->heads[p].last = shard->heads[p].applied;
     pl_sequences_rewind(&shard->sequences);
+    return true;
+}
+
+void pl_shard_take_lead(struct pl_shard *shard)
+{
     shard->leads = true;
-    shard->lead_term = term;
+    shard->lead_term = pl_group_lead_term(shard->group);
     shard->background_pending = true;
-    pl_shard_define_tables(shard);
+}
+
+/* When the lead comes back at once, the others lack the modules too: it must not go round as fast as it can. */
+static void decline_lead(struct pl_shard *shard, uint64_t term)
+{
+    uint64_t now = pl_shard_now_ns(shard);
+
+    if (term != shard->declined_term && !pl_shard_passed_ms(now, shard->declined_ns, DECLINE_PAUSE_MS))
+        return;
+    shard->declined_term = term;
+    shard->declined_ns = now;
+    pl_shard_leave(shard);
+}
+
+/* Until it leads, each event tries again. */
+static void begin_to_lead(struct pl_shard *shard, uint64_t term)
+{
+    if (!pl_shard_prepare_lead(shard))
+        return;
+    pl_shard_define_first(shard);
+    if (pl_shard_has_modules(shard))
+        pl_shard_take_lead(shard);
+    else if (pl_shard_lacks_modules(shard))
+        decline_lead(shard, term);
+}
+
+/* What readers may rely on, once they know the tables as they are applied. */
+static void note_readable(struct pl_shard *shard)
+{
+    if (shard->copy.under_way || shard->catalog_stale || shard->published != NULL)
+        return;
+    if (pl_sequences_are_suspended(&shard->sequences)) {
+        pl_sequences_suspend(&shard->sequences, false);
+        shard->streamed = true;
+    }
+    if (shard->told_commit != 0 && shard->told_commit <= shard->applied_entry) {
+        shard->stats.current_ns = shard->told_ns;
+        shard->told_commit = 0;
+    }
 }
 
 /* Who reads under the lease must know the tables with which this node begins to lead. */
@@ -195,15 +211,18 @@ void pl_shard_heed_group(struct pl_shard *shard)
 
     if (shard->leads && term != shard->lead_term)
         lose_lead(shard);
-    if (!shard->leads && term != 0 && shard->applied_entry >= pl_group_lead_index(shard->group))
+    if (!shard->leads)
         begin_to_lead(shard, term);
+    pl_group_set_reluctant(shard->group, pl_shard_lacks_modules(shard));
+    note_readable(shard);
     if (shard->leads && (pl_lease_epoch(&shard->lease) == term || tables_are_known(shard)))
         pl_lease_grant(&shard->lease, term, pl_group_lease_ns(shard->group));
 }
 
 bool pl_shard_will_lead(const struct pl_shard *shard)
 {
-    return (pl_group_lead_term(shard->group) != 0 && !shard->unfit) || pl_group_is_alone(shard->group);
+    return (pl_group_lead_term(shard->group) != 0 || pl_group_is_alone(shard->group)) &&
+           !pl_shard_lacks_modules(shard);
 }
 
 bool pl_shard_may_answer(const struct pl_shard *shard)
@@ -392,12 +411,23 @@ int pl_shard_join_group(struct pl_shard *shard, struct pl_reason *why)
     return shard->stuck;
 }
 
+static void note_commit(struct pl_shard *shard, const struct pl_consensus_message *message)
+{
+    if (shard->told_commit != 0 || message->kind != PL_CONSENSUS_APPEND ||
+        message->from != pl_group_leader(shard->group))
+        return;
+    shard->told_commit = message->commit;
+    shard->told_ns = pl_shard_now_ns(shard);
+}
+
 int pl_shard_receive(struct pl_shard *shard, const struct pl_group_message *message)
 {
     int rc = 0;
 
     if (shard->failed == 0)
         rc = pl_group_receive(shard->group, pl_shard_now_ns(shard), message);
+    if (rc == 0)
+        note_commit(shard, &message->consensus);
     if (shard->member)
         pl_shard_heed_group(shard);
     return rc;

@@ -1,115 +1,209 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/internal.h"
 
+#include "script/pack.h"
 #include "shard/schema.h"
 
-#include <stdlib.h>
-
 /*
- * The Lua modules are those of this node. What they define are the tables of all, so in a cluster only the node that leads
- * changes them:
+ * New Lua modules change the tables that they define. In a cluster the same change puts their texts into the catalog, and each
+ * member keeps loaded what its catalog has:
  *
- *     load ┬▸ leads ─────▸ the tables become what the modules say
- *          └▸ follows ┄┄▸ wins an election: do all tables of modules have the same text here?
- *                           ├▸ yes ─▸ leads: tables that are missing are made
- *                           └▸ no ──▸ another node leads, for with other functions indexes have other entries
- *
- * When no other takes the lead, it keeps it, and changes the tables as a one-node database does when it starts.
+ *     another set is applied ─▸ read ┄▸ loaded by whoever drives the shard ┬▸ take: it may lead
+ *                                ▲                                         └▸ fail: it leaves the lead to others
+ *                                └──────────────────────── after a pause ──────┘
  */
+enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 64000 };
 
-static int define(struct pl_shard *shard, struct pl_script *script, const uint64_t *hashes,
+static int define_tables(struct pl_shard *shard, struct pl_script *script, struct pl_catalog *next,
+                         struct pl_buf *change, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
+        const struct pl_table *definition = pl_script_definition(script, i);
+
+        rc = pl_schema_create_or_alter(next, definition,
+                                       pl_table_script_hash(pl_script_table(script, definition->name)),
+                                       pl_clock_wall_ms(&shard->options.clock), change, why);
+    }
+    return rc;
+}
+
+static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
     struct pl_catalog next;
     struct pl_buf change = { 0 };
-    int rc = pl_catalog_copy(&shard->catalog, &next);
+    int rc;
 
+    if (shard->member && pl_pack_hash(packed) == shard->catalog.modules_hash)
+        return 0;
+    rc = pl_catalog_copy(&shard->catalog, &next);
     if (rc != 0)
         return rc;
-    for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++)
-        rc = pl_schema_create_or_alter(&next, pl_script_definition(script, i), hashes[i],
-                                       pl_clock_wall_ms(&shard->options.clock), &change, why);
+    rc = define_tables(shard, script, &next, &change, why);
+    if (rc == 0 && shard->member)
+        rc = pl_catalog_set_modules(&next, packed, &change);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_GROW, why);
 }
 
-/* `hashes` are its tables', and are taken. */
-static void use(struct pl_shard *shard, struct pl_script *script, uint64_t *hashes)
+static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
 {
     pl_script_free(shard->script);
-    free(shard->hashes);
+    pl_buf_deinit(&shard->modules.first);
     shard->script = script;
-    shard->hashes = hashes;
+    shard->modules = (struct pl_shard_modules){ .hash = hash };
 }
 
-/* A member compares its modules with the tables each time when it is to lead. */
-static uint64_t *copy_hashes(const struct pl_script *script, const uint64_t *hashes)
+/* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */
+static int define_and_lead(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                           struct pl_reason *why)
 {
-    size_t bytes = pl_script_table_count(script) * sizeof *hashes;
-    uint64_t *copy = malloc(bytes + 1);
+    int rc = pl_shard_prepare_lead(shard) ? define(shard, script, packed, why) : PL_ENOTLEADER;
 
-    if (copy != NULL)
-        memcpy(copy, hashes, bytes);
-    return copy;
+    if (rc == 0)
+        pl_shard_take_lead(shard);
+    return rc;
 }
 
-int pl_shard_load(struct pl_shard *shard, struct pl_script *script, const uint64_t *hashes,
+int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_operation *op)
 {
-    uint64_t *kept = shard->member ? copy_hashes(script, hashes) : NULL;
+    struct pl_reason *why = pl_operation_why(op);
     int rc = shard->failed != 0 ? PL_EREADONLY : shard->stuck;
 
-    if (rc == 0 && shard->member && kept == NULL)
-        rc = PL_ENOMEM;
-    if (rc == 0 && shard->leads)
-        rc = define(shard, script, hashes, pl_operation_why(op));
-    if (rc != 0) {
-        free(kept);
+    if (rc == 0)
+        rc = shard->leads ? define(shard, script, packed, why) : define_and_lead(shard, script, packed, why);
+    if (rc != 0)
         return rc;
-    }
-    use(shard, script, kept);
-    shard->undefined = !shard->leads;
-    if (shard->leads)
-        pl_shard_finish_when_durable(shard, op);
-    else
-        pl_shard_finish(shard, op);
+    use(shard, script, shard->catalog.modules_hash);
+    pl_shard_finish_when_durable(shard, op);
     return 0;
 }
 
-/* Is the table what a module of this node says? */
-static bool is_same(const struct pl_shard *shard, const struct pl_table *table)
-{
-    uint32_t count = shard->script == NULL ? 0 : pl_script_table_count(shard->script);
+/* ---- a cluster's first modules ---------------------------------------------------------------------- */
 
-    for (uint32_t i = 0; i < count; i++)
-        if (pl_bytes_equal(pl_script_definition(shard->script, i)->name, table->name))
-            return shard->hashes[i] == pl_catalog_code(&shard->catalog, table->id);
-    return false;
+void pl_shard_start_modules(struct pl_shard *shard, struct pl_script *script, struct pl_buf *packed)
+{
+    use(shard, script, pl_pack_hash(pl_buf_view(packed)));
+    shard->modules.first = *packed;
+    *packed = (struct pl_buf){ 0 };
 }
 
-const struct pl_table *pl_shard_foreign_table(const struct pl_shard *shard)
+static bool brings_first(const struct pl_shard *shard)
+{
+    return shard->catalog.modules_hash == 0 && shard->modules.first.len > 0;
+}
+
+/*
+ * A founder changes its tables as a one-node database does when it starts. In a cluster from before the catalog had modules,
+ * chance decides who leads first, so that node must have the tables' own.
+ */
+static int check_first(struct pl_shard *shard, struct pl_reason *why)
 {
     const struct pl_tables *tables = shard->catalog.tables;
 
-    for (uint32_t i = 0; i < tables->count; i++)
-        if (tables->tables[i]->module.len > 0 && !is_same(shard, tables->tables[i]))
-            return tables->tables[i];
-    return NULL;
+    if (pl_group_is_alone(shard->group) && pl_script_table_count(shard->script) > 0)
+        return 0;
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const struct pl_table *table = tables->tables[i];
+        const struct pl_table_script *own = pl_script_table(shard->script, table->name);
+
+        if (table->module.len > 0 &&
+            (own == NULL || pl_table_script_hash(own) != pl_catalog_code(&shard->catalog, table->id)))
+            return pl_reason_set(
+                why, PL_ECONFIG, "this node lacks the %.*s that the table %.*s was defined by",
+                (int)table->module.len, table->module.data, (int)table->name.len, table->name.data);
+    }
+    return 0;
 }
 
-void pl_shard_define_tables(struct pl_shard *shard)
+void pl_shard_define_first(struct pl_shard *shard)
 {
     struct pl_reason why = { 0 };
     int rc;
 
-    if (!shard->undefined || !shard->leads)
+    if (!brings_first(shard))
         return;
-    rc = define(shard, shard->script, shard->hashes, &why);
-    if (rc == PL_ENOMEM || rc == PL_EFULL)
-        return; /* the next tick tries again */
-    shard->undefined = false;
+    rc = check_first(shard, &why);
     if (rc == 0)
+        rc = define(shard, shard->script, pl_buf_view(&shard->modules.first), &why);
+    if (rc == 0 || rc == PL_ENOMEM)
         return;
     pl_log(shard->options.logger, PL_LOG_ERROR, "the tables are not what the Lua modules say", "%s",
            pl_reason_text(&why, rc));
-    use(shard, NULL, NULL); /* functions of another definition would do harm */
+    pl_buf_deinit(&shard->modules.first);
+}
+
+/* ---- following the catalog -------------------------------------------------------------------------- */
+
+uint64_t pl_shard_catalog_modules(const struct pl_shard *shard)
+{
+    return shard->catalog.modules_hash;
+}
+
+bool pl_shard_has_modules(const struct pl_shard *shard)
+{
+    return shard->modules.hash == shard->catalog.modules_hash;
+}
+
+bool pl_shard_lacks_modules(const struct pl_shard *shard)
+{
+    return shard->modules.retry_ms != 0 && shard->modules.failed_hash == shard->catalog.modules_hash;
+}
+
+bool pl_shard_wants_modules(const struct pl_shard *shard)
+{
+    if (pl_shard_has_modules(shard) || brings_first(shard) || shard->catalog_stale || shard->copy.under_way)
+        return false;
+    return !pl_shard_lacks_modules(shard) ||
+           pl_shard_passed_ms(pl_shard_now_ns(shard), shard->modules.failed_ns, shard->modules.retry_ms);
+}
+
+int pl_shard_read_modules(struct pl_shard *shard, struct pl_buf *packed)
+{
+    struct pl_bytes stored;
+    int rc;
+
+    pl_shard_drop_view(shard);
+    rc = pl_shard_renew_view(shard);
+    if (rc == 0)
+        rc = pl_catalog_read_modules(shard->evaluator.view.snapshot, &stored);
+    if (rc == 0)
+        pl_buf_append_bytes(packed, stored);
+    else if (rc == PL_ENOTFOUND)
+        pl_pack_begin(packed);
+    pl_shard_drop_view(shard);
+    return rc == 0 || rc == PL_ENOTFOUND ? pl_buf_status(packed) : rc;
+}
+
+static bool is_still_wanted(const struct pl_shard *shard, uint64_t hash)
+{
+    return hash == shard->catalog.modules_hash && !pl_shard_has_modules(shard);
+}
+
+bool pl_shard_take_modules(struct pl_shard *shard, uint64_t hash, struct pl_script *script)
+{
+    if (!is_still_wanted(shard, hash))
+        return false;
+    use(shard, script, hash);
+    return true;
+}
+
+/* It is tried again, because a busy machine may have missed the time limit, or lacked memory. */
+void pl_shard_fail_modules(struct pl_shard *shard, uint64_t hash, const char *sentence)
+{
+    struct pl_shard_modules *modules = &shard->modules;
+
+    if (!is_still_wanted(shard, hash))
+        return;
+    if (!pl_shard_lacks_modules(shard)) {
+        pl_log(shard->options.logger, PL_LOG_ERROR,
+               "this node does not lead: it cannot load the cluster's Lua modules", "%s", sentence);
+        modules->retry_ms = RETRY_MS_MIN;
+    } else if (modules->retry_ms < RETRY_MS_MAX) {
+        modules->retry_ms *= 2;
+    }
+    modules->failed_hash = hash;
+    modules->failed_ns = pl_shard_now_ns(shard);
 }

@@ -349,6 +349,7 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
     stats.inflight_keys = pl_inflight_count(shard->inflight);
     stats.script_bytes = shard->script == NULL ? 0 : pl_script_used_bytes(shard->script);
     stats.full = shard->full;
+    stats.lacks_modules = pl_shard_lacks_modules(shard);
     stats.leads = shard->leads;
     stats.leader = pl_group_leader(shard->group);
     stats.forgetful = pl_group_forgetful(shard->group);
@@ -418,7 +419,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     pl_group_free(shard->group);
     pl_recovery_close(&shard->files);
     pl_script_free(shard->script);
-    free(shard->hashes);
+    pl_buf_deinit(&shard->modules.first);
     free_batches(shard->gathering);
     free_batches(shard->in_flight);
     free_batches(shard->durable);

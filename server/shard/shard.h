@@ -241,13 +241,32 @@ const struct pl_lease *pl_shard_lease(const struct pl_shard *shard);
 int pl_shard_failed(const struct pl_shard *shard, const char **sentence);
 
 /**
- * Switch to a newly loaded set of modules, whose definitions become the tables'. `hashes[i]` is that of the
- * text behind definition `i`. When one definition is refused, nothing changes and the old modules stay. Takes
- * `script` on success, and frees the old one. `op` carries the reply, and is finished when the new
- * definitions are durable. In a cluster tables change only where the shard leads; else the definitions wait until it does.
+ * Switch to a newly loaded set of modules, whose definitions become the tables'. A member also stores their texts, `packed`
+ * (script/pack.h); PL_ENOTLEADER unless it is elected. When one definition is refused, nothing changes and the old modules stay. Takes
+ * `script` on success, and frees the old one. `op` carries the reply, and is finished when the new definitions are durable.
  */
-int pl_shard_load(struct pl_shard *shard, struct pl_script *script, const uint64_t *hashes,
+int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_operation *op);
+
+/**
+ * The modules that a member is started with; takes both. They become the cluster's if this node leads while the catalog has
+ * none.
+ */
+void pl_shard_start_modules(struct pl_shard *shard, struct pl_script *script, struct pl_buf *packed);
+
+/** The hash of the modules in the catalog; 0: it has none. A member leads only with these. */
+uint64_t pl_shard_catalog_modules(const struct pl_shard *shard);
+
+/**
+ * They should be loaded now: read them, load them on another thread, and end with pl_shard_take_modules() or
+ * pl_shard_fail_modules(), with the hash as of the reading.
+ */
+bool pl_shard_wants_modules(const struct pl_shard *shard);
+/** Append the packed set. */
+int pl_shard_read_modules(struct pl_shard *shard, struct pl_buf *packed);
+/** True: `script` is taken. False: the catalog has others by now. */
+bool pl_shard_take_modules(struct pl_shard *shard, uint64_t hash, struct pl_script *script);
+void pl_shard_fail_modules(struct pl_shard *shard, uint64_t hash, const char *sentence);
 
 struct pl_shard_stats {
     uint64_t writes, transactions, conditions_failed, batches, changes, checkpoints;
@@ -263,6 +282,9 @@ struct pl_shard_stats {
     bool whole;              /* false: its state is still copied */
     uint32_t copied_percent; /* then: how much of it is here */
     bool full;
+    bool lacks_modules; /* those of the cluster's catalog do not load here */
+    uint64_t
+        current_ns; /* a follower has applied all that it was told to be committed up to this time of its clock */
     enum { PL_BACKGROUND_IDLE, PL_BACKGROUND_FILLING, PL_BACKGROUND_SWEEPING } background;
     uint32_t background_id; /* of the index or the expiries filled, or of the keyspace swept */
     uint64_t background_done;

@@ -79,7 +79,7 @@ static int replay_one(struct work *work)
         work->done++;
         return 0;
     }
-    if (pl_trigger_is_trouble(rc))
+    if (!pl_trigger_is_failure(rc))
         return pl_operation_refuse(work->op, rc, "%s", pl_reason_text(&why, rc));
     if (work->failed++ == 0)
         pl_reason_set(&work->why, rc, "%s", pl_reason_text(&why, rc));
@@ -106,7 +106,7 @@ static int replay(struct work *work)
 
 static int commit(struct work *work, uint16_t partition, uint64_t count)
 {
-    int rc = count == 0 ? 0 : pl_trigger_change(work->context, work->source, partition);
+    int rc = count == 0 ? 0 : pl_trigger_change(work->context, work->source, partition, NULL);
 
     if (rc == 0)
         work->done += count;
@@ -161,6 +161,16 @@ static int answer(struct work *work)
     return pl_buf_status(out);
 }
 
+/* Another node leads, or has led meanwhile. The request may be sent on only if nothing of it was done. */
+static int tell_of_failover(struct work *work)
+{
+    if (work->done + work->failed == 0)
+        return PL_ENOTLEADER;
+    return pl_operation_refuse(
+        work->op, PL_ECLOSED, "the leader has changed: %llu were %s, ask again for the others",
+        (unsigned long long)work->done, work->op->name == PL_OP_PURGE_DEAD_LETTERS ? "purged" : "replayed");
+}
+
 void pl_dead_letters_run(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                          struct pl_operation *op)
 {
@@ -174,6 +184,8 @@ void pl_dead_letters_run(struct pl_trigger_context *context, const struct pl_tri
                             op->asked.dead_letter.data);
     else if (rc == PL_ENOTFOUND)
         rc = 0;
+    else if (rc == PL_ENOTLEADER || rc == PL_EINUSE)
+        rc = tell_of_failover(&work);
     op->reply.rc = rc == 0 ? answer(&work) : rc;
     pl_buf_deinit(&work.bytes);
 }

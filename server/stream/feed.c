@@ -191,7 +191,7 @@ static int trimmed(struct pl_reason *why)
 
 /*
  * The applied sequence numbers never fall. So a higher position comes from another database, or the disk has
- * lost data.
+ * lost data, or this is a follower that lags: then the caller tries again.
  */
 static int check_places(struct pl_feed *feed, struct pl_reason *why)
 {
@@ -384,7 +384,7 @@ int pl_feed_read(struct pl_feed *feed, size_t bytes_max, pl_feed_give_fn give, v
     int rc;
 
     *more = false;
-    if (!note_applied(feed))
+    if (!note_applied(feed) || pl_sequences_are_suspended(feed->source.sequences))
         return 0;
     rc = pl_snapshot_renew(feed->source.snapshot);
     for (uint32_t i = 0; i < count && rc == 0 && !is_over(&reading); i++) {

@@ -76,11 +76,11 @@ static void tell(struct pl_trigger_context *context, const struct pl_trigger_sou
     pl_script_log_failure(context->script_log, level, event, source->table->name, pl_str(function), sentence);
 }
 
-/* It continues by itself when the trouble is over. A trigger that was removed has nothing to wait for. */
+/* It continues by itself when the trouble is over. A trigger that was removed, or that another node runs now, has nothing to wait for. */
 static void tell_trouble(struct pl_trigger_context *context, const struct pl_trigger_source *source, int rc,
                          const struct pl_reason *why)
 {
-    if (rc != PL_ENOTFOUND && !context->is_ending(context->state))
+    if (rc != PL_ENOTFOUND && rc != PL_ENOTLEADER && !context->is_ending(context->state))
         tell(context, source, PL_LOG_WARN, "a trigger waits", pl_reason_text(why, rc));
 }
 
@@ -353,7 +353,7 @@ static void fail(struct pl_trigger_context *context, const struct pl_trigger_sou
         pl_lane_failed(&at->lane, first, why, now_ns(context), wall_ms(context),
                        pl_random_next(&context->random));
     }
-    if (source->stats != NULL && !pl_trigger_is_trouble(rc))
+    if (source->stats != NULL && pl_trigger_is_failure(rc))
         count(&source->stats->failures, 1);
 }
 
@@ -574,7 +574,6 @@ enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const stru
 static int keep_dead_letter(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                             const struct pl_dead_letter *letter, const char *error)
 {
-    struct pl_progress_update progress_update = pl_trigger_progress_update(source);
     struct pl_dead_letter again = *letter;
 
     again.attempts++;
@@ -582,10 +581,9 @@ static int keep_dead_letter(struct pl_trigger_context *context, const struct pl_
     again.error = pl_str(error);
     pl_buf_clear(&context->effects);
     pl_dead_letter_put(&context->effects, source->trigger.id, &again, &context->scratch);
-    if (pl_buf_status(&context->effects) != 0 || pl_buf_status(&context->scratch) != 0)
+    if (pl_buf_status(&context->scratch) != 0)
         return PL_ENOMEM;
-    progress_update.effects = pl_buf_view(&context->effects);
-    return pl_trigger_move(context, source, letter->partition, &progress_update, NULL);
+    return pl_trigger_change(context, source, letter->partition, NULL);
 }
 
 void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
@@ -596,21 +594,26 @@ void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigg
 }
 
 int pl_trigger_change(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      uint16_t partition)
+                      uint16_t partition, struct pl_reason *why)
 {
     struct pl_progress_update progress_update = pl_trigger_progress_update(source);
 
     if (pl_buf_status(&context->effects) != 0)
         return PL_ENOMEM;
     progress_update.effects = pl_buf_view(&context->effects);
-    return pl_trigger_move(context, source, partition, &progress_update, NULL);
+    progress_update.needs_letters = true;
+    return pl_trigger_move(context, source, partition, &progress_update, why);
+}
+
+bool pl_trigger_is_failure(int rc)
+{
+    return rc != 0 && rc != PL_EUNSURE && rc != PL_EINUSE && !pl_trigger_is_trouble(rc);
 }
 
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why)
 {
     struct pl_trigger_run run = { .context = context, .source = source, .partition = letter->partition };
-    struct pl_progress_update progress_update = pl_trigger_progress_update(source);
     struct pl_lane_record record = { .value = letter->record };
     struct pl_script_batch batch = { 0 };
     int rc = pl_dead_letter_record(letter, source->table->stream_id, &record.record);
@@ -625,14 +628,11 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
     if (rc == 0) {
         pl_buf_clear(&context->effects);
         pl_trigger_delete_dead_letter(&context->effects, source, letter);
-        progress_update.effects = pl_buf_view(&context->effects);
-        rc = pl_buf_status(&context->effects) != 0
-                 ? PL_ENOMEM
-                 : pl_trigger_move(context, source, letter->partition, &progress_update, why);
+        rc = pl_trigger_change(context, source, letter->partition, why);
     }
     if (rc != 0)
         pl_buffered_writes_clear(&context->writes); /* otherwise the next change would make them */
-    if (rc != 0 && !pl_trigger_is_trouble(rc) && !context->is_ending(context->state))
+    if (pl_trigger_is_failure(rc) && !context->is_ending(context->state))
         keep_dead_letter(context, source, letter, pl_reason_text(why, rc));
     return rc;
 }

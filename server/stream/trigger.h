@@ -98,10 +98,12 @@ enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const stru
 
 /** True for a failure that neither the function nor the record has caused, and that may end soon. */
 bool pl_trigger_is_trouble(int rc);
+/** True for one that they have caused: no trouble, no unknown outcome, and not that somebody else was first. */
+bool pl_trigger_is_failure(int rc);
 
 /**
- * Run the dead letter once more. It is deleted when that succeeds, else kept with its new error. 0, or why it
- * failed.
+ * Run the dead letter once more. It is deleted when that succeeds, and kept with its new error after pl_trigger_is_failure().
+ * PL_EINUSE: it is gone already, and the buffered writes were not made.
  */
 int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       const struct pl_dead_letter *letter, struct pl_reason *why);
@@ -109,9 +111,9 @@ int pl_trigger_replay(struct pl_trigger_context *context, const struct pl_trigge
 /** Append to `effects` the removal of the dead letter. */
 void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigger_source *source,
                                    const struct pl_dead_letter *letter);
-/** Make the change of `context->effects`, all of one partition. */
+/** Make the change of `context->effects`, on dead letters of one partition. PL_EINUSE: one of them is gone. */
 int pl_trigger_change(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                      uint16_t partition);
+                      uint16_t partition, struct pl_reason *why);
 
 /** The slot of `parallel` that a record belongs to, by its partition key. PL_ENOMEM. */
 int pl_trigger_slot(const struct pl_trigger_source *source, const struct pl_stream_record *record,

@@ -87,6 +87,15 @@ static void refuse_run(void *state, const struct pl_operation *op, int rc, uint3
     pl_trigger_name_write(run->source, refused != NULL ? refused : op, line, run->failure, &run->why);
 }
 
+/* A function need not know of failovers, and might take one for a missing item or a failed condition. So it runs again. */
+static void note_result(struct pl_trigger_run *run, int rc)
+{
+    if (rc == PL_ENOTLEADER || rc == PL_EUNSURE)
+        run->failure = pl_reason_set(&run->why, rc, "%s", pl_error_sentence(rc));
+    else if (pl_trigger_is_trouble(rc))
+        run->trouble = rc;
+}
+
 static int run_request(void *state, struct pl_operation *op, uint32_t line)
 {
     struct pl_trigger_run *run = state;
@@ -100,8 +109,7 @@ static int run_request(void *state, struct pl_operation *op, uint32_t line)
         return fail_as_before(run, op);
     run->touched = run->touched || pl_operation_kind(op->name) == PL_OPERATION_WRITE;
     run->context->run(run->context->state, &op, 1);
-    if (pl_trigger_is_trouble(cause_of(op, op->reply.rc)))
-        run->trouble = cause_of(op, op->reply.rc);
+    note_result(run, cause_of(op, op->reply.rc));
     return op->reply.rc;
 }
 

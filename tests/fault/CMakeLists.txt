@@ -28,6 +28,9 @@ pl_fault_test(member_faults_test fault_disk PkgConfig::LMDB PkgConfig::CJSON)
 target_link_options(member_faults_test PRIVATE ${failing_options})
 pl_fault_test(copy_faults_test fault_disk PkgConfig::LMDB PkgConfig::CJSON)
 target_link_options(copy_faults_test PRIVATE ${failing_options})
+pl_fault_test(modules_faults_test)
+target_link_options(modules_faults_test PRIVATE
+  -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=pl_script_load,--wrap=pl_script_clone,--wrap=pl_driver_thread)
 pl_fault_test(damage_test PkgConfig::CJSON)
 target_sources(damage_test PRIVATE ${CMAKE_SOURCE_DIR}/server/check.c)
 

@@ -123,25 +123,6 @@ describe("a cluster keeps out", function()
     cluster.wait_for_list "3 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
   end)
 
-  it("the lead from nodes with other Lua modules, as long as another one can lead", function()
-    for name, returned in pairs { same = "new or true", other = "true" } do
-      server.execute(("mkdir %s/%s"):format(folder, name))
-      local file <close> = assert(io.open(("%s/%s/Things.lua"):format(folder, name), "w"))
-      file:write('return { table = "Things", partition_key = "P:S", before_write = function(_, new) return ',
-        returned, " end }")
-    end
-    start("n1", { "--scripts", folder .. "/same" })
-    goes_on()
-    for _, name in ipairs { "n2", "n3" } do
-      start(name, { "--join", nodes.n1.peer, "--scripts", folder .. "/other" })
-    end
-    cluster.wait_for_list "3 nodes: a write is on two disks"
-    stop "n1"
-    wait_for("*", "this node does not lead: its Lua modules are others: table Things: give each node the same, and " ..
-      "RELOAD")
-    goes_on() -- there is nobody else
-  end)
-
   it("programs that open a member's directory", function()
     found()
     stop "n1"

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "member_rig.h"
 
+#include "script/pack.h"
+
 /* ---- a member alone --------------------------------------------------------------------------------- */
 
 static void writes_wait_until_the_only_member_leads(void)
@@ -435,66 +437,201 @@ static void after_three_seconds_without_news_a_write_may_have_happened(void)
 
 /* ---- modules -------------------------------------------------------------------------------------------- */
 
-/* A module for the table, whose text has the hash `hash`. Nobody else hears of it yet. */
-static int load(struct rig *r, struct pl_operation *op, const char *text, uint64_t hash)
-{
-    struct pl_script_limits limits = { .time_ms = 1000 };
-    struct pl_script_file file = { .name = pl_str("things.lua"), .text = pl_str(text) };
-    struct pl_script *script;
-    int rc = pl_script_load(&limits, pl_clock_system(), NULL, &file, 1, &script, &r->why);
+static const char plain_module[] = "return { table = 'Things', partition_key = 'P:S' }",
+                  ttl_module[] = "return { table = 'Things', partition_key = 'P:S', ttl = 'T' }",
+                  refused_module[] = "return { table = 'Things', partition_key = 'Q:S' }";
 
-    CHECK_MSG(rc == 0, "%s", r->why.text);
+static struct pl_script *load_packed(struct rig *r, const struct pl_buf *packed)
+{
+    struct pl_script_limits limits = { 0 };
+    struct pl_script *script;
+
+    CHECK_MSG(pl_pack_load(pl_buf_view(packed), &limits, r->options.clock, NULL, &script, &r->why) == 0, "%s",
+              r->why.text);
+    return script;
+}
+
+static struct pl_buf pack(const char *text)
+{
+    struct pl_buf packed = { 0 };
+
+    pl_pack_begin(&packed);
+    pl_pack_add(&packed, (struct pl_script_file){ .name = pl_str("things.lua"), .text = pl_str(text) });
+    return packed;
+}
+
+/* Nobody else hears of it yet. */
+static int reload(struct rig *r, struct pl_operation *op, const char *text)
+{
+    struct pl_buf packed = pack(text);
+    struct pl_script *script = load_packed(r, &packed);
+    int rc;
+
     pl_operation_init(op, PL_OP_ALTER);
-    rc = pl_shard_load(r->shard, script, &hash, op);
-    if (rc != 0)
+    rc = pl_shard_load(r->shard, script, pl_buf_view(&packed), op);
+    if (rc != 0) {
         pl_script_free(script);
+        pl_operation_deinit(op);
+    }
+    pl_buf_deinit(&packed);
     run_until_idle(r);
     return rc;
 }
 
-static void begin_with_module(struct rig *r)
+static void must_reload(struct rig *r, const char *text)
 {
     struct pl_operation op;
 
-    begin_one_of_three(r);
-    elect(r);
-    CHECK(load(r, &op, "return { table = 'Things', partition_key = 'P:S' }", 7) == 0);
-    CHECK(follow(r) && pl_shard_take(r->shard) == &op && op.reply.rc == 0);
+    CHECK(reload(r, &op, text) == 0);
+    pass_seconds(r, 1);
+    CHECK(pl_shard_take(r->shard) == &op && op.reply.rc == 0);
     pl_operation_deinit(&op);
 }
 
-/* The next leader has cut off what they were to be. */
-static void who_leads_again_makes_the_tables_what_its_modules_say(void)
+static void start_with(struct rig *r, const char *text)
+{
+    struct pl_buf packed = pack(text);
+
+    pl_shard_start_modules(r->shard, load_packed(r, &packed), &packed);
+}
+
+static void load_stored(struct rig *r)
+{
+    struct pl_buf packed = { 0 };
+
+    CHECK(pl_shard_wants_modules(r->shard) && pl_shard_read_modules(r->shard, &packed) == 0);
+    CHECK(pl_shard_take_modules(r->shard, pl_shard_catalog_modules(r->shard), load_packed(r, &packed)));
+    pl_buf_deinit(&packed);
+}
+
+static bool has_ttl(const struct rig *r)
+{
+    return pl_tables_find(r->tables, pl_str("Things"))->ttl_attribute.len > 0;
+}
+
+/* It wins, and does not judge. Returns the time until it has. */
+static int win_without_leading(struct rig *r)
+{
+    int ms = 0;
+
+    for (; pl_shard_stats(r->shard).leader != 1; ms += 10) {
+        CHECK(ms < 5000);
+        pass_ms(r, 10);
+        run_until_idle(r);
+        vote_for_it(r);
+        vote_for_it(r);
+    }
+    while (follow(r))
+        ;
+    CHECK(!pl_shard_stats(r->shard).leads);
+    return ms;
+}
+
+static void modules_that_the_next_leader_has_cut_off_are_not_led_with(void)
 {
     struct pl_operation op;
     struct rig r;
 
-    begin_with_module(&r);
-    CHECK(load(&r, &op, "return { table = 'Things', partition_key = 'P:S', ttl = 'T' }", 8) == 0);
+    begin_one_of_three(&r);
+    elect(&r);
+    must_reload(&r, plain_module);
+    CHECK(reload(&r, &op, ttl_module) == 0);
     follow_another(&r);
     CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == PL_ENOTLEADER);
-    CHECK(pl_tables_find(r.tables, pl_str("Things"))->ttl_attribute.len == 0);
     pl_operation_deinit(&op);
-    /* First it offers the lead to others, who do not take it; the last offer may cost it one more election. */
-    for (int i = 0; i < 5 && pl_tables_find(r.tables, pl_str("Things"))->ttl_attribute.len == 0; i++) {
-        elect_within(&r, 1000);
-        pass_seconds(&r, 1);
-    }
-    CHECK(pl_tables_find(r.tables, pl_str("Things"))->ttl_attribute.len > 0);
+    CHECK(reload(&r, &op, ttl_module) == PL_ENOTLEADER);
+    win_without_leading(&r);
+    load_stored(&r);
+    pass_seconds(&r, 1);
+    CHECK(pl_shard_stats(r.shard).leads && !has_ttl(&r));
     end(&r);
 }
 
-/* Else this node would take the tables for another's, and offer the lead to all others first. */
-static void modules_that_are_refused_leave_nothing_behind(void)
+static void modules_that_are_refused_or_the_same_leave_nothing_behind(void)
+{
+    struct pl_operation op;
+    uint64_t changes;
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    must_reload(&r, plain_module);
+    changes = pl_shard_stats(r.shard).changes;
+    CHECK(reload(&r, &op, refused_module) == PL_EINVALID);
+    must_reload(&r, plain_module);
+    CHECK(pl_shard_stats(r.shard).changes == changes);
+    follow_another(&r);
+    elect(&r);
+    end(&r);
+}
+
+static void who_cannot_load_the_modules_stands_late_and_tries_again(void)
+{
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    must_reload(&r, plain_module);
+    start_with(&r, ttl_module);
+    pl_shard_fail_modules(r.shard, pl_shard_catalog_modules(r.shard), "no");
+    pass_ms(&r, 1);
+    follow_another(&r);
+    CHECK(pl_shard_stats(r.shard).lacks_modules && !pl_shard_wants_modules(r.shard));
+    CHECK(win_without_leading(&r) >= 900);
+    pass_ms(&r, 200);
+    load_stored(&r);
+    elect(&r);
+    CHECK(!pl_shard_stats(r.shard).lacks_modules && !has_ttl(&r));
+    end(&r);
+}
+
+/* A one-node database stores no modules, so it stands for a cluster from before catalogs had them. */
+static void a_catalog_without_modules_takes_only_those_of_its_tables(void)
+{
+    struct rig r;
+
+    start(&r);
+    must_reload(&r, plain_module);
+    close_rig(&r, true);
+    r.options.founders = (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = 3 };
+    CHECK(open_member(&r, 1) == 0 && pl_shard_catalog_modules(r.shard) == 0);
+    start_with(&r, ttl_module);
+    win_without_leading(&r);
+    load_stored(&r);
+    pass_seconds(&r, 1);
+    CHECK(pl_shard_stats(r.shard).leads && !has_ttl(&r) && pl_shard_catalog_modules(r.shard) == 0);
+    reopen(&r, true);
+    start_with(&r, plain_module);
+    elect(&r);
+    pass_seconds(&r, 1);
+    reopen(&r, true);
+    CHECK(pl_shard_catalog_modules(r.shard) != 0);
+    end(&r);
+}
+
+static void an_expiry_that_the_next_leader_has_cut_off_is_made_again(void)
 {
     struct pl_operation op;
     struct rig r;
 
-    begin_with_module(&r);
-    CHECK(load(&r, &op, "return { table = 'Things', partition_key = 'Q:S' }", 8) != 0);
-    pl_operation_deinit(&op);
-    follow_another(&r);
+    begin_one_of_three(&r);
     elect(&r);
+    must_reload(&r, ttl_module);
+    prepare_put(&r, &op, "{\"P\":\"a\",\"T\":2}");
+    CHECK(answer_to(&r, &op) == 0);
+    pl_operation_deinit(&op);
+    r.wall_ms += 5000;
+    for (int i = 0; i < 100 && pl_shard_stats(r.shard).expired == 0; i++) {
+        follow(&r);
+        pass_ms(&r, 50);
+        run_until_idle(&r);
+    }
+    CHECK(pl_shard_stats(r.shard).expired == 1);
+    follow_another(&r);
+    check_agreement(&r, 1);
+    elect(&r);
+    pass_seconds(&r, 3);
+    check_agreement(&r, 0);
     end(&r);
 }
 
@@ -727,8 +864,11 @@ int main(void)
     RUN(only_the_leader_does_what_nobody_asks_for);
     RUN(a_write_whose_place_another_entry_has_taken_did_not_happen);
     RUN(after_three_seconds_without_news_a_write_may_have_happened);
-    RUN(who_leads_again_makes_the_tables_what_its_modules_say);
-    RUN(modules_that_are_refused_leave_nothing_behind);
+    RUN(modules_that_the_next_leader_has_cut_off_are_not_led_with);
+    RUN(modules_that_are_refused_or_the_same_leave_nothing_behind);
+    RUN(who_cannot_load_the_modules_stands_late_and_tries_again);
+    RUN(a_catalog_without_modules_takes_only_those_of_its_tables);
+    RUN(an_expiry_that_the_next_leader_has_cut_off_is_made_again);
     RUN(a_write_waits_until_there_is_a_segment_for_it);
     RUN(a_member_that_lags_gets_entries_in_messages_of_1_mib);
     RUN(a_vote_outlives_trimming);

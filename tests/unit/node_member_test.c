@@ -487,75 +487,6 @@ static void triggers_go_on_at_the_next_leader(void)
     cluster_end(&c);
 }
 
-static void write_module(const char *folder, const char *text)
-{
-    char path[PATH_MAX + 16];
-    FILE *file;
-
-    snprintf(path, sizeof path, "%s/things.lua", folder);
-    file = fopen(path, "w");
-    CHECK(file != NULL && fputs(text, file) >= 0 && fclose(file) == 0);
-}
-
-/* Where an index is made with other functions, it would have other entries. */
-static void only_who_has_the_tables_modules_leads(void)
-{
-    static const char module[] = "return { table = \"Things\", partition_key = \"P:S\" }",
-                      another[] = "return { table = \"Things\", partition_key = \"P:S\" } -- not the same",
-                      indexed[] = "return { table = \"Things\", partition_key = \"P:S\","
-                                  " indexes = { ByV = { partition_key = \"V:N\" } } }";
-    static char folders[NODES][PATH_MAX];
-    struct member *leader, *odd;
-    static struct cluster c;
-    uint64_t until;
-    int rc;
-
-    c = (struct cluster){ 0 };
-    for (uint16_t i = 0; i < NODES; i++) {
-        member_init(&c, i + 1, folders[i]);
-        snprintf(folders[i], sizeof folders[i], "%.4000s/modules", c.members[i].rig.home);
-        CHECK(mkdir(folders[i], 0700) == 0);
-        write_module(folders[i], i < 2 ? module : another);
-    }
-    odd = &c.members[2];
-    member_up(&c.members[0]);
-    member_up(&c.members[1]);
-    must(&c, "PUT Things {\"P\":\"a\"}");
-    member_up(odd);
-    for (int i = 0; i < 4; i++) {
-        leader = must(&c, "PUT Things {\"P\":\"b\"}");
-        CHECK(leader != odd);
-        member_kill(leader);
-        must(&c, "PUT Things {\"P\":\"c\"}");
-        member_up(leader);
-    }
-    wait_until_it_holds(odd, "c");
-    /* With the right modules it may. */
-    write_module(folders[2], module);
-    CHECK_MSG(rig_ask(&odd->rig, "RELOAD") == 0, "%.*s", (int)odd->rig.reply.len, odd->rig.reply.data);
-    for (int i = 0; i < 50 && leader != odd; i++) {
-        leader = must(&c, "PUT Things {\"P\":\"d\"}");
-        if (leader != odd) {
-            member_down(leader);
-            member_up(leader);
-        }
-    }
-    CHECK(leader == odd);
-    /* When all have others, those are the tables' from now on. */
-    for (int i = 0; i < NODES; i++) {
-        member_down(&c.members[i]);
-        write_module(folders[i], indexed);
-    }
-    for (int i = 0; i < NODES; i++)
-        member_up(&c.members[i]);
-    until = now_ms() + PATIENCE_MS;
-    do { /* it takes a moment to be filled */
-        CHECK_MSG(now_ms() < until, "%s", pl_reply_sentence(&leader->rig.op.reply));
-        leader = ask(&c, "QUERY Things/ByV WHERE V = 1", &rc);
-    } while (rc != 0);
-    cluster_end(&c);
-}
-
 /* ---- founding --------------------------------------------------------------------------------------- */
 
 static void founding_changes_nothing_unless_it_can_be_done(void)
@@ -618,7 +549,6 @@ int main(void)
     RUN_ALONE(who_is_alone_does_not_wait_for_an_heir);
     RUN_ALONE(a_leader_that_ends_says_that_it_leads_no_more);
     RUN_ALONE(triggers_go_on_at_the_next_leader);
-    RUN_ALONE(only_who_has_the_tables_modules_leads);
     RUN_ALONE(without_a_majority_only_eventual_reads_go_on);
     return test_summary();
 }

@@ -315,7 +315,6 @@ static void load_module(struct rig *r, uint32_t which)
     char text[2048];
     struct pl_script_file file = { .name = pl_str("things.lua") };
     struct asked *asked = ask(r, PL_OP_ALTER);
-    uint64_t hash = which + 1;
     struct pl_script *script;
     int rc;
 
@@ -327,7 +326,7 @@ static void load_module(struct rig *r, uint32_t which)
     rc = pl_script_load(&limits, pl_clock_system(), NULL, &file, modules[which] == NULL ? 0 : 1, &script,
                         &r->why);
     if (rc == 0) {
-        rc = pl_shard_load(r->shard, script, &hash, &asked->op);
+        rc = pl_shard_load(r->shard, script, pl_bytes(NULL, 0), &asked->op);
         if (rc == 0)
             return;
         pl_script_free(script);

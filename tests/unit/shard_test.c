@@ -416,7 +416,6 @@ static void background_work_that_is_stopped_goes_on_with_the_next_start(void)
 
 static void load(struct rig *r, const char *text)
 {
-    static const uint64_t hashes[] = { 7 };
     struct pl_script_limits limits = { .time_ms = 1000 };
     struct pl_script_file file = { .name = pl_str("things.lua"), .text = pl_str(text == NULL ? "" : text) };
     struct pl_script *script;
@@ -426,7 +425,7 @@ static void load(struct rig *r, const char *text)
         pl_script_load(&limits, pl_clock_system(), NULL, &file, text == NULL ? 0 : 1, &script, &r->why) == 0,
         "%s", r->why.text);
     pl_operation_init(&op, PL_OP_ALTER);
-    CHECK(pl_shard_load(r->shard, script, hashes, &op) == 0);
+    CHECK(pl_shard_load(r->shard, script, pl_bytes(NULL, 0), &op) == 0);
     while (pl_shard_wants_sync(r->shard))
         sync_once(r, 0);
     pl_shard_turn(r->shard);
