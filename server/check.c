@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "check.h"
 
+#include "cluster/roster.h"
 #include "node/node.h"
 #include "store/datadir.h"
 #include "store/journal.h"
@@ -276,17 +277,47 @@ int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_r
     return rc == 0 && check.faulty ? PL_ECORRUPT : rc;
 }
 
+/* ---- cutting ---------------------------------------------------------------------------------------- */
+
+/* What is cut may be a vote, or one of the two copies of a write. The other members cannot always tell, so the node itself must. */
+static int exclude(const struct pl_datadir *dir, enum pl_exclusion *out, struct pl_reason *why)
+{
+    struct pl_roster roster = { .count = 1 };
+    struct pl_buf text = { 0 };
+    int rc = pl_datadir_neighbours(dir, &text, why);
+
+    pl_roster_parse(&roster, pl_buf_view(&text));
+    if (rc == 0 && roster.count > 1) {
+        *out = roster.exclusion = PL_EXCLUDED_CUT;
+        pl_buf_clear(&text);
+        pl_roster_print(&roster, &text);
+        rc = pl_buf_status(&text) != 0 ? PL_ENOMEM : pl_datadir_keep_neighbours(dir, pl_buf_view(&text), why);
+    }
+    pl_buf_deinit(&text);
+    return rc;
+}
+
 int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason *why)
 {
+    enum pl_exclusion exclusion = PL_NOT_EXCLUDED;
     struct pl_disk disk = pl_disk_system();
-    struct pl_datadir_options options = { .must_exist = true, .random = pl_random_system() };
     struct pl_datadir *dir;
-    int rc = pl_datadir_open(&disk, data_path, &options, &dir, why);
+    int rc = open_directory(&disk, data_path, &dir, why);
 
     if (rc != 0)
         return rc;
-    for (uint32_t shard = 0; shard < pl_datadir_facts(dir)->shard_count && rc == 0; shard++)
-        rc = pl_journal_cut(&disk, pl_datadir_journal_path(dir, shard), end, why);
+    for (uint32_t shard = 0; shard < pl_datadir_facts(dir)->shard_count && rc == 0; shard++) {
+        const char *journal = pl_datadir_journal_path(dir, shard);
+        struct pl_journal_extent extent;
+
+        if (pl_datadir_facts(dir)->node != 0 &&
+            pl_journal_verify(&disk, journal, NULL, NULL, &extent, why) == PL_ECORRUPT)
+            rc = exclude(dir, &exclusion, why);
+        if (rc == 0)
+            rc = pl_journal_cut(&disk, journal, end, why);
+    }
+    if (rc == 0 && pl_exclusion_explain(exclusion, pl_datadir_facts(dir)->name, why) == 0)
+        pl_reason_set(why, 0, "%s", "");
     pl_datadir_close(dir);
     return rc;
 }

@@ -83,6 +83,8 @@ static int cut_journal(const char *data_path)
         return PL_EXIT_FAILURE;
     }
     printf("the journal of %s ends at position %llu now\n", data_path, (unsigned long long)end);
+    if (why.text[0] != '\0')
+        printf("%s\n", why.text);
     return PL_EXIT_OK;
 }
 
@@ -134,8 +136,8 @@ static const struct command commands[] = {
     { "serve", "perilune serve [flags]", "run a server", serve },
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
       "talk to a server", shell },
-    { "node", "perilune node list [--connect HOST:PORT,...] [--user ID] [--json]",
-      "show the nodes of a cluster", node },
+    { "node", "perilune node list [--json] | lead NAME | remove NAME [--connect HOST:PORT,...] [--user ID]",
+      "show the nodes of a cluster, hand the lead to one, or remove one", node },
     { "check", "perilune check [--cut-journal] DATA", "verify a data directory that no server has open",
       check },
     { "secret", "perilune secret FILE", "make a file with the secret that the nodes of a cluster share",

@@ -271,7 +271,7 @@ static int connect_to_cluster(struct server *server)
                  ? 0
                  : pl_cluster_connect(server->cluster, server->node, &server->listener.address, &why);
 
-    return rc == 0 ? 0 : failed(server, "cannot listen", rc, &why);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
 /* --- signals and news --- */
@@ -366,13 +366,26 @@ static void woken(uv_async_t *async)
     look_after_node(server);
 }
 
+/* A node that is kept out would serve ever older data. */
+static void look_after_cluster(struct server *server)
+{
+    struct pl_reason why;
+    int rc = pl_cluster_tick(server->cluster, &why);
+
+    if (rc == 0 || server->stopping)
+        return;
+    server->exit_code = PL_EXIT_CONFIG;
+    failed(server, "stopping: this node is no member any more", rc, &why);
+    stop(server);
+}
+
 static void watched(uv_timer_t *timer)
 {
     struct server *server = timer->data;
 
     pl_node_tick_log(server->node);
     pl_balance_tick(&server->balance);
-    pl_cluster_tick(server->cluster);
+    look_after_cluster(server);
     look_after_node(server);
 }
 

@@ -35,6 +35,10 @@
             "where other nodes of a cluster reach this one; off: it is in none")                             \
     CLUSTER(join, ADDRESS_OR_OFF, "join", "off", 0, 0, "HOST:PORT|off",                                      \
             "another node, whose cluster this one joins; off: it founds one")                                \
+    CLUSTER(advertise, ADDRESS_OR_OFF, "advertise", "off", 0, 0, "HOST:PORT|off",                            \
+            "where clients reach this node's line protocol; off: at --listen")                               \
+    CLUSTER(advertise_peer, ADDRESS_OR_OFF, "advertise-peer", "off", 0, 0, "HOST:PORT|off",                  \
+            "where other nodes are told to reach this one; off: at --peer")                                  \
     CLUSTER(found, CHOICE, "found", "no", 0, 0, "no|yes",                                                    \
             "a cluster may be founded with the data that are there")                                         \
     CLUSTER(node_name, TEXT, "name", "", 0, 0, "NAME", "of this node; none: the last part of --data")        \

@@ -88,6 +88,11 @@ static void send_copy(void *state, uint16_t to, struct pl_bytes answer)
 
 /* ---- what comes from others ------------------------------------------------------------------------- */
 
+static int admit(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    return pl_neighbours_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
+}
+
 static void received(void *state, struct pl_group_message *message)
 {
     pl_node_receive(((struct pl_cluster *)state)->node, message);
@@ -97,7 +102,9 @@ static void posted(void *state, uint16_t from, enum pl_frame_kind kind, struct p
 {
     struct pl_cluster *cluster = state;
 
-    if (kind == PL_FRAME_COPY_REQUEST)
+    if (kind == PL_FRAME_STATUS)
+        pl_neighbours_hear(&cluster->neighbours, from, payload);
+    else if (kind == PL_FRAME_COPY_REQUEST)
         pl_node_answer_copy(cluster->node, from, payload);
     else
         pl_node_take_copy(cluster->node, from, payload);
@@ -117,15 +124,23 @@ static bool is_given(const struct pl_address *address)
     return address->host[0] != '\0';
 }
 
+static bool cannot_be_dialled(const struct pl_address *address)
+{
+    return is_given(address) &&
+           (address->port == 0 || strcmp(address->host, "0.0.0.0") == 0 || strcmp(address->host, "::") == 0);
+}
+
 int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason *why)
 {
     const struct pl_cluster_settings *settings = &options->settings;
-    const char *lonely = is_given(&settings->join)          ? "join"
-                         : settings->found                  ? "found"
-                         : settings->cluster_secret != NULL ? "cluster-secret"
-                         : settings->node_name != NULL      ? "name"
-                         : settings->zone != NULL           ? "zone"
-                                                            : NULL;
+    const char *lonely = is_given(&settings->join)             ? "join"
+                         : settings->found                     ? "found"
+                         : settings->cluster_secret != NULL    ? "cluster-secret"
+                         : settings->node_name != NULL         ? "name"
+                         : is_given(&settings->advertise)      ? "advertise"
+                         : is_given(&settings->advertise_peer) ? "advertise-peer"
+                         : settings->zone != NULL              ? "zone"
+                                                               : NULL;
 
     if (!is_given(&settings->peer))
         return lonely == NULL ? 0
@@ -140,6 +155,16 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
         strcmp(settings->join.host, settings->peer.host) == 0)
         return pl_reason_set(why, PL_ECONFIG,
                              "join: expected the address of another node, and this is the node's own");
+    if (cannot_be_dialled(&settings->advertise) || cannot_be_dialled(&settings->advertise_peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s: others connect to this address, so it needs a host that is no wildcard, "
+                             "and a port that is not 0",
+                             cannot_be_dialled(&settings->advertise) ? "advertise" : "advertise-peer");
+    if (settings->cluster_secret == NULL && is_given(&settings->advertise_peer) &&
+        !pl_address_is_loopback(&settings->advertise_peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "advertise-peer: an address beyond this machine needs a --cluster-secret: "
+                             "perilune secret makes one");
     if (settings->cluster_secret == NULL && !pl_address_is_loopback(&settings->peer))
         return pl_reason_set(why, PL_ECONFIG,
                              "peer: other machines reach this address, so the nodes need a --cluster-secret: "
@@ -176,6 +201,8 @@ static struct pl_peers_options peers_options(struct pl_cluster *cluster)
         .events = { .received = received, .posted = posted, .linked = linked, .state = cluster },
     };
 
+    if (is_given(&cluster->options.settings.advertise_peer))
+        pl_address_format(&cluster->options.settings.advertise_peer, options.self.peer_address);
     options.self.named = cluster->options.settings.node_name != NULL;
     pl_text_fill(options.self.release, sizeof options.self.release, PL_VERSION);
     pl_text_fill(options.self.zone, sizeof options.self.zone, cluster->options.settings.zone);
@@ -303,6 +330,7 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
                                                 .send_copy = send_copy,
                                                 .state = cluster };
     cluster->member.copy_bytes_per_second = options->settings.copy_bytes_per_second;
+    pl_neighbours_init(&cluster->neighbours, &cluster->options, &cluster->member);
     if (options->settings.cluster_secret != NULL)
         rc = pl_secrets_read(options->settings.cluster_secret, &cluster->secrets, why);
     if (rc == 0)
@@ -337,17 +365,14 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     int rc;
 
     cluster->node = node;
+    options.events.admit = admit;
     memcpy(self->cluster, facts->cluster, sizeof self->cluster);
     memcpy(self->directory, facts->id, sizeof self->directory);
     self->node = facts->node;
     self->partitions = facts->partition_count;
     pl_text_fill(self->name, sizeof self->name, facts->name);
     pl_address_format(clients, self->address);
-    cluster->neighbours.settings = &cluster->options.settings;
-    cluster->neighbours.logger = cluster->options.logger;
-    cluster->neighbours.node = node;
-    pl_text_fill(cluster->neighbours.clients, sizeof cluster->neighbours.clients, self->address);
-    rc = pl_neighbours_open(&cluster->neighbours, why);
+    rc = pl_neighbours_open(&cluster->neighbours, node, self, why);
     if (rc == 0)
         rc = pl_peers_start(&options, &peers, why);
     pl_secrets_wipe(&cluster->secrets);
@@ -368,10 +393,11 @@ void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uin
         pl_peers_dial_for_requests(peers, node, origin);
 }
 
-void pl_cluster_tick(struct pl_cluster *cluster)
+int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)
 {
-    if (cluster != NULL && atomic_load(&cluster->peers) != NULL)
-        pl_neighbours_tick(&cluster->neighbours);
+    return cluster == NULL || atomic_load(&cluster->peers) == NULL
+               ? 0
+               : pl_neighbours_tick(&cluster->neighbours, why);
 }
 
 void pl_cluster_print(struct pl_cluster *cluster, FILE *out)
@@ -380,7 +406,7 @@ void pl_cluster_print(struct pl_cluster *cluster, FILE *out)
 
     pl_address_format(&cluster->listen, text);
     fprintf(out, "  other nodes    %-19s ", text);
-    pl_neighbours_print(&cluster->neighbours, text, out);
+    pl_neighbours_print(&cluster->neighbours, out);
     fputc('\n', out);
 }
 
@@ -388,8 +414,10 @@ void pl_cluster_print(struct pl_cluster *cluster, FILE *out)
 
 void pl_cluster_leave(struct pl_cluster *cluster)
 {
-    if (cluster != NULL && atomic_load(&cluster->peers) != NULL)
-        pl_node_leave(cluster->node);
+    if (cluster == NULL || atomic_load(&cluster->peers) == NULL)
+        return;
+    pl_node_leave(cluster->node);
+    pl_neighbours_close(&cluster->neighbours);
 }
 
 void pl_cluster_close_inbox(struct pl_cluster *cluster)
@@ -405,6 +433,6 @@ void pl_cluster_close(struct pl_cluster *cluster)
     if (atomic_load(&cluster->peers) != NULL)
         pl_peers_stop(atomic_load(&cluster->peers));
     pl_secrets_wipe(&cluster->secrets);
-    pl_neighbours_close(&cluster->neighbours);
+    pl_neighbours_deinit(&cluster->neighbours);
     free(cluster);
 }

@@ -61,8 +61,11 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
 /** Ask for a link to `node`, which comes by `linked` or not at all. Any thread. */
 void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin);
 
-/** Take in who is new, remember where the others are, and log what has changed. NULL is allowed. */
-void pl_cluster_tick(struct pl_cluster *cluster);
+/**
+ * Take in who is new, remember where the others are, and log what has changed. NULL is allowed. PL_ECONFIG, with a sentence: the
+ * others keep this node out for good, and the server is to end.
+ */
+int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why);
 
 /** A start line: what this node is doing. */
 void pl_cluster_print(struct pl_cluster *cluster, FILE *out);

@@ -2,456 +2,423 @@
 #include "cluster/neighbours.h"
 
 #include "base/text.h"
+#include "cluster/command.h"
+#include "cluster/report.h"
 
-#include <cjson/cJSON.h>
-#include <inttypes.h>
+enum {
+    PROGRESS_MS = 2000, /* between two lines of the log */
+    KEEP_MS = 60000,    /* between two writes of the roster, when only marks have changed */
+    REMOVAL_MS = 2000,  /* for the replies that are on their way to a node that was removed */
+};
 
-enum { PROGRESS_MS = 2000 }; /* between two lines of the log */
-
-static uint64_t now_ms(void)
+static uint64_t now_ms(const struct pl_neighbours *neighbours)
 {
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
+    return pl_clocks_now_ms(&neighbours->clocks);
 }
 
-/* ---- what is kept ----------------------------------------------------------------------------------- */
+/* ---- what the engine asks for ----------------------------------------------------------------------- */
 
-static struct pl_neighbour *find(struct pl_neighbours *neighbours, uint16_t node)
+void pl_neighbours_look(struct pl_neighbours *neighbours, struct pl_roster *out)
 {
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        if (neighbours->each[i].node == node)
-            return &neighbours->each[i];
-    return NULL;
+    struct pl_node_standing standing = pl_node_standing(neighbours->node);
+
+    pthread_mutex_lock(&neighbours->lock);
+    *out = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+    pl_roster_set_standing(out, &standing);
 }
 
-static struct pl_neighbour *find_or_add(struct pl_neighbours *neighbours, uint16_t node)
+static void show_nodes(void *state, struct pl_buf *out)
 {
-    struct pl_neighbour *found = find(neighbours, node);
+    struct pl_roster roster;
 
-    if (found != NULL || neighbours->count == PL_PEERS_MAX)
-        return found;
-    found = &neighbours->each[neighbours->count++];
-    *found = (struct pl_neighbour){ .node = node };
-    return found;
+    pl_neighbours_look(state, &roster);
+    pl_report_nodes(&roster, out);
 }
 
-/* Lines that cannot be read are passed over: other nodes tell where the rest is. */
-int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_reason *why)
+static void show_ring(void *state, struct pl_buf *out)
 {
-    int rc = pl_node_neighbours(neighbours->node, &neighbours->kept, why);
-    struct pl_neighbour read = { 0 };
-    char *line, *rest;
+    struct pl_roster roster;
 
-    pl_buf_append_byte(&neighbours->kept, '\0');
-    if (rc != 0 || (rc = pl_buf_status(&neighbours->kept)) != 0)
-        return rc;
-    for (line = strtok_r(neighbours->kept.data, "\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\n", &rest)) {
-        struct pl_neighbour *other;
-
-        if (sscanf(line, "%5" SCNu16 " %63s %271s", &read.node, read.name, read.address) != 3)
-            continue;
-        other = find_or_add(neighbours, read.node);
-        if (other != NULL)
-            *other = read;
-    }
-    pl_buf_clear(&neighbours->kept);
-    return 0;
+    pl_neighbours_look(state, &roster);
+    pl_report_ring(&roster, out);
 }
 
-void pl_neighbours_close(struct pl_neighbours *neighbours)
+static uint32_t count_copies(void *state)
 {
+    struct pl_roster roster;
+    uint32_t count;
+
+    pl_neighbours_look(state, &roster);
+    count = !roster.standing.whole;
+    for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
+        count += node->status_ms != 0 && !node->status.whole && pl_roster_is_member(&roster, node);
+    return count;
+}
+
+static int run_command(void *state, enum pl_node_command command, struct pl_bytes name, struct pl_reason *why)
+{
+    return command == PL_NODE_LEAD ? pl_command_lead(state, name, why) : pl_command_remove(state, name, why);
+}
+
+/* ---- beginning and ending --------------------------------------------------------------------------- */
+
+void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluster_options *options,
+                        struct pl_node_cluster *member)
+{
+    neighbours->options = options;
+    neighbours->said_verdict = PL_CLOCK_RIGHT;
+    pthread_mutex_init(&neighbours->lock, NULL);
+    pl_clocks_init(&neighbours->clocks, pl_clock_system());
+    atomic_store(&neighbours->clock_in_doubt, true);
+    member->clock = pl_clocks_corrected(&neighbours->clocks);
+    member->clock_in_doubt = &neighbours->clock_in_doubt;
+    member->roster = (struct pl_node_roster){ .nodes = show_nodes,
+                                              .ring = show_ring,
+                                              .copies = count_copies,
+                                              .command = run_command,
+                                              .state = neighbours };
+}
+
+void pl_neighbours_deinit(struct pl_neighbours *neighbours)
+{
+    pthread_mutex_destroy(&neighbours->lock);
     pl_buf_deinit(&neighbours->kept);
+}
+
+static void note_hello(struct pl_roster_node *node, const struct pl_hello *hello)
+{
+    node->node = hello->node;
+    node->connected = true;
+    node->named = hello->named;
+    node->run = hello->run;
+    node->start_entry = hello->start_entry;
+    pl_text_fill(node->name, sizeof node->name, hello->name);
+    pl_text_fill(node->zone, sizeof node->zone, hello->zone);
+    pl_text_fill(node->release, sizeof node->release, hello->release);
+    pl_text_fill(node->address, sizeof node->address, hello->peer_address);
+    pl_text_fill(node->clients, sizeof node->clients, hello->address);
+}
+
+static void format_if_given(const struct pl_address *address, char text[PL_ADDRESS_TEXT_MAX])
+{
+    if (address->host[0] != '\0')
+        pl_address_format(address, text);
+}
+
+int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, struct pl_hello *self,
+                       struct pl_reason *why)
+{
+    const struct pl_cluster_settings *settings = &neighbours->options->settings;
+    struct pl_roster *roster = &neighbours->roster;
+    struct pl_random random = pl_random_system();
+    int rc = pl_node_neighbours(node, &neighbours->kept, why);
+
+    if (rc != 0)
+        return rc;
+    neighbours->node = node;
+    roster->standing = pl_node_standing(node);
+    self->run = pl_random_next(&random);
+    self->start_entry = roster->standing.last_entry;
+    format_if_given(&settings->advertise, self->address);
+    note_hello(&roster->each[roster->count++], self);
+    roster->each[0].status_ms = UINT64_MAX; /* always the newest */
+    roster->voters_wanted = settings->voters == 0 ? 1 : 3;
+    roster->partitions = self->partitions;
+    pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
+    return pl_exclusion_explain(roster->exclusion, self->name, why);
 }
 
 void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers)
 {
-    const struct pl_address *join = &neighbours->settings->join;
-    struct pl_address at;
+    const struct pl_address *join = &neighbours->options->settings.join;
+    struct pl_address at = *pl_peers_address(peers);
+    struct pl_roster roster;
 
     neighbours->peers = peers;
-    neighbours->said_ms = now_ms(); /* at first nobody is connected, and that is no news */
+    neighbours->said_ms = now_ms(neighbours); /* at first nobody is connected, and that is no news */
+    pthread_mutex_lock(&neighbours->lock);
+    if (neighbours->roster.each[0].address[0] == '\0')
+        pl_address_format(&at, neighbours->roster.each[0].address);
+    roster = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
     if (join->host[0] != '\0')
         (void)pl_peers_dial(peers, join);
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        if (pl_address_parse(neighbours->each[i].address, &at, NULL) == 0)
+    for (uint32_t i = 1; i < roster.count; i++)
+        if (pl_address_parse(roster.each[i].address, &at, NULL) == 0)
             (void)pl_peers_dial(peers, &at);
 }
 
+void pl_neighbours_print(struct pl_neighbours *neighbours, FILE *out)
+{
+    struct pl_roster roster;
+
+    pl_neighbours_look(neighbours, &roster);
+    if (!roster.standing.whole)
+        fprintf(out, "copies the state of its cluster: %u %%%s", roster.standing.copying.percent,
+                roster.count > 1 ? "; " : "");
+    else if (roster.count == 1)
+        fprintf(out, "join with: perilune serve --join %s --peer HOST:PORT", roster.each[0].address);
+    for (uint32_t i = 1; i < roster.count; i++)
+        fprintf(out, "%s %s", i == 1 ? "looks for" : ",", roster.each[i].name);
+}
+
 /* Written only when it has changed. A failure is no loss now, and is tried again. */
-static void keep(struct pl_neighbours *neighbours)
+static void keep(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_buf text = { 0 };
-    struct pl_reason why;
 
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        pl_buf_append_format(&text, "%u %s %s\n", neighbours->each[i].node, neighbours->each[i].name,
-                             neighbours->each[i].address);
-    if (pl_buf_status(&text) == 0 && !pl_bytes_equal(pl_buf_view(&text), pl_buf_view(&neighbours->kept)) &&
-        pl_node_keep_neighbours(neighbours->node, pl_buf_view(&text), &why) == 0) {
-        struct pl_buf old = neighbours->kept;
-
-        neighbours->kept = text;
-        text = old;
-    }
-    pl_buf_deinit(&text);
-}
-
-/* ---- what changes ----------------------------------------------------------------------------------- */
-
-static bool has_vote(const struct pl_members *members, uint16_t node)
-{
-    for (int i = 0; i < members->voter_count; i++)
-        if (members->voters[i] == node)
-            return true;
-    return false;
-}
-
-static bool is_member(const struct pl_members *members, uint16_t node)
-{
-    for (int i = 0; i < members->learner_count; i++)
-        if (members->learners[i] == node)
-            return true;
-    return has_vote(members, node);
-}
-
-/* Whoever has gone and was no member is of no use after a restart. */
-static void forget_strangers(struct pl_neighbours *neighbours, const struct pl_members *members)
-{
-    uint32_t kept = 0;
-
-    if (members->voter_count == 0)
+    pl_roster_print(roster, &text);
+    if (pl_buf_status(&text) != 0 ||
+        (!pl_bytes_equal(pl_buf_view(&text), pl_buf_view(&neighbours->kept)) &&
+         pl_node_keep_neighbours(neighbours->node, pl_buf_view(&text), NULL) != 0)) {
+        pl_buf_deinit(&text);
         return;
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        if (neighbours->each[i].connected || is_member(members, neighbours->each[i].node))
-            neighbours->each[kept++] = neighbours->each[i];
-    neighbours->count = kept;
+    }
+    pl_buf_deinit(&neighbours->kept);
+    neighbours->kept = text;
+    neighbours->kept_ms = now_ms(neighbours);
+    neighbours->must_keep = false;
 }
 
-static void note_clients_address(struct pl_neighbours *neighbours, struct pl_neighbour *other)
+void pl_neighbours_close(struct pl_neighbours *neighbours)
 {
-    struct pl_buf address = { 0 };
+    struct pl_roster roster;
 
-    pl_peers_client_address(neighbours->peers, other->node, &address);
-    if (pl_buf_status(&address) == 0)
-        snprintf(other->clients, sizeof other->clients, "%.*s", (int)address.len, address.data);
-    pl_buf_deinit(&address);
+    pl_neighbours_look(neighbours, &roster);
+    keep(neighbours, &roster);
 }
 
-static void update(struct pl_neighbours *neighbours)
+/* ---- what others say -------------------------------------------------------------------------------- */
+
+/* Under the lock. */
+static enum pl_clock_verdict compare_clocks(struct pl_neighbours *neighbours)
 {
-    struct pl_peer_status others[PL_PEERS_MAX];
-    uint32_t count = pl_peers_list(neighbours->peers, others);
+    enum pl_clock_verdict verdict = pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
 
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        neighbours->each[i].connected = false;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct pl_hello *hello = &others[i].hello;
-        struct pl_neighbour *other =
-            others[i].connected && hello->node != 0 ? find_or_add(neighbours, hello->node) : NULL;
+    atomic_store(&neighbours->clock_in_doubt, verdict != PL_CLOCK_RIGHT);
+    return verdict;
+}
 
-        if (other == NULL)
-            continue;
-        other->connected = true;
-        pl_text_fill(other->name, sizeof other->name, hello->name);
-        other->named = hello->named;
-        pl_text_fill(other->zone, sizeof other->zone, hello->zone);
-        pl_text_fill(other->release, sizeof other->release, hello->release);
-        note_clients_address(neighbours, other);
-        if (others[i].address.host[0] != '\0')
-            pl_address_format(&others[i].address, other->address);
+/* This comes before any vote: so a forgetful node gives none, and a new leader knows the clocks of those that have elected it. */
+int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why)
+{
+    struct pl_roster_node *node;
+    enum pl_exclusion exclusion;
+
+    pthread_mutex_lock(&neighbours->lock);
+    exclusion = pl_roster_judge(&neighbours->roster, hello->node, hello->run, hello->start_entry);
+    node = exclusion == PL_NOT_EXCLUDED ? pl_roster_find_or_add(&neighbours->roster, hello->node) : NULL;
+    if (node != NULL) {
+        pl_text_fill(node->name, sizeof node->name, hello->name);
+        pl_clocks_note(&neighbours->clocks, node, hello->wall_ms);
+        compare_clocks(neighbours);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+    return pl_exclusion_explain(exclusion, hello->name, why);
+}
+
+void pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload)
+{
+    struct pl_roster_node *node;
+    struct pl_status status;
+    struct pl_marks marks;
+
+    if (!pl_status_decode(payload, &status, &marks)) {
+        pl_log(neighbours->options->logger, PL_LOG_WARN, "left out a message",
+               "the status of node %u cannot be read", from);
+        return;
+    }
+    pthread_mutex_lock(&neighbours->lock);
+    node = pl_roster_find_or_add(&neighbours->roster, from);
+    if (node != NULL) {
+        node->status = status;
+        node->status_ms = now_ms(neighbours);
+        pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
+        pl_roster_raise_marks(&neighbours->roster, &marks);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
+/* ---- the tick: what has changed, under the lock ----------------------------------------------------- */
+
+static void note_refusal(struct pl_roster *roster, const struct pl_reason *trouble)
+{
+    struct pl_reason sentence;
+
+    for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++) {
+        pl_exclusion_explain(i, roster->each[0].name, &sentence);
+        /* Without words before it, it is this node's own, to one that had its name. */
+        if (strstr(trouble->text, sentence.text) != NULL && strcmp(trouble->text, sentence.text) != 0)
+            roster->exclusion = i;
+    }
+}
+
+static void note_link(struct pl_neighbours *neighbours, const struct pl_peer_status *link)
+{
+    struct pl_roster_node *node = pl_roster_find_or_add(&neighbours->roster, link->hello.node);
+
+    if (node == NULL)
+        return;
+    if (node->run != link->hello.run)
+        neighbours->must_keep = true;
+    note_hello(node, &link->hello);
+    format_if_given(&link->address, node->address);
+    pl_peer_client_address(link, node->clients);
+}
+
+static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_status *links, uint32_t count)
+{
+    struct pl_roster *roster = &neighbours->roster;
+
+    for (uint32_t i = 1; i < roster->count; i++)
+        roster->each[i].connected = false;
+    for (uint32_t i = 0; i < count; i++)
+        if (links[i].connected)
+            note_link(neighbours, &links[i]);
         else
-            pl_text_fill(other->address, sizeof other->address, hello->peer_address);
-    }
+            note_refusal(roster, &links[i].trouble);
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (!node->connected && node->status_ms != 0) {
+            node->status = (struct pl_status){ 0 };
+            node->status_ms = 0;
+            neighbours->must_keep = true;
+        }
 }
 
-/* A member that is silent and has the newcomer's name; 0: there is none. */
-static uint16_t namesake(const struct pl_neighbours *neighbours, const struct pl_members *members,
-                         const struct pl_neighbour *newcomer)
+/* A leader knows to the entry what was answered for, while marks are a moment old. The raised mark goes to all others. */
+static void note_forgetful(struct pl_roster *roster)
 {
-    for (uint32_t i = 0; i < neighbours->count; i++) {
-        const struct pl_neighbour *other = &neighbours->each[i];
+    struct pl_roster_node *node = pl_roster_find_or_add(roster, roster->standing.forgetful);
 
-        if (other != newcomer && !other->connected && strcmp(other->name, newcomer->name) == 0 &&
-            is_member(members, other->node))
-            return other->node;
-    }
-    return 0;
+    if (node != NULL && node->connected && node->mark.entry <= node->start_entry)
+        node->mark = (struct pl_mark){ .entry = node->start_entry + 1 };
+}
+
+/* ---- the tick: what follows from it ----------------------------------------------------------------- */
+
+/* What finds no memory is said with the next tick. */
+static void send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_status status = roster->each[0].status;
+    struct pl_buf payload = { 0 };
+    struct pl_marks marks;
+
+    status.wall_ms = pl_clock_wall_ms(&neighbours->clocks.machine);
+    pl_roster_marks(roster, &marks);
+    pl_status_encode(&status, &marks, &payload);
+    for (uint32_t i = 1; i < roster->count && pl_buf_status(&payload) == 0; i++)
+        if (roster->each[i].connected)
+            (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS,
+                                pl_buf_view(&payload));
+    pl_buf_deinit(&payload);
 }
 
 /* Who was given the name on purpose takes the other's place. By chance two machines may have the same. */
-static void let_members_grow(struct pl_neighbours *neighbours, const struct pl_members *members)
+static void let_members_grow(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_node_other connected[PL_PEERS_MAX];
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < neighbours->count; i++) {
-        const struct pl_neighbour *other = &neighbours->each[i];
-        uint16_t silent = namesake(neighbours, members, other);
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
+        uint16_t silent = pl_roster_namesake(roster, node);
 
-        if (other->connected && (silent == 0 || other->named))
-            connected[count++] = (struct pl_node_other){ .node = other->node, .in_place_of = silent };
+        if (node->connected && (silent == 0 || node->named))
+            connected[count++] = (struct pl_node_other){ .node = node->node, .in_place_of = silent };
     }
-    pl_node_heed_others(neighbours->node, connected, count, neighbours->settings->voters == 0 ? 1 : 3);
+    pl_node_heed_others(neighbours->node, connected, count, roster->voters_wanted);
 }
 
-/* Else it would stand by, and count as a member that has all. */
-static void refuse_forgetful(struct pl_neighbours *neighbours, uint16_t node)
+/* They are dialled no more. One that is running comes again by itself, and the answer to its HELLO tells it why. */
+static void drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                          const struct pl_peer_status *links, uint32_t count)
 {
-    const struct pl_neighbour *other = find(neighbours, node);
-    struct pl_buf sentence = { 0 };
+    uint64_t now = now_ms(neighbours), since = neighbours->removal_ms == 0 ? now : neighbours->removal_ms;
 
-    if (other == NULL || !other->connected)
-        return;
-    pl_buf_append_format(&sentence,
-                         "%s lacks what it has answered for, as if an old copy of its directory had been put "
-                         "back: start it with an empty one, --join and --name %s",
-                         other->name, other->name);
-    if (pl_buf_status(&sentence) == 0)
-        (void)pl_peers_refuse(neighbours->peers, node, pl_buf_view(&sentence));
-    pl_buf_deinit(&sentence);
-}
+    neighbours->removal_ms = 0;
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        enum pl_exclusion exclusion =
+            pl_roster_judge(roster, link->hello.node, link->hello.run, link->hello.start_entry);
 
-/* ---- what is told ----------------------------------------------------------------------------------- */
-
-static void add_name(struct pl_neighbours *neighbours, uint16_t node, struct pl_buf *out)
-{
-    const struct pl_neighbour *other = find(neighbours, node);
-
-    if (node == pl_node_facts(neighbours->node)->node)
-        pl_buf_append_format(out, "%s", pl_node_facts(neighbours->node)->name);
-    else if (other != NULL)
-        pl_buf_append_format(out, "%s", other->name);
-    else
-        pl_buf_append_format(out, "node %u", node);
-}
-
-/* "n1, n3 are missing", or nothing. */
-static void add_missing(struct pl_neighbours *neighbours, const struct pl_members *members,
-                        struct pl_buf *out)
-{
-    uint32_t missing = 0;
-
-    for (int i = 0; i < members->voter_count + members->learner_count; i++) {
-        uint16_t node =
-            i < members->voter_count ? members->voters[i] : members->learners[i - members->voter_count];
-        const struct pl_neighbour *other = find(neighbours, node);
-
-        if (node == pl_node_facts(neighbours->node)->node || (other != NULL && other->connected))
-            continue;
-        pl_buf_append_format(out, "%s", missing++ == 0 ? "" : ", ");
-        add_name(neighbours, node, out);
-    }
-    if (missing > 0)
-        pl_buf_append_format(out, " %s missing", missing == 1 ? "is" : "are");
-}
-
-static uint32_t count_connected(const struct pl_neighbours *neighbours)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        count += neighbours->each[i].connected;
-    return count;
-}
-
-/* Those that are connected and no members, though there is one who could take them in. */
-static void add_left_out(struct pl_neighbours *neighbours, const struct pl_members *members,
-                         struct pl_buf *out)
-{
-    bool full = members->voter_count + members->learner_count >= PL_NODE_MEMBERS_MAX;
-
-    for (uint32_t i = 0; i < neighbours->count; i++) {
-        const struct pl_neighbour *other = &neighbours->each[i];
-
-        if (!other->connected || is_member(members, other->node))
-            continue;
-        if (namesake(neighbours, members, other) != 0 && !other->named)
-            pl_buf_append_format(
-                out,
-                "; a second %s is not taken in: with --name %s it takes the place of the first, which is "
-                "silent, and with another --name it gets one of its own",
-                other->name, other->name);
-        else if (namesake(neighbours, members, other) == 0 && full)
-            pl_buf_append_format(out, "; %s is not taken in: a cluster has up to %d nodes", other->name,
-                                 PL_NODE_MEMBERS_MAX);
+        if (exclusion == PL_EXCLUDED_REMOVED && now - since < REMOVAL_MS)
+            neighbours->removal_ms = since;
+        else if (exclusion == PL_EXCLUDED_REMOVED || (exclusion == PL_EXCLUDED_FORGETFUL && link->connected))
+            (void)pl_peers_forget(neighbours->peers, link->hello.node);
     }
 }
 
-static void describe_copying(struct pl_neighbours *neighbours, const struct pl_node_standing *standing,
-                             struct pl_buf *out)
+static void show_missing(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
-    const struct pl_node_copying *copying = &standing->copying;
-    char size[PL_TEXT_SIZE_MAX];
-
-    pl_text_size(size, (double)copying->bytes);
-    if (copying->bytes > 0)
-        pl_buf_append_format(out, "copies %s from ", size);
-    else
-        pl_buf_append_format(out, "copies the state of ");
-    add_name(neighbours, standing->leader, out);
-    pl_buf_append_format(out, ": %u %%", copying->percent);
-    if (copying->bytes > 0)
-        pl_buf_append_format(out, ", %.0f s left", (double)copying->left_ms / 1000);
-}
-
-static void describe(struct pl_neighbours *neighbours, const struct pl_node_standing *standing,
-                     struct pl_buf *out)
-{
-    size_t begun;
-
-    if (!standing->whole && standing->leader == 0) {
-        pl_buf_append_format(out, "waits to be taken in");
-        if (count_connected(neighbours) >= PL_NODE_MEMBERS_MAX)
-            pl_buf_append_format(out, ": a cluster has up to %d nodes, and there are so many others",
-                                 PL_NODE_MEMBERS_MAX);
-    } else if (!standing->whole) {
-        describe_copying(neighbours, standing, out);
-    } else if (standing->leads) {
-        pl_buf_append_format(out, "leads");
-        add_left_out(neighbours, &standing->members, out);
-    } else if (standing->leader != 0) {
-        pl_buf_append_format(out, "follows ");
-        add_name(neighbours, standing->leader, out);
-    } else {
-        pl_buf_append_format(out, "nobody leads");
-    }
-    begun = out->len;
-    pl_buf_append_format(out, "; ");
-    add_missing(neighbours, &standing->members, out);
-    if (out->len == begun + 2)
-        out->len = begun;
-}
-
-/* ---- NODES ------------------------------------------------------------------------------------------ */
-
-static cJSON *add_node(cJSON *all, const struct pl_node_standing *standing, const struct pl_neighbour *node,
-                       const char *state)
-{
-    cJSON *row = cJSON_CreateObject();
-
-    cJSON_AddStringToObject(row, "node", node->name);
-    cJSON_AddStringToObject(row, "zone", node->zone);
-    cJSON_AddStringToObject(row, "role", standing->leader == node->node ? "leader" : "follower");
-    cJSON_AddBoolToObject(row, "votes", has_vote(&standing->members, node->node));
-    cJSON_AddStringToObject(row, "state", state);
-    cJSON_AddStringToObject(row, "address", node->clients);
-    cJSON_AddStringToObject(row, "release", node->release);
-    cJSON_AddItemToArray(all, row);
-    return row;
-}
-
-static void add_copying(const struct pl_node_copying *copying, cJSON *row)
-{
-    cJSON_AddNumberToObject(row, "copied_percent", copying->percent);
-    if (copying->bytes == 0)
-        return;
-    cJSON_AddNumberToObject(row, "copy_bytes", (double)copying->bytes);
-    cJSON_AddNumberToObject(row, "copy_left_ms", (double)copying->left_ms);
-}
-
-/* Of itself a node knows more than others do. */
-static void add_self(struct pl_neighbours *neighbours, const struct pl_node_standing *standing, cJSON *all)
-{
-    const struct pl_datadir_facts *facts = pl_node_facts(neighbours->node);
-    struct pl_neighbour self = { .node = facts->node };
-    cJSON *row;
-
-    pl_text_fill(self.name, sizeof self.name, facts->name);
-    pl_text_fill(self.zone, sizeof self.zone, neighbours->settings->zone);
-    pl_text_fill(self.release, sizeof self.release, PL_VERSION);
-    pl_text_fill(self.clients, sizeof self.clients, neighbours->clients);
-    row = add_node(all, standing, &self, standing->whole ? "up" : "copying");
-    cJSON_AddBoolToObject(row, "self", true);
-    if (!standing->whole)
-        add_copying(&standing->copying, row);
-    if (!standing->leads)
-        cJSON_AddNumberToObject(row, "behind_ms", (double)standing->behind_ms);
-    cJSON_AddNumberToObject(row, "applied", (double)standing->applied_entry);
-    cJSON_AddNumberToObject(row, "disk_free_bytes", (double)standing->disk_free_bytes);
-}
-
-/* Each node has all partitions. */
-static cJSON *describe_ring(const struct pl_neighbours *neighbours, const struct pl_node_standing *standing,
-                            const cJSON *all)
-{
-    cJSON *ring = cJSON_CreateObject(), *names = cJSON_AddArrayToObject(ring, "nodes");
-    const cJSON *row = all == NULL ? NULL : all->child;
-
-    for (; row != NULL; row = row->next)
-        cJSON_AddItemToArray(names,
-                             cJSON_CreateString(cJSON_GetStringValue(cJSON_GetObjectItem(row, "node"))));
-    cJSON_AddNumberToObject(ring, "partitions", pl_node_partition_count(neighbours->node));
-    cJSON_AddNumberToObject(ring, "replicas",
-                            standing->members.voter_count + standing->members.learner_count);
-    return ring;
-}
-
-/* Members, and whoever is about to become one. */
-static void show_nodes(struct pl_neighbours *neighbours, const struct pl_node_standing *standing)
-{
-    cJSON *all = cJSON_CreateArray(), *ring;
     struct pl_buf missing = { 0 };
-    char *nodes_text, *ring_text;
 
-    add_self(neighbours, standing, all);
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        add_node(all, standing, &neighbours->each[i], neighbours->each[i].connected ? "up" : "missing");
-    ring = describe_ring(neighbours, standing, all);
-    nodes_text = cJSON_PrintUnformatted(all);
-    ring_text = cJSON_PrintUnformatted(ring);
-    add_missing(neighbours, &standing->members, &missing);
-    if (nodes_text != NULL && ring_text != NULL && pl_buf_status(&missing) == 0)
-        pl_node_show_nodes(neighbours->node, pl_str(nodes_text), pl_str(ring_text), pl_buf_view(&missing));
+    pl_report_missing(roster, &missing);
+    if (pl_buf_status(&missing) == 0)
+        pl_node_show_missing(neighbours->node, &missing);
     pl_buf_deinit(&missing);
-    cJSON_free(nodes_text);
-    cJSON_free(ring_text);
-    cJSON_Delete(all);
-    cJSON_Delete(ring);
 }
 
-/* ---- the log ---------------------------------------------------------------------------------------- */
-
-static void tell(struct pl_neighbours *neighbours, const struct pl_node_standing *standing)
+static void log_part(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_buf sentence = { 0 };
 
-    if (now_ms() - neighbours->said_ms < PROGRESS_MS)
+    if (now_ms(neighbours) - neighbours->said_ms < PROGRESS_MS)
         return;
-    describe(neighbours, standing, &sentence);
+    pl_report_part(roster, &sentence);
     pl_buf_append_byte(&sentence, '\0');
     if (pl_buf_status(&sentence) == 0 && strcmp(sentence.data, neighbours->said) != 0) {
-        pl_log(neighbours->logger, PL_LOG_INFO, "this node's part in its cluster", "%s", sentence.data);
+        pl_log(neighbours->options->logger, PL_LOG_INFO, "this node's part in its cluster", "%s",
+               sentence.data);
         pl_text_fill(neighbours->said, sizeof neighbours->said, sentence.data);
-        neighbours->said_ms = now_ms();
+        neighbours->said_ms = now_ms(neighbours);
     }
     pl_buf_deinit(&sentence);
 }
 
-void pl_neighbours_tick(struct pl_neighbours *neighbours)
+static void log_clock(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                      enum pl_clock_verdict verdict)
 {
-    struct pl_node_standing standing = pl_node_standing(neighbours->node);
+    static const char rest[] =
+        "while this node leads, nothing expires, no stream is trimmed, and no token is forgotten";
+    const struct pl_logger *logger = neighbours->options->logger;
+    double ahead_s =
+        (double)(roster->each[0].clock_offset_ms - atomic_load(&neighbours->clocks.agreed_offset_ms)) / 1000;
 
-    update(neighbours);
-    forget_strangers(neighbours, &standing.members);
-    let_members_grow(neighbours, &standing.members);
-    if (standing.forgetful != 0)
-        refuse_forgetful(neighbours, standing.forgetful);
-    keep(neighbours);
-    show_nodes(neighbours, &standing);
-    tell(neighbours, &standing);
+    if (verdict == PL_CLOCK_UNCOMPARED || verdict == neighbours->said_verdict)
+        return;
+    neighbours->said_verdict = verdict;
+    if (verdict == PL_CLOCK_RIGHT)
+        pl_log(logger, PL_LOG_INFO, "the clocks agree again", "%s", "");
+    else if (verdict == PL_CLOCK_WRONG)
+        pl_log(logger, PL_LOG_WARN, "the clocks differ",
+               "this machine's is off by %+.0f s: set it. Until then, %s", ahead_s, rest);
+    else
+        pl_log(logger, PL_LOG_WARN, "the clocks differ",
+               "no time has a majority: NODES shows them. Until they are set, %s", rest);
 }
 
-void pl_neighbours_print(struct pl_neighbours *neighbours, const char *address, FILE *out)
+int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct pl_node_standing standing = pl_node_standing(neighbours->node);
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(neighbours->peers, links);
+    enum pl_clock_verdict verdict;
+    struct pl_roster roster;
 
-    if (!standing.whole)
-        fprintf(out, "copies the state of its cluster: %u %%%s", standing.copying.percent,
-                neighbours->count > 0 ? "; " : "");
-    else if (neighbours->count == 0)
-        fprintf(out, "join with: perilune serve --join %s --peer HOST:PORT", address);
-    for (uint32_t i = 0; i < neighbours->count; i++)
-        fprintf(out, "%s %s", i == 0 ? "looks for" : ",", neighbours->each[i].name);
+    pthread_mutex_lock(&neighbours->lock);
+    note_links(neighbours, links, count);
+    pl_roster_set_standing(&neighbours->roster, &standing);
+    note_forgetful(&neighbours->roster);
+    verdict = compare_clocks(neighbours);
+    roster = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+
+    send_status(neighbours, &roster);
+    let_members_grow(neighbours, &roster);
+    drop_excluded(neighbours, &roster, links, count);
+    show_missing(neighbours, &roster);
+    log_part(neighbours, &roster);
+    log_clock(neighbours, &roster, verdict);
+    if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
+        keep(neighbours, &roster);
+    return pl_exclusion_explain(roster.exclusion, roster.each[0].name, why);
 }

@@ -2,49 +2,65 @@
 #ifndef PL_CLUSTER_NEIGHBOURS_H
 #define PL_CLUSTER_NEIGHBOURS_H
 
+#include "cluster/clocks.h"
 #include "cluster/cluster.h"
-#include "peers/peers.h"
 
 /**
- * The other nodes of a cluster, as this one has met them. They are kept beside the data, so that a member finds them after a restart.
- * Whoever is connected is shown to the engine, whose leader takes in who is new; and all of them to clients, and to who reads the log.
+ * Keeps the roster current, and acts on it:
+ *
+ *     HELLO, STATUS of others ─┐           ┌▸ who may connect        ┌▸ clocks.h   the engine's time
+ *                              ├▸ roster ──┼▸ who is taken in ───────┼▸ report.h   NODES, RING, the log
+ *     the engine's standing ───┘           └▸ DIR/neighbours         └▸ command.h  NODE LEAD, NODE REMOVE
+ *
+ * Called on the main thread, unless a function says otherwise.
  */
-struct pl_neighbour {
-    uint16_t node;
-    char name[PL_HELLO_TEXT_MAX];
-    char address[PL_HELLO_ADDRESS_MAX]; /* where other nodes reach it */
-    bool connected;
-    bool named; /* with --name */
-    /* Only since the start: */
-    char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
-    char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */
-};
-
 struct pl_neighbours {
-    const struct pl_cluster_settings *settings;
-    const struct pl_logger *logger;
+    const struct pl_cluster_options *options;
     struct pl_node *node;
     struct pl_peers *peers;
-    char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach this server */
+    struct pl_clocks clocks;
+    atomic_bool clock_in_doubt;
 
-    struct pl_neighbour each[PL_PEERS_MAX];
-    uint32_t count;
-    struct pl_buf kept; /* as they were written last */
-    char said[512];     /* in the log */
+    pthread_mutex_t lock; /* of the roster. Neither the engine nor the links are called under it */
+    struct pl_roster roster;
+
+    struct pl_buf kept; /* the roster as it was written last */
+    uint64_t kept_ms;
+    bool must_keep;      /* nodes have come or gone since */
+    uint64_t removal_ms; /* since when a node that was removed is still connected; 0: none is */
+    char said[512];      /* in the log */
     uint64_t said_ms;
+    enum pl_clock_verdict said_verdict;
 };
 
-/** Read those that were kept. All but `peers` is set. */
-int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_reason *why);
-void pl_neighbours_close(struct pl_neighbours *neighbours);
+/** `neighbours` is zeroed, and outlives the engine, to which `member` lends its clock and roster. */
+void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluster_options *options,
+                        struct pl_node_cluster *member);
+void pl_neighbours_deinit(struct pl_neighbours *neighbours);
 
+/**
+ * Read what was kept, and complete this node's HELLO with its run and the address of --advertise. PL_ECONFIG, with a sentence:
+ * it is excluded.
+ */
+int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, struct pl_hello *self,
+                       struct pl_reason *why);
 /** From now on there are links. */
 void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers);
+/** Keep the newest marks, before the engine is closed. */
+void pl_neighbours_close(struct pl_neighbours *neighbours);
 
-/** A few times a second. */
-void pl_neighbours_tick(struct pl_neighbours *neighbours);
+/** On the peers thread: see `admit` in peers.h; and the payload of a PL_FRAME_STATUS. */
+int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello,
+                        struct pl_reason *why);
+void pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
 
-/** The rest of a start line. `address` is where this node is joined. */
-void pl_neighbours_print(struct pl_neighbours *neighbours, const char *address, FILE *out);
+/** A few times a second. PL_ECONFIG, with a sentence: this node is excluded. */
+int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why);
+
+/** A copy of the roster, with the engine's standing as it is now. Any thread. */
+void pl_neighbours_look(struct pl_neighbours *neighbours, struct pl_roster *out);
+
+/** The rest of a start line. */
+void pl_neighbours_print(struct pl_neighbours *neighbours, FILE *out);
 
 #endif

@@ -34,6 +34,7 @@ struct pl_line {
     struct pl_bytes
         word; /* of STATS, HELLO, HELP, AUTH: the word after the verb; of TAIL: after FROM; or empty */
     struct pl_bytes proof; /* of AUTH; or empty */
+    bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
 };
 
 enum { PL_LINE_TAG_MAX = 64, PL_LINE_BATCH_GET_MAX = 100, PL_LINE_BATCH_WRITE_MAX = 25 };

@@ -388,6 +388,15 @@ static int take_dead_letters(struct pl_line_parser *p)
     return 0;
 }
 
+static int take_node(struct pl_line_parser *p)
+{
+    p->line->removes = take_this(p, "REMOVE");
+    if (!p->line->removes && !take_this(p, "LEAD"))
+        return pl_line_expected(p, "LEAD or REMOVE");
+    take_word(p);
+    return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a node's name");
+}
+
 static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
 {
     p->at = pl_line_skip_space(p->at, p->end);
@@ -417,6 +426,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
     case PL_ARGUMENT_ACCESS_KEY:
         take_word(p);
         return p->line->word.len > 0 ? 0 : pl_line_expected(p, "an access key's id");
+    case PL_ARGUMENT_NODE:
+        return take_node(p);
     case PL_ARGUMENT_PROOF:
         p->line->proof = pl_line_word_at(p->at, p->end);
         p->at += p->line->proof.len;

@@ -170,6 +170,12 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "the nodes of the cluster",
         .example = "NODES",
     },
+    [PL_VERB_NODE] = {
+        .word = "NODE", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_NODE },
+        .grammar = "NODE LEAD name | REMOVE name",
+        .summary = "hand the lead of the cluster to a node, or take a node out of it for good",
+        .example = "NODE LEAD n2",
+    },
     [PL_VERB_STATS] = {
         .word = "STATS", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_WORD },
         .grammar = "STATS [table]",

@@ -284,22 +284,17 @@ static void run(struct pl_connection *c, const struct pl_line *line)
 
 /* --- verbs that are answered here --- */
 
-static void write_ring(struct pl_connection *c, struct pl_bytes tag)
+static void write_roster(struct pl_connection *c, struct pl_bytes tag,
+                         void (*show)(struct pl_node *node, struct pl_buf *out))
 {
     struct pl_buf *words = &loop_of(c)->words;
 
     pl_buf_clear(words);
-    pl_node_ring(loop_of(c)->options.node, words);
-    pl_line_write_ok(out(c), tag, pl_buf_view(words));
-}
-
-static void write_nodes(struct pl_connection *c, struct pl_bytes tag)
-{
-    struct pl_buf *words = &loop_of(c)->words;
-
-    pl_buf_clear(words);
-    pl_node_nodes(loop_of(c)->options.node, words);
-    pl_line_write_ok(out(c), tag, pl_buf_view(words));
+    show(loop_of(c)->options.node, words);
+    if (pl_buf_status(words) != 0)
+        pl_line_write_error(out(c), tag, PL_ENOMEM, NULL);
+    else
+        pl_line_write_ok(out(c), tag, pl_buf_view(words));
 }
 
 static void quit(struct pl_connection *c, struct pl_bytes tag)
@@ -341,10 +336,10 @@ static void control(struct pl_connection *c, struct pl_line *line)
         pl_line_write_tables(out(c), line->tag, pl_router_tables(loop_of(c)->router));
         break;
     case PL_VERB_RING:
-        write_ring(c, line->tag);
+        write_roster(c, line->tag, pl_node_ring);
         break;
     case PL_VERB_NODES:
-        write_nodes(c, line->tag);
+        write_roster(c, line->tag, pl_node_nodes);
         break;
     default:
         PL_ASSERT(!"a control verb without an answer");

@@ -244,6 +244,14 @@ static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl
     request->done(request);
 }
 
+static void commanded(void *state, int rc, const struct pl_reason *why)
+{
+    struct pl_request *request = state;
+
+    pl_operation_fail(&request->op, rc, why);
+    request->done(request);
+}
+
 static void checked(void *state, int rc, struct pl_bytes report)
 {
     struct pl_request *request = state;
@@ -263,6 +271,9 @@ static bool run_admin(struct pl_request *request)
 
     if (is_verb(request, PL_VERB_RELOAD))
         rc = pl_node_reload(attachment, request->modules, reloaded, request);
+    else if (is_verb(request, PL_VERB_NODE))
+        rc = pl_node_run_command(attachment, request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD,
+                                 request->line.word, commanded, request);
     else
         rc = pl_node_check(attachment, checked, request);
     return rc != 0 && end_with(request, rc);

@@ -27,7 +27,8 @@ enum pl_frame_kind {
     PL_FRAME_REQUEST = 9,
     PL_FRAME_REPLY = 10,
     PL_FRAME_CLOSE = 11,
-    PL_FRAME_LAST = PL_FRAME_CLOSE,
+    PL_FRAME_STATUS = 12, /* cluster/status.h */
+    PL_FRAME_LAST = PL_FRAME_STATUS,
 };
 
 struct pl_frame {

@@ -16,7 +16,8 @@ enum tag {
     TAG_WALL = 11,
     TAG_PARTITIONS = 12,
     TAG_NAMED = 13,
-    TAG_LAST = TAG_NAMED,
+    TAG_START_ENTRY = 14,
+    TAG_LAST = TAG_START_ENTRY,
 };
 
 enum {
@@ -67,6 +68,7 @@ void pl_hello_encode(const struct pl_hello *hello, struct pl_buf *out)
     add_number(out, TAG_WALL, (uint64_t)hello->wall_ms, 8);
     add_number(out, TAG_PARTITIONS, hello->partitions, 4);
     add_number(out, TAG_NAMED, hello->named, 1);
+    add_number(out, TAG_START_ENTRY, hello->start_entry, 8);
 }
 
 /* --- reading --- */
@@ -125,6 +127,8 @@ static bool get_field(struct pl_hello *hello, uint8_t tag, struct pl_bytes bytes
         return get_id(bytes, hello->directory);
     case TAG_RUN:
         return get_number(bytes, 8, &hello->run);
+    case TAG_START_ENTRY:
+        return get_number(bytes, 8, &hello->start_entry);
     case TAG_NODE:
         sound = get_number(bytes, 2, &number);
         hello->node = (uint16_t)number;

@@ -37,6 +37,7 @@ struct pl_hello {
     uint8_t cluster[PL_HELLO_ID_BYTES];   /* zeroes: in none yet */
     uint8_t directory[PL_HELLO_ID_BYTES]; /* whose data it is: no two nodes have the same */
     uint64_t run;                         /* drawn at each start: tells a node from a copy of its directory */
+    uint64_t start_entry;                 /* the last of its log at that start */
     uint16_t node;                        /* its number in the cluster; 0: none yet */
     uint32_t partitions;                  /* of the cluster; 0: it is in none yet */
     char release[PL_HELLO_TEXT_MAX];

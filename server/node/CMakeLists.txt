@@ -1,12 +1,14 @@
 add_library(pl_node STATIC
   attachment.c
   check.c
+  command.c
   copies.c
   driver.c
   lag.c
   loader.c
   stats.c
   member.c
+  membership.c
   modules.c
   node.c
   stream_reader.c

@@ -16,6 +16,8 @@
  *     stats.c    STATS
  *     modules.c  tables whose modules are not there
  *     member.c   being a member of a cluster
+ *     membership.c  who is taken in, gets a vote, or is removed
+ *     command.c  NODE LEAD and NODE REMOVE
  *     copies.c   the state, copied to and from other members
  */
 struct pl_node {
@@ -36,11 +38,10 @@ struct pl_node {
     struct pl_copies *copies;     /* NULL: none are made */
     uint32_t partition_count;
     struct pl_attachment_source attachments; /* what they work on */
-    uint64_t opened_ns;
+    uint64_t opened_ns, opened_term;
 
-    pthread_mutex_t lock;               /* of the next six */
-    struct pl_members members;          /* of the cluster, as they were seen last */
-    struct pl_buf nodes, ring, missing; /* and as clients are told */
+    pthread_mutex_t lock;  /* of what follows, up to `defined` */
+    struct pl_buf missing; /* see pl_node_show_missing() */
     struct pl_tables *tables;
     struct pl_buf defined; /* by the modules that are loaded: see struct pl_scripts */
     struct pl_watchers watchers;

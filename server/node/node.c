@@ -131,6 +131,7 @@ static struct pl_shard_options shard_options(struct pl_node *node)
                                         .checkpoint_journal_bytes = node->options.checkpoint_journal_bytes,
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,
+                                        .clock_in_doubt = node->cluster.clock_in_doubt,
                                         .founders = node->cluster.founders,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,
                                         .joins = pl_datadir_facts(node->dir)->joined };
@@ -174,6 +175,7 @@ static int open_shard(struct pl_node *node, struct pl_reason *why)
     node->left_out = pl_shard_left_out(shard);
     node->sequences = pl_shard_sequences(shard);
     node->lease = pl_shard_lease(shard);
+    node->opened_term = pl_shard_stats(shard).term;
     rc = pl_loader_start(&node->loader, shard, why);
     if (node->options.no_background_work)
         pl_shard_stop_background_work(shard);
@@ -194,8 +196,6 @@ static void free_node(struct pl_node *node)
     pl_datadir_close(node->dir);
     pl_tables_unref(node->tables);
     pl_buf_deinit(&node->defined);
-    pl_buf_deinit(&node->nodes);
-    pl_buf_deinit(&node->ring);
     pl_buf_deinit(&node->missing);
     pl_hot_keys_set_deinit(&node->hot_keys);
     pthread_mutex_destroy(&node->lock);
@@ -251,6 +251,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_engine_settings_complete(&node->options.settings);
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
+    if (node->cluster.clock.wall_ms != NULL)
+        node->options.clock = node->cluster.clock;
     node->disk = options->disk != NULL ? *options->disk : pl_disk_system();
     node->opened_ns = pl_clock_monotonic_ns(&options->clock);
     pthread_mutex_init(&node->lock, NULL);

@@ -16,6 +16,20 @@
  */
 struct pl_node;
 
+enum pl_node_command { PL_NODE_LEAD, PL_NODE_REMOVE };
+
+/** Only whoever has the links knows the other nodes. Called on any thread. Zeroes: this node tells of itself alone. */
+struct pl_node_roster {
+    /** Append the answers to NODES and RING. */
+    void (*nodes)(void *state, struct pl_buf *out);
+    void (*ring)(void *state, struct pl_buf *out);
+    /** How many members copy the state now. */
+    uint32_t (*copies)(void *state);
+    /** See pl_node_run_command(). It has a thread of its own, and may wait. */
+    int (*command)(void *state, enum pl_node_command command, struct pl_bytes name, struct pl_reason *why);
+    void *state;
+};
+
 /**
  * What a member of a cluster needs. Links to the others are the caller's (peers/peers.h). `name` and `id` are lent until
  * pl_node_open() returns.
@@ -31,6 +45,10 @@ struct pl_node_cluster {
     /** A new directory waits for a copy of the cluster's state. At the next start it says so itself. */
     bool joins;
     uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
+
+    struct pl_clock clock; /* corrected by those of the others; zeroes: that of the node's options */
+    const atomic_bool *clock_in_doubt; /* see struct pl_shard_options */
+    struct pl_node_roster roster;
 
     /** Messages to others, linked by `next`, oldest first: the callee's now. Called on the shard's thread: it must not wait. */
     void (*send)(void *state, struct pl_group_message *first);
@@ -51,16 +69,17 @@ struct pl_node_cluster {
 };
 
 struct pl_node_options {
-    struct pl_engine_settings settings;    /* zeroes: the defaults */
-    const struct pl_node_cluster *cluster; /* NULL: a one-node database. Copied. Takes `threads` */
-    uint32_t checkpoint_interval_ms;       /* 0: 5000 */
-    uint64_t checkpoint_journal_bytes;     /* or sooner, after so much journal; 0: 64 MiB */
-    uint64_t journal_segment_bytes;        /* 0: 64 MiB */
-    uint64_t transaction_bytes_max;        /* of dirty pages, in one transaction of a flush; 0: 16 MiB */
-    uint32_t reader_count;   /* routers that will attach, and a few more for backups and checks */
-    bool threads;            /* false: everything runs in the caller's thread (embedding) */
-    bool no_background_work; /* read only: nothing is filled, swept, trimmed or expired */
-    bool read_only;          /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
+    struct pl_engine_settings settings; /* zeroes: the defaults */
+    const struct pl_node_cluster
+        *cluster; /* NULL: a one-node database. Copied. Without `threads`: at rest (driver.h) */
+    uint32_t checkpoint_interval_ms;   /* 0: 5000 */
+    uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: 64 MiB */
+    uint64_t journal_segment_bytes;    /* 0: 64 MiB */
+    uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 16 MiB */
+    uint32_t reader_count;             /* routers that will attach, and a few more for backups and checks */
+    bool threads;                      /* false: everything runs in the caller's thread (embedding) */
+    bool no_background_work;           /* read only: nothing is filled, swept, trimmed or expired */
+    bool read_only; /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
     struct pl_clock clock;
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */
@@ -106,6 +125,23 @@ struct pl_node_other {
 void pl_node_heed_others(struct pl_node *node, const struct pl_node_other *connected, uint32_t count,
                          uint32_t voters);
 
+/** Offer the lead to a voter, if this node has it. Returns at once. Any thread. */
+void pl_node_give_lead(struct pl_node *node, uint16_t to);
+
+/**
+ * Begin to remove a member. Waits for the shard's next turn, on any other thread. False: the members are not `from` any more,
+ * another change is under way, or this node does not lead.
+ */
+bool pl_node_remove_member(struct pl_node *node, const struct pl_members *from, uint16_t member);
+
+/**
+ * NODE LEAD or NODE REMOVE, with the errors of cluster/command.h; PL_EINVALID outside a cluster. `name` is lent until `done` is
+ * called, on the attachment's thread.
+ */
+typedef void (*pl_node_command_fn)(void *state, int rc, const struct pl_reason *why);
+int pl_node_run_command(struct pl_attachment *attachment, enum pl_node_command command, struct pl_bytes name,
+                        pl_node_command_fn done, void *state);
+
 /** How far a copy has come. */
 struct pl_node_copying {
     uint32_t percent;
@@ -115,25 +151,25 @@ struct pl_node_copying {
 
 /** What a member knows of its cluster. Any thread. */
 struct pl_node_standing {
-    struct pl_members members; /* as of the last pl_node_heed_others(); no voters: not known yet */
+    struct pl_members members; /* as of what is applied; no voters: not known yet */
     uint16_t leader;           /* 0: nobody, as far as is known here */
     uint16_t forgetful;        /* a member that lacks what it has answered for to this leader; 0: none */
     bool leads;                /* this node does, and judges */
     bool whole;                /* false: its state is still copied */
+    bool full;                 /* puts find no room here */
+    bool lacks_modules;        /* it cannot load those of the catalog */
     struct pl_node_copying copying;
-    uint64_t applied_entry;
+    uint64_t applied_entry, last_entry;
+    uint64_t safe_entry;      /* the log here reaches it after any restart */
     uint64_t behind_ms;       /* for so long the oldest entry has waited here to be applied; 0: none waits */
     uint64_t disk_free_bytes; /* 0: not known */
 };
 struct pl_node_standing pl_node_standing(struct pl_node *node);
 
-/**
- * What clients are told by NODES and RING, a JSON array and a JSON object, and while nobody leads: which nodes are missing, or
- * nothing. Copied. Whoever has the links knows it, and says it again when it has changed. Any thread.
- */
-void pl_node_show_nodes(struct pl_node *node, struct pl_bytes nodes, struct pl_bytes ring,
-                        struct pl_bytes missing);
-/** Append them. Of a one-node database they tell of that node. */
+/** What clients are told while nobody leads: which nodes are missing, or nothing. Exchanged for the last text. Any thread. */
+void pl_node_show_missing(struct pl_node *node, struct pl_buf *missing);
+
+/** Append the answers to NODES and RING. Of a one-node database they tell of that node. Failures show in pl_buf_status(). */
 void pl_node_nodes(struct pl_node *node, struct pl_buf *out);
 void pl_node_ring(struct pl_node *node, struct pl_buf *out);
 

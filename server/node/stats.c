@@ -50,6 +50,34 @@ static void add_stats(cJSON *json, struct pl_node *node)
     cJSON_AddNumberToObject(json, "oldest_reader_lag", (double)(lag.last_txn_id - lag.oldest_txn_id));
 }
 
+/* -1: it has no end, because nobody else votes. */
+static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
+{
+    uint64_t now_ns = pl_clock_monotonic_ns(&node->options.clock);
+
+    return until_ns == UINT64_MAX ? -1 : until_ns > now_ns ? (double)((until_ns - now_ns) / 1000000) : 0;
+}
+
+static void add_member_stats(cJSON *json, struct pl_node *node)
+{
+    const struct pl_node_roster *roster = &node->cluster.roster;
+    struct pl_shard_stats shard = pl_driver_stats(node->driver);
+
+    cJSON_AddStringToObject(json, "role", shard.leader == pl_node_facts(node)->node ? "leader" : "follower");
+    cJSON_AddBoolToObject(json, "has_leader", shard.leader != 0);
+    cJSON_AddNumberToObject(json, "term", (double)shard.term);
+    cJSON_AddNumberToObject(json, "elections", (double)(shard.term - node->opened_term));
+    cJSON_AddNumberToObject(json, "applied_entry", (double)shard.applied_entry);
+    cJSON_AddNumberToObject(json, "lag_entries", (double)(shard.last_entry - shard.applied_entry));
+    cJSON_AddNumberToObject(json, "lag_ms", (double)pl_driver_behind_ms(node->driver));
+    cJSON_AddNumberToObject(json, "lease_ms", lease_left_ms(node, shard.lease_ns));
+    cJSON_AddNumberToObject(json, "log_kept_bytes", (double)(shard.journal_end - shard.journal_start));
+    if (roster->copies != NULL)
+        cJSON_AddNumberToObject(json, "copies_under_way", roster->copies(roster->state));
+    if (node->cluster.clock_in_doubt != NULL)
+        cJSON_AddBoolToObject(json, "clock_in_doubt", atomic_load(node->cluster.clock_in_doubt));
+}
+
 /* A list of JSON objects. Without memory, later ones are left out. */
 struct list {
     cJSON *json;
@@ -115,6 +143,8 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struc
         pl_tables_unref(tables);
     } else {
         add_stats(json, node);
+        if (node->lease != NULL)
+            add_member_stats(json, node);
     }
     text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
     if (text != NULL)

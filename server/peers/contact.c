@@ -329,7 +329,8 @@ static void hear_post(struct pl_contact *contact, const struct pl_frame *frame)
 
 static bool is_post(const struct pl_frame *frame)
 {
-    return frame->kind == PL_FRAME_COPY_REQUEST || frame->kind == PL_FRAME_COPY_ANSWER;
+    return frame->kind == PL_FRAME_COPY_REQUEST || frame->kind == PL_FRAME_COPY_ANSWER ||
+           frame->kind == PL_FRAME_STATUS;
 }
 
 static bool is_for(const struct pl_contact *contact, enum pl_link_use use)

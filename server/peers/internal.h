@@ -54,8 +54,6 @@ struct pl_peer_node {
     struct pl_contact *links[PL_LINKS_KEPT]; /* those that count */
     struct pl_contact *dialled[PL_LINKS_KEPT];
     uint64_t begun_ms, heard_ms; /* 0: never */
-    struct pl_reason refused;    /* why this run of it is, since `refused_ms`; empty: it is not */
-    uint64_t refused_run, refused_ms;
 
     struct pl_lookup *lookup; /* under way, or NULL */
     uint32_t attempts, pause_ms;
@@ -69,7 +67,7 @@ struct pl_peer_node {
 /** What another thread wants. */
 struct pl_peers_order {
     struct pl_peers_order *next;
-    enum { PL_ORDER_DIAL, PL_ORDER_DIAL_FOR_REQUESTS, PL_ORDER_FORGET, PL_ORDER_REFUSE, PL_ORDER_POST } what;
+    enum { PL_ORDER_DIAL, PL_ORDER_DIAL_FOR_REQUESTS, PL_ORDER_FORGET, PL_ORDER_POST } what;
     struct pl_address address;
     uint16_t node;
     uint32_t origin;
@@ -140,7 +138,6 @@ struct pl_buf *pl_contact_begin(struct pl_peers *peers);
 
 void pl_peer_node_dial(struct pl_peers *peers, const struct pl_address *address);
 void pl_peer_node_forget(struct pl_peers *peers, uint16_t number);
-void pl_peer_node_refuse(struct pl_peers *peers, uint16_t number, struct pl_bytes sentence);
 /** By its number in the cluster, and rather one that is connected; NULL: not known. */
 struct pl_peer_node *pl_peer_node_find(struct pl_peers *peers, uint16_t number);
 /** It is this node that answers at its own address. */

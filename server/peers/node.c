@@ -11,8 +11,7 @@ enum {
     LESS_EAGER_MS = 300, /* of the two nodes one dials first, so that they seldom meet half-way */
     ADDRESSES_MAX = 8,
     SAME_REFUSAL_MS = 60000,
-    HEARD_MS = 4000, /* somebody who lives says something more often */
-    REFUSED_MS = 60000,
+    HEARD_MS = 4000,  /* somebody who lives says something more often */
     ABSENT_MS = 5000, /* then somebody else may have the place in the table */
 };
 
@@ -160,20 +159,6 @@ void pl_peer_node_forget(struct pl_peers *peers, uint16_t number)
         pl_peer_node_drop(node);
 }
 
-void pl_peer_node_refuse(struct pl_peers *peers, uint16_t number, struct pl_bytes sentence)
-{
-    struct pl_peer_node *node = pl_peer_node_find(peers, number);
-    struct pl_contact *contact = node == NULL ? NULL : node->links[PL_LINK_CONSENSUS];
-
-    if (contact == NULL)
-        return;
-    pl_reason_set(&node->refused, 0, "%.*s", (int)sentence.len, sentence.data);
-    node->refused_run = node->status.hello.run;
-    node->refused_ms = uv_now(&peers->uv);
-    pl_contact_refuse(contact, &node->refused);
-    close_links(node);
-}
-
 /* --- who may connect --- */
 
 bool pl_peer_node_is_self(const struct pl_peers *peers, const struct pl_hello *hello)
@@ -181,13 +166,6 @@ bool pl_peer_node_is_self(const struct pl_peers *peers, const struct pl_hello *h
     const struct pl_hello *self = &peers->options.self;
 
     return is_same(hello->directory, self->directory) && hello->run == self->run;
-}
-
-/* It may be started again as it should be, or another leader may get along with it. */
-static bool is_refused(const struct pl_peer_node *node, const struct pl_hello *hello)
-{
-    return node->refused.text[0] != '\0' && node->refused_run == hello->run &&
-           uv_now(&node->peers->uv) - node->refused_ms < REFUSED_MS;
 }
 
 /* Of a node that was started again, the old links may not have ended yet; then they are silent. */
@@ -245,9 +223,10 @@ int pl_peer_node_judge(struct pl_contact *contact, struct pl_reason *why)
     if (is_same(hello->directory, self->directory) ||
         (known != NULL && is_heard(known) && known->status.hello.run != hello->run))
         return refuse_copy(hello, why);
-    if (known != NULL && is_refused(known, hello))
-        return pl_reason_set(why, PL_EINVALID, "%s", known->refused.text);
-    rc = check_names(hello, self, why);
+    if (peers->options.events.admit != NULL)
+        rc = peers->options.events.admit(peers->options.events.state, hello, why);
+    if (rc == 0)
+        rc = check_names(hello, self, why);
     for (int i = 0; i < PL_PEERS_MAX && rc == 0; i++)
         if (peers->nodes[i].used && is_connected(&peers->nodes[i]))
             rc = check_names(hello, &peers->nodes[i].status.hello, why);
@@ -333,7 +312,6 @@ static void greet(struct pl_peer_node *node, const struct pl_contact *contact)
     const struct pl_peers_events *events = &peers->options.events;
 
     node->status.hello = contact->hello;
-    node->status.clock_ahead_ms = contact->hello.wall_ms - pl_clock_wall_ms(&peers->options.clock);
     node->status.trouble.text[0] = '\0';
     node->pause_ms = PAUSE_MIN_MS;
     if (contact->use == PL_LINK_REST) {

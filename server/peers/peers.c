@@ -68,7 +68,8 @@ static void complete_self(struct pl_peers *peers)
 {
     struct pl_hello *self = &peers->options.self;
 
-    self->run = pl_random_next(&peers->options.random);
+    if (self->run == 0)
+        self->run = pl_random_next(&peers->options.random);
     if (self->peer_address[0] == '\0')
         pl_address_format(&peers->address, self->peer_address);
 }
@@ -236,14 +237,9 @@ int pl_peers_forget(struct pl_peers *peers, uint16_t node)
     return give_order(peers, &(struct pl_peers_order){ .what = PL_ORDER_FORGET, .node = node });
 }
 
-int pl_peers_refuse(struct pl_peers *peers, uint16_t node, struct pl_bytes sentence)
-{
-    return give_copy(peers, (struct pl_peers_order){ .what = PL_ORDER_REFUSE, .node = node }, sentence);
-}
-
 int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, struct pl_bytes payload)
 {
-    PL_ASSERT(kind == PL_FRAME_COPY_REQUEST || kind == PL_FRAME_COPY_ANSWER);
+    PL_ASSERT(kind == PL_FRAME_COPY_REQUEST || kind == PL_FRAME_COPY_ANSWER || kind == PL_FRAME_STATUS);
     return give_copy(peers, (struct pl_peers_order){ .what = PL_ORDER_POST, .node = node, .kind = kind },
                      payload);
 }
@@ -296,22 +292,30 @@ static const struct pl_peer_status *find_shown(const struct pl_peers *peers, uin
     return found;
 }
 
+void pl_peer_client_address(const struct pl_peer_status *status, char text[PL_ADDRESS_TEXT_MAX])
+{
+    struct pl_address address;
+
+    text[0] = '\0';
+    if (pl_address_parse(status->hello.address, &address, NULL) != 0)
+        return;
+    if (pl_peer_node_is_everywhere(address.host))
+        memcpy(address.host, status->address.host, sizeof address.host);
+    if (address.host[0] != '\0')
+        pl_address_format(&address, text);
+}
+
 void pl_peers_client_address(struct pl_peers *peers, uint16_t node, struct pl_buf *out)
 {
     const struct pl_peer_status *status;
-    struct pl_address address;
-    char text[PL_ADDRESS_TEXT_MAX];
+    char text[PL_ADDRESS_TEXT_MAX] = "";
 
     uv_mutex_lock(&peers->lock);
     status = find_shown(peers, node);
-    if (status != NULL && pl_address_parse(status->hello.address, &address, NULL) == 0) {
-        if (pl_peer_node_is_everywhere(address.host))
-            memcpy(address.host, status->address.host, sizeof address.host);
-        pl_address_format(&address, text);
-        if (address.host[0] != '\0')
-            pl_buf_append_bytes(out, pl_str(text));
-    }
+    if (status != NULL)
+        pl_peer_client_address(status, text);
     uv_mutex_unlock(&peers->lock);
+    pl_buf_append_bytes(out, pl_str(text));
 }
 
 /* --- messages --- */
@@ -420,8 +424,6 @@ static void obey(struct pl_peers *peers, struct pl_peers_order *first)
             pl_request_link_want(peers, order->node, order->origin);
         else if (order->what == PL_ORDER_FORGET)
             pl_peer_node_forget(peers, order->node);
-        else if (order->what == PL_ORDER_REFUSE)
-            pl_peer_node_refuse(peers, order->node, pl_buf_view(&order->payload));
         else
             post(peers, order);
         free_order(order);

@@ -36,6 +36,8 @@ struct pl_peers_events {
      * pl_peers_dial() finds it there. `hello` is good until this returns.
      */
     void (*met)(void *state, const struct pl_hello *hello);
+    /** May this node of the cluster connect? 0, or a failure with the sentence that both sides log. */
+    int (*admit)(void *state, const struct pl_hello *hello, struct pl_reason *why);
     /** What another node has posted. `payload` is good until this returns. */
     void (*posted)(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload);
     /**
@@ -47,7 +49,7 @@ struct pl_peers_events {
 };
 
 struct pl_peers_options {
-    struct pl_hello self;             /* `run`, `wall_ms` and, when empty, `peer_address` are filled in */
+    struct pl_hello self;             /* `wall_ms` and, when empty, `run` and `peer_address` are filled in */
     struct pl_address listen;         /* port 0: the system chooses one */
     const struct pl_secrets *secrets; /* copied; NULL: none, and all nodes are on this machine */
     uint32_t heartbeat_ms;            /* of consensus; 0: 50 */
@@ -91,17 +93,11 @@ void pl_peers_dial_for_requests(struct pl_peers *peers, uint16_t node, uint32_t 
 /** Close the links to a node, and dial it no more. It is heard again when it comes by itself. PL_ENOMEM. */
 int pl_peers_forget(struct pl_peers *peers, uint16_t node);
 
-/**
- * Close the links to a node, and take none from it for a minute, unless it was started anew: `sentence` tells both sides why.
- * PL_ENOMEM.
- */
-int pl_peers_refuse(struct pl_peers *peers, uint16_t node, struct pl_bytes sentence);
-
 /** Send messages, as pl_shard_take_messages() gives them, each to the node that it names. Takes them. */
 void pl_peers_send(struct pl_peers *peers, struct pl_group_message *first);
 
 /**
- * Send `payload`, a copy of it, by the link that is not the consensus's: PL_FRAME_COPY_REQUEST or PL_FRAME_COPY_ANSWER. It may be
+ * Send `payload`, a copy of it, by the link that is not the consensus's: a copy's request or answer, or a status. It may be
  * lost, as messages are. PL_ENOMEM.
  */
 int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, struct pl_bytes payload);
@@ -123,7 +119,6 @@ struct pl_peer_status {
     struct pl_hello hello;     /* the last one; `directory` is zeroes: it has never answered */
     bool connected;            /* by the link for consensus */
     uint64_t silent_ms;        /* since anything came from it; UINT64_MAX: nothing ever */
-    int64_t clock_ahead_ms;    /* of its wall clock, when it said HELLO */
     struct pl_reason trouble;  /* why there is no link; empty: none is known */
 };
 
@@ -132,6 +127,8 @@ struct pl_peer_status {
  * reached from here. Nothing: it is not known.
  */
 void pl_peers_client_address(struct pl_peers *peers, uint16_t node, struct pl_buf *out);
+/** The same, from its status; empty: it is not known. */
+void pl_peer_client_address(const struct pl_peer_status *status, char text[PL_ADDRESS_TEXT_MAX]);
 
 /** Write up to PL_PEERS_MAX of them to `out`, and return how many. */
 uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out);

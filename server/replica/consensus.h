@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "replica/members.h"
 
 /**
  * Raft for one group: who leads, and which entries of its log are committed.
@@ -29,21 +30,8 @@
 struct pl_consensus;
 
 enum {
-    PL_VOTERS_MAX = 5,
-    PL_LEARNERS_MAX = 4,
     PL_CONSENSUS_PEERS_MAX = 2 * PL_VOTERS_MAX + PL_LEARNERS_MAX,
     PL_CONSENSUS_MESSAGES_MAX = 2 * PL_CONSENSUS_PEERS_MAX,
-};
-
-/**
- * The nodes that have a copy of the log. While voters are replaced there are old ones too, and each decision needs a
- * majority of both (a joint configuration). Nodes have numbers from 1 on.
- */
-struct pl_members {
-    uint16_t voters[PL_VOTERS_MAX];
-    uint16_t old_voters[PL_VOTERS_MAX];
-    uint16_t learners[PL_LEARNERS_MAX]; /* follow without a vote */
-    uint8_t voter_count, old_voter_count, learner_count;
 };
 
 enum pl_consensus_kind {

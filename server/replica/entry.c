@@ -24,7 +24,10 @@ size_t pl_members_encode(const struct pl_members *members, uint8_t *to)
     len += put_nodes(to + len, members->voters, members->voter_count);
     len += put_nodes(to + len, members->old_voters, members->old_voter_count);
     len += put_nodes(to + len, members->learners, members->learner_count);
-    return len;
+    if (members->removed_count == 0)
+        return len;
+    to[len++] = members->removed_count;
+    return len + put_nodes(to + len, members->removed, members->removed_count);
 }
 
 static void get_nodes(const char **from, uint16_t *nodes, uint8_t count)
@@ -54,12 +57,26 @@ bool pl_members_valid(const struct pl_members *members)
 {
     return members->voter_count > 0 && members->voter_count <= PL_VOTERS_MAX &&
            members->old_voter_count <= PL_VOTERS_MAX && members->learner_count <= PL_LEARNERS_MAX &&
+           members->removed_count <= PL_REMOVED_MAX &&
+           have_numbers(members->removed, members->removed_count) &&
            have_numbers(members->voters, members->voter_count) &&
            have_numbers(members->old_voters, members->old_voter_count) &&
            have_numbers(members->learners, members->learner_count) &&
            are_distinct(members->voters, members->voter_count) &&
            are_distinct(members->old_voters, members->old_voter_count) &&
            are_distinct(members->learners, members->learner_count);
+}
+
+static bool get_removed(const char *from, const char *end, struct pl_members *members)
+{
+    if (from == end)
+        return true;
+    members->removed_count = (uint8_t)*from++;
+    if (members->removed_count == 0 || members->removed_count > PL_REMOVED_MAX ||
+        end - from != 2 * members->removed_count)
+        return false;
+    get_nodes(&from, members->removed, members->removed_count);
+    return true;
 }
 
 bool pl_members_decode(struct pl_bytes bytes, struct pl_members *out)
@@ -74,13 +91,13 @@ bool pl_members_decode(struct pl_bytes bytes, struct pl_members *out)
     members.learner_count = (uint8_t)from[2];
     if (members.voter_count > PL_VOTERS_MAX || members.old_voter_count > PL_VOTERS_MAX ||
         members.learner_count > PL_LEARNERS_MAX ||
-        bytes.len != 3 + 2 * (size_t)(members.voter_count + members.old_voter_count + members.learner_count))
+        bytes.len < 3 + 2 * (size_t)(members.voter_count + members.old_voter_count + members.learner_count))
         return false;
     from += 3;
     get_nodes(&from, members.voters, members.voter_count);
     get_nodes(&from, members.old_voters, members.old_voter_count);
     get_nodes(&from, members.learners, members.learner_count);
-    if (!pl_members_valid(&members))
+    if (!get_removed(from, bytes.data + bytes.len, &members) || !pl_members_valid(&members))
         return false;
     *out = members;
     return true;

@@ -14,7 +14,8 @@
  *     ENTRY    0 type u8   1 zero, 3 bytes   4 changes u32   8 commit u64   16 members, when it is about them
  *     VOTE     0 promised u64, while the state is copied: see pl_consensus_promised()
  *     BASE     members; none: this node waits for a copy of its cluster's state
- *     members  voters u8, old voters u8, learners u8, and their nodes in this order, u16 each
+ *     members  voters u8, old voters u8, learners u8, and their nodes in this order, u16 each; if nodes were removed,
+ *              their number u8, and they
  */
 enum pl_entry_type {
     PL_ENTRY_BATCH = 1,
@@ -24,7 +25,7 @@ enum pl_entry_type {
 
 enum {
     PL_VOTE_PAYLOAD_MAX = 8,
-    PL_MEMBERS_BYTES_MAX = 3 + 2 * (2 * PL_VOTERS_MAX + PL_LEARNERS_MAX),
+    PL_MEMBERS_BYTES_MAX = 4 + 2 * (2 * PL_VOTERS_MAX + PL_LEARNERS_MAX + PL_REMOVED_MAX),
     PL_ENTRY_PAYLOAD_MAX = 16 + PL_MEMBERS_BYTES_MAX,
 };
 

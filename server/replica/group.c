@@ -696,9 +696,9 @@ uint16_t pl_group_leader(const struct pl_group *group)
     return group->consensus == NULL ? 0 : pl_consensus_leader(group->consensus);
 }
 
-uint16_t pl_group_forgetful(const struct pl_group *group)
+const struct pl_consensus *pl_group_consensus(const struct pl_group *group)
 {
-    return group->consensus == NULL ? 0 : pl_consensus_forgetful(group->consensus);
+    return group->consensus;
 }
 
 uint64_t pl_group_last(const struct pl_group *group)

@@ -124,8 +124,8 @@ uint64_t pl_group_lead_index(const struct pl_group *group);
 /** There is no other member, so that nobody else can lead. */
 bool pl_group_is_alone(const struct pl_group *group);
 uint16_t pl_group_leader(const struct pl_group *group);
-/** See pl_consensus_forgetful(). */
-uint16_t pl_group_forgetful(const struct pl_group *group);
+/** To look at; as long as the group. */
+const struct pl_consensus *pl_group_consensus(const struct pl_group *group);
 
 /**
  * The state here must be replaced by a copy (copy.h): it is another log's, or was lost, or the log here ends before the

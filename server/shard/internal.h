@@ -340,6 +340,9 @@ bool pl_shard_step_background_work(struct pl_shard *shard);
  */
 bool pl_shard_step_timed_work(struct pl_shard *shard);
 
+/** True while nothing may be taken for old: other members have not confirmed the wall clock. Ask before reading that. */
+bool pl_shard_doubts_clock(const struct pl_shard *shard);
+
 /** For a step: commit a change that makes nothing larger. */
 int pl_shard_append_timed(struct pl_shard *shard, uint16_t partition, struct pl_bytes change);
 

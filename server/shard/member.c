@@ -448,9 +448,19 @@ struct pl_members pl_shard_members(const struct pl_shard *shard)
     return pl_group_head_at(shard->group, shard->applied_entry).members;
 }
 
+/* A change is made from pl_shard_members(). It would undo one that is committed and not yet applied. */
+static bool are_members_applied(const struct pl_shard *shard)
+{
+    const struct pl_consensus *consensus = pl_group_consensus(shard->group);
+
+    return shard->member && pl_members_equal(pl_consensus_members(consensus, shard->applied_entry),
+                                             pl_consensus_members(consensus, pl_consensus_last(consensus)));
+}
+
 bool pl_shard_change_members(struct pl_shard *shard, const struct pl_members *to)
 {
-    bool begun = shard->leads && pl_group_change_members(shard->group, pl_shard_now_ns(shard), to);
+    bool begun = shard->leads && are_members_applied(shard) &&
+                 pl_group_change_members(shard->group, pl_shard_now_ns(shard), to);
 
     if (shard->member)
         pl_shard_heed_group(shard);

@@ -337,6 +337,20 @@ int pl_shard_failed(const struct pl_shard *shard, const char **sentence)
     return shard->failed;
 }
 
+/* The beginning of a copy counts as applied before it is on disk. */
+static void add_member_stats(const struct pl_shard *shard, struct pl_shard_stats *stats)
+{
+    const struct pl_consensus *consensus = pl_group_consensus(shard->group);
+    bool copies = pl_consensus_promised(consensus) != UINT64_MAX;
+
+    stats->term = pl_consensus_term(consensus);
+    stats->last_entry = pl_consensus_last(consensus);
+    stats->safe_entry = copies ? 0 : shard->applied_entry;
+    stats->lease_ns = pl_consensus_lease_ns(consensus);
+    stats->forgetful = pl_consensus_forgetful(consensus);
+    stats->members = pl_shard_members(shard);
+}
+
 struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
 {
     struct pl_shard_stats stats = shard->stats;
@@ -352,9 +366,9 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
     stats.lacks_modules = pl_shard_lacks_modules(shard);
     stats.leads = shard->leads;
     stats.leader = pl_group_leader(shard->group);
-    stats.forgetful = pl_group_forgetful(shard->group);
     stats.applied_entry = shard->applied_entry;
-    stats.last_entry = shard->member ? pl_group_last(shard->group) : 0;
+    if (shard->member)
+        add_member_stats(shard, &stats);
     stats.whole = !shard->copy.under_way;
     if (!stats.whole && shard->copy.after.len >= 2)
         stats.copied_percent = pl_get_be16(shard->copy.after.data) * 100 / shard->partition_count;

@@ -50,6 +50,8 @@ struct pl_shard_options {
     struct pl_clock clock;
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
+    const atomic_bool
+        *clock_in_doubt;        /* while set, timed work rests and every known token is alive; NULL: never */
     struct pl_members founders; /* when it begins a log; none: this node alone */
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
@@ -278,6 +280,10 @@ struct pl_shard_stats {
     uint64_t applied_entry, last_entry; /* of a cluster's log */
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */
     uint16_t forgetful;                 /* a leader's: see pl_consensus_forgetful() */
+    uint64_t term;
+    uint64_t safe_entry;       /* the log here reaches this entry after any restart */
+    uint64_t lease_ns;         /* see pl_group_lease_ns() */
+    struct pl_members members; /* as of what is applied */
     bool leads;
     bool whole;              /* false: its state is still copied */
     uint32_t copied_percent; /* then: how much of it is here */

@@ -42,6 +42,11 @@ int pl_shard_append_timed(struct pl_shard *shard, uint16_t partition, struct pl_
     return rc;
 }
 
+bool pl_shard_doubts_clock(const struct pl_shard *shard)
+{
+    return shard->options.clock_in_doubt != NULL && atomic_load(shard->options.clock_in_doubt);
+}
+
 /* Logged once, however often it is tried again. */
 static void note_failure(struct pl_shard *shard, size_t i, int rc)
 {
@@ -97,7 +102,7 @@ bool pl_shard_step_timed_work(struct pl_shard *shard)
     bool more = false;
 
     if (!shard->leads || shard->failed != 0 || shard->stuck != 0 || shard->background_stopped ||
-        !pl_shard_memory_has_slack(shard))
+        !pl_shard_memory_has_slack(shard) || pl_shard_doubts_clock(shard))
         return false;
     note_load(shard, now);
     if (shard->busy && shard->gathering->operation_count == 0)

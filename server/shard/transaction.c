@@ -46,6 +46,7 @@ static int commit(struct pl_shard *shard, struct pl_operation *op, const struct 
 
 static int write_all(struct pl_shard *shard, struct pl_operation *op)
 {
+    bool doubts_clock = pl_shard_doubts_clock(shard);
     uint64_t now_ms = wall_ms(shard);
     struct pl_token token = { 0 };
     int rc = 0;
@@ -54,7 +55,7 @@ static int write_all(struct pl_shard *shard, struct pl_operation *op)
         rc = pl_token_find(&shard->evaluator.view, op->asked.token, op->plan.partition, now_ms, &token);
     if (rc != 0)
         return rc;
-    if (token.alive)
+    if (token.alive || (token.known && doubts_clock))
         return token.digest.high == op->plan.digest.high && token.digest.low == op->plan.digest.low
                    ? pl_transact_repeat(&shard->evaluator, op)
                    : PL_EMISMATCH;

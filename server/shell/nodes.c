@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "shell/client.h"
+#include "shell/shell.h"
 
 #include <cjson/cJSON.h>
 #include <stdarg.h>
@@ -13,6 +14,7 @@
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, NODES_MAX = 32 };
 
 struct nodes {
+    const char *verb, *name; /* LEAD or REMOVE, and of which node; NULL: the list */
     const char *addresses, *user;
     bool json;
     struct pl_buf secret;
@@ -70,25 +72,6 @@ static cJSON *ask_any(const struct nodes *nodes, struct pl_reason *why)
         answer = ask(nodes, address, why);
     free(list);
     return answer;
-}
-
-/* The row that a node has about itself says more than those of others. */
-static void ask_each(const struct nodes *nodes, cJSON *all)
-{
-    for (int i = 0; i < cJSON_GetArraySize(all); i++) {
-        cJSON *row = cJSON_GetArrayItem(all, i), *answer;
-        struct pl_reason why;
-
-        if (cJSON_HasObjectItem(row, "self") || !is(row, "state", "up"))
-            continue;
-        answer = ask(nodes, text_of(row, "address"), &why);
-        for (int j = 0; j < cJSON_GetArraySize(answer); j++)
-            if (cJSON_HasObjectItem(cJSON_GetArrayItem(answer, j), "self")) {
-                cJSON_ReplaceItemInArray(all, i, cJSON_DetachItemFromArray(answer, j));
-                break;
-            }
-        cJSON_Delete(answer);
-    }
 }
 
 /* ---- what follows from it --------------------------------------------------------------------------- */
@@ -152,6 +135,10 @@ static void judge(const cJSON *all, char *out, size_t size)
             out, size,
             "a write is on one disk when it is acknowledged. Once three nodes vote it is on two, and any "
             "one may fail");
+    else if (up == 2 && voters == 2)
+        snprintf(
+            out, size,
+            "a write is on two disks when it is acknowledged. Neither node may fail until a third one votes");
     else if (up == voters)
         snprintf(out, size, "a write is on two disks when it is acknowledged, and any one node may fail");
     else if (up * 2 > voters)
@@ -182,7 +169,9 @@ static void describe_lag(const cJSON *all, const cJSON *row, char *out, size_t s
         if (is(other, "role", "leader"))
             leader = text_of(other, "node");
     out[0] = '\0';
-    if (cJSON_HasObjectItem(row, "copied_percent")) {
+    if (cJSON_HasObjectItem(row, "lacks_modules")) {
+        add_text(out, size, "cannot load the Lua modules");
+    } else if (cJSON_HasObjectItem(row, "copied_percent")) {
         pl_text_size(bytes, number_of(row, "copy_bytes"));
         if (cJSON_HasObjectItem(row, "copy_bytes"))
             add_text(out, size, "%s from %s: ", bytes, leader);
@@ -204,7 +193,9 @@ static void print_row(const cJSON *all, const cJSON *row, const struct widths *w
     char lag[128], room[64] = "";
 
     describe_lag(all, row, lag, sizeof lag);
-    if (number_of(row, "disk_free_bytes") > 0)
+    if (cJSON_HasObjectItem(row, "full"))
+        snprintf(room, sizeof room, "disk full");
+    else if (number_of(row, "disk_free_bytes") > 0)
         snprintf(room, sizeof room, "%.1f GB free", number_of(row, "disk_free_bytes") / 1e9);
     printf("  %-*s  %-*s  %-8s  %-7s  %-*s  %-13s  %s\n", widths->name, text_of(row, "node"), widths->zone,
            text_of(row, "zone"), text_of(row, "role"), text_of(row, "state"), widths->lag, lag, room,
@@ -284,20 +275,36 @@ void pl_nodes_print_flags(FILE *out)
 {
     fprintf(out, "  %-24s %s\n", "--connect HOST:PORT,...", "the line protocol of any node [127.0.0.1:7890]");
     fprintf(out, "  %-24s %s\n", "--user ID", "authenticate with this access key");
-    fprintf(out, "  %-24s %s\n", "--json", "for programs");
+    fprintf(out, "  %-24s %s\n", "--json", "the list, for programs");
+}
+
+static int read_action(struct nodes *nodes, int count, char **args)
+{
+    const char *action = count == 0 ? "" : args[0];
+
+    if (strcmp(action, "list") == 0)
+        return 0;
+    nodes->verb = strcmp(action, "lead") == 0 ? "LEAD" : strcmp(action, "remove") == 0 ? "REMOVE" : NULL;
+    if (nodes->verb == NULL)
+        return wrong_arguments("expected: perilune node list | lead NAME | remove NAME", "");
+    nodes->name = count > 1 ? args[1] : "";
+    if (nodes->name[0] == '\0' || strncmp(nodes->name, "--", 2) == 0 ||
+        strpbrk(nodes->name, " \t\r\n;") != NULL)
+        return wrong_arguments("expected a node's name after ", action);
+    return 0;
 }
 
 static int read_arguments(struct nodes *nodes, int count, char **args)
 {
-    if (count == 0 || strcmp(args[0], "list") != 0)
-        return wrong_arguments("expected: perilune node list", "");
-    for (int i = 1; i < count; i++) {
+    if (read_action(nodes, count, args) != 0)
+        return EXIT_USAGE;
+    for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
         bool connect = strcmp(args[i], "--connect") == 0;
 
-        if (strcmp(args[i], "--json") == 0)
+        if (strcmp(args[i], "--json") == 0 && nodes->verb == NULL)
             nodes->json = true;
         else if (!connect && strcmp(args[i], "--user") != 0)
-            return wrong_arguments("expected --connect, --user or --json, found ", args[i]);
+            return wrong_arguments("expected --connect, --user, or --json after list, found ", args[i]);
         else if (i + 1 == count)
             return wrong_arguments("a value is missing after ", args[i]);
         else if (connect)
@@ -314,6 +321,16 @@ static int fail(const struct pl_reason *why, int rc)
     return EXIT_FAILED;
 }
 
+/* As one statement of the shell, which waits while nobody leads. */
+static int run_command(const struct nodes *nodes, pl_shell_secret_fn configured)
+{
+    char statement[256];
+    const char *args[] = { "-c", statement, "--connect", nodes->addresses, "--user", nodes->user };
+
+    snprintf(statement, sizeof statement, "NODE %s %.200s", nodes->verb, nodes->name);
+    return pl_shell_main(nodes->user == NULL ? 4 : 6, (char **)args, configured);
+}
+
 int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
 {
     struct nodes nodes = { .addresses = "127.0.0.1:7890" };
@@ -323,6 +340,8 @@ int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
 
     if (rc != 0)
         return rc;
+    if (nodes.verb != NULL)
+        return run_command(&nodes, configured);
     if (nodes.user != NULL)
         rc = pl_shell_secret_find(pl_str(nodes.user), configured, &nodes.secret, &why);
     if (rc == 0)
@@ -334,7 +353,6 @@ int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
         pl_reason_set(&why, 0, "this server is in no cluster: it was started without --peer");
         rc = fail(&why, PL_EINVALID);
     } else {
-        ask_each(&nodes, all);
         rc = show(&nodes, all);
     }
     if (nodes.secret.data != NULL)

@@ -15,7 +15,7 @@ static void require(bool truth)
 static void check_same(const struct pl_hello *a, const struct pl_hello *b)
 {
     require(a->use == b->use && a->run == b->run && a->node == b->node && a->wall_ms == b->wall_ms);
-    require(a->partitions == b->partitions && a->named == b->named);
+    require(a->partitions == b->partitions && a->named == b->named && a->start_entry == b->start_entry);
     require(memcmp(a->cluster, b->cluster, sizeof a->cluster) == 0);
     require(memcmp(a->directory, b->directory, sizeof a->directory) == 0);
     require(strcmp(a->release, b->release) == 0 && strcmp(a->name, b->name) == 0);

@@ -15,7 +15,7 @@ local function leave_five_items(...)
 end
 
 local function flip_a_bit(needle)
-  local name = server.execute("ls " .. data .. "/journal/0/*.journal"):match("(%S+)\n$")
+  local name = server.execute(("grep -lF %s %s/journal/0/*.journal"):format(needle, data)):match("(%S+)\n$")
   local file = assert(io.open(name, "r+b"))
   local at = assert(file:read("a"):find(needle, 1, true))
   file:seek("set", at - 1)
@@ -82,6 +82,31 @@ describe("perilune check", function()
     assert.are.equal("OK\n", (running:shell("-c", 'PUT Notes {"Name":"note-6"}')))
     assert.are.equal(0, running:stop())
     assert.is_truthy(server.run("check", data):find('"items":6', 1, true))
+  end)
+
+  it("lets a member start again after a cut only when it is its cluster's only node", function()
+    local sentence = "data may lack what it has answered for, because the journal was cut in its directory: " ..
+      "start it with an empty one, --join and --name data"
+    local member = { "--data", data, "--peer", "127.0.0.1:0" }
+    leave_five_items("--peer", "127.0.0.1:0")
+    flip_a_bit("note-3")
+    assert.is_truthy(server.run("check", data):find "is damaged at offset %d+")
+    assert.is_truthy(server.run("check", "--cut-journal", data):find "^the journal [^\n]* now\n$")
+    local running = assert(server.start(log, table.unpack(member)))
+    local other = assert(server.start(log, "--data", folder .. "/other", "--peer", "127.0.0.1:0", "--join",
+      table.concat(running.lines):match "other nodes%s+(%S+)"))
+    for _ = 1, 600 do
+      if server.execute(("sleep 0.1; cat %s/neighbours"):format(data)):find " other " then break end
+    end
+    for i = 6, 8 do running:shell("-c", ('PUT Notes {"Name":"note-%d"}'):format(i)) end
+    assert.are.same({ 0, 0 }, { running:stop(), other:stop() })
+    assert.is_truthy(server.run("check", data):find('"items":5', 1, true))
+    assert.is_nil(server.run("check", "--cut-journal", data):find(sentence, 1, true)) -- it is sound
+    flip_a_bit("note-6")
+    assert.is_truthy(server.run("check", "--cut-journal", data):find(sentence, 1, true))
+    local said, code = server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", table.unpack(member))
+    assert.is_truthy(said:find(sentence, 1, true), said)
+    assert.are.equal(78, code)
   end)
 
   it("does not touch a directory that a server has open", function()

@@ -1,14 +1,19 @@
 --- Servers of a cluster: processes of their own, on loopback, in one folder. For specs.
 local assert = require "luassert"
+local json = require "ways.json"
 local server = require "server"
 
 local cluster = {}
-local folder, nodes
+local folder, nodes, launch
+
+cluster.ALL_VOTE = "3 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
 
 --- Begin anew.
 -- @treturn string the folder: data in it are named like their node, and its log NAME.log
 -- @treturn table the nodes by name, as server.start() returns them; `peer` is where other nodes reach one
-function cluster.open()
+---@param launcher? fun(name: string, line: string): string what becomes a node's server, given its command line
+function cluster.open(launcher)
+  launch = launcher or function(_, line) return "exec " .. line end
   folder, nodes = server.new_folder(), {}
   return folder, nodes
 end
@@ -24,8 +29,11 @@ end
 --- Start a node, or start it again where it was. `words` are for its first start.
 function cluster.start(name, words)
   local old = nodes[name]
-  local node = assert(server.start(folder .. "/" .. name .. ".log", "--data", folder .. "/" .. name, "--peer",
-    old and old.peer or "127.0.0.1:0", table.unpack(words or {})))
+  local line = { server.program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data",
+    folder .. "/" .. name, "--peer", old and old.peer or "127.0.0.1:0", table.unpack(words or {}) }
+  for i, word in ipairs(line) do line[i] = server.quote(word) end
+  local command = ("echo $$; %s 2>>%s/%s.log"):format(launch(name, table.concat(line, " ")), folder, name)
+  local node = server.start_by(command) or error(name .. " does not start:\n" .. cluster.logs())
   node.peer = table.concat(node.lines, "\n"):match "other nodes%s+(%S+)"
   nodes[name] = node
   return node
@@ -109,6 +117,96 @@ end
 --- Fail unless `said` has the sentence in it.
 function cluster.says(said, sentence)
   assert.is_truthy(said:find(sentence, 1, true), ("expected %q in: %s"):format(sentence, said))
+end
+
+--- Wait until `is_so` returns true. Its second result is shown when it never does.
+---@param what string
+---@param is_so fun(): any, string?
+function cluster.wait_until(what, is_so)
+  local so, said
+  for _ = 1, 400 do
+    so, said = is_so()
+    if so then return end
+    server.execute "sleep 0.1"
+  end
+  error(("it never came true: %s\n%s\n%s"):format(what, said or "", cluster.logs()), 2)
+end
+
+--- Wait until a node has ended by itself.
+---@param name string
+---@return integer code
+function cluster.wait_for_end(name)
+  local node = nodes[name]
+  cluster.wait_until(name .. " ends", function()
+    return not server.execute(("cat /proc/%d/stat"):format(node.pid)):find "%) [^Z] "
+  end)
+  node.down = true
+  return (select(3, node.pipe:close()))
+end
+
+--- What a node says that must not start again.
+---@param name string
+---@return string
+function cluster.refusal_of(name)
+  local said, code = server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--peer", "127.0.0.1:0", "--data",
+    folder .. "/" .. name)
+  assert.are.equal(78, code, said)
+  return said
+end
+
+--- n1, n2 and n3, which all vote, and the empty table Things.
+function cluster.start_three()
+  cluster.start "n1"
+  cluster.must 'CREATE Things {"partition_key":"P:S"}'
+  for _, name in ipairs { "n2", "n3" } do cluster.start(name, { "--join", nodes.n1.peer }) end
+  cluster.wait_for_list(cluster.ALL_VOTE)
+end
+
+--- Start one of three anew with an empty directory, and wait until it votes.
+---@param name string
+---@param other string the node that it joins
+function cluster.replace(name, other)
+  server.remove(folder .. "/" .. name)
+  nodes[name] = nil
+  cluster.start(name, { "--join", nodes[other].peer, "--name", name })
+  cluster.wait_for_list(cluster.ALL_VOTE)
+end
+
+--- Hand the lead to a node, as soon as it can take it.
+---@param name string
+function cluster.lead(name)
+  cluster.wait_until(name .. " leads", function()
+    local said, code = nodes[name]:shell("-c", "NODE LEAD " .. name)
+    return code == 0, said
+  end)
+end
+
+---@param value any as json.read() gives it
+---@return any
+local function with_numbers(value)
+  if getmetatable(value) == json.number then return tonumber(value[1]) end
+  for key, member in pairs(type(value) == "table" and value or {}) do value[key] = with_numbers(member) end
+  return value
+end
+
+---@param name string
+---@param command string
+---@return table reply
+function cluster.ask(name, command)
+  local said, code = nodes[name]:shell("-c", command)
+  assert.are.equal(0, code, said)
+  return with_numbers(json.read(said))
+end
+
+--- What NODES says of a node; empty: nothing.
+---@param at string
+---@param name string
+---@return table
+function cluster.row(at, name)
+  for _, row in ipairs(cluster.ask(at, "NODES")) do
+    if row.node == name then return row end
+  end
+  return {}
 end
 
 return cluster

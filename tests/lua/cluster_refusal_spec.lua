@@ -98,29 +98,59 @@ describe("a cluster keeps out", function()
     goes_on()
   end)
 
-  it("a member that has forgotten what it answered for", function()
-    found()
-    for _, name in ipairs { "n2", "n3" } do start(name, { "--join", nodes.n1.peer }) end
-    cluster.wait_for_list "3 nodes: a write is on two disks"
-    stop "n2"
-    server.execute(("cp -r %s/n2 %s/old"):format(folder, folder))
-    start "n2"
-    for _ = 1, 5 do goes_on() end
-    cluster.wait_for_items("n2", puts)
-    stop "n2"
-    server.execute(("cd %s && rm -r n2 && mv old n2"):format(folder))
-    start "n2"
-    for _, name in ipairs { "n1", "n2" } do
-      wait_for(name, "n2 lacks what it has answered for, as if an old copy of its directory had been put back: " ..
-        "start it with an empty one, --join and --name n2")
+  for who, meanwhile in pairs {
+    ["the leader that it answered"] = function() end,
+    ["a later leader, after all were restarted"] = function()
+      for _, name in ipairs { "n1", "n3" } do stop(name) end
+      for _, name in ipairs { "n1", "n3" } do start(name) end
+      cluster.lead "n3"
+    end,
+  } do
+    it("a member that has forgotten what it answered for, by " .. who, function()
+      local sentence = "n2 lacks what it has answered for, as if an old copy of its directory had been put back: " ..
+        "start it with an empty one, --join and --name n2"
+      cluster.start_three()
+      stop "n2"
+      server.execute(("cp -r %s/n2 %s/old"):format(folder, folder))
+      start "n2"
+      for _ = 1, 5 do goes_on() end
+      cluster.wait_for_items("n2", puts)
+      local applied = cluster.row("n2", "n2").applied
+      for _, at in ipairs { "n1", "n3" } do
+        cluster.wait_until(at .. " knows", function() return (cluster.row(at, "n2").applied or 0) >= applied end)
+      end
+      stop "n2"
+      server.execute(("cd %s && rm -r n2 && mv old n2"):format(folder))
+      meanwhile()
+      start "n2"
+      assert.are.equal(78, cluster.wait_for_end "n2")
+      for _, name in ipairs { "n[13]", "n2" } do wait_for(name, sentence) end
+      says(cluster.refusal_of "n2", sentence)
+      goes_on()
+      cluster.replace("n2", "n1")
+      cluster.wait_for_items("n2", puts)
+    end)
+  end
+
+  it("nobody, when all disks are put back and the nodes' neighbours are deleted", function()
+    cluster.start_three()
+    for _, name in ipairs { "n1", "n2", "n3" } do
+      goes_on()
+      cluster.wait_for_items(name, puts)
+      stop(name)
+      server.execute(("cd %s && cp -r %s %s.old && rm %s.old/neighbours"):format(folder, name, name, name))
+      start(name)
+    end
+    for name in pairs(nodes) do stop(name) end
+    for name, other in pairs { n2 = "n3", n3 = "n2" } do
+      server.execute(("cd %s && rm -r %s && mv %s.old %s"):format(folder, name, name, name))
+      start(name, { "--join", nodes[other].peer })
     end
     goes_on()
-    stop "n2"
-    server.remove(folder .. "/n2")
-    nodes.n2 = nil
-    start("n2", { "--join", nodes.n1.peer, "--name", "n2" })
-    cluster.wait_for_items("n2", puts)
-    cluster.wait_for_list "3 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
+    local nameless = cluster.wait_for_list("#%d+ +follower +missing", false):match "#%d+"
+    says(server.run("node", "remove", nameless, "--connect", nodes.n2.address), "OK")
+    cluster.replace("n1", "n2")
+    cluster.wait_for_items("n1", puts)
   end)
 
   it("programs that open a member's directory", function()

@@ -7,7 +7,7 @@ local wait_for, wait_for_list, wait_for_items = cluster.wait_for, cluster.wait_f
 local words_of, says = cluster.words_of, cluster.says
 local folder, nodes
 
-local ALL_VOTE = "3 nodes: a write is on two disks when it is acknowledged, and any one node may fail."
+local ALL_VOTE = cluster.ALL_VOTE
 
 describe("a cluster", function()
   before_each(function() folder, nodes = cluster.open() end)
@@ -20,6 +20,11 @@ describe("a cluster", function()
       ["join is for a node of a cluster: say with --peer HOST:PORT where other nodes reach it"] =
         { "--join", "127.0.0.1:1" },
       ["found is for a node of a cluster"] = { "--found" },
+      ["advertise is for a node of a cluster"] = { "--advertise", "127.0.0.1:1" },
+      ["advertise: others connect to this address"] = { "--peer", peer, "--advertise", "0.0.0.0:1" },
+      ["advertise-peer: others connect to this address"] = { "--peer", peer, "--advertise-peer", peer },
+      ["an address beyond this machine needs a --cluster-secret"] =
+        { "--peer", peer, "--advertise-peer", "192.0.2.1:7891" },
       ["a node founds a cluster or joins one"] = { "--found", "--peer", peer, "--join", "127.0.0.1:1" },
       ["expected the address of another node"] = { "--peer", "127.0.0.1:1", "--join", "127.0.0.1:1" },
       ["it takes only `--sync always`"] = { "--peer", peer, "--sync", "never" },

@@ -199,7 +199,7 @@ for _, path in ipairs(pages) do
       if reason then
         left_out[first_line(block)] = true
         pending(name .. ": not run, because " .. reason)
-      elseif kind_of(block) ~= "output" then
+      elseif kind_of(block) ~= "output" and kind_of(block) ~= "cluster" then -- cluster_docs_spec.lua runs those
         it(name, function()
           assert(run[kind_of(block)], "nobody knows how to run " .. kind_of(block))(at, block)
         end)

@@ -365,6 +365,17 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     return 0;
 }
 
+int pl_node_run_command(struct pl_attachment *attachment, enum pl_node_command command, struct pl_bytes name,
+                        pl_node_command_fn done, void *state)
+{
+    (void)attachment;
+    (void)command;
+    (void)name;
+    (void)done;
+    (void)state;
+    return PL_EOVERLOAD;
+}
+
 int pl_node_check(struct pl_attachment *attachment, pl_node_report_fn done, void *state)
 {
     (void)attachment;

@@ -90,6 +90,8 @@ set_tests_properties(unit/sandbox_test PROPERTIES RUN_SERIAL TRUE) # it holds fu
 pl_unit_test(prepare_test pl_partition)
 pl_unit_test(consensus_test pl_replica)
 target_link_options(consensus_test PRIVATE ${FAILING_ALLOCATION})
+pl_unit_test(roster_test pl_cluster PkgConfig::CJSON)
+target_link_options(roster_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(entry_test pl_replica)
 pl_unit_test(group_test pl_replica fault_disk)
 target_link_options(group_test PRIVATE ${FAILING_ALLOCATION})

@@ -45,7 +45,7 @@ static void a_statement_begins_with_a_verb(void)
 {
     check("", "", "",
           "PUT GET UPDATE DEL QUERY SCAN COUNT BATCH TRANSACT TABLES DESCRIBE CREATE ALTER DROP "
-          "TAIL DEADLETTERS RING NODES STATS RELOAD CHECK PING HELLO AUTH HELP QUIT");
+          "TAIL DEADLETTERS RING NODES NODE STATS RELOAD CHECK PING HELLO AUTH HELP QUIT");
     check("qu", "qu", "QU", "QUERY QUIT");
     check("  UPD", "UPD", "UPDATE", "UPDATE");
     check("HELP D", "D", "D", "DEL DESCRIBE DROP DEADLETTERS");

@@ -24,7 +24,7 @@ static struct pl_secrets secrets = { .each[0] = { "0123456789abcdef0123456789abc
 
 /* ---- what joins a node and its links ------------------------------------------------------------------ */
 
-static void send(void *state, struct pl_group_message *first)
+static void send_messages(void *state, struct pl_group_message *first)
 {
     pl_peers_send(((struct member *)state)->peers, first);
 }
@@ -99,7 +99,7 @@ static void member_init(struct member *m, uint8_t number)
     m->options = (struct pl_node_cluster){ .number = number,
                                            .id = cluster_id,
                                            .founders = { .voters = { 1, 2, 3 }, .voter_count = NODES },
-                                           .send = send,
+                                           .send = send_messages,
                                            .take_back = take_back,
                                            .beat = beat,
                                            .address = address,

@@ -463,15 +463,22 @@ static void who_does_not_belong_here_is_refused_with_a_sentence_on_both_sides(vo
     end(&b);
 }
 
+static int admit_later_runs(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    (void)state;
+    return hello->run == 5 && hello->start_entry == 70 ? 0
+                                                       : pl_reason_set(why, PL_ECONFIG, "n2 is of no use");
+}
+
 static void a_node_that_is_refused_stays_out_until_it_is_started_again(void)
 {
     struct member a, b;
 
-    begin(&a, 1);
+    prepare(&a, 1);
+    a.options.events.admit = admit_later_runs;
+    start(&a);
     begin(&b, 2);
     dial(&b, &a);
-    wait_for_both(&a, &b);
-    CHECK(pl_peers_refuse(a.peers, 2, pl_str("n2 is of no use")) == 0);
     WAIT_UNTIL(has_logged(&a, "n2 is of no use") && has_logged(&b, "n2 is of no use"));
     WAIT_UNTIL(!is_connected(&a, 2) && !is_connected(&b, 1));
     /* It tries again and again, and takes itself for connected until it has read the answer. */
@@ -480,6 +487,8 @@ static void a_node_that_is_refused_stays_out_until_it_is_started_again(void)
         CHECK(!is_connected(&a, 2));
     }
     stop(&b);
+    b.options.self.run = 5;
+    b.options.self.start_entry = 70;
     start(&b);
     dial(&b, &a);
     wait_for_both(&a, &b);

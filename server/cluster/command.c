@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+#include "cluster/command.h"
+
+#include <unistd.h>
+
+enum {
+    COMMAND_MS = 15000,
+    STEP_MS = 5,
+    ATTEMPT_MS = 1000, /* between two offers of the lead: writes wait during each */
+};
+
+struct command {
+    struct pl_neighbours *neighbours;
+    struct pl_roster roster; /* as of the last step */
+    uint64_t began_ms;
+    struct pl_reason *why;
+};
+
+static uint64_t now_ms(const struct command *command)
+{
+    return pl_clocks_now_ms(&command->neighbours->clocks);
+}
+
+static bool leads(const struct command *command)
+{
+    return command->roster.standing.leader == command->roster.each[0].node;
+}
+
+/* Wait a moment, and look again. */
+static int step(struct command *command)
+{
+    if (now_ms(command) - command->began_ms >= COMMAND_MS)
+        return pl_reason_set(command->why, PL_EUNSURE,
+                             "it was not done within %d s, and may still happen: see perilune node list",
+                             COMMAND_MS / 1000);
+    usleep(STEP_MS * 1000);
+    pl_neighbours_look(command->neighbours, &command->roster);
+    return 0;
+}
+
+/* A machine that has vanished counts as connected for some seconds, so each must have been heard since the command came. */
+static bool is_current(const struct command *command)
+{
+    const struct pl_roster *roster = &command->roster;
+
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
+        if (node->connected ? node->status_ms <= command->began_ms : node->status_ms != 0)
+            return false;
+    return roster->standing.members.old_voter_count == 0;
+}
+
+static int begin(struct command *command)
+{
+    int rc = 0;
+
+    command->began_ms = now_ms(command);
+    pl_neighbours_look(command->neighbours, &command->roster);
+    while (rc == 0 && leads(command) && !is_current(command))
+        rc = step(command);
+    return leads(command) ? rc : PL_ENOTLEADER;
+}
+
+/* While a node takes the place of a missing one, both have the name: `connected` says which is meant then. */
+static const struct pl_roster_node *find_member(const struct pl_roster *roster, struct pl_bytes name,
+                                                bool connected)
+{
+    const struct pl_roster_node *found = NULL;
+
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
+        if (pl_bytes_equal(name, pl_str(node->name)) && pl_roster_is_member(roster, node) &&
+            (found == NULL || node->connected == connected))
+            found = node;
+    return found;
+}
+
+static int no_such_member(struct pl_bytes name, struct pl_reason *why)
+{
+    return pl_reason_set(why, PL_ENOTFOUND, "no member of the cluster is called %.*s: see perilune node list",
+                         (int)pl_bytes_shortened(name, PL_DATADIR_NAME_MAX).len, name.data);
+}
+
+/* ---- NODE LEAD -------------------------------------------------------------------------------------- */
+
+/* Until another node leads, which need not be `to`. */
+static int hand_over(struct command *command, const struct pl_roster_node *to)
+{
+    uint16_t node = to->node;
+    uint64_t due_ms = 0;
+    int rc = 0;
+
+    pl_log(command->neighbours->options->logger, PL_LOG_INFO, "handing over the lead", "to %s, on request",
+           to->name);
+    while (rc == 0 && (leads(command) || command->roster.standing.leader == 0)) {
+        if (now_ms(command) >= due_ms) {
+            pl_node_give_lead(command->neighbours->node, node);
+            due_ms = now_ms(command) + ATTEMPT_MS;
+        }
+        rc = step(command);
+    }
+    return rc == 0 && command->roster.standing.leader != node ? PL_ENOTLEADER : rc;
+}
+
+int pl_command_lead(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
+{
+    struct command command = { .neighbours = neighbours, .why = why };
+    const struct pl_roster_node *node;
+    const char *why_not;
+    int rc = begin(&command);
+
+    if (rc != 0)
+        return rc;
+    node = find_member(&command.roster, name, true);
+    if (node == NULL)
+        return no_such_member(name, why);
+    if (node == command.roster.each)
+        return 0;
+    why_not = pl_roster_why_not_leader(&command.roster, node);
+    if (why_not != NULL)
+        return pl_reason_set(why, PL_EINVALID,
+                             "%s cannot lead, because it %s: name a node that is up and votes", node->name,
+                             why_not);
+    return hand_over(&command, node);
+}
+
+/* ---- NODE REMOVE ------------------------------------------------------------------------------------ */
+
+/* Two voters are left of three, and each write needs both. */
+static int check_removal(const struct pl_roster *roster, const struct pl_roster_node *node,
+                         struct pl_reason *why)
+{
+    if (!pl_roster_votes(roster, node))
+        return 0;
+    if (roster->standing.members.voter_count == 1)
+        return pl_reason_set(why, PL_EINVALID,
+                             "%s has the only vote: it can be removed once three nodes vote", node->name);
+    if (roster->standing.members.voter_count == 2)
+        return pl_reason_set(why, PL_EINVALID,
+                             "without %s a write would be on one disk only: let another node join first, or "
+                             "start the nodes with --voters 1",
+                             node->name);
+    for (const struct pl_roster_node *other = roster->each; other < roster->each + roster->count; other++)
+        if (other != node && pl_roster_votes(roster, other) && !pl_roster_is_up(other))
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "without %s no majority would be up, because %s %s: wait for that node, or replace it first",
+                node->name, other->name, pl_roster_why_not_leader(roster, other));
+    return 0;
+}
+
+static int remove_self(struct command *command)
+{
+    const struct pl_roster_node *heir = pl_roster_heir(&command->roster);
+    int rc;
+
+    if (heir == NULL)
+        return pl_reason_set(command->why, PL_EINVALID,
+                             "%s leads, and no other node can: perilune node list shows why",
+                             command->roster.each[0].name);
+    rc = hand_over(command, heir);
+    return rc != 0 ? rc : PL_ENOTLEADER;
+}
+
+/* Judged anew at each step until the change is in the log: another one may come first. */
+static int begin_removal(struct command *command, uint16_t number)
+{
+    const struct pl_roster *roster = &command->roster;
+    int rc = 0;
+
+    while (rc == 0 && pl_members_has(&roster->standing.members, number)) {
+        const struct pl_roster_node *node = pl_roster_find(roster, number);
+
+        rc = leads(command) ? check_removal(roster, node, command->why) : PL_ENOTLEADER;
+        if (rc != 0)
+            return rc;
+        if (node == roster->each)
+            return remove_self(command);
+        if (pl_node_remove_member(command->neighbours->node, &roster->standing.members, number))
+            return 0;
+        rc = step(command);
+    }
+    return rc;
+}
+
+int pl_command_remove(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
+{
+    struct command command = { .neighbours = neighbours, .why = why };
+    const struct pl_roster_node *node;
+    uint16_t number;
+    int rc = begin(&command);
+
+    if (rc != 0)
+        return rc;
+    node = find_member(&command.roster, name, false);
+    if (node == NULL)
+        return no_such_member(name, why);
+    number = node->node;
+    rc = begin_removal(&command, number);
+    while (rc == 0 && pl_members_has(&command.roster.standing.members, number))
+        rc = step(&command);
+    if (rc == 0)
+        pl_log(neighbours->options->logger, PL_LOG_INFO, "removed a node", "%.*s", (int)name.len, name.data);
+    return rc;
+}

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT */
+#include "cluster/report.h"
+
+#include "base/text.h"
+
+#include <cjson/cJSON.h>
+
+/* ---- sentences -------------------------------------------------------------------------------------- */
+
+static const char *leader_name(const struct pl_roster *roster)
+{
+    const struct pl_roster_node *leader = pl_roster_find(roster, roster->standing.leader);
+
+    return leader == NULL ? "another node" : leader->name;
+}
+
+/* The missing member whose name comes next; NULL: none. */
+static const char *missing_after(const struct pl_roster *roster, const char *name)
+{
+    const char *next = NULL;
+
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
+        if (!node->connected && pl_roster_is_member(roster, node) && strcmp(node->name, name) > 0 &&
+            (next == NULL || strcmp(node->name, next) < 0))
+            next = node->name;
+    return next;
+}
+
+void pl_report_missing(const struct pl_roster *roster, struct pl_buf *out)
+{
+    uint32_t count = 0;
+
+    for (const char *name = missing_after(roster, ""); name != NULL; name = missing_after(roster, name))
+        pl_buf_append_format(out, "%s%s", count++ == 0 ? "" : ", ", name);
+    if (count > 0)
+        pl_buf_append_format(out, " %s missing", count == 1 ? "is" : "are");
+}
+
+/* It may still be connected for a moment. */
+static bool is_removed(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return node != roster->each && pl_members_has_removed(&roster->standing.members, node->node);
+}
+
+/* Those that are connected and no members, though this node could take them in. */
+static void add_left_out(const struct pl_roster *roster, struct pl_buf *out)
+{
+    const struct pl_members *members = &roster->standing.members;
+    bool full = members->voter_count + members->learner_count >= PL_NODE_MEMBERS_MAX;
+
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        if (pl_roster_is_member(roster, node) || is_removed(roster, node))
+            continue;
+        if (pl_roster_namesake(roster, node) != 0 && !node->named)
+            pl_buf_append_format(
+                out,
+                "; a second %s is not taken in: with --name %s it takes the place of the first, which is "
+                "silent, and with another --name it gets one of its own",
+                node->name, node->name);
+        else if (pl_roster_namesake(roster, node) == 0 && full)
+            pl_buf_append_format(out, "; %s is not taken in: a cluster has up to %d nodes", node->name,
+                                 PL_NODE_MEMBERS_MAX);
+    }
+}
+
+static void add_waiting(const struct pl_roster *roster, struct pl_buf *out)
+{
+    pl_buf_append_format(out, "waits to be taken in");
+    if (roster->count > PL_NODE_MEMBERS_MAX)
+        pl_buf_append_format(out, ": a cluster has up to %d nodes, and there are so many others",
+                             PL_NODE_MEMBERS_MAX);
+}
+
+static void add_copying(const struct pl_roster *roster, struct pl_buf *out)
+{
+    const struct pl_node_copying *copying = &roster->standing.copying;
+    char size[PL_TEXT_SIZE_MAX];
+
+    pl_text_size(size, (double)copying->bytes);
+    if (copying->bytes > 0)
+        pl_buf_append_format(out, "copies %s from %s: %u %%, %.0f s left", size, leader_name(roster),
+                             copying->percent, (double)copying->left_ms / 1000);
+    else
+        pl_buf_append_format(out, "copies the state of %s: %u %%", leader_name(roster), copying->percent);
+}
+
+void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
+{
+    const struct pl_node_standing *standing = &roster->standing;
+
+    if (!standing->whole && standing->leader == 0) {
+        add_waiting(roster, out);
+    } else if (!standing->whole) {
+        add_copying(roster, out);
+    } else if (standing->leader == roster->each[0].node) {
+        pl_buf_append_format(out, "leads");
+        add_left_out(roster, out);
+    } else if (standing->leader != 0) {
+        pl_buf_append_format(out, "follows %s", leader_name(roster));
+    } else {
+        pl_buf_append_format(out, "nobody leads");
+    }
+    if (missing_after(roster, "") != NULL)
+        pl_buf_append_format(out, "; ");
+    pl_report_missing(roster, out);
+}
+
+/* ---- NODES and RING --------------------------------------------------------------------------------- */
+
+static bool is_about_to_vote(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    uint32_t voters = 0, ready = 0;
+
+    if (pl_roster_votes(roster, node))
+        return false;
+    for (const struct pl_roster_node *other = roster->each; other < roster->each + roster->count; other++) {
+        voters += pl_roster_votes(roster, other);
+        ready +=
+            pl_roster_votes(roster, other) || (pl_roster_is_member(roster, other) && pl_roster_is_up(other));
+    }
+    return (voters < roster->voters_wanted && ready >= roster->voters_wanted) ||
+           pl_roster_namesake(roster, node) != 0;
+}
+
+static const char *state_of(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    if (!node->connected)
+        return "missing";
+    if (node->status_ms == 0 || (roster->standing.whole && !pl_roster_is_member(roster, node)))
+        return "joining";
+    if (!node->status.whole)
+        return "copying";
+    return is_about_to_vote(roster, node) ? "joining" : "up";
+}
+
+/* These and the next return false when there is no memory. */
+static bool add_text(cJSON *row, const char *name, const char *text)
+{
+    return cJSON_AddStringToObject(row, name, text) != NULL;
+}
+
+static bool add_number(cJSON *row, const char *name, uint64_t number)
+{
+    return cJSON_AddNumberToObject(row, name, (double)number) != NULL;
+}
+
+static bool add_if_true(cJSON *row, const char *name, bool value)
+{
+    return !value || cJSON_AddTrueToObject(row, name) != NULL;
+}
+
+static bool add_progress(cJSON *row, const struct pl_node_copying *copying)
+{
+    return add_number(row, "copied_percent", copying->percent) &&
+           (copying->bytes == 0 || (add_number(row, "copy_bytes", copying->bytes) &&
+                                    add_number(row, "copy_left_ms", copying->left_ms)));
+}
+
+static bool add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    const struct pl_status *status = &node->status;
+    int64_t ahead_ms = node->clock_offset_ms - roster->each[0].clock_offset_ms;
+
+    return (status->whole || add_progress(row, &status->copying)) &&
+           (roster->standing.leader == node->node || add_number(row, "behind_ms", status->behind_ms)) &&
+           add_number(row, "applied", status->applied_entry) &&
+           add_number(row, "disk_free_bytes", status->disk_free_bytes) &&
+           cJSON_AddNumberToObject(row, "clock_ahead_ms", (double)ahead_ms) != NULL &&
+           add_if_true(row, "full", status->full) && add_if_true(row, "lacks_modules", status->lacks_modules);
+}
+
+static bool add_node(cJSON *all, const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    bool leads = roster->standing.leader == node->node;
+    cJSON *row = cJSON_CreateObject();
+
+    return cJSON_AddItemToArray(all, row) && add_text(row, "node", node->name) &&
+           add_text(row, "zone", node->zone) && add_text(row, "role", leads ? "leader" : "follower") &&
+           cJSON_AddBoolToObject(row, "votes", pl_roster_votes(roster, node)) != NULL &&
+           add_text(row, "state", state_of(roster, node)) &&
+           add_number(row, "partitions", pl_roster_is_member(roster, node) ? roster->partitions : 0) &&
+           add_number(row, "leads", leads ? roster->partitions : 0) &&
+           add_text(row, "address", node->clients) && add_text(row, "peer_address", node->address) &&
+           add_text(row, "release", node->release) && add_if_true(row, "self", node == roster->each) &&
+           (!node->connected || node->status_ms == 0 || add_status(row, roster, node));
+}
+
+/* Takes `json`. */
+static void print(cJSON *json, bool complete, struct pl_buf *out)
+{
+    char *text = complete ? cJSON_PrintUnformatted(json) : NULL;
+
+    if (text != NULL)
+        pl_buf_append_bytes(out, pl_str(text));
+    else
+        out->failed = true;
+    cJSON_free(text);
+    cJSON_Delete(json);
+}
+
+void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out)
+{
+    cJSON *all = cJSON_CreateArray();
+    bool complete = all != NULL;
+
+    for (uint32_t i = 0; i < roster->count && complete; i++)
+        complete = is_removed(roster, &roster->each[i]) || add_node(all, roster, &roster->each[i]);
+    print(all, complete, out);
+}
+
+static bool add_names(cJSON *ring, const char *name, const struct pl_roster *roster,
+                      bool (*belongs)(const struct pl_roster *roster, const struct pl_roster_node *node))
+{
+    cJSON *names = cJSON_AddArrayToObject(ring, name);
+    bool complete = names != NULL;
+
+    for (uint32_t i = 0; i < roster->count && complete; i++)
+        complete = !belongs(roster, &roster->each[i]) ||
+                   cJSON_AddItemToArray(names, cJSON_CreateString(roster->each[i].name));
+    return complete;
+}
+
+/* Each member has all partitions. */
+void pl_report_ring(const struct pl_roster *roster, struct pl_buf *out)
+{
+    const struct pl_members *members = &roster->standing.members;
+    const struct pl_roster_node *leader = pl_roster_find(roster, roster->standing.leader);
+    cJSON *ring = cJSON_CreateObject();
+    bool complete = add_number(ring, "partitions", roster->partitions) &&
+                    add_names(ring, "nodes", roster, pl_roster_is_member) &&
+                    add_number(ring, "replicas", (uint64_t)members->voter_count + members->learner_count) &&
+                    add_names(ring, "voters", roster, pl_roster_votes) &&
+                    (leader == NULL || add_text(ring, "leader", leader->name));
+
+    print(ring, complete, out);
+}

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: MIT */
+#include "cluster/roster.h"
+
+#include "base/text.h"
+
+#include <inttypes.h>
+
+/* ---- who is there ----------------------------------------------------------------------------------- */
+
+const struct pl_roster_node *pl_roster_find(const struct pl_roster *roster, uint16_t node)
+{
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (roster->each[i].node == node)
+            return &roster->each[i];
+    return NULL;
+}
+
+struct pl_roster_node *pl_roster_find_or_add(struct pl_roster *roster, uint16_t node)
+{
+    struct pl_roster_node *found = (struct pl_roster_node *)pl_roster_find(roster, node);
+
+    if (node == 0 || found == &roster->each[0])
+        return NULL;
+    if (found != NULL || roster->count == sizeof roster->each / sizeof roster->each[0])
+        return found;
+    found = &roster->each[roster->count++];
+    *found = (struct pl_roster_node){ .node = node };
+    snprintf(found->name, sizeof found->name, "#%u", node);
+    return found;
+}
+
+static void follow_members(struct pl_roster *roster, const struct pl_members *members)
+{
+    uint32_t kept = 1;
+
+    for (uint32_t i = 1; i < roster->count; i++)
+        if (roster->each[i].connected || pl_roster_is_member(roster, &roster->each[i]))
+            roster->each[kept++] = roster->each[i];
+    roster->count = kept;
+    for (int i = 0; i < members->voter_count; i++)
+        pl_roster_find_or_add(roster, members->voters[i]);
+    for (int i = 0; i < members->learner_count; i++)
+        pl_roster_find_or_add(roster, members->learners[i]);
+}
+
+void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_standing *standing)
+{
+    struct pl_roster_node *self = &roster->each[0];
+
+    roster->standing = *standing;
+    self->mark = (struct pl_mark){ .run = self->run, .entry = standing->safe_entry };
+    self->status = (struct pl_status){ .whole = standing->whole,
+                                       .full = standing->full,
+                                       .lacks_modules = standing->lacks_modules,
+                                       .applied_entry = standing->applied_entry,
+                                       .behind_ms = standing->behind_ms,
+                                       .disk_free_bytes = standing->disk_free_bytes,
+                                       .copying = standing->copying };
+    if (standing->members.voter_count > 0)
+        follow_members(roster, &standing->members);
+}
+
+bool pl_roster_is_member(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return pl_members_has(&roster->standing.members, node->node);
+}
+
+bool pl_roster_votes(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return pl_members_has_voter(&roster->standing.members, node->node);
+}
+
+bool pl_roster_is_up(const struct pl_roster_node *node)
+{
+    return node->connected && node->status.whole;
+}
+
+const char *pl_roster_why_not_leader(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    if (!node->connected)
+        return "is missing";
+    if (!node->status.whole)
+        return "has not copied all data yet";
+    if (!pl_roster_votes(roster, node))
+        return "has no vote";
+    if (node->status.lacks_modules)
+        return "cannot load the Lua modules";
+    return node->status.full ? "has no room on its disk" : NULL;
+}
+
+const struct pl_roster_node *pl_roster_heir(const struct pl_roster *roster)
+{
+    const struct pl_roster_node *heir = NULL;
+
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (pl_roster_why_not_leader(roster, node) == NULL &&
+            (heir == NULL || node->status.applied_entry > heir->status.applied_entry))
+            heir = node;
+    return heir;
+}
+
+uint16_t pl_roster_namesake(const struct pl_roster *roster, const struct pl_roster_node *newcomer)
+{
+    for (const struct pl_roster_node *other = roster->each; other < roster->each + roster->count; other++)
+        if (other != newcomer && !other->connected && strcmp(other->name, newcomer->name) == 0 &&
+            pl_roster_is_member(roster, other))
+            return other->node;
+    return 0;
+}
+
+/* ---- who is kept out -------------------------------------------------------------------------------- */
+
+static bool has_name(const struct pl_roster_node *node)
+{
+    return node->name[0] != '#';
+}
+
+void pl_roster_marks(const struct pl_roster *roster, struct pl_marks *out)
+{
+    out->count = 0;
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        struct pl_named_mark *to;
+
+        if (!pl_roster_is_member(roster, node))
+            continue;
+        to = &out->each[out->count++];
+        *to = (struct pl_named_mark){ .node = node->node, .mark = node->mark };
+        pl_text_fill(to->name, sizeof to->name, node->name);
+    }
+}
+
+void pl_roster_raise_marks(struct pl_roster *roster, const struct pl_marks *marks)
+{
+    for (const struct pl_named_mark *told = marks->each; told < marks->each + marks->count; told++) {
+        struct pl_roster_node *node = pl_roster_find_or_add(roster, told->node);
+
+        if (node != NULL && !has_name(node))
+            pl_text_fill(node->name, sizeof node->name, told->name);
+        if (node != NULL && told->mark.entry > node->mark.entry)
+            node->mark = told->mark;
+    }
+}
+
+enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node, uint64_t run,
+                                  uint64_t start_entry)
+{
+    const struct pl_roster_node *known = pl_roster_find(roster, node);
+
+    if (pl_members_has_removed(&roster->standing.members, node))
+        return PL_EXCLUDED_REMOVED;
+    if (known != NULL && known->mark.run != run && start_entry < known->mark.entry)
+        return PL_EXCLUDED_FORGETFUL;
+    return PL_NOT_EXCLUDED;
+}
+
+/* A refusal is only a sentence, so a node knows by these that it is excluded: they are part of the protocol. */
+static const struct {
+    const char *line, *sentence;
+} exclusions[PL_EXCLUSIONS] = {
+    [PL_EXCLUDED_REMOVED] = { "excluded removed",
+                              "was removed from its cluster, and its directory is out of date" },
+    [PL_EXCLUDED_FORGETFUL] = { "excluded forgetful", "lacks what it has answered for, as if an old copy of "
+                                                      "its directory had been put back" },
+    [PL_EXCLUDED_CUT] = { "excluded cut",
+                          "may lack what it has answered for, because the journal was cut in its directory" },
+};
+
+int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct pl_reason *why)
+{
+    if (exclusion == PL_NOT_EXCLUDED)
+        return 0;
+    return pl_reason_set(
+        why, PL_ECONFIG,
+        "%s %s: start it with an empty one, --join and --name %s, and keep the old one until it is up", name,
+        exclusions[exclusion].sentence, name);
+}
+
+/* ---- as text ---------------------------------------------------------------------------------------- */
+
+void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
+{
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        pl_buf_append_format(out, "%u %s %s %" PRIx64 " %" PRIu64 "\n", node->node, node->name,
+                             node->address[0] == '\0' ? "-" : node->address, node->mark.run,
+                             node->mark.entry);
+    if (roster->exclusion != PL_NOT_EXCLUDED)
+        pl_buf_append_format(out, "%s\n", exclusions[roster->exclusion].line);
+}
+
+static void parse_line(struct pl_roster *roster, const char *line)
+{
+    struct pl_roster_node read = { 0 }, *node;
+
+    for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++)
+        if (strcmp(line, exclusions[i].line) == 0)
+            roster->exclusion = i;
+    if (sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64, &read.node, read.name, read.address,
+               &read.mark.run, &read.mark.entry) < 3)
+        return;
+    if (strcmp(read.address, "-") == 0)
+        read.address[0] = '\0';
+    node = pl_roster_find_or_add(roster, read.node);
+    if (node != NULL)
+        *node = read;
+}
+
+void pl_roster_parse(struct pl_roster *roster, struct pl_bytes text)
+{
+    const char *end;
+    char line[512];
+
+    while (text.len > 0 && (end = memchr(text.data, '\n', text.len)) != NULL) {
+        size_t len = (size_t)(end - text.data);
+
+        snprintf(line, sizeof line, "%.*s", (int)len, text.data);
+        parse_line(roster, line);
+        text = pl_bytes(end + 1, text.len - len - 1);
+    }
+}

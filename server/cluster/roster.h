@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLUSTER_ROSTER_H
+#define PL_CLUSTER_ROSTER_H
+
+#include "cluster/status.h"
+#include "peers/peers.h"
+
+/** Why a node has no place in its cluster any more. It can only join as a new one. */
+enum pl_exclusion {
+    PL_NOT_EXCLUDED,
+    PL_EXCLUDED_REMOVED,
+    PL_EXCLUDED_FORGETFUL, /* it lacks entries that it has answered for */
+    PL_EXCLUDED_CUT,       /* it may: its journal was cut */
+    PL_EXCLUSIONS,
+};
+
+struct pl_roster_node {
+    uint16_t node;
+    char name[PL_HELLO_TEXT_MAX];
+    char address[PL_HELLO_ADDRESS_MAX]; /* where other nodes reach it; empty: not known */
+    struct pl_mark mark;
+
+    /* Only since the start. From its HELLO: */
+    bool connected;
+    bool named; /* with --name */
+    uint64_t run, start_entry;
+    char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
+    char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */
+
+    struct pl_status status;
+    uint64_t status_ms; /* when that came, monotonic; 0: none since it is connected */
+    bool has_clock;
+    int64_t
+        clock_offset_ms; /* its wall clock less the monotonic clock here: it stays true while the node is missing */
+};
+
+/** The nodes of a cluster as this one knows them: the members, and whoever else is connected. Plain data, which may be copied. */
+struct pl_roster {
+    struct pl_roster_node each[1 + PL_PEERS_MAX]; /* this node is the first */
+    uint32_t count;
+    struct pl_node_standing standing;
+    enum pl_exclusion exclusion; /* of this node */
+    uint32_t voters_wanted, partitions;
+};
+
+/** NULL: it is not known. */
+const struct pl_roster_node *pl_roster_find(const struct pl_roster *roster, uint16_t node);
+/** Another node. A new one is called by its number until its name is known. NULL: it is this one, or there is no room. */
+struct pl_roster_node *pl_roster_find_or_add(struct pl_roster *roster, uint16_t node);
+
+/** Take what the engine says of this node and of the members. Who has gone and is no member is dropped. */
+void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_standing *standing);
+
+bool pl_roster_is_member(const struct pl_roster *roster, const struct pl_roster_node *node);
+bool pl_roster_votes(const struct pl_roster *roster, const struct pl_roster_node *node);
+/** It is connected, and says that it has the whole state. */
+bool pl_roster_is_up(const struct pl_roster_node *node);
+/** What keeps it from leading, as in "it ..."; NULL: nothing. */
+const char *pl_roster_why_not_leader(const struct pl_roster *roster, const struct pl_roster_node *node);
+/** Of the other nodes that could lead, the one that has applied most; NULL: there is none. */
+const struct pl_roster_node *pl_roster_heir(const struct pl_roster *roster);
+/** A member that is missing and has the newcomer's name; 0: there is none. */
+uint16_t pl_roster_namesake(const struct pl_roster *roster, const struct pl_roster_node *newcomer);
+
+/** The marks to tell others, and those that another has told. */
+void pl_roster_marks(const struct pl_roster *roster, struct pl_marks *out);
+void pl_roster_raise_marks(struct pl_roster *roster, const struct pl_marks *marks);
+
+/** May this run of a node take part, which began with the log up to `start_entry`? */
+enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node, uint64_t run,
+                                  uint64_t start_entry);
+/** PL_ECONFIG, with what has happened to that node and what to do; 0 for PL_NOT_EXCLUDED. */
+int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct pl_reason *why);
+
+/**
+ * What is needed after a restart, as text: a line for each other node, and one if this node is excluded. Failures show in
+ * pl_buf_status().
+ *
+ *     node name address run entry
+ *     excluded removed|forgetful|cut
+ */
+void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);
+/** Add what such a text says. Lines that cannot be read are passed over: other nodes tell the rest. */
+void pl_roster_parse(struct pl_roster *roster, struct pl_bytes text);
+
+#endif

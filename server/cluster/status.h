@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLUSTER_STATUS_H
+#define PL_CLUSTER_STATUS_H
+
+#include "net/hello.h"
+#include "node/node.h"
+
+/**
+ * What each node tells all others a few times a second, as the payload of PL_FRAME_STATUS. Numbers are little-endian. Later
+ * versions may add flags, and bytes at the end.
+ *
+ *     0 flags u8   1 percent copied u8   2 number of marks u8   3 wall_ms   11 applied_entry   19 behind_ms
+ *     27 disk_free_bytes   35 bytes of the copy   43 its left_ms, all u64   51 marks
+ *
+ *     mark   0 node u16   2 run u64   10 entry u64   18 length u8   19 name
+ */
+struct pl_status {
+    int64_t wall_ms; /* the machine's own clock */
+    /* As in struct pl_node_standing: */
+    bool whole, full, lacks_modules;
+    uint64_t applied_entry, behind_ms, disk_free_bytes;
+    struct pl_node_copying copying;
+};
+
+/** A member's high-water mark: in this run it had the log up to `entry`, committed and on disk. No later run may begin with less. */
+struct pl_mark {
+    uint64_t run, entry;
+};
+
+/** All that the sender knows, its own too. So a node learns the marks and names of members that it has never met. */
+struct pl_marks {
+    struct pl_named_mark {
+        uint16_t node;
+        char name[PL_DATADIR_NAME_MAX];
+        struct pl_mark mark;
+    } each[PL_CONSENSUS_PEERS_MAX];
+    uint8_t count;
+};
+
+/** Append the payload. Failures show in pl_buf_status(). */
+void pl_status_encode(const struct pl_status *status, const struct pl_marks *marks, struct pl_buf *out);
+
+/** False: it is none, and both may be written in part. */
+bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct pl_marks *marks);
+
+#endif

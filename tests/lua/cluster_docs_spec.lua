@@ -1,0 +1,76 @@
+--- Every command of docs/cluster.md, from top to bottom. Each machine of the page is an address on loopback.
+local cluster = require "cluster"
+local markdown = require "markdown"
+local server = require "server"
+
+local page = markdown.read "docs/cluster.md"
+local network = ("127.%d.%d."):format(math.random(1, 254), math.random(1, 254))
+local folder, nodes
+
+--- What differs from run to run in a row of `node list`: the role, and all behind the state.
+---@param text string
+---@return string
+local function steady(text)
+  return (text:gsub("(  n%d  %l)  %l+ +(%l+)[^\n]*", "%1 %2"))
+end
+
+---@param block {text: string}
+---@return {machine: string, command: string, reply: string}[]
+local function steps_of(block)
+  local steps = {}
+  for line in block.text:gsub("10%.0%.0%.", network):gsub("172%.17%.0%.", network):gmatch "[^\n]*\n" do
+    local machine, command = line:gsub("%s+# .*", "\n"):match "^(n%d)%$ (.*)\n"
+    if machine then
+      steps[#steps + 1] = { machine = machine, command = command, reply = "" }
+    else
+      steps[#steps].reply = steps[#steps].reply .. line
+    end
+  end
+  return steps
+end
+
+---@param step {machine: string, command: string, reply: string}
+local function run(step)
+  local command, address = step.command:gsub("^perilune", server.program), network .. step.machine:sub(2) .. ":7890"
+  local verb = step.command:match "^perilune (%l+)"
+  if verb == "serve" then
+    local line = "cd %s && echo $$ && exec %s --listen %s --http off 2>>%s.log"
+    nodes[step.machine] = assert(server.start_by(line:format(folder, command, address, step.machine)), cluster.logs())
+    return
+  end
+  if verb == "node" or verb == "shell" then command = command .. " --connect " .. address end
+  local pattern = "^" .. steady(step.reply):gsub("%p", "%%%0"):gsub("%%%.%%%.%%%.", ".-") .. "$"
+  local only_looks = command:find "node list" or command:find "%-c %u+ "
+  cluster.wait_until(step.command, function()
+    local said, code = server.execute(("cd %s && %s"):format(folder, command))
+    local as_shown = code == 0 and steady(said):find(pattern)
+    assert(as_shown or only_looks, step.command .. ": " .. said)
+    return as_shown, said
+  end)
+  if not verb then cluster.wait_for_end(step.machine) end
+end
+
+describe("docs/cluster.md", function()
+  setup(function() folder, nodes = cluster.open() end)
+  teardown(cluster.close)
+
+  for _, block in ipairs(markdown.blocks(page)) do
+    it("line " .. block.line, function()
+      assert.are.equal("cluster", block.language)
+      for _, step in ipairs(steps_of(block)) do run(step) end
+    end)
+  end
+
+  it("lists the figures that only a member has", function()
+    local figures = cluster.ask("n2", "STATS")
+    for _, text in ipairs { page, markdown.read "docs/operating.md" } do
+      for _, row in ipairs(markdown.rows(markdown.section(text, "Figures"))) do
+        for _, name in ipairs(markdown.words(row[1])) do
+          assert.is_not_nil(figures[name], name)
+          figures[name] = nil
+        end
+      end
+    end
+    assert.are.same({}, figures)
+  end)
+end)

@@ -1,0 +1,131 @@
+--- What operators do with a cluster and see of it: `perilune node lead` and `remove`, addresses, figures.
+local cluster = require "cluster"
+local server = require "server"
+
+local start, kill, must, says = cluster.start, cluster.kill, cluster.must, cluster.says
+local folder, nodes
+
+local REMOVED = " was removed from its cluster, and its directory is out of date: start it with an empty one, --join"
+
+--- `perilune node ACTION NAME` at a node: it is done, or refused with this sentence.
+---@param at string
+---@param action "lead"|"remove"
+---@param name string
+---@param refusal? string
+local function command(at, action, name, refusal)
+  local said, code = server.run("node", action, name, "--connect", nodes[at].address)
+  says(said, refusal or "OK\n")
+  assert.are.equal(refusal and 1 or 0, code)
+end
+
+describe("perilune node #threads", function()
+  before_each(function() folder, nodes = cluster.open() end)
+  after_each(cluster.close)
+
+  it("says what is wrong with its arguments, and with a server that is in no cluster", function()
+    nodes.alone = assert(server.start(folder .. "/alone.log", "--data", folder .. "/alone"))
+    for sentence, words in pairs {
+      ["expected: perilune node list | lead NAME | remove NAME"] = { "drain", "n1" },
+      ["expected a node's name after lead"] = { "lead" },
+      ["expected a node's name after remove"] = { "remove", "n1 n2" },
+      ["or --json after list, found --json"] = { "lead", "n1", "--json" },
+    } do
+      table.move({ "--connect", nodes.alone.address }, 1, 2, #words + 1, words)
+      local said, code = server.run("node", table.unpack(words))
+      says(said, sentence)
+      assert.are.equal(2, code)
+    end
+    command("alone", "remove", "n1", "this server is in no cluster: it was started without --peer")
+    says(nodes.alone:shell("-c", "NODE n1"), "expected LEAD or REMOVE")
+    says(nodes.alone:shell("-c", "NODE LEAD"), "expected a node's name")
+    says(nodes.alone:shell("-c", "NODE LEAD n1 n2"), "ERR SerializationException")
+  end)
+
+  it("hands the lead to a voter that is up, whichever node is asked", function()
+    cluster.start_three()
+    local before = cluster.ask("n3", "STATS")
+    for _, name in ipairs { "n2", "n3", "n3" } do
+      cluster.wait_until(name .. " leads", function() -- on a busy machine an election may follow
+        command("n1", "lead", name)
+        local stats = cluster.ask(name, "STATS")
+        return stats.role == "leader" and stats.lease_ms > 0 and cluster.row("n1", name).leads == 64
+      end)
+    end
+    local after = cluster.ask("n3", "STATS")
+    assert.is_true(after.term > before.term)
+    assert.are.equal(after.term - before.term, after.elections - before.elections)
+    command("n1", "lead", "n9", "no member of the cluster is called n9")
+    kill "n2"
+    command("n1", "lead", "n2", "n2 cannot lead, because it is missing")
+    must 'PUT Things {"P":"1"}'
+  end)
+
+  it("gives no lead to a node that copies or has no vote, removes both, and keeps the only voter", function()
+    start "n1"
+    must 'CREATE Things {"partition_key":"P:S"}'
+    local file = assert(io.open(folder .. "/puts", "w")) -- three minutes at n3's pace
+    for i = 1, 40 do file:write(('PUT Things {"P":"%d","V":"%s"}\n'):format(i, ("x"):rep(300000))) end
+    file:close()
+    assert.are.equal(0, select(2, nodes.n1:shell("--file", folder .. "/puts")))
+    start("n2", { "--join", nodes.n1.peer })
+    start("n3", { "--join", nodes.n1.peer, "--copy-bytes-per-second", "65536" })
+    cluster.wait_for_list("n2 +follower +up .*n3 +follower +copying", false)
+    assert.are.equal(1, cluster.ask("n1", "STATS").copies_under_way)
+    command("n1", "lead", "n2", "n2 cannot lead, because it has no vote")
+    command("n1", "lead", "n3", "n3 cannot lead, because it has not copied all data yet")
+    command("n1", "remove", "n1", "n1 has the only vote")
+    for _, name in ipairs { "n2", "n3" } do command("n1", "remove", name) end
+    for _, name in ipairs { "n2", "n3" } do assert.are.equal(78, cluster.wait_for_end(name)) end
+    assert.are.same({ partitions = 64, nodes = { "n1" }, replicas = 1, voters = { "n1" }, leader = "n1" },
+      cluster.ask("n1", "RING"))
+  end)
+
+  it("removes the leader, which hands over, says so, and comes back only as a new node", function()
+    cluster.start_three()
+    command("n1", "lead", "n1")
+    command("n1", "remove", "n1")
+    assert.are.equal(78, cluster.wait_for_end "n1")
+    cluster.wait_for("n1", "stopping: this node is no member any more: n1" .. REMOVED)
+    cluster.wait_for_list "2 nodes: a write is on two disks when it is acknowledged. Neither node may fail"
+    must 'PUT Things {"P":"1"}'
+    command("n2", "remove", "n1", "no member of the cluster is called n1")
+    command("n2", "remove", "n3", "without n3 a write would be on one disk only")
+    says(cluster.refusal_of "n1", "n1" .. REMOVED)
+    cluster.replace("n1", "n2")
+    cluster.wait_for_items("n1", 1)
+  end)
+
+  it("removes no voter that a majority needs, and keeps a dead one out through restarts", function()
+    cluster.start_three()
+    command("n1", "lead", "n1")
+    server.execute("kill -STOP " .. nodes.n3.pid) -- its links are still there
+    local said = server.run("node", "remove", "n2", "--connect", nodes.n1.address)
+    kill "n3"
+    says(said, "without n2 no majority would be up, because n3 is missing")
+    command("n2", "remove", "n3")
+    for _, name in ipairs { "n1", "n2" } do cluster.stop(name) end
+    for _, name in ipairs { "n1", "n2", "n3" } do start(name) end
+    assert.are.equal(78, cluster.wait_for_end "n3")
+    for _, name in ipairs { "n[12]", "n3" } do cluster.wait_for(name, "n3" .. REMOVED) end
+    cluster.wait_for_list "2 nodes"
+    must 'PUT Things {"P":"1"}'
+  end)
+
+  it("shows the addresses that a node advertises, which may change at a restart", function()
+    start "n1"
+    local n2 = start("n2", { "--join", nodes.n1.peer })
+    cluster.wait_for_list("n2 +follower +up", false)
+    assert.are.equal(n2.address, cluster.row("n1", "n2").address)
+    for _, name in ipairs { "n1", "n2" } do cluster.stop(name) end
+    server.remove(folder .. "/n1/neighbours") -- so that only n2 can say where it is
+    local clients, peer = n2.address:gsub("^[^:]+", "localhost"), (n2.peer:gsub("^[^:]+", "localhost"))
+    start "n1"
+    start("n2", { "--advertise", clients, "--advertise-peer", peer })
+    for _, at in ipairs { "n1", "n2" } do
+      cluster.wait_until(at .. " shows them", function()
+        local row = cluster.row(at, "n2")
+        return row.address == clients and row.peer_address == peer
+      end)
+    end
+  end)
+end)

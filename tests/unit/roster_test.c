@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: MIT */
+#include "cluster/clocks.h"
+#include "cluster/report.h"
+
+#include "failing_allocation.h"
+#include "test.h"
+
+#include <cjson/cJSON.h>
+
+#define NOON_MS INT64_C(1767268800000)
+#define DAY_MS  INT64_C(86400000)
+
+static const struct pl_members three = { .voters = { 1, 2, 3 }, .voter_count = 3 };
+static const struct pl_members one_of_three = {
+    .voters = { 1 }, .voter_count = 1, .learners = { 2, 3 }, .learner_count = 2
+};
+
+/* In its run 7, with the log up to entry 100. It has heard nobody. */
+static struct pl_roster roster_of(uint16_t self, struct pl_members members)
+{
+    struct pl_roster roster = { .each[0] = { .node = self, .connected = true, .run = 7, .status_ms = 1 },
+                                .count = 1,
+                                .voters_wanted = 3 };
+
+    snprintf(roster.each[0].name, sizeof roster.each[0].name, "n%u", self);
+    pl_roster_set_standing(&roster, &(struct pl_node_standing){
+                                        .members = members, .leader = 1, .whole = true, .safe_entry = 100 });
+    return roster;
+}
+
+static void tell(const struct pl_roster *from, struct pl_roster *to)
+{
+    struct pl_roster_node *node = pl_roster_find_or_add(to, from->each[0].node);
+    struct pl_buf payload = { 0 };
+    struct pl_marks marks;
+
+    pl_roster_marks(from, &marks);
+    pl_status_encode(&from->each[0].status, &marks, &payload);
+    for (size_t len = 0; len <= payload.len; len++)
+        CHECK(pl_status_decode(pl_bytes(payload.data, len), &node->status, &marks) == (len == payload.len));
+    pl_roster_raise_marks(to, &marks);
+    node->connected = true;
+    node->status_ms = 1;
+    pl_buf_deinit(&payload);
+}
+
+/* ---- who is kept out -------------------------------------------------------------------------------- */
+
+static void a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restart(void)
+{
+    struct pl_roster n1 = roster_of(1, three), n2 = roster_of(2, three), n3 = roster_of(3, three), again = n3,
+                     ignorant = n1;
+    struct pl_buf text = { 0 };
+
+    tell(&n2, &n1);
+    tell(&n1, &n3);
+    tell(&ignorant, &n3);
+    pl_roster_print(&n3, &text);
+    pl_roster_parse(&again, pl_buf_view(&text));
+    CHECK(strcmp(pl_roster_find(&again, 2)->name, "n2") == 0);
+    CHECK(pl_roster_judge(&again, 2, 8, 99) == PL_EXCLUDED_FORGETFUL);
+    CHECK(pl_roster_judge(&again, 2, 8, 100) == PL_NOT_EXCLUDED);
+    CHECK(pl_roster_judge(&again, 2, 7, 0) == PL_NOT_EXCLUDED); /* the run that has come so far */
+    pl_buf_deinit(&text);
+}
+
+static void lines_without_marks_are_read_and_damaged_ones_passed_over(void)
+{
+    struct pl_roster roster = roster_of(1, three);
+
+    pl_roster_parse(&roster, pl_str("what\n\n1 other a:1\n0 none a:1\n2 n2 b:2\n3 n3 c"));
+    CHECK(roster.count == 3 && strcmp(roster.each[0].name, "n1") == 0 && roster.exclusion == PL_NOT_EXCLUDED);
+    CHECK(strcmp(pl_roster_find(&roster, 2)->address, "b:2") == 0 &&
+          pl_roster_find(&roster, 3)->address[0] == '\0');
+}
+
+static void the_last_that_were_removed_travel_with_the_members(void)
+{
+    struct pl_members members = three, read;
+    uint8_t bytes[PL_MEMBERS_BYTES_MAX];
+    size_t len;
+
+    for (uint16_t i = 0; i < PL_REMOVED_MAX; i++)
+        pl_members_remove(&members, (uint16_t)(10 + i));
+    pl_members_remove(&members, 2);
+    len = pl_members_encode(&members, bytes);
+    CHECK(!pl_members_decode(pl_bytes(bytes, len - 1), &read) &&
+          pl_members_decode(pl_bytes(bytes, len), &read));
+    CHECK(read.voter_count == 2 && pl_members_has_voter(&read, 1) && pl_members_has_voter(&read, 3));
+    CHECK(pl_members_has_removed(&read, 2) && pl_members_has_removed(&read, 11) &&
+          !pl_members_has_removed(&read, 10));
+    read.old_voters[read.old_voter_count++] = 2;
+    CHECK(!pl_members_has_removed(&read, 2));
+}
+
+/* ---- what is shown ---------------------------------------------------------------------------------- */
+
+static bool shows(const struct pl_roster *roster, const char *text)
+{
+    struct pl_buf out = { 0 };
+    bool found;
+
+    pl_report_nodes(roster, &out);
+    found = memmem(out.data, out.len, text, strlen(text)) != NULL;
+    pl_buf_deinit(&out);
+    return found;
+}
+
+static void a_third_node_is_up_when_all_three_vote(void)
+{
+    struct pl_roster n1 = roster_of(1, one_of_three), n2 = roster_of(2, one_of_three),
+                     n3 = roster_of(3, one_of_three);
+
+    tell(&n2, &n1);
+    CHECK(!shows(&n1, "joining"));
+    tell(&n3, &n1);
+    CHECK(shows(&n1, "joining"));
+    n1.standing.members = three;
+    n1.standing.members.old_voters[n1.standing.members.old_voter_count++] = 1;
+    CHECK(shows(&n1, "joining"));
+    n1.standing.members = three;
+    CHECK(!shows(&n1, "joining"));
+}
+
+static void report_all(const struct pl_roster *roster, struct pl_buf *out)
+{
+    pl_report_nodes(roster, out);
+    pl_report_ring(roster, out);
+    pl_report_part(roster, out);
+    pl_roster_print(roster, out);
+}
+
+static void without_memory_a_report_fails_whole(void)
+{
+    struct pl_roster n1 = roster_of(1, three), n2 = roster_of(2, three);
+    long n;
+
+    tell(&n2, &n1);
+    cJSON_InitHooks(&(cJSON_Hooks){ .malloc_fn = malloc, .free_fn = free });
+    for (n = 0; allocation_failing(n, false); n++) {
+        struct pl_buf out = { 0 };
+
+        report_all(&n1, &out);
+        CHECK(allocation_failed() == (pl_buf_status(&out) != 0));
+        pl_buf_deinit(&out);
+    }
+    CHECK(n > 100);
+}
+
+/* ---- clocks ----------------------------------------------------------------------------------------- */
+
+struct machine {
+    int64_t passed_ms, ahead_ms;
+    struct pl_clocks clocks;
+    struct pl_roster roster;
+};
+
+static uint64_t monotonic_ns(void *state)
+{
+    return (uint64_t)((struct machine *)state)->passed_ms * 1000000;
+}
+
+static int64_t wall_ms(void *state)
+{
+    const struct machine *m = state;
+
+    return NOON_MS + m->passed_ms + m->ahead_ms;
+}
+
+static void boot(struct machine *m, struct pl_members members, int64_t ahead_ms)
+{
+    *m = (struct machine){ .ahead_ms = ahead_ms, .roster = roster_of(1, members) };
+    pl_clocks_init(&m->clocks, (struct pl_clock){ monotonic_ns, wall_ms, m });
+}
+
+static enum pl_clock_verdict hear(struct machine *m, uint16_t node, int64_t ahead_ms)
+{
+    pl_clocks_note(&m->clocks, pl_roster_find_or_add(&m->roster, node), NOON_MS + m->passed_ms + ahead_ms);
+    return pl_clocks_compare(&m->clocks, &m->roster);
+}
+
+/* Of the engine's clock. */
+static int64_t error_ms(struct machine *m)
+{
+    struct pl_clock clock = pl_clocks_corrected(&m->clocks);
+
+    return pl_clock_wall_ms(&clock) - NOON_MS - m->passed_ms;
+}
+
+static void a_clock_is_right_only_with_a_majority_of_members(void)
+{
+    struct machine m;
+
+    boot(&m, three, DAY_MS);
+    m.passed_ms = DAY_MS;
+    CHECK(hear(&m, 9, DAY_MS) == PL_CLOCK_UNCOMPARED);
+    CHECK(hear(&m, 2, 0) == PL_CLOCK_DISPUTED);
+    CHECK(hear(&m, 3, 2 * DAY_MS) == PL_CLOCK_DISPUTED);
+    CHECK(hear(&m, 3, 0) == PL_CLOCK_WRONG && error_ms(&m) == 0);
+    m.ahead_ms = PL_CLOCKS_NEAR_MS + 1;
+    CHECK(hear(&m, 3, 0) == PL_CLOCK_WRONG && error_ms(&m) == 0);
+    m.ahead_ms = PL_CLOCKS_NEAR_MS;
+    CHECK(hear(&m, 3, 0) == PL_CLOCK_RIGHT && error_ms(&m) == PL_CLOCKS_NEAR_MS);
+}
+
+static void a_jump_is_not_followed_until_others_have_made_it_too(void)
+{
+    struct machine m;
+
+    boot(&m, three, 0);
+    CHECK(hear(&m, 2, 0) == PL_CLOCK_RIGHT);
+    m.ahead_ms = -DAY_MS;
+    m.passed_ms += 5000;
+    CHECK(error_ms(&m) == 0);
+    CHECK(hear(&m, 2, 0) == PL_CLOCK_DISPUTED && error_ms(&m) == 0);
+    CHECK(hear(&m, 2, -DAY_MS) == PL_CLOCK_RIGHT && error_ms(&m) == -DAY_MS);
+}
+
+static void a_single_voter_waits_a_while_for_the_clocks_of_its_followers(void)
+{
+    struct machine m;
+
+    boot(&m, one_of_three, 0);
+    CHECK(pl_clocks_compare(&m.clocks, &m.roster) == PL_CLOCK_UNCOMPARED);
+    m.passed_ms = PL_CLOCKS_WAIT_MS;
+    CHECK(pl_clocks_compare(&m.clocks, &m.roster) == PL_CLOCK_RIGHT);
+}
+
+int main(void)
+{
+    RUN(a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restart);
+    RUN(lines_without_marks_are_read_and_damaged_ones_passed_over);
+    RUN(the_last_that_were_removed_travel_with_the_members);
+    RUN(a_third_node_is_up_when_all_three_vote);
+    RUN(without_memory_a_report_fails_whole);
+    RUN(a_clock_is_right_only_with_a_majority_of_members);
+    RUN(a_jump_is_not_followed_until_others_have_made_it_too);
+    RUN(a_single_voter_waits_a_while_for_the_clocks_of_its_followers);
+    return test_summary();
+}
