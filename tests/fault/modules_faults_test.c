@@ -330,6 +330,38 @@ static void a_reader_waits_for_its_stream_or_lacks_memory(void)
     end(&rig);
 }
 
+static void drop_messages(void *state, struct pl_group_message *first)
+{
+    (void)state;
+    for (struct pl_group_message *next; first != NULL; first = next) {
+        next = first->next;
+        pl_group_message_free(first);
+    }
+}
+
+static void a_reader_that_waits_for_a_leader_in_vain_is_told(void)
+{
+    static const struct pl_node_cluster cut_off = { .number = 1,
+                                                    .founders = { .voters = { 1, 2, 3 }, .voter_count = 3 },
+                                                    .send = drop_messages,
+                                                    .beat = beat };
+    struct pl_stream_reader_options options = { .table_name = pl_str("Things"), .from = pl_str("latest") };
+    struct pl_stream_reader_progress progress;
+    struct pl_stream_reader *reader;
+    struct rig rig;
+
+    init_member(&rig);
+    rig.cluster = &cut_off;
+    CHECK(rig_open(&rig) == 0 && pl_stream_reader_open(rig.attachment, &options, &reader, &rig.why) == 0);
+    rig_pass_ms(&rig, 9999);
+    CHECK(pl_stream_reader_read(reader, NULL, NULL, &progress) == 0 && progress.pending);
+    rig_pass_ms(&rig, 1);
+    CHECK(pl_stream_reader_read(reader, NULL, NULL, &progress) == PL_ECLOSED);
+    CHECK(strstr(progress.sentence, "ask another node") != NULL);
+    pl_stream_reader_close(reader);
+    end(&rig);
+}
+
 /* The node of a test that has failed is still at work. */
 static void run_alone(const char *name, void (*test)(void))
 {
@@ -347,5 +379,6 @@ int main(void)
     RUN_ALONE(a_start_with_other_files_fails_or_leads_with_the_catalogs);
     RUN_ALONE(what_is_no_set_of_modules_is_refused);
     RUN_ALONE(a_reader_waits_for_its_stream_or_lacks_memory);
+    RUN_ALONE(a_reader_that_waits_for_a_leader_in_vain_is_told);
     return test_summary();
 }

@@ -210,7 +210,8 @@ target_link_options(dynamo_memory_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(dynamo_streams_test pl_node pl_codec)
 pl_unit_test(lane_test pl_stream)
 pl_unit_test(trigger_test pl_embed pl_codec)
-target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_shard_run_sync,--wrap=pl_trigger_step)
+target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_shard_run_sync,--wrap=pl_trigger_step
+                    -Wl,--wrap=pl_shard_update_progress,--wrap=pl_router_run)
 
 # A test linked with a fault of ../mutants, which comes before the library's own source: it must fail.
 function(pl_mutant name test)

@@ -341,8 +341,12 @@ static void a_member_that_lags_too_far_is_copied_anew(void)
     CHECK(early.rc == PL_ENOTLEADER && late.rc == PL_ENOTLEADER);
     take_tables(&pair.newcomer);
     CHECK(!is_whole(&pair) && pl_tables_find(pair.newcomer.tables, pl_str("Things")) == NULL);
+    CHECK(pl_sequences_are_suspended(pl_shard_sequences(pair.newcomer.shard)));
     catch_up(&pair, 10 * TURNS);
     check_agreement(&pair.newcomer, ITEMS + ITEMS / 2);
+    turn_pair(&pair);
+    CHECK(!pl_sequences_are_suspended(pl_shard_sequences(pair.newcomer.shard)) &&
+          pl_shard_take_streamed(pair.newcomer.shard));
     end_pair(&pair);
     pl_buf_deinit(&heads);
 }

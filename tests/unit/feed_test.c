@@ -559,6 +559,29 @@ static void a_stream_that_ends_is_read_to_its_end_and_kept_for_the_retention(voi
     }
 }
 
+/* A member that is copied anew lacks records and tables for a while. */
+static void a_reader_neither_moves_nor_ends_while_streams_are_suspended(void)
+{
+    struct pl_stream_reader_progress progress;
+    struct pl_stream_reader *reader;
+    struct pl_feed_source source;
+    size_t count = 0;
+    struct rig r;
+
+    start(&r);
+    CHECK(follow(&r, "oldest", &reader) == 0 && pl_attachment_feed_source(r.attachment, &source) == 0);
+    put_some(&r, 1, 10);
+    CHECK(run(&r, PL_OP_DROP, "Tab", "") == 0);
+    pl_sequences_suspend((struct pl_sequences *)source.sequences, true);
+    CHECK(pl_stream_reader_read(reader, count_record, &count, &progress) == 0);
+    CHECK(count == 0 && !progress.more && !progress.ended);
+    pl_sequences_suspend((struct pl_sequences *)source.sequences, false);
+    CHECK(pl_stream_reader_read(reader, count_record, &count, &progress) == 0);
+    CHECK(count == 10 && progress.ended);
+    pl_stream_reader_close(reader);
+    end(&r);
+}
+
 static void a_stream_that_is_switched_on_again_is_another(void)
 {
     struct rig r;
@@ -660,6 +683,7 @@ int main(void)
     RUN(who_stands_before_what_was_trimmed_is_told);
     RUN(numbers_go_on_after_everything_was_trimmed);
     RUN(a_stream_that_ends_is_read_to_its_end_and_kept_for_the_retention);
+    RUN(a_reader_neither_moves_nor_ends_while_streams_are_suspended);
     RUN(a_stream_that_is_switched_on_again_is_another);
     RUN(another_view_goes_on_in_the_same_stream);
     RUN(without_memory_a_reader_fails_cleanly_and_goes_on);

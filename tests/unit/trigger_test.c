@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "codec/line.h"
 #include "embed/perilune.h"
+#include "route/router.h"
 #include "shard/internal.h"
 #include "stream/trigger.h"
 
@@ -84,6 +85,33 @@ enum pl_lane_step __wrap_pl_trigger_step(struct pl_trigger_context *context,
     if (atomic_load(&source->budget->held_bytes) > held_most)
         held_most = atomic_load(&source->budget->held_bytes);
     return step;
+}
+
+/* ---- failovers -------------------------------------------------------------------------------------- */
+
+/* What happens to the next change of a trigger. */
+static enum { NOTHING, DONE_ELSEWHERE, DONE_BUT_UNSURE, LAST_OF_LEAD, DEPOSED } next_change;
+static int gets_refused;
+
+__typeof__(pl_shard_update_progress) __real_pl_shard_update_progress, __wrap_pl_shard_update_progress;
+int __wrap_pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
+{
+    int what = next_change, rc = what == DEPOSED ? PL_ENOTLEADER : __real_pl_shard_update_progress(shard, op);
+
+    next_change = what == LAST_OF_LEAD ? DEPOSED : NOTHING;
+    if (what == DONE_ELSEWHERE)
+        return __real_pl_shard_update_progress(shard, op);
+    return what == DONE_BUT_UNSURE ? PL_EUNSURE : rc;
+}
+
+__typeof__(pl_router_run) __real_pl_router_run, __wrap_pl_router_run;
+bool __wrap_pl_router_run(struct pl_router *router, struct pl_operation *op)
+{
+    if (op->name != PL_OP_GET || gets_refused == 0)
+        return __real_pl_router_run(router, op);
+    gets_refused--;
+    pl_operation_fail(op, PL_ENOTLEADER, NULL);
+    return true;
 }
 
 /* ---- asking ----------------------------------------------------------------------------------------- */
@@ -340,10 +368,64 @@ static void many_failing_lanes_hold_no_more_than_they_may(void)
     scratch_remove(dir);
 }
 
+/* It takes any record, and takes a refused read for an item that is missing. */
+static const char careless[] =
+    "return { table = 'Things', partition_key = 'k:S', sort_key = 's:N', stream = 'new_and_old_images',"
+    "  triggers = { count = { retries = 0, parallel = 4, batch = 1, run = function(records, db)"
+    "    if not db:get('Things', records[1].keys) then return end"
+    "    db:update('Counts', { k = 'k1' }, ('SET seen = list_append(if_not_exists(seen, []), "
+    "[%d])'):format(records[1].keys.s))"
+    "  end } } }";
+
+static void a_function_that_a_failover_has_misled_runs_again(void)
+{
+    const char *dir = folder();
+    struct pl_perilune *db;
+    char numbers[512];
+
+    write_file(dir, "things.lua", careless);
+    db = open_at(dir);
+    gets_refused = 1;
+    CHECK(db != NULL && say(db, "PUT Things {\"k\":\"k1\",\"s\":1}") == 0);
+    run_until_idle(db);
+    seen(db, 1, numbers);
+    CHECK_MSG(strcmp(numbers, "1 ") == 0 && dead_letters(db) == 0, "%s", numbers);
+    pl_perilune_close(db);
+}
+
+static void a_dead_letter_is_replayed_once_whenever_the_lead_is_lost(void)
+{
+    static const int replies[] = { [DONE_ELSEWHERE] = PL_ENOTLEADER,
+                                   [DONE_BUT_UNSURE] = PL_EUNSURE,
+                                   [LAST_OF_LEAD] = PL_ECLOSED,
+                                   [DEPOSED] = PL_ENOTLEADER };
+
+    for (int what = DONE_ELSEWHERE; what <= DEPOSED; what++) {
+        const char *dir = folder();
+        struct pl_perilune *db = open_at(dir);
+        char numbers[512];
+
+        CHECK(db != NULL && say(db, "PUT Things {\"k\":\"k1\",\"s\":1,\"bad\":true}") == 0);
+        CHECK(say(db, "PUT Things {\"k\":\"k1\",\"s\":2,\"bad\":true}") == 0);
+        run_until_idle(db);
+        write_file(dir, "things.lua", careless);
+        CHECK(pl_perilune_reload(db, NULL) == 0);
+        next_change = what;
+        CHECK_MSG(say(db, "DEADLETTERS Things/count REPLAY ALL") == replies[what], "case %d", what);
+        CHECK(dead_letters(db) == (what == DEPOSED ? 2 : 1));
+        CHECK(say(db, "DEADLETTERS Things/count REPLAY ALL") == 0 && dead_letters(db) == 0);
+        seen(db, 1, numbers);
+        CHECK_MSG(strcmp(numbers, "1 2 ") == 0, "case %d: %s", what, numbers);
+        pl_perilune_close(db);
+    }
+}
+
 int main(void)
 {
     RUN(many_failing_lanes_hold_no_more_than_they_may);
     RUN(records_of_a_key_stay_in_order_in_all_slots);
     RUN(what_is_kept_happens_once_wherever_the_process_ends);
+    RUN(a_function_that_a_failover_has_misled_runs_again);
+    RUN(a_dead_letter_is_replayed_once_whenever_the_lead_is_lost);
     return test_summary();
 }
