@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "base/deadline.h"
+
 #include <stdlib.h>
+
+enum { ELECTION_MS_MAX = 3000, ELECTION_STEP_MS = 10 };
 
 /* A reload carries an operation of the node, which has no client. */
 struct reload {
@@ -61,6 +65,22 @@ static int read_directory(struct reload *reload)
     return pl_scripts_read(&reload->scripts, path, pl_operation_why(&reload->op));
 }
 
+/*
+ * When no node can load the catalog's modules there is no leader to send new ones to. The lead goes round then, and this node
+ * stores them when it has it.
+ */
+static void wait_for_election(struct pl_node *node)
+{
+    for (int ms = 0; ms < ELECTION_MS_MAX; ms += ELECTION_STEP_MS) {
+        struct pl_shard_stats stats = pl_driver_stats(node->driver);
+
+        if (!stats.lacks_modules ||
+            (stats.leader == pl_node_facts(node)->node && stats.applied_entry == stats.last_entry))
+            return;
+        nanosleep(&(struct timespec){ .tv_nsec = ELECTION_STEP_MS * PL_MS_NS }, NULL);
+    }
+}
+
 static void run_reload(struct pl_attachment_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, job);
@@ -72,6 +92,7 @@ static void run_reload(struct pl_attachment_job *job)
     if (rc == 0)
         rc = pl_scripts_load(&reload->scripts, node, pl_operation_why(&reload->op));
     if (rc == 0) {
+        wait_for_election(node);
         pl_driver_run(node->driver, &reload->switching);
     } else {
         pl_operation_fail(&reload->op, rc, NULL);

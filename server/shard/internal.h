@@ -84,8 +84,8 @@ struct pl_shard {
     bool member;                 /* of a cluster */
     bool leads;                  /* judges writes, and does what time brings */
     uint64_t lead_term;
-    uint64_t declined_term, declined_ns; /* when it was last elected, and lacked the modules */
-    uint32_t heir;                       /* which voter the lead was offered to last: see pl_shard_leave() */
+    uint64_t declined_term, decline_ns; /* it was elected and lacked the modules: from when it hands over */
+    uint32_t heir;                      /* which voter the lead was offered to last: see pl_shard_leave() */
     uint64_t applied_entry;
     struct pl_batch *received; /* where entries of the log are unpacked */
     bool catalog_stale;        /* it is not what is applied */

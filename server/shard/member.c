@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/internal.h"
 
+#include "base/deadline.h"
 #include "partition/change.h"
 
 #include <stdlib.h>
@@ -19,7 +20,8 @@
  */
 enum {
     FATE_MS = 3000,
-    DECLINE_PAUSE_MS = 500,
+    DECLINE_PAUSE_MS = 300,
+    DECLINE_AGAIN_MS = 3000,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
     CATCH_UP_FACTOR_MAX = 2, /* times the journal bytes between two checkpoints */
 };
@@ -160,16 +162,19 @@ void pl_shard_take_lead(struct pl_shard *shard)
     shard->background_pending = true;
 }
 
-/* When the lead comes back at once, the others lack the modules too: it must not go round as fast as it can. */
+/* When the lead comes back soon, the others lack the modules too. Then each keeps it for a moment, in which it takes a RELOAD. */
 static void decline_lead(struct pl_shard *shard, uint64_t term)
 {
     uint64_t now = pl_shard_now_ns(shard);
 
-    if (term != shard->declined_term && !pl_shard_passed_ms(now, shard->declined_ns, DECLINE_PAUSE_MS))
-        return;
-    shard->declined_term = term;
-    shard->declined_ns = now;
-    pl_shard_leave(shard);
+    if (term != shard->declined_term) {
+        bool again = shard->declined_term != 0 && now < shard->decline_ns + DECLINE_AGAIN_MS * PL_MS_NS;
+
+        shard->declined_term = term;
+        shard->decline_ns = again ? now + DECLINE_PAUSE_MS * PL_MS_NS : now;
+    }
+    if (now >= shard->decline_ns)
+        pl_shard_leave(shard);
 }
 
 /* Until it leads, each event tries again. */

@@ -1,0 +1,124 @@
+--- A cluster has one set of Lua modules, whatever files its nodes have.
+local cluster = require "cluster"
+local server = require "server"
+local trio = require "trio"
+
+local must, says = trio.must, cluster.says
+
+--- Modules whose before_write and trigger both sign with `version`.
+---@param version string
+---@param prologue string?
+---@return table<string, string>
+local function modules(version, prologue)
+  return {
+    seen = 'return { table = "Seen", partition_key = "P:N" }',
+    things = ([[%s
+      local version = %q
+      return {
+        table = "Things", partition_key = "P:N", stream = "keys_only",
+        before_write = function(_, new) return { P = new.P, By = version } end,
+        triggers = { see = { run = function(records, db)
+          for _, r in ipairs(records) do db:put("Seen", { P = r.keys.P, By = version }) end
+        end } },
+      }]]):format(prologue or "", version),
+  }
+end
+
+local HUNGRY = 'local _ = ("x"):rep(4 << 20)' -- more than SMALL allows
+local SMALL = { "--script-memory-mb", "2" }
+local written = 0
+
+---@param version string
+local function is_in_force(version)
+  written = written + 1
+  local key = ('{"P":%d}'):format(written)
+  must("PUT Things " .. key)
+  assert.are.equal(version, must("GET Things " .. key .. " CONSISTENT").By)
+  assert.are.equal(version, trio.await("the trigger", function() return (must("GET Seen " .. key)) end).By)
+end
+
+---@param name string
+---@param words string[]?
+local function restart(name, words)
+  cluster.stop(name)
+  trio.start(name, words)
+end
+
+describe("the Lua modules of a cluster", function()
+  after_each(cluster.close)
+
+  it("are the founder's, until RELOAD on a follower brings others #threads", function()
+    trio.open(modules "first")
+    cluster.stop "n1"
+    is_in_force "first"
+    trio.start "n1"
+    trio.write_modules("n1", modules "second")
+    must("RELOAD", "n1")
+    is_in_force "second"
+    trio.fail_over "stop"
+    is_in_force "second"
+  end)
+
+  it("stay when a node starts with other files or with wrong ones, and at SIGHUP", function()
+    local nodes = trio.open(modules "first")
+    for _, name in ipairs(trio.names) do cluster.kill(name) end
+    for name, files in pairs { n1 = modules "other", n2 = modules "other", n3 = { things = "return {" } } do
+      trio.start(name, { "--scripts", trio.write_modules(name, files) })
+    end
+    cluster.wait_for("n1", "its files differ from them; RELOAD on this node makes these files the cluster's")
+    cluster.wait_for("n3", "n3-scripts: things.lua:1:")
+    for name, node in pairs(nodes) do
+      server.execute("kill -HUP " .. node.pid)
+      cluster.wait_for(name, "kept the cluster's Lua modules: SIGHUP does not change them")
+    end
+    is_in_force "first"
+  end)
+
+  it("stay when RELOAD is refused, and the node that was asked says why", function()
+    trio.open(modules "first")
+    says(trio.ask("RELOAD", "n2").error, "ask a node that was started with --scripts")
+    for _ = 1, 2 do -- as the leader, then as a follower
+      trio.write_modules("n1", modules("wrong", "error 'not today'"))
+      says(trio.ask("RELOAD", "n1").error, "things.lua:1: not today")
+      trio.write_modules("n1", { things = 'return { table = "Things", partition_key = "Other:S" }' })
+      says(trio.ask("RELOAD", "n1").error, "has items under other keys")
+      is_in_force "first"
+      restart "n1"
+    end
+  end)
+
+  it("may have 8 MiB, in a copy and in a RELOAD", function()
+    local function large(version, count)
+      local files = modules(version)
+      for i = 1, count do
+        files["t" .. i] = ('return { table = "Table%d", partition_key = "P:S" } -- '):format(i) .. ("x"):rep(260000)
+      end
+      return files
+    end
+    trio.open(large("first", 32))
+    restart "n1"
+    is_in_force "first"
+    trio.write_modules("n1", large("second", 32))
+    must("RELOAD", "n1")
+    trio.write_modules("n1", large("third", 33))
+    says(trio.ask("RELOAD", "n1").error, "a cluster takes at most 8388608")
+    is_in_force "second"
+  end)
+
+  it("keep a node that cannot load them from leading, and are replaced though no node can", function()
+    trio.open(modules("hungry", HUNGRY))
+    restart("n3", SMALL)
+    cluster.wait_for("n3", "this node does not lead: it cannot load the cluster's Lua modules: things.lua")
+    cluster.wait_for_list("n3[^\n]*cannot load the Lua modules", false)
+    for _, how in ipairs { "kill", "stop", "stop" } do
+      trio.fail_over(how)
+      is_in_force "hungry"
+    end
+    trio.await("n3 to follow", function() return (must(('GET Things {"P":%d}'):format(written), "n3")) end)
+    restart("n2", SMALL)
+    restart("n1", { "--scripts", trio.write_modules("n1", modules "modest"), table.unpack(SMALL) })
+    must("RELOAD", "n1")
+    cluster.stop "n1"
+    is_in_force "modest"
+  end)
+end)
