@@ -601,6 +601,8 @@ void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consen
         go_on_leading(c);
     else if (now_ns >= c->due_ns && c->vote_stored && pl_election_may_stand(c))
         pl_election_stand(c, true, false);
+    else if (now_ns >= c->due_ns && !c->copying) /* a copy goes on asking it for pages */
+        c->leader = 0; /* or a node without a vote would name a dead leader for ever */
 }
 
 void pl_consensus_receive(struct pl_consensus *c, uint64_t now_ns, const struct pl_consensus_message *message,

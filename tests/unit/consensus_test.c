@@ -81,6 +81,22 @@ static void a_member_that_lacks_what_it_has_answered_for_is_named(void)
     pl_consensus_free(c);
 }
 
+static void a_node_without_a_vote_gives_up_a_silent_leader(void)
+{
+    struct pl_consensus *c = open_at(0, 1, 0);
+    struct pl_consensus_message beat = { .kind = PL_CONSENSUS_APPEND, .from = 2, .to = 1, .term = 1 };
+    struct pl_consensus_step step;
+
+    pl_consensus_receive(c, 100 * MS, &beat, &step);
+    pl_consensus_tick(c, 399 * MS, &step);
+    CHECK(pl_consensus_leader(c) == 2);
+    pl_consensus_tick(c, 700 * MS, &step);
+    CHECK(pl_consensus_leader(c) == 0 && step.message_count == 0);
+    pl_consensus_receive(c, 710 * MS, &beat, &step);
+    CHECK(pl_consensus_leader(c) == 2);
+    pl_consensus_free(c);
+}
+
 /* Before its restart it may have granted a lease to the leader. */
 static void a_node_that_has_just_started_votes_for_nobody(void)
 {
@@ -512,6 +528,7 @@ static void a_follower_without_memory_answers_for_nothing(void)
 
 int main(void)
 {
+    RUN(a_node_without_a_vote_gives_up_a_silent_leader);
     RUN(a_node_that_has_just_started_votes_for_nobody);
     RUN(a_voter_that_is_leaving_stands_until_that_is_committed);
     RUN(a_learner_with_the_newest_log_stands_when_it_is_in_the_way);
