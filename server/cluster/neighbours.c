@@ -286,15 +286,6 @@ static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_st
         }
 }
 
-/* A leader knows to the entry what was answered for, while marks are a moment old. The raised mark goes to all others. */
-static void note_forgetful(struct pl_roster *roster)
-{
-    struct pl_roster_node *node = pl_roster_find_or_add(roster, roster->standing.forgetful);
-
-    if (node != NULL && node->connected && node->mark.entry <= node->start_entry)
-        node->mark = (struct pl_mark){ .entry = node->start_entry + 1 };
-}
-
 /* ---- the tick: what follows from it ----------------------------------------------------------------- */
 
 /* What finds no memory is said with the next tick. */
@@ -407,7 +398,6 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pthread_mutex_lock(&neighbours->lock);
     note_links(neighbours, links, count);
     pl_roster_set_standing(&neighbours->roster, &standing);
-    note_forgetful(&neighbours->roster);
     verdict = compare_clocks(neighbours);
     roster = neighbours->roster;
     pthread_mutex_unlock(&neighbours->lock);

@@ -8,9 +8,10 @@
 /**
  * Keeps the roster current, and acts on it:
  *
- *     HELLO, STATUS of others ─┐           ┌▸ who may connect        ┌▸ clocks.h   the engine's time
- *                              ├▸ roster ──┼▸ who is taken in ───────┼▸ report.h   NODES, RING, the log
- *     the engine's standing ───┘           └▸ DIR/neighbours         └▸ command.h  NODE LEAD, NODE REMOVE
+ *                                         ┌▸ who may connect, who is taken in, DIR/neighbours
+ *     HELLO, STATUS of others ─┐          ├▸ clocks.h    the engine's time
+ *                              ├▸ roster ─┼▸ report.h    NODES, RING, the log
+ *     the engine's standing ───┘          └▸ command.h   NODE LEAD, NODE REMOVE
  *
  * Called on the main thread, unless a function says otherwise.
  */

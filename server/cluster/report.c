@@ -88,17 +88,17 @@ void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
 {
     const struct pl_node_standing *standing = &roster->standing;
 
-    if (!standing->whole && standing->leader == 0) {
+    if (standing->members.voter_count == 0) {
         add_waiting(roster, out);
+    } else if (standing->leader == 0) {
+        pl_buf_append_format(out, "nobody leads");
     } else if (!standing->whole) {
         add_copying(roster, out);
     } else if (standing->leader == roster->each[0].node) {
         pl_buf_append_format(out, "leads");
         add_left_out(roster, out);
-    } else if (standing->leader != 0) {
-        pl_buf_append_format(out, "follows %s", leader_name(roster));
     } else {
-        pl_buf_append_format(out, "nobody leads");
+        pl_buf_append_format(out, "follows %s", leader_name(roster));
     }
     if (missing_after(roster, "") != NULL)
         pl_buf_append_format(out, "; ");

@@ -43,6 +43,15 @@ static void follow_members(struct pl_roster *roster, const struct pl_members *me
         pl_roster_find_or_add(roster, members->learners[i]);
 }
 
+/* A leader knows to the entry what was answered for, while marks are a moment old. The raised mark goes to all others. */
+static void note_forgetful(struct pl_roster *roster)
+{
+    struct pl_roster_node *node = pl_roster_find_or_add(roster, roster->standing.forgetful);
+
+    if (node != NULL && node->connected && node->mark.entry <= node->start_entry)
+        node->mark = (struct pl_mark){ .entry = node->start_entry + 1 };
+}
+
 void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_standing *standing)
 {
     struct pl_roster_node *self = &roster->each[0];
@@ -56,6 +65,7 @@ void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_stand
                                        .behind_ms = standing->behind_ms,
                                        .disk_free_bytes = standing->disk_free_bytes,
                                        .copying = standing->copying };
+    note_forgetful(roster);
     if (standing->members.voter_count > 0)
         follow_members(roster, &standing->members);
 }

@@ -10,15 +10,15 @@
 /**
  * What the files of the node share. No other file includes this.
  *
- *     node.c     opening, closing, what the shard tells
- *     reload.c   the Lua modules, read anew
- *     check.c    everything stored, compared
- *     stats.c    STATS
- *     modules.c  tables whose modules are not there
- *     member.c   being a member of a cluster
+ *     node.c        opening, closing, what the shard tells
+ *     reload.c      the Lua modules, read anew
+ *     check.c       everything stored, compared
+ *     stats.c       STATS
+ *     modules.c     tables whose modules are not there
+ *     member.c      being a member of a cluster
  *     membership.c  who is taken in, gets a vote, or is removed
- *     command.c  NODE LEAD and NODE REMOVE
- *     copies.c   the state, copied to and from other members
+ *     command.c     NODE LEAD and NODE REMOVE
+ *     copies.c      the state, copied to and from other members
  */
 struct pl_node {
     struct pl_node_options options;

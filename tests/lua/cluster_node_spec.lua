@@ -69,13 +69,17 @@ describe("perilune node #threads", function()
     assert.are.equal(0, select(2, nodes.n1:shell("--file", folder .. "/puts")))
     start("n2", { "--join", nodes.n1.peer })
     start("n3", { "--join", nodes.n1.peer, "--copy-bytes-per-second", "65536" })
-    cluster.wait_for_list("n2 +follower +up .*n3 +follower +copying", false)
+    cluster.wait_for_list("n2 +follower +up .*n3 +follower +copying +[%d.]+ MB from n1: %d+ %%, %d+ s left", false)
+    cluster.wait_for("n3", " MB from n1: ")
     assert.are.equal(1, cluster.ask("n1", "STATS").copies_under_way)
     command("n1", "lead", "n2", "n2 cannot lead, because it has no vote")
     command("n1", "lead", "n3", "n3 cannot lead, because it has not copied all data yet")
     command("n1", "remove", "n1", "n1 has the only vote")
     for _, name in ipairs { "n2", "n3" } do command("n1", "remove", name) end
     for _, name in ipairs { "n2", "n3" } do assert.are.equal(78, cluster.wait_for_end(name)) end
+    local said, code = server.run("check", folder .. "/n3")
+    says(said, '"member":{"node":"n3","whole":false')
+    assert.are.equal(0, code)
     assert.are.same({ partitions = 64, nodes = { "n1" }, replicas = 1, voters = { "n1" }, leader = "n1" },
       cluster.ask("n1", "RING"))
   end)

@@ -90,6 +90,8 @@ describe("a cluster keeps out", function()
     stop "n2"
     server.execute(("cp -r %s/n2 %s/copy"):format(folder, folder))
     start "n2"
+    goes_on()
+    cluster.wait_for_items("n2", puts) -- it is connected
     start "copy"
     for _, name in ipairs { "n1", "copy" } do
       wait_for(name, "the data directory of n2 is a copy of one that is connected already: start it with an empty one")

@@ -189,6 +189,22 @@ describe("a cluster", function()
     wait_for("n2", "follows n1")
   end)
 
+  it("comes back by itself when all were killed at once, and one node alone answers eventual reads", function()
+    cluster.start_three()
+    for i = 1, 3 do must(('PUT Things {"P":"%d"}'):format(i)) end
+    wait_for_items("n2", 3)
+    server.execute(("kill -KILL %d %d %d"):format(nodes.n1.pid, nodes.n2.pid, nodes.n3.pid))
+    for name in pairs(nodes) do cluster.wait_for_end(name) end
+    assert.is_truthy(table.concat(start("n2").lines):find "looks for n[13], n[13]")
+    wait_for("n2", "nobody leads; n1, n3 are missing")
+    wait_for_list "3 nodes: nothing is written until n1 or n3 is back."
+    cluster.wait_until("n2 reads", function() return nodes.n2:shell("-c", 'GET Things {"P":"1"}') == '{"P":"1"}\n' end)
+    assert.is_false(cluster.ask("n2", "STATS").has_leader)
+    start "n3"
+    says(select(2, must "COUNT Things CONSISTENT"), '"count":3')
+    must 'PUT Things {"P":"4"}'
+  end)
+
   it("of three loses nothing that was acknowledged when its leader is killed", function()
     local count = 0
     local function put(times)

@@ -64,6 +64,21 @@ static void a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restar
     pl_buf_deinit(&text);
 }
 
+static void what_only_the_leader_has_noticed_reaches_the_others(void)
+{
+    struct pl_roster n1 = roster_of(1, three), n2 = roster_of(2, three), n3 = roster_of(3, three);
+    struct pl_node_standing standing = n1.standing;
+
+    tell(&n2, &n1);
+    pl_roster_find_or_add(&n1, 2)->start_entry = 103;
+    CHECK(pl_roster_judge(&n1, 2, 7, 103) == PL_NOT_EXCLUDED);
+    standing.forgetful = 2;
+    pl_roster_set_standing(&n1, &standing);
+    tell(&n1, &n3);
+    tell(&n2, &n3);
+    CHECK(pl_roster_judge(&n3, 2, 7, 103) == PL_EXCLUDED_FORGETFUL);
+}
+
 static void lines_without_marks_are_read_and_damaged_ones_passed_over(void)
 {
     struct pl_roster roster = roster_of(1, three);
@@ -229,6 +244,7 @@ static void a_single_voter_waits_a_while_for_the_clocks_of_its_followers(void)
 int main(void)
 {
     RUN(a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restart);
+    RUN(what_only_the_leader_has_noticed_reaches_the_others);
     RUN(lines_without_marks_are_read_and_damaged_ones_passed_over);
     RUN(the_last_that_were_removed_travel_with_the_members);
     RUN(a_third_node_is_up_when_all_three_vote);
