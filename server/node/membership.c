@@ -128,6 +128,9 @@ static void heed_others(struct pl_shard *shard, struct pl_driver_job *job)
     struct others *others = pl_container_of(job, struct others, job);
     struct pl_members members = pl_shard_members(shard);
 
+    for (uint32_t i = 0; i < members.voter_count; i++)
+        if (!is_connected(others, members.voters[i]))
+            pl_shard_forget_follower(shard, members.voters[i]);
     pl_role_set_isolated(pl_node_role(others->node),
                          is_isolated(others, &members, pl_shard_role(shard).leader));
     if (pl_shard_stats(shard).leads && members.old_voter_count == 0 &&

@@ -73,6 +73,13 @@ void pl_followers_hear(struct pl_followers *followers, uint64_t now_ns,
     follower->report = *report;
 }
 
+void pl_followers_forget(struct pl_followers *followers, uint16_t node)
+{
+    for (uint32_t i = 0; i < PL_CONSENSUS_PEERS_MAX; i++)
+        if (followers->each[i].report.node == node)
+            followers->each[i] = (struct pl_follower){ 0 };
+}
+
 static uint64_t greatest_lag(const struct pl_followers *followers, uint64_t now_ns, uint64_t end)
 {
     uint64_t greatest = 0;

@@ -13,7 +13,7 @@
  *     lag, MiB          up to 16    16    20    24   ...   44   48 and more
  *     writes, MiB/s     any        512   256   128   ...    4    2
  *
- * Writes never stop for a follower. One that has stored nothing for 5 s is not waited for. When it is back, the lag
+ * Writes never stop for a follower. One that is gone, or has stored nothing for 5 s, is not waited for. When it is back, the lag
  * that it has by then is excused, and the excuse shrinks by a quarter of its progress: so it catches up under any load.
  *
  * Positions are those of the leader's journal, and `end` is where that ends. Zeroes are a leader that has heard nobody.
@@ -39,6 +39,9 @@ struct pl_followers {
 
 void pl_followers_hear(struct pl_followers *followers, uint64_t now_ns,
                        const struct pl_follower_report *report, uint64_t end);
+
+/** Its link is gone: it is not waited for until it is heard again. */
+void pl_followers_forget(struct pl_followers *followers, uint16_t node);
 
 /** Move the limit. Every 10 ms or so. */
 void pl_followers_tick(struct pl_followers *followers, uint64_t now_ns, uint64_t end);

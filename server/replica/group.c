@@ -298,6 +298,11 @@ bool pl_group_is_throttled(const struct pl_group *group)
     return pl_followers_throttle(&group->followers, pl_journal_end(group->journal));
 }
 
+void pl_group_forget_follower(struct pl_group *group, uint16_t node)
+{
+    pl_followers_forget(&group->followers, node);
+}
+
 static bool is_majority(const struct pl_group *group, uint32_t voters)
 {
     return 2 * voters > newest_members(group)->voter_count;

@@ -107,6 +107,8 @@ void pl_group_set_full(struct pl_group *group, bool full);
 
 /** A leader's: a member lags so far that the next write must wait for a later tick (followers.h). */
 bool pl_group_is_throttled(const struct pl_group *group);
+/** See pl_followers_forget(). */
+void pl_group_forget_follower(struct pl_group *group, uint16_t node);
 
 /** A leader's: for want of room, no majority could keep more data. */
 bool pl_group_majority_is_full(const struct pl_group *group, uint64_t now_ns);

@@ -448,6 +448,11 @@ bool pl_shard_is_whole(const struct pl_shard *shard, uint16_t node)
     return pl_group_is_whole(shard->group, node);
 }
 
+void pl_shard_forget_follower(struct pl_shard *shard, uint16_t node)
+{
+    pl_group_forget_follower(shard->group, node);
+}
+
 struct pl_members pl_shard_members(const struct pl_shard *shard)
 {
     return pl_group_head_at(shard->group, shard->applied_entry).members;

@@ -184,6 +184,9 @@ struct pl_group_message *pl_shard_take_messages(struct pl_shard *shard);
 /** A leader's: this member has all of the state. Others must get no vote: they could not go on without this node. */
 bool pl_shard_is_whole(const struct pl_shard *shard, uint16_t node);
 
+/** There is no link to this member: writes are not throttled for it. */
+void pl_shard_forget_follower(struct pl_shard *shard, uint16_t node);
+
 /** As of what is applied. A change may be under way. */
 struct pl_members pl_shard_members(const struct pl_shard *shard);
 

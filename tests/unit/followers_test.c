@@ -89,8 +89,8 @@ static void a_voter_that_was_gone_catches_up_while_writes_go_on(void)
 
     run(&pair, 1);
     pair.silent = true;
-    run(&pair, 5);
-    CHECK(run(&pair, 1) == OFFERED_MIB);
+    pl_followers_forget(&pair.followers, pair.report.node);
+    CHECK(run(&pair, 2) == OFFERED_MIB);
     pair.silent = false;
     for (int i = 0; i < 25; i++)
         CHECK(run(&pair, 1) >= 70);
