@@ -15,6 +15,10 @@ target_include_directories(served PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 add_library(recorded STATIC recorder.c wire.c)
 target_link_libraries(recorded PUBLIC consistency served Threads::Threads)
 
+add_library(bank STATIC bank.c)
+target_include_directories(bank PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_link_libraries(bank PUBLIC served)
+
 add_executable(linearizable_test linearizable_test.c lives.c)
 target_link_libraries(linearizable_test PRIVATE recorded)
 foreach(what items transactions)
@@ -28,6 +32,7 @@ foreach(test bank_test whole_test replay_test)
   target_link_libraries(${test} PRIVATE served Threads::Threads)
   add_test(NAME consistency/${test} COMMAND ${test} $<TARGET_FILE:perilune>)
 endforeach()
+target_link_libraries(bank_test PRIVATE bank)
 
 # The server with a planted fault, which the histories or the sums must show (see tests/mutants.md).
 get_target_property(server_sources perilune SOURCES)

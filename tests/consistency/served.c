@@ -25,7 +25,11 @@ static const char ready_words[] = "line protocol  127.0.0.1:";
 
 bool served_init(struct served *served, const char *program)
 {
-    *served = (struct served){ .program = program, .home = "/tmp/perilune-served-XXXXXX" };
+    const char *scratch = getenv("PL_SCRATCH");
+
+    *served = (struct served){ .program = program };
+    snprintf(served->home, sizeof served->home, "%s/perilune-served-XXXXXX",
+             scratch != NULL ? scratch : "/tmp");
     if (mkdtemp(served->home) == NULL)
         return false;
     served_put_data(served, "data");
