@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "caller.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { PAUSE_MS = 10, ROUNDS_MAX = 6000 };
+enum { PAUSE_MS = 10, ROUNDS_MAX = 6000, ORDER_PATIENCE_MS = 30000 };
+
+static const char refusal[] = "ERR NotLeaderException ";
 
 uint64_t caller_now_ns(void)
 {
@@ -30,6 +33,20 @@ void caller_lose(struct caller *caller)
     caller->node = (caller->node + 1) % TRIO_NODES;
 }
 
+bool caller_node_stayed_up(const struct caller *caller)
+{
+    return caller->up != 0 && caller->up == atomic_load(&caller->trio->nodes[caller->node].up);
+}
+
+void caller_go_to(struct caller *caller, int node)
+{
+    if (atomic_load(&caller->trio->nodes[node].up) == 0 ||
+        (caller->node == node && caller_node_stayed_up(caller)))
+        return;
+    link_close(&caller->link);
+    caller->node = node;
+}
+
 static bool goes_on(const struct caller *caller)
 {
     return caller->gives_up == NULL || !atomic_load(caller->gives_up);
@@ -38,6 +55,7 @@ static bool goes_on(const struct caller *caller)
 bool caller_connect(struct caller *caller)
 {
     for (int i = 0; caller->link.fd < 0 && goes_on(caller) && i < ROUNDS_MAX; i++) {
+        caller->up = atomic_load(&caller->trio->nodes[caller->node].up);
         if (link_open(&caller->link, caller->trio->nodes[caller->node].served.listen)) {
             link_be_patient(&caller->link, caller->patience_ms);
             return true;
@@ -58,12 +76,16 @@ static int node_at(const struct trio *trio, const char *address)
     return -1;
 }
 
+bool caller_finds_no_leader(const char *reply)
+{
+    return strncmp(reply, refusal, sizeof refusal - 1) == 0;
+}
+
 bool caller_is_sent_on(struct caller *caller, const char *reply)
 {
-    static const char refusal[] = "ERR NotLeaderException ";
     int leader;
 
-    if (strncmp(reply, refusal, sizeof refusal - 1) != 0)
+    if (!caller_finds_no_leader(reply))
         return false;
     leader = reply[sizeof refusal - 1] == '-' ? -1 : node_at(caller->trio, reply + sizeof refusal - 1);
     if (leader == -1 || leader == caller->node)
@@ -79,18 +101,26 @@ bool caller_is_unsure(const char *reply)
     return strncmp(reply, "ERR ", 4) == 0 && strstr(reply, "may or may not have happened") != NULL;
 }
 
-const char *caller_ask(struct caller *caller, const char *line)
+const char *caller_ask_once(struct caller *caller, const char *line)
 {
+    if (!caller_connect(caller))
+        return NULL;
+    caller->asked_ns = caller_now_ns();
+    return link_ask(&caller->link, line);
+}
+
+bool caller_order(const struct trio *trio, const char *line)
+{
+    struct caller caller = { 0 };
     const char *reply;
 
-    do {
-        if (!caller_connect(caller))
-            return NULL;
-        caller->asked_ns = caller_now_ns();
-        reply = link_ask(&caller->link, line);
-    } while (reply != NULL && caller_is_sent_on(caller, reply));
-    if (reply != NULL && !caller_is_unsure(reply))
-        return reply;
-    caller_lose(caller);
-    return NULL;
+    caller_init(&caller, trio, ORDER_PATIENCE_MS);
+    do
+        reply = caller_ask_once(&caller, line);
+    while (reply != NULL && caller_is_sent_on(&caller, reply));
+    link_close(&caller.link);
+    if (reply != NULL && strncmp(reply, "OK", 2) == 0)
+        return true;
+    fprintf(stderr, "%s%s\n", line, reply != NULL ? reply : "no answer");
+    return false;
 }

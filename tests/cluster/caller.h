@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 
 /**
- * A client that finds the node that leads: it follows the refusals (`NotLeaderException ADDRESS leads`), or tries the next
+ * A client that finds a node that answers: it follows refusals (`NotLeaderException ADDRESS leads`), or tries the next
  * node. Each thread has its own.
  */
 struct caller {
@@ -15,6 +15,7 @@ struct caller {
     unsigned patience_ms;        /* with an answer */
     const atomic_bool *gives_up; /* set when nobody waits for it any more; may be NULL */
     int node;                    /* that it is connected to, or tries next */
+    int up;                      /* of that node, when the connection was made */
     uint64_t asked_ns;           /* when it last sent anything, by the monotonic clock */
     struct link link;
 };
@@ -24,20 +25,29 @@ void caller_init(struct caller *caller, const struct trio *trio, unsigned patien
 /** Have a connection. False when it gives up, or no node took one for long. */
 bool caller_connect(struct caller *caller);
 
+/** If that node is up, the next request goes there. */
+void caller_go_to(struct caller *caller, int node);
+
+/** Its node has been up ever since the connection was made. */
+bool caller_node_stayed_up(const struct caller *caller);
+
 /** A connection that is lost: the next one is to another node. */
 void caller_lose(struct caller *caller);
 
-/** True when `reply` says that this node did nothing because it does not lead: then the next connection is to the one that does. */
+/** True when `reply` says that nothing was done for want of a leader. */
+bool caller_finds_no_leader(const char *reply);
+
+/** The same, and then the next connection is to the leader that it names, or to the next node. */
 bool caller_is_sent_on(struct caller *caller, const char *reply);
 
 /** True when `reply` says that nobody knows whether it was done. */
 bool caller_is_unsure(const char *reply);
 
-/**
- * Ask until a node does it, or refuses for another reason. NULL: the connection was lost with it, or the node is not sure; so
- * it may have been done, or may still be.
- */
-const char *caller_ask(struct caller *caller, const char *line);
+/** The first line of the reply. NULL: there was no connection, or it was lost; so it may have been done, or may still be. */
+const char *caller_ask_once(struct caller *caller, const char *line);
+
+/** Have one request done, on a connection of its own. False, with the reply on stderr: it was not. */
+bool caller_order(const struct trio *trio, const char *line);
 
 uint64_t caller_now_ns(void);
 

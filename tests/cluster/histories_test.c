@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "caller.h"
+#include "customers.h"
 #include "judge.h"
 #include "recorder.h"
 #include "search.h"
@@ -11,8 +11,9 @@
 #include <unistd.h>
 
 /*
- * Clients at a few items of three real nodes, which are killed, stopped, paused, cut off from each other and given wrong
- * clocks: whatever the clients are told has an order that explains it, and has none with a falsehood in it.
+ * Clients on each of three real nodes share a few items. The nodes are killed, stopped, paused, cut off from each other, given
+ * the lead and wrong clocks: whatever the clients are told has an order that explains it, and has none with a falsehood in it.
+ * Beside the transactions, the banks keep their sums.
  *
  *     histories_test PERILUNE SURROUNDINGS [items | transactions] [refuses]
  *
@@ -21,7 +22,7 @@
  * wrong at most. PL_HISTORIES and PL_SEED make it longer and other; PL_KEEP keeps the data of a run that failed.
  */
 enum {
-    HISTORIES = 100, /* of both kinds together */
+    HISTORIES = 200, /* of both kinds together */
     MUTANT_HISTORIES_MAX = 400,
     TOGETHER = 4, /* histories that are recorded at the same time, and so meet the same faults */
     CALLS = 22,
@@ -32,7 +33,7 @@ enum {
     IMPATIENT_MS = 250, /* meanwhile asks the next leader */
     ANSWER_WAIT_S = 60,
     CLOCK_ONE_IN = 3,
-    CLOCK_MS = 240000, /* a token is good for ten minutes, by the clocks of two nodes */
+    CLOCK_MS = 86400000,
 };
 
 /* Eight clients and their history. */
@@ -46,6 +47,7 @@ static const char *program, *library;
 static struct trio trio;
 static struct world world;
 static struct party parties[TOGETHER];
+static struct customers customers;
 static atomic_bool is_lost; /* nobody answers any more */
 static size_t history_count = HISTORIES;
 static uint64_t seed, clock_ms = CLOCK_MS;
@@ -81,6 +83,7 @@ static const struct recorder_servers servers = { .connect = connect_client, .los
 #define FAULT_MAP(X)                                                                                         \
     X(KILLED, "killed")                                                                                      \
     X(STOPPED, "stopped")                                                                                    \
+    X(RELIEVED, "handing over")                                                                              \
     X(PAUSED, "paused")                                                                                      \
     X(ALONE, "cut off")                                                                                      \
     X(MUTE, "not heard")                                                                                     \
@@ -117,14 +120,14 @@ static void cut_from_all(int node, bool says, bool hears)
 
 static void strike(enum fault fault, int node)
 {
-    struct served *served = &trio.nodes[node].served;
-
     if (fault == FAULT_KILLED)
-        served_kill(served);
+        trio_kill(&trio, node);
     else if (fault == FAULT_STOPPED)
-        CHECK(served_stop(served) == 0);
+        CHECK(trio_stop_node(&trio, node));
+    else if (fault == FAULT_RELIEVED)
+        CHECK(trio_give_lead(&trio, (node + 1) % TRIO_NODES));
     else if (fault == FAULT_PAUSED)
-        kill(served->pid, SIGSTOP);
+        kill(trio.nodes[node].served.pid, SIGSTOP);
     else if (fault == FAULT_PARTED)
         cut(node, (node + 1) % TRIO_NODES, false, false);
     else
@@ -141,6 +144,7 @@ static void mend(enum fault fault, int node)
         cut_from_all(node, true, true);
 }
 
+/* One at a time: when most clocks are wrong, no node can tell. */
 static void set_a_clock(void)
 {
     int64_t ahead_ms = (int64_t)(test_random(&seed) % (2 * clock_ms)) - (int64_t)clock_ms;
@@ -193,14 +197,20 @@ static bool record(bool transactions)
     size_t before = test_random(&seed) % (CALLS * HISTORY_CLIENTS_MAX / 4);
     bool recorded = true;
 
-    for (int i = 0; i < TOGETHER; i++)
+    CHECK(trio_await(&trio, 3));
+    for (int i = 0; i < TOGETHER; i++) {
+        for (int j = 0; j < HISTORY_CLIENTS_MAX; j++)
+            caller_go_to(&parties[i].callers[j], (i + j) % TRIO_NODES);
         recorder_begin(&parties[i].recorder, &plan, CALLS);
+    }
     if (recorder_await(&parties[0].recorder, before))
         let_something_happen();
     alarm(ANSWER_WAIT_S);
     for (int i = 0; i < TOGETHER; i++)
         recorded = recorder_end(&parties[i].recorder, &parties[i].history) && recorded;
     alarm(0);
+    for (int node = 0; node < TRIO_NODES; node++)
+        world_set_clock(&world, node, 0);
     return recorded && !atomic_load(&is_lost);
 }
 
@@ -236,19 +246,16 @@ static void invite(struct party *party, unsigned first)
 
 static void begin(void)
 {
-    const char *reply;
-
     memset(fault_counts, 0, sizeof fault_counts);
     jumps = 0;
     atomic_store(&is_lost, false);
     for (unsigned i = 0; i < TOGETHER; i++)
         invite(&parties[i], i * 1000000);
     CHECK(trio_init(&trio, program, NULL));
-    CHECK(world_open(&world, &trio, library));
+    CHECK(world_open(&world, &trio, library) && world_lay_cables(&world, &trio));
     CHECK(trio_found(&trio, 3));
     CHECK_MSG(cables_are_used(world.cables), "%s has no effect", library);
-    reply = caller_ask(&parties[0].callers[0], wire_create);
-    CHECK_MSG(reply != NULL && strncmp(reply, "OK", 2) == 0, "%s", reply);
+    CHECK(caller_order(&trio, wire_create));
 }
 
 static void end(void)
@@ -262,7 +269,6 @@ static void check_histories(bool transactions)
 {
     struct tally tally = { 0 };
 
-    begin();
     while (tally.histories < history_count / 2) {
         if (!record(transactions)) {
             tell_strange();
@@ -279,17 +285,26 @@ static void check_histories(bool transactions)
         }
     }
     tell_tally(&tally);
-    end();
 }
 
 static void single_items_are_linearizable_whatever_happens_to_nodes(void)
 {
+    begin();
     check_histories(false);
+    end();
 }
 
 static void transactions_are_strictly_serializable_whatever_happens_to_nodes(void)
 {
+    const struct bank_books *books = &customers.books;
+
+    begin();
+    CHECK(customers_start(&customers, &trio, test_random(&seed)));
     check_histories(true);
+    customers_stop(&customers);
+    printf("banks: %lu moves, %lu sums read, %lu wrong\n", books->moves, books->reads, books->wrong);
+    CHECK(books->wrong == 0 && books->moves > 0 && books->reads > 0);
+    end();
 }
 
 static void find_a_planted_fault(bool transactions)
@@ -326,6 +341,7 @@ static void try(const char *name, void (*test)(void))
     int failed = test_fail_count;
 
     test_run(name, test);
+    customers_stop(&customers);
     atomic_store(&is_lost, true);
     for (int i = 0; i < TOGETHER; i++) {
         (void)recorder_end(&parties[i].recorder, &parties[i].history);

@@ -2,12 +2,14 @@
 #include "surroundings.h"
 
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,9 +17,14 @@
 
 EXPORTED int clock_gettime(clockid_t clock, struct timespec *out);
 EXPORTED int connect(int fd, const struct sockaddr *address, socklen_t len);
+EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
+EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
+EXPORTED int fdatasync(int fd);
+EXPORTED int fsync(int fd);
 
 /* Before main(): nothing needs them earlier. */
 static const struct surroundings *around;
+static int (*read_clock)(clockid_t clock, struct timespec *out);
 
 __attribute__((constructor)) static void look_around(void)
 {
@@ -29,11 +36,12 @@ __attribute__((constructor)) static void look_around(void)
         abort();
     close(fd);
     around = mapped;
+    *(void **)&read_clock = dlsym(RTLD_NEXT, "clock_gettime");
 }
 
 int clock_gettime(clockid_t clock, struct timespec *out)
 {
-    int rc = (int)syscall(SYS_clock_gettime, clock, out);
+    int rc = read_clock != NULL ? read_clock(clock, out) : (int)syscall(SYS_clock_gettime, clock, out);
     int64_t ahead_ms = clock == CLOCK_REALTIME && around != NULL ? atomic_load(&around->clock_ahead_ms) : 0;
 
     out->tv_sec += ahead_ms / 1000;
@@ -53,4 +61,53 @@ int connect(int fd, const struct sockaddr *address, socklen_t len)
             break;
         }
     return (int)syscall(SYS_connect, fd, &to, len);
+}
+
+/* ---- the disk --------------------------------------------------------------------------------------- */
+
+static _Thread_local uint64_t unsynced_bytes;
+
+static void await_disk(void)
+{
+    while (atomic_load(&around->disk_hangs))
+        usleep(5000);
+}
+
+static ssize_t note_written(ssize_t count)
+{
+    unsynced_bytes += count > 0 ? (uint64_t)count : 0;
+    return count;
+}
+
+ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at)
+{
+    await_disk();
+    return note_written(syscall(SYS_pwrite64, fd, bytes, len, at));
+}
+
+/* LMDB writes runs of pages with it. Threads that write to sockets never sync. */
+ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    return note_written(syscall(SYS_writev, fd, parts, count));
+}
+
+static int sync_slowly(long call, int fd)
+{
+    uint32_t bytes_per_us = atomic_load(&around->disk_mb_per_second);
+
+    await_disk();
+    usleep(atomic_load(&around->sync_us) +
+           (useconds_t)(bytes_per_us == 0 ? 0 : unsynced_bytes / bytes_per_us));
+    unsynced_bytes = 0;
+    return (int)syscall(call, fd);
+}
+
+int fdatasync(int fd)
+{
+    return sync_slowly(SYS_fdatasync, fd);
+}
+
+int fsync(int fd)
+{
+    return sync_slowly(SYS_fsync, fd);
 }

@@ -6,13 +6,17 @@
 #include <stdint.h>
 
 /**
- * What a real server takes for the world: a library that is preloaded into it (surroundings.c) moves its wall clock, and leads its
- * connections to other nodes through cables of the test. Server and test share this, in the file that PL_SURROUNDINGS names.
+ * What a real server takes for the world: a library that is preloaded into it (surroundings.c) moves its wall clock, gives its
+ * disk a speed, and leads its connections to other nodes through cables of the test. Server and test share this, in the file that
+ * PL_SURROUNDINGS names. Zeroes change nothing. tests/disturbed/surrounded.mjs has the same layout.
  */
 enum { SURROUNDINGS_DETOURS = 2 };
 
 struct surroundings {
     _Atomic int64_t clock_ahead_ms;
+    _Atomic uint32_t sync_us;            /* each sync takes so much longer */
+    _Atomic uint32_t disk_mb_per_second; /* and the time for what its thread has written since the last one */
+    _Atomic uint32_t disk_hangs;         /* writes and syncs do not begin */
     /* Who dials the one port on this machine gets to the other. Set before the start. */
     struct detour {
         uint16_t from, to;

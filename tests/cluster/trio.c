@@ -118,20 +118,32 @@ bool trio_replace(struct trio *trio, int node)
     return trio_start(trio, node);
 }
 
+void trio_kill(struct trio *trio, int node)
+{
+    atomic_store(&trio->nodes[node].up, 0);
+    served_kill(&trio->nodes[node].served);
+}
+
+bool trio_stop_node(struct trio *trio, int node)
+{
+    struct served *served = &trio->nodes[node].served;
+    int status;
+
+    atomic_store(&trio->nodes[node].up, 0);
+    status = served->pid != 0 ? served_stop(served) : 0;
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+        return true;
+    fprintf(stderr, "%s ended with status %x\n", trio->nodes[node].name, (unsigned)status);
+    served_quote(served);
+    return false;
+}
+
 bool trio_stop(struct trio *trio)
 {
     bool sound = true;
 
-    for (int i = 0; i < TRIO_NODES; i++) {
-        struct served *served = &trio->nodes[i].served;
-        int status = served->pid != 0 ? served_stop(served) : 0;
-
-        if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
-            continue;
-        fprintf(stderr, "%s ended with status %x\n", trio->nodes[i].name, (unsigned)status);
-        served_quote(served);
-        sound = false;
-    }
+    for (int i = 0; i < TRIO_NODES; i++)
+        sound = trio_stop_node(trio, i) && sound;
     return sound;
 }
 
@@ -173,6 +185,41 @@ int trio_leader(struct trio *trio)
     return -1;
 }
 
+int trio_await_leader(struct trio *trio)
+{
+    int leader = trio_leader(trio);
+
+    for (int waited_ms = 0; leader == -1 && waited_ms < WAIT_MS; waited_ms += STEP_MS) {
+        usleep(STEP_MS * 1000);
+        leader = trio_leader(trio);
+    }
+    return leader;
+}
+
+bool trio_give_lead(struct trio *trio, int node)
+{
+    const char *reply = NULL;
+    char line[32];
+
+    snprintf(line, sizeof line, "NODE LEAD %s\n", trio->nodes[node].name);
+    for (int waited_ms = 0; waited_ms < WAIT_MS; waited_ms += STEP_MS) {
+        reply = ask(trio, node, line);
+        if (reply != NULL && strncmp(reply, "OK", 2) == 0)
+            return true;
+        usleep(STEP_MS * 1000);
+    }
+    fprintf(stderr, "%s does not get the lead: %s\n", trio->nodes[node].name,
+            reply != NULL ? reply : "no answer");
+    return false;
+}
+
+long trio_number_after(const char *reply, const char *label)
+{
+    const char *at = reply == NULL ? NULL : strstr(reply, label);
+
+    return at == NULL ? -1 : atol(at + strlen(label));
+}
+
 static int count_of(const char *text, const char *word)
 {
     int count = 0;
@@ -188,18 +235,23 @@ static bool is_whole(struct trio *trio, int voters)
     for (int i = 0; i < TRIO_NODES; i++) {
         const char *nodes = ask(trio, i, "NODES\n");
 
-        if (says_it_leads(nodes))
-            return count_of(nodes, "\"state\":\"up\"") == TRIO_NODES &&
-                   count_of(nodes, "\"votes\":true,\"state\":\"up\"") == voters;
+        if (nodes == NULL || count_of(nodes, "\"role\":\"leader\"") != 1 ||
+            count_of(nodes, "\"state\":\"up\"") != TRIO_NODES ||
+            count_of(nodes, "\"votes\":true,\"state\":\"up\"") != voters ||
+            count_of(nodes, "\"votes\":true") != voters)
+            return false;
     }
-    return false;
+    return true;
 }
 
 bool trio_await(struct trio *trio, int voters)
 {
     for (int waited_ms = 0; waited_ms < WAIT_MS; waited_ms += STEP_MS) {
-        if (is_whole(trio, voters))
+        if (is_whole(trio, voters)) {
+            for (int i = 0; i < TRIO_NODES; i++)
+                atomic_store(&trio->nodes[i].up, trio->nodes[i].served.pid);
             return true;
+        }
         usleep(STEP_MS * 1000);
     }
     for (int i = 0; i < TRIO_NODES; i++) {
@@ -215,10 +267,7 @@ bool trio_await(struct trio *trio, int voters)
 
 static long long applied(struct trio *trio, int node)
 {
-    const char *nodes = ask(trio, node, "NODES\n"),
-               *at = nodes == NULL ? NULL : strstr(nodes, "\"applied\":");
-
-    return at == NULL ? -1 : atoll(at + strlen("\"applied\":"));
+    return trio_number_after(ask(trio, node, "NODES\n"), "\"applied\":");
 }
 
 static bool await_equal_index(struct trio *trio)

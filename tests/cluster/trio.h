@@ -4,6 +4,8 @@
 
 #include "served.h"
 
+#include <stdatomic.h>
+
 /**
  * Three nodes of one cluster: the real server three times, each with a directory of its own. They keep their addresses in all
  * their lives. One thread starts and ends them, and outlives them; others may use the ports.
@@ -13,6 +15,8 @@ enum { TRIO_NODES = 3, TRIO_FLAGS_MAX = 16 };
 struct trio_node {
     struct served served; /* `listen` is where clients reach it */
     uint16_t peer_port;   /* where other nodes do */
+    /* A node is up from trio_await() until it is killed or stopped. 0: it is not; else its pid. */
+    atomic_int up;
     char name[8], peer[24], join[24];
     const char *flags[TRIO_FLAGS_MAX];
 };
@@ -37,7 +41,13 @@ bool trio_replace(struct trio *trio, int node);
 /** The node that leads; -1 when none says so now. */
 int trio_leader(struct trio *trio);
 
-/** Wait until the leader sees all nodes, and so many of them vote. */
+/** Wait until one does. -1: in vain. */
+int trio_await_leader(struct trio *trio);
+
+/** NODE LEAD, until that node leads. */
+bool trio_give_lead(struct trio *trio, int node);
+
+/** Wait until each node sees all nodes and a leader, and so many of them vote. */
 bool trio_await(struct trio *trio, int voters);
 
 /**
@@ -46,10 +56,16 @@ bool trio_await(struct trio *trio, int voters);
  */
 bool trio_agrees(struct trio *trio, const char *table);
 
-/** Stop all nodes that run, in good order. False when one of them says that it failed. */
+void trio_kill(struct trio *trio, int node);
+
+/** Stop a node, or all that run, in good order. False when one says that it failed. */
+bool trio_stop_node(struct trio *trio, int node);
 bool trio_stop(struct trio *trio);
 
 /** At any time: kill what runs, and remove the directories, unless `keep`. */
 void trio_deinit(struct trio *trio, bool keep);
+
+/** The number that follows `label` in a reply. -1: there is no such label, or `reply` is NULL. */
+long trio_number_after(const char *reply, const char *label);
 
 #endif

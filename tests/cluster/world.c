@@ -8,6 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+enum { SYNC_US = 1000 }; /* a file system in memory takes no time, and so would hide races */
+
 static struct surroundings *share(const char *path)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -58,17 +60,25 @@ static bool surround(struct world_node *node, struct served *served, const char 
 
 bool world_open(struct world *world, struct trio *trio, const char *library)
 {
+    *world = (struct world){ 0 };
+    for (int i = 0; i < TRIO_NODES; i++) {
+        if (!surround(&world->nodes[i], &trio->nodes[i].served, library))
+            return false;
+        world->nodes[i].around->sync_us = SYNC_US;
+    }
+    return true;
+}
+
+bool world_lay_cables(struct world *world, const struct trio *trio)
+{
     uint16_t ports[TRIO_NODES];
 
     for (int i = 0; i < TRIO_NODES; i++)
         ports[i] = trio->nodes[i].peer_port;
-    *world = (struct world){ .cables = cables_open(ports) };
+    world->cables = cables_open(ports);
     for (int i = 0; i < TRIO_NODES && world->cables != NULL; i++) {
-        struct detour *detour;
+        struct detour *detour = world->nodes[i].around->detours;
 
-        if (!surround(&world->nodes[i], &trio->nodes[i].served, library))
-            return false;
-        detour = world->nodes[i].around->detours;
         for (int other = 0; other < TRIO_NODES; other++)
             if (other != i)
                 *detour++ = (struct detour){ ports[other], cables_port(world->cables, i, other) };
@@ -90,4 +100,9 @@ void world_close(struct world *world)
 void world_set_clock(struct world *world, int node, int64_t ahead_ms)
 {
     atomic_store(&world->nodes[node].around->clock_ahead_ms, ahead_ms);
+}
+
+void world_hang_disk(struct world *world, int node, bool hangs)
+{
+    atomic_store(&world->nodes[node].around->disk_hangs, hangs);
 }

@@ -5,7 +5,7 @@
 #include "cables.h"
 #include "surroundings.h"
 
-/** What can happen to three nodes besides their end: their links are cut, and their wall clocks jump. */
+/** What can happen to three nodes besides their end: their links are cut, their disks hang, and their wall clocks jump. */
 struct world {
     struct cables *cables;
     struct world_node {
@@ -17,9 +17,12 @@ struct world {
 
 /** Between trio_init() and trio_found(). `library` is surroundings.c as it was built. */
 bool world_open(struct world *world, struct trio *trio, const char *library);
+/** Next, if links are to be cut. */
+bool world_lay_cables(struct world *world, const struct trio *trio);
 /** After the nodes have ended. */
 void world_close(struct world *world);
 
 void world_set_clock(struct world *world, int node, int64_t ahead_ms);
+void world_hang_disk(struct world *world, int node, bool hangs);
 
 #endif

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TESTS_CLUSTER_CUSTOMERS_H
+#define PL_TESTS_CLUSTER_CUSTOMERS_H
+
+#include "bank.h"
+#include "caller.h"
+
+#include <pthread.h>
+
+/** Clients of the banks (bank.h), two at each node, who go on whatever happens to the nodes. */
+struct customers {
+    struct bank_books books;
+    struct customer {
+        pthread_t thread;
+        int home; /* its node */
+        struct caller caller;
+        struct bank_client client;
+    } each[2 * TRIO_NODES];
+    int started;
+    atomic_bool ends;
+};
+
+/** Open the accounts, and begin. */
+bool customers_start(struct customers *customers, const struct trio *trio, uint64_t seed);
+
+/** Also of zeroes, and twice. */
+void customers_stop(struct customers *customers);
+
+#endif
