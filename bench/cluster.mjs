@@ -1,63 +1,72 @@
 // Measures three nodes on this machine beside one, all of this build: node bench/cluster.mjs [--quick] [DIRECTORY]
 //
-// All clients are at the leader. Short runs at the cluster and at the one node take turns, so that whatever slows down the
-// disk or the processors meets both. Then the nodes rest, and at last the leader is killed again and again.
-import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { client, Nodes, pause, PROGRAM, run } from "./nodes.mjs";
+// Short runs at the one node, at the leader and at all three nodes take turns, so that whatever slows down the disk or the
+// processors meets each. Then the nodes rest, and at last the leader is lost again and again.
+import { readdirSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
 import { median, startServer } from "./server.mjs";
+import { Writers } from "./writers.mjs";
 
-/** @typedef {import("./server.mjs").Server} Server */
+/** @typedef {"alone" | "leader" | "spread" | "follower"} Place where the clients are */
 
 const quick = process.argv.includes("--quick");
 const directory = `${process.argv.slice(2).find((word) => !word.startsWith("--")) ?? "build/bench"}/cluster`;
 const [KEYS, ROUNDS, SECONDS, IDLE_SECONDS, FAILOVERS] = quick ? [20000, 2, 1, 3, 2] : [200000, 5, 2, 20, 10];
 const OPTIONS = ["--scripts", "bench/tables", "--log-level", "error"];
 const nodes = new Nodes(directory, OPTIONS);
+const NAMES = ["n1", "n2", "n3"];
+const alone = await startServer([PROGRAM], ["--data", `${directory}/alone`, ...OPTIONS]);
+
+/** @param {boolean} reached */
+const verdict = (reached) => (reached ? "reached" : "NOT REACHED");
+
+/** @param {string} first @param {...(string | number)} others */
+const row = (first, ...others) => first.padEnd(28) + others.map((cell) => String(cell).padStart(12)).join("");
 
 // --- rates ------------------------------------------------------------------------------------------------------------
 
-let leadsLost = 0;
+/** One run. @param {Place} place @param {...string} options */
+async function load(place, ...options) {
+  const leader = await nodes.settled();
+  const names = { leader: [leader], spread: NAMES, follower: NAMES.filter((name) => name !== leader).slice(1) };
+  const servers = place === "alone" ? [alone] : names[place].map((name) => nodes.get(name));
+  const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", String(KEYS),
+    ...servers.flatMap(({ line }) => ["--port", String(line)]), ...options]);
+  return JSON.parse(stdout);
+}
 
-/**
- * One run at that server, or at the leader. A run whose leader changes is worth nothing, and is repeated.
- * @param {Server | null} alone
- * @param {...string} options
- */
-async function load(alone, ...options) {
-  for (let tries = 1; ; tries++) {
-    const server = alone ?? nodes.get(await nodes.settled());
-    try {
-      const { stdout } = await run("build/release/bench/load", ["--protocol", "line", "--port", String(server.line),
-        "--pid", String(server.pid), "--keys", String(KEYS), ...options]);
-      return JSON.parse(stdout);
-    } catch (error) {
-      if (alone || tries === 5) throw error;
-      leadsLost++;
-    }
-  }
+/** The results of each round, by place. @param {Place[]} places @param {...string} options */
+async function inTurns(places, ...options) {
+  /** @type {Record<string, any>[]} */
+  const rounds = Array.from({ length: ROUNDS }, () => ({}));
+  for (const [i, round] of rounds.entries())
+    for (const place of i % 2 === 0 ? places : [...places].reverse())
+      round[place] = await load(place, ...options, "--seconds", String(SECONDS), "--warmup", "0.2");
+  return rounds;
 }
 
 /**
- * One row: both rates, the median ratio of the rounds, and what is wanted of it.
- * @param {Server} alone
+ * The rates, the median ratio of the rounds, and what is wanted of it.
  * @param {string} operation
  * @param {number} pipeline
- * @param {number} wanted
+ * @param {{ leader: number, spread: number }} wanted
  */
-async function compare(alone, operation, pipeline, wanted) {
-  const runs = [[], []];
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const which of round % 2 === 0 ? [0, 1] : [1, 0]) {
-      runs[which].push(await load(which === 0 ? alone : null, "--operation", operation, "--pipeline", String(pipeline),
-        "--seconds", String(SECONDS), "--warmup", "0.2"));
-    }
+async function compare(operation, pipeline, wanted) {
+  const rounds = await inTurns(["alone", "leader", "spread"], "--operation", operation, "--pipeline", String(pipeline));
+  for (const [place, least] of Object.entries(wanted)) {
+    const ratio = median(rounds.map((round) => round[place].per_second / round.alone.per_second));
+    const rates = ["alone", place].map((each) => median(rounds.map((round) => round[each].per_second)).toFixed(0));
+    const p99s = ["alone", place].map((each) => median(rounds.map((round) => round[each].p99_us / 1000)).toFixed(1));
+    console.log(`${row(`${operation}, 64 x ${pipeline}`, place, ...rates, ratio.toFixed(2), ...p99s)}   ${verdict(ratio >= least)}: ${least}`);
   }
-  const [one, three] = runs.map((each) => median(each.map((result) => result.per_second)));
-  const ratio = median(runs[1].map((result, round) => result.per_second / runs[0][round].per_second));
-  const p99 = runs.map((each) => median(each.map((result) => result.p99_us / 1000)));
-  console.log(`${operation.padEnd(16)}${`64 x ${pipeline}`.padStart(9)}${one.toFixed(0).padStart(12)}${three.toFixed(0).padStart(13)}` +
-    `${ratio.toFixed(2).padStart(8)}${p99[0].toFixed(1).padStart(11)}${p99[1].toFixed(1).padStart(13)}` +
-    `   ${ratio >= wanted ? "reached" : "NOT REACHED"}: ${wanted}`);
+}
+
+async function loneClient() {
+  const rounds = await inTurns(["leader", "follower"], "--operation", "put", "--connections", "1");
+  const [direct, forwarded] = ["leader", "follower"].map((place) => median(rounds.map((round) => round[place].p50_us / 1000)));
+  console.log(`\none client's put (median): ${direct.toFixed(2)} ms at the leader, ${forwarded.toFixed(2)} ms through a follower` +
+    `   ${verdict(forwarded - direct <= 1)}: 1 ms more`);
 }
 
 // --- at rest ----------------------------------------------------------------------------------------------------------
@@ -77,53 +86,47 @@ async function rest() {
   console.log(`\nat rest for ${IDLE_SECONDS} s, of one core:`);
   for (const [name, node] of nodes.running) {
     const percent = 100 * (cpuSeconds(node.pid) - /** @type {number} */ (before.get(name))) / IDLE_SECONDS;
-    console.log(`  ${name} ${name === leader ? "leads  " : "follows"} ${percent.toFixed(2).padStart(6)} %   ${percent < 1 ? "reached" : "NOT REACHED"}: 1 %`);
+    console.log(`  ${name} ${name === leader ? "leads  " : "follows"} ${percent.toFixed(2).padStart(6)} %   ${verdict(percent < 1)}: 1 %`);
   }
 }
 
 // --- failover ---------------------------------------------------------------------------------------------------------
 
-/**
- * Ask a node to write until it does: when it has. Never, if it is not the one.
- * @param {Server} node
- * @param {AbortSignal} ended
- */
-async function written(node, ended) {
-  const { ask, close } = client(node.line);
-  ended.addEventListener("abort", close);
-  while (!(await ask('PUT Bench {"K":"failover","V":"v"}')).startsWith("OK")) await pause(2);
-  return performance.now();
+/** Send the leader a signal. Returns for how many ms clients of the other nodes got no write done. @param {string} signal */
+async function loseLeader(signal) {
+  const leader = await nodes.settled();
+  const others = NAMES.filter((name) => name !== leader);
+  const request = (/** @type {number} */ i) => `PUT Bench {"K":"failover","V":"${i}"}`;
+  const writers = new Writers(nodes, { at: others, count: 4, restMs: 2, request });
+  await pause(200);
+  process.kill(nodes.get(leader).pid, signal);
+  await until("another node leads", async () => (await Promise.all(others.map((name) => nodes.row(name)))).some(({ role }) => role === "leader"));
+  await pause(200);
+  const { longestPauseMs } = await writers.end();
+  if (signal === "SIGSTOP") process.kill(nodes.get(leader).pid, "SIGKILL");
+  await nodes.get(leader).ended;
+  await nodes.start(leader);
+  return longestPauseMs;
 }
 
 async function failOver() {
-  const times = [];
-  for (let i = 0; i < FAILOVERS; i++) {
-    const leader = await nodes.settled();
-    const ended = new AbortController();
-    const killed = performance.now();
-    await nodes.kill(leader);
-    times.push(await Promise.any([...nodes.running.values()].map((node) => written(node, ended.signal))) - killed);
-    ended.abort();
-    await nodes.start(leader);
+  console.log(`\n${row(`pause of writes, ${FAILOVERS} times`, "least ms", "median ms", "longest ms")}`);
+  for (const signal of ["SIGKILL", "SIGSTOP", "SIGTERM"]) {
+    const times = [];
+    while (times.length < FAILOVERS) times.push(Math.round(await loseLeader(signal)));
+    console.log(row(`${signal} to the leader`, Math.min(...times), median(times), Math.max(...times)));
   }
-  console.log(`\nkill -9 of the leader: ms until the next acknowledged write, ${FAILOVERS} times`);
-  console.log(`  ${times.map((ms) => ms.toFixed(0)).join(" ")}   median ${median(times).toFixed(0)}, longest ${Math.max(...times).toFixed(0)}`);
 }
 
 // --- all of it ---------------------------------------------------------------------------------------------------------
 
-rmSync(directory, { recursive: true, force: true });
-mkdirSync(directory, { recursive: true });
-const alone = await startServer([PROGRAM], ["--data", `${directory}/alone`, ...OPTIONS]);
-for (const name of ["n1", "n2", "n3"]) await nodes.start(name);
-for (const server of [alone, null]) await load(server, "--load", "--operation", "put", "--pipeline", "64");
-console.log(`${"operation".padEnd(16)}${"in flight".padStart(9)}${"one node/s".padStart(12)}${"three/s".padStart(13)}${"ratio".padStart(8)}` +
-  `${"p99 ms".padStart(11)}${"p99 ms".padStart(13)}`);
-for (const pipeline of [1, 16]) await compare(alone, "put", pipeline, 0.45);
-for (const pipeline of [1, 16]) await compare(alone, "get-consistent", pipeline, 0.9);
-if (leadsLost > 0) console.log(`the lead was lost in ${leadsLost} more runs: is the machine busy?`);
+for (const name of NAMES) await nodes.start(name);
+for (const place of /** @type {Place[]} */ (["alone", "leader"])) await load(place, "--load", "--operation", "put", "--pipeline", "64");
+console.log(row("operation, in flight", "clients", "one node/s", "three/s", "ratio", "p99 ms", "p99 ms"));
+for (const pipeline of [1, 16]) await compare("put", pipeline, { leader: 0.45, spread: 0.33 });
+for (const pipeline of [1, 16]) await compare("get-consistent", pipeline, { leader: 0.9, spread: 0.45 });
 await alone.stop();
+await loneClient();
 await rest();
 await failOver();
-await nodes.stop();
-rmSync(directory, { recursive: true, force: true });
+await nodes.remove();

@@ -1,263 +1,206 @@
-// Measures what joining costs a cluster: node bench/joining.mjs [--check] MEGABYTES DIRECTORY
+// Measures what joining costs a cluster: node bench/joining.mjs MEGABYTES DIRECTORY
 //
-// Two newcomers copy a database of so many megabytes from its only node, while writers go on. Then two more copy it from all
-// three, and both ends are killed five times in all. Prints a table of what is wanted and what was. With --check, for
-// tests/disturbed/run, nobody is killed, and the last line is "N passed, N failed".
-import { mkdirSync, rmSync } from "node:fs";
-import { client, memory, Nodes, pause, run } from "./nodes.mjs";
+// Prints what is wanted and what was. tests/disturbed holds the same to be true of 200 MB.
+import { createHash } from "node:crypto";
+import { fileURLToPath } from "node:url";
+import { client, memory, Nodes, pause, run, until } from "./nodes.mjs";
+import { Writers } from "./writers.mjs";
 
-const check = process.argv.includes("--check");
-const [megabytes, place] = process.argv.slice(2).filter((word) => !word.startsWith("--"));
-const directory = `${place}/joining`;
-const VALUE_BYTES = 4096;
-const ITEMS = Math.ceil(Number(megabytes) * 1e6 / VALUE_BYTES);
-const WRITERS = 16;
-const CHECKPOINT_BYTES = 64 << 20; // at the latest after so many is there one
-const CALM_MS = check ? 4000 : 10000;
-const NOISE_MS = check ? 300 : 0; // other tests run beside that one
-const VALUE = "v".repeat(VALUE_BYTES - 24);
-const nodes = new Nodes(directory, ["--scripts", "bench/tables", "--log-level", "error"]);
-const done = { passed: 0, failed: 0 };
+/** @typedef {{ text: string, reached: boolean }} Figure */
+
+const ITEM_BYTES = 4000;
+const CALM_MS = 11000; // two checkpoints
+const KILLS_AT_PERCENT = [10, 24, 38, 52, 66];
+const COPY_MS_MAX = 1200000;
+/** Newcomers stand for other machines: they get the processors that the founder and its clients leave. */
+const ELSEWHERE = { before: ["nice", "-n", "19"] };
+
+/** @param {string} what @param {string} value @param {boolean} reached @returns {Figure} */
+const figure = (what, value, reached) =>
+  ({ text: `  ${what.padEnd(74)}${value.padStart(10)}   ${reached ? "reached" : "NOT REACHED"}`, reached });
+
+/** @param {number} key @param {number} version */
+const put = (key, version) => `PUT Bench {"K":"k${key}","V":"${`${key}.${version}`.padStart(ITEM_BYTES - 10, "v")}"}`;
+
+/** Each write changes an item that is there. @param {number} items */
+const rewrite = (items) => (/** @type {number} */ i) => put(i % items, 1 + i);
 
 /**
- * One row of the table.
- * @param {string} what
- * @param {string} figure
- * @param {boolean} reached
+ * Ask a node about each item, many at once.
+ * @param {Nodes} nodes @param {string} name @param {number} items
+ * @param {(key: number) => string} request
+ * @returns {Promise<string>} a hash of the replies
  */
-function tell(what, figure, reached) {
-  done[reached ? "passed" : "failed"]++;
-  console.log(`  ${what.padEnd(66)}${figure.padStart(14)}   ${reached ? "reached" : "NOT REACHED"}`);
+async function askOfEach(nodes, name, items, request) {
+  const { ask, close } = client(nodes.get(name).line);
+  const hash = createHash("sha1");
+  for (let key = 0; key < items; key += 500) {
+    for (const reply of await Promise.all(Array.from({ length: Math.min(500, items - key) }, (_, i) => ask(request(key + i))))) {
+      if (!reply.startsWith("OK")) throw new Error(reply);
+      hash.update(reply);
+    }
+  }
+  close();
+  return hash.digest("hex");
 }
 
-/** @param {number} key */
-const put = (key) => `PUT Bench {"K":"k${key}","V":"${VALUE}${String(key).padStart(9, "0")}"}`;
+/** @param {Nodes} nodes */
+const untilFounderWrites = (nodes) => until("n1 takes writes", () => nodes.ask("n1", 'DEL Bench {"K":"none"}').then(() => true, () => false));
 
-// --- writers ----------------------------------------------------------------------------------------------------------
+/** Start n1, and fill it. Returns the number of items. @param {Nodes} nodes @param {number} megabytes */
+async function found(nodes, megabytes) {
+  const items = Math.ceil(megabytes * 1e6 / ITEM_BYTES);
+  await nodes.start("n1");
+  await untilFounderWrites(nodes);
+  await askOfEach(nodes, "n1", items, (key) => put(key, 0));
+  return items;
+}
 
-/** A write that changes nothing costs nothing: each has a new item. */
-let nextKey = ITEMS;
+/** What is looked at while newcomers copy from n1. */
+class Watch {
+  #memoryBytes = 0;
+  #pinnedMs = 0;
+  #unpinnedAt = performance.now();
+  /** By connection, for those of killed processes count too. @type {Map<string, number>} */
+  #received = new Map();
+  /** @type {number | undefined} */
+  #journalBegin;
+  /** Since the first look. */
+  journalBytes = 0;
 
-/** Write to whoever leads, one request after the other on each connection, until it is told to end. */
-class Writers {
-  /** Since the last look: how long each write took, in ms, and when it was acknowledged. @type {{ ms: number, at: number }[]} */
-  writes = [];
-  ended = false;
-
-  constructor() {
-    this.all = Array.from({ length: WRITERS }, () => this.#write());
+  /** @param {Nodes} nodes @param {string[]} newcomers @param {number} items */
+  constructor(nodes, newcomers, items) {
+    this.nodes = nodes;
+    this.newcomers = newcomers;
+    this.items = items;
   }
 
-  async #write() {
-    let current;
-    for (let key = nextKey++; !this.ended;) {
-      try {
-        current ??= client([...nodes.running.values()][Math.floor(Math.random() * nodes.running.size)].line);
-        const begun = performance.now();
-        const reply = await current.ask(put(key));
-        if (!reply.startsWith("OK")) throw new Error(reply);
-        const at = performance.now();
-        this.writes.push({ ms: at - begun, at });
-        key = nextKey++;
-      } catch { // that node does not lead, or has gone: written again elsewhere
-        current?.close();
-        current = undefined;
-        await pause(5);
+  /** How much each newcomer that runs has copied, in percent; 100 only when it is whole. */
+  async look() {
+    const stats = await this.nodes.ask("n1", "STATS");
+    this.journalBytes = stats.journal_end - (this.#journalBegin ??= stats.journal_end);
+    if (stats.oldest_reader_lag === 0) this.#unpinnedAt = performance.now();
+    this.#pinnedMs = Math.max(this.#pinnedMs, performance.now() - this.#unpinnedAt);
+    return Promise.all(this.newcomers.filter((name) => this.nodes.running.has(name)).map(async (name) => {
+      const row = await this.nodes.row(name);
+      this.#memoryBytes = Math.max(this.#memoryBytes, memory(this.nodes.get(name).pid, "RssAnon"));
+      return row.state === "up" ? 100 : Math.min(99, row.copied_percent ?? 0);
+    }));
+  }
+
+  /** @param {string} what @param {(percents: number[]) => boolean | Promise<boolean>} holds */
+  until(what, holds) {
+    this.#unpinnedAt = performance.now();
+    return until(what, async () => holds(await this.look()), COPY_MS_MAX);
+  }
+
+  /** Bytes that have come to the newcomers, as the kernel counts them. Call it before a node is killed too. */
+  async countTraffic() {
+    const { stdout } = await run("ss", ["-tinpHO", "state", "established"]);
+    for (const { pid } of this.newcomers.map((name) => this.nodes.get(name))) {
+      for (const line of stdout.split("\n").filter((each) => each.includes(`pid=${pid},`))) {
+        const [, , here, there] = line.trim().split(/\s+/);
+        this.#received.set(`${pid} ${here} ${there}`, Number(line.match(/bytes_received:(\d+)/)?.[1] ?? 0));
       }
     }
-    current?.close();
+    return [...this.#received.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
-  /** What was written since the last look: the 99th percentile, the longest time without any acknowledged write, in ms. */
-  look() {
-    const writes = this.writes.splice(0);
-    const sorted = writes.map(({ ms }) => ms).sort((a, b) => a - b);
-    const pauses = writes.slice(1).map(({ at }, i) => at - writes[i].at);
-    return { count: writes.length, p99: sorted[Math.floor(0.99 * sorted.length)], longest: pauses.reduce((a, b) => Math.max(a, b), 0) };
+  /** When nobody writes any more. */
+  async figures() {
+    const names = ["n1", ...this.newcomers];
+    const { applied } = await this.nodes.row("n1");
+    for (const name of names) await this.until(`${name} has caught up`, async () => (await this.nodes.row(name)).applied >= applied);
+    const traffic = (await this.countTraffic()) / this.newcomers.length / (this.items * ITEM_BYTES + this.journalBytes);
+    const hashes = await Promise.all(names.map((name) => askOfEach(this.nodes, name, this.items, (key) => `GET Bench {"K":"k${key}"}`)));
+    const different = hashes.filter((hash) => hash !== hashes[0]).length;
+    return [
+      figure(`traffic to a newcomer, of the data and ${(this.journalBytes / 1e6).toFixed(0)} MB of new journal: at most 1.2`,
+        traffic.toFixed(2), traffic > 0.8 && traffic <= 1.2),
+      figure("a reader pins the store: under 1 s", `${this.#pinnedMs.toFixed(0)} ms`, this.#pinnedMs < 1000),
+      figure("memory of a newcomer: under 512 MB", `${(this.#memoryBytes / 1e6).toFixed(0)} MB`, this.#memoryBytes < 512e6),
+      figure("newcomers whose items are not the founder's: none", String(different), different === 0),
+    ];
   }
-
-  end() {
-    this.ended = true;
-    return Promise.all(this.all);
-  }
 }
 
-async function fill() {
-  const clients = Array.from({ length: 8 }, () => client(nodes.get("n1").line));
-  let next = 0;
-  await Promise.all(clients.map(async ({ ask, close }) => {
-    while (next < ITEMS) {
-      const replies = await Promise.all(Array.from({ length: Math.min(32, ITEMS - next) }, () => ask(put(next++))));
-      const refused = replies.find((reply) => !reply.startsWith("OK"));
-      if (refused) throw new Error(refused);
-    }
-    close();
-  }));
-}
+/** @param {number} begun */
+const secondsSince = (begun) => `${((performance.now() - begun) / 1000).toFixed(1)} s`;
 
-// --- what is looked at meanwhile --------------------------------------------------------------------------------------
-
-/** By connection, for those of killed processes count too. @type {Map<string, number>} */
-const received = new Map();
-
-/** Bytes that have come to these nodes from others, as the kernel counts them. Look before a node is killed. */
-async function receivedBytes() {
-  const { stdout } = await run("ss", ["-tinpHO", "state", "established"]);
-  for (const line of stdout.split("\n")) {
-    const [, , here, there] = line.trim().split(/\s+/);
-    const pid = Number(line.match(/pid=(\d+)/)?.[1]);
-    const name = [...nodes.running].find(([, node]) => node.pid === pid)?.[0];
-    const lines = name && [nodes.get(name).line, nodes.get(name).http];
-    if (!name || !newcomers.includes(name) || lines?.includes(Number(here.split(":").at(-1)))) continue;
-    received.set(`${pid} ${here} ${there}`, Number(line.match(/bytes_received:(\d+)/)?.[1] ?? 0));
-  }
-  return [...received.values()].reduce((sum, bytes) => sum + bytes, 0);
-}
-
-/** @type {string[]} */
-let newcomers = [];
-
-/** @param {string} name */
-async function stats(name) {
-  const { ask, close } = client(nodes.get(name).line);
-  const reply = await ask("STATS");
-  close();
-  return JSON.parse(reply.slice(3));
-}
-
-/** How much of the data each of the newcomers that run lacks, in percent. */
-async function lacking() {
-  const rows = await nodes.list();
-  return newcomers.map((name) => {
-    const row = rows.find((each) => each.node === name);
-    return row?.state === "up" && "applied" in row ? 0 : 100 - (row?.copied_percent ?? 0);
-  });
-}
-
-const journalBytes = async () => (await stats("n1")).journal_end;
-
-/** @param {string} name */
-async function count(name) {
-  const { ask, close } = client(nodes.get(name).line);
-  const reply = await ask("COUNT Bench");
-  close();
-  return Number(JSON.parse(reply.slice(3)).count);
+/** @param {Nodes} nodes @param {Watch} watch */
+async function killBothEnds(nodes, watch) {
+  await watch.countTraffic();
+  await Promise.all([...watch.newcomers, "n1"].map((name) => nodes.kill(name)));
+  await Promise.all([nodes.start("n1"), ...watch.newcomers.map((name) => nodes.start(name, ELSEWHERE))]);
+  await untilFounderWrites(nodes);
 }
 
 /**
- * A newcomer cannot do without the items that were there, and the journal that was written since. Tells how much more came. Who
- * was killed goes on at its last checkpoint.
- * @param {number} items
- * @param {number} journal
- * @param {number} killed how often, for each newcomer
+ * Two newcomers copy a database from its only node, while 16 clients write and both ends are killed five times. That node is the
+ * only voter: what writers notice from its kill until it leads again is left out.
+ * @param {Nodes} nodes @param {number} megabytes
+ * @returns {Promise<Figure[]>}
  */
-async function tellTraffic(items, journal, killed) {
-  const needed = items * VALUE_BYTES + (await journalBytes()) - journal;
-  const again = killed * CHECKPOINT_BYTES;
-  const bytes = (await receivedBytes()) / newcomers.length;
-  tell(`what comes to a newcomer, of the data and the new journal: at most ${((1.2 * needed + again) / needed).toFixed(1)}`,
-    (bytes / needed).toFixed(2), bytes <= 1.2 * needed + again);
-}
-
-// --- two newcomers ----------------------------------------------------------------------------------------------------
-
-async function join() {
-  const writers = new Writers();
-  await pause(1000);
-  writers.look();
+export async function joinThroughKills(nodes, megabytes) {
+  const watch = new Watch(nodes, ["n2", "n3"], await found(nodes, megabytes));
+  const writers = new Writers(nodes, { at: ["n1"], count: 16, restMs: 12, request: rewrite(watch.items) });
+  await writers.excuse(() => pause(1000));
   await pause(CALM_MS);
   const calm = writers.look();
-  const [items, journal, lag] = [await count("n1"), await journalBytes(), (await stats("n1")).oldest_reader_lag];
-  let [most, pinnedSince, pinned, shown] = [0, 0, 0, ""];
-  newcomers = ["n2", "n3"];
   const begun = performance.now();
-  await Promise.all(newcomers.map((name) => nodes.start(name)));
-  for (let round = 0; round % 5 !== 0 || (await lacking()).some((percent) => percent > 0); round++) {
-    most = Math.max(most, ...newcomers.map((name) => memory(nodes.get(name).pid, "RssAnon")));
-    const now = performance.now();
-    if ((await stats("n1")).oldest_reader_lag <= Math.max(lag, 1)) pinnedSince = now;
-    pinned = Math.max(pinned, now - pinnedSince);
-    if (round % 5 === 4) shown = (await nodes.show()).match(/copying +(\d+ MB|[\d.]+ GB) from n1: \d+ %, \d+ s left/)?.[0] ?? shown;
-    await pause(50);
-  }
-  const seconds = (performance.now() - begun) / 1000;
-  const busy = writers.look();
-  const written = (await journalBytes()) - journal;
-  await writers.end();
-  console.log(`${megabytes} MB to two newcomers in ${seconds.toFixed(1)} s, while ${busy.count} writes made ${(written / 1e6).toFixed(0)} MB of journal`);
-  tell(`p99 of writes, ${calm.p99.toFixed(1)} ms before: at most twice as long`, `${busy.p99.toFixed(1)} ms`,
-    busy.p99 <= Math.max(2 * calm.p99, NOISE_MS));
-  tell(`longest pause of writes, ${calm.longest.toFixed(0)} ms before: under 500 ms`, `${busy.longest.toFixed(0)} ms`,
-    busy.longest < Math.max(500, calm.longest) + NOISE_MS);
-  await tellTraffic(items, journal, 0);
-  tell("a reader keeps old pages of the store: under 1 s", `${pinned.toFixed(0)} ms`, pinned < 1000);
-  const told = Number(shown.match(/([\d.]+) [MG]B/)?.[1]) * (shown.includes("GB") ? 1e9 : 1e6) / (items * VALUE_BYTES);
-  tell(`node list: ${shown || "nothing of the copy"}`, `${(100 * told).toFixed(0)} % of it`, told > 0.7 && told < 1.5);
-  tell("memory of a newcomer: under 512 MB", `${(most / 1e6).toFixed(0)} MB`, most < 512e6);
-}
-
-// --- both ends are killed -----------------------------------------------------------------------------------------------
-
-async function joinAndKill() {
-  await nodes.settled();
-  const writers = new Writers();
-  const [items, journal] = [await count("n1"), await journalBytes()];
-  newcomers = ["n4", "n5"];
-  received.clear();
-  const begun = performance.now();
-  await Promise.all(newcomers.map((name) => nodes.start(name)));
   let kills = 0;
-  for (const victim of ["n4", "leader", "n5", "leader", "n4"]) {
-    await pause(300);
-    const rows = await nodes.list();
-    const name = victim === "leader" ? rows.find((row) => row.role === "leader")?.node : victim;
-    if (!name || !(await lacking()).some((percent) => percent > 0)) continue;
-    await receivedBytes();
-    await nodes.kill(name);
-    await nodes.start(name);
-    kills++;
+  await watch.look();
+  await Promise.all(watch.newcomers.map((name) => nodes.start(name, ELSEWHERE)));
+  for (const mark of KILLS_AT_PERCENT) {
+    await watch.until(`${mark} % are copied`, (percents) => Math.max(...percents) >= mark);
+    if (Math.max(...await watch.look()) < 100) kills++;
+    await writers.excuse(() => killBothEnds(nodes, watch));
   }
-  while ((await lacking()).some((percent) => percent > 0)) await pause(100);
-  await writers.end();
-  console.log(`the same to two more in ${((performance.now() - begun) / 1000).toFixed(1)} s, while both ends are killed`);
-  tell("times that one was killed before the copies were whole: 5", String(kills), kills === 5);
-  await tellTraffic(items, journal, 3 / 2);
-  await compareItems();
+  await watch.until("both are whole", (percents) => Math.min(...percents) === 100);
+  const busy = await writers.end();
+  return [
+    figure(`${megabytes} MB to two newcomers in ${secondsSince(begun)}; kills of both ends meanwhile: 5`, String(kills), kills === 5),
+    figure(`p99 of ${busy.count} writes, ${calm.p99Ms.toFixed(1)} ms before: at most twice that`, `${busy.p99Ms.toFixed(1)} ms`,
+      busy.p99Ms <= 2 * calm.p99Ms),
+    figure(`longest pause of writes, ${calm.longestPauseMs.toFixed(0)} ms before: under 500 ms`, `${busy.longestPauseMs.toFixed(0)} ms`,
+      busy.longestPauseMs < 500),
+    figure("errors of writers: none", busy.errors[0] ?? "0", busy.errors.length === 0),
+    ...await watch.figures(),
+  ];
 }
 
-/** All nodes have the same items in the end, and every item is as it was written. */
-async function compareItems() {
-  const counts = () => Promise.all([...nodes.running.keys()].map(count));
-  let all = await counts();
-  for (let tries = 0; new Set(all).size > 1 && tries < 50; tries++) {
-    await pause(100);
-    all = await counts();
-  }
-  tell("items on all five nodes: as many", all.join(" "), new Set(all).size === 1);
-  let wrong = 0;
-  for (const name of newcomers) {
-    const { ask, close } = client(nodes.get(name).line);
-    for (let key = 0; key < ITEMS; key += 1000) {
-      const keys = Array.from({ length: Math.min(1000, ITEMS - key) }, (_, i) => key + i);
-      const replies = await Promise.all(keys.map((each) => ask(`GET Bench {"K":"k${each}"}`)));
-      wrong += replies.filter((reply, i) => reply !== `OK ${put(keys[i]).slice(10)}`).length;
-    }
-    close();
-  }
-  tell("items of the newcomers that are not as they were written: none", String(wrong), wrong === 0);
+/**
+ * A newcomer copies 200 MB while clients write as fast as they can. It is held back until they have made 1 GB of journal.
+ * @param {Nodes} nodes
+ * @returns {Promise<Figure[]>}
+ */
+export async function joinUnderFullLoad(nodes) {
+  const watch = new Watch(nodes, ["n2"], await found(nodes, 200));
+  await nodes.start("n2", { options: ["--copy-bytes-per-second", "2000000"] });
+  await watch.until("the copy has begun", ([percent]) => percent > 0 && percent < 100);
+  const writers = new Writers(nodes, { at: ["n1"], count: 16, inFlight: 32, request: rewrite(watch.items) });
+  await watch.until("1 GB is written", () => watch.journalBytes >= 1e9);
+  const shown = (await nodes.show()).match(/copying +\d+ MB from n1: \d+ %, .* left/)?.[0];
+  const begun = performance.now();
+  await watch.countTraffic();
+  await nodes.kill("n2");
+  await nodes.start("n2");
+  await watch.until("it is whole", ([percent]) => percent === 100);
+  const { errors } = await writers.end();
+  return [
+    figure(`node list after 1 GB of journal: ${shown}`, "", shown !== undefined),
+    figure(`at full pace it is whole ${secondsSince(begun)} later; errors of writers: none`, errors[0] ?? "0", errors.length === 0),
+    ...await watch.figures(),
+  ];
 }
 
-// --- all of it ----------------------------------------------------------------------------------------------------------
-
-if (!(ITEMS > 0) || !place) throw new Error("usage: joining.mjs [--check] MEGABYTES DIRECTORY");
-rmSync(directory, { recursive: true, force: true });
-mkdirSync(directory, { recursive: true });
-await nodes.start("n1");
-await nodes.leader();
-await fill();
-await join();
-if (!check) await joinAndKill(); // a copy that takes minutes on a small machine, and leaves gigabytes
-await nodes.stop();
-rmSync(directory, { recursive: true, force: true });
-if (check) console.log(`${done.passed} passed, ${done.failed} failed`);
-process.exitCode = check && done.failed > 0 ? 1 : 0;
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const [megabytes, place] = process.argv.slice(2);
+  if (!(Number(megabytes) > 0) || !place) throw new Error("usage: joining.mjs MEGABYTES DIRECTORY");
+  for (const join of [joinThroughKills, joinUnderFullLoad]) {
+    const nodes = new Nodes(`${place}/joining`, ["--scripts", "bench/tables", "--log-level", "error"]);
+    for (const { text } of await join(nodes, Number(megabytes))) console.log(text);
+    console.log();
+    await nodes.remove();
+  }
+}

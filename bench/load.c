@@ -28,12 +28,15 @@
  * latency is counted, for a stall at the end is a stall.
  */
 
+enum { PORTS_MAX = 8 };
+
 struct options {
     enum protocol protocol;
     enum operation operation;
     const char *label, *host;
-    const char *user; /* the id of an access key; NULL: none */
-    uint32_t port, connections, pipeline, value_bytes;
+    const char *user;          /* the id of an access key; NULL: none */
+    uint16_t ports[PORTS_MAX]; /* connections take them in turn */
+    uint32_t port_count, connections, pipeline, value_bytes;
     uint64_t keys, requests; /* requests 0: by time */
     double seconds, warmup_seconds;
     long server_pid; /* 0: unknown */
@@ -213,7 +216,7 @@ static void authenticate(const struct load *l, const struct connection *c)
 
 static void open_connections(struct load *l)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons((uint16_t)l->options.port) };
+    struct sockaddr_in address = { .sin_family = AF_INET };
 
     if (inet_pton(AF_INET, l->options.host, &address.sin_addr) != 1)
         die("--host: %s is no IPv4 address", l->options.host);
@@ -225,9 +228,10 @@ static void open_connections(struct load *l)
         struct connection *c = &l->connections[i];
         struct epoll_event event = { .events = EPOLLIN, .data.ptr = c };
 
+        address.sin_port = htons(l->options.ports[i % l->options.port_count]);
         if (connection_open(c, &address, l->options.protocol, l->options.pipeline, l->request.len) != 0 ||
             epoll_ctl(l->poll_fd, EPOLL_CTL_ADD, c->fd, &event) != 0)
-            die("%s:%u: %s", l->options.host, l->options.port, strerror(errno));
+            die("%s:%u: %s", l->options.host, ntohs(address.sin_port), strerror(errno));
         authenticate(l, c);
     }
 }
@@ -325,7 +329,7 @@ static void run(struct load *l)
 
 static const char usage[] =
     "usage: load --protocol line|resp --operation put|get|query|expire|transact-2|transact-10|put-stream|\n"
-    "            put-trigger|put-trigger-keys|get-consistent --port PORT\n"
+    "            put-trigger|put-trigger-keys|get-consistent --port PORT [--port PORT]...\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
@@ -409,7 +413,9 @@ static struct options parse_options(int argc, char **argv)
             o.host = optarg;
             break;
         case 'p':
-            o.port = (uint32_t)number_option("port", optarg, 1, 65535);
+            if (o.port_count == PORTS_MAX)
+                die("--port: at most %d of them", PORTS_MAX);
+            o.ports[o.port_count++] = (uint16_t)number_option("port", optarg, 1, 65535);
             break;
         case 'c':
             o.connections = (uint32_t)number_option("connections", optarg, 1, 60000);
@@ -446,7 +452,7 @@ static struct options parse_options(int argc, char **argv)
             exit(2);
         }
     }
-    if (o.port == 0 || optind < argc) {
+    if (o.port_count == 0 || optind < argc) {
         fputs(usage, stderr);
         exit(2);
     }

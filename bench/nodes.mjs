@@ -1,18 +1,44 @@
 // Nodes of a cluster on this machine: what bench/cluster.mjs, bench/joining.mjs and tests/disturbed/ share.
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { connect } from "node:net";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { startServer } from "./server.mjs";
 
 /** @typedef {import("./server.mjs").Server} Server */
-/** @typedef {Record<string, any>} Row of `perilune node list --json` */
+/** @typedef {Record<string, any>} Row of `NODES` */
+/**
+ * @typedef {object} Start
+ * @property {string[]} [before] a command that runs the server
+ * @property {string[]} [options] of `serve`
+ * @property {Record<string, string>} [environment] besides this program's own
+ */
 
 export const PROGRAM = `${process.env.PL_BUILD ?? "build/release"}/perilune`;
 export const run = promisify(execFile);
 /** @param {number} ms */
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/**
+ * Wait until something is so, and throw when it never is.
+ * @param {string} what
+ * @param {() => Promise<unknown>} holds
+ */
+export async function until(what, holds, patienceMs = 120000) {
+  for (const end = performance.now() + patienceMs; !(await holds()); await pause(40))
+    if (performance.now() > end) throw new Error(`waited in vain until ${what}`);
+}
+
+/** Below the ports of outgoing connections, so that none of those takes the place of a node that is down. */
+let nextPort = 10000 + process.pid % 100 * 20;
+
+/** @returns {Promise<number>} */
+function freePort() {
+  const [port, server] = [nextPort++, createServer()];
+  return new Promise((resolve) =>
+    server.on("error", () => resolve(freePort())).listen(port, "127.0.0.1", () => server.close(() => resolve(port))));
+}
 
 /**
  * A figure of /proc/PID/status, in bytes.
@@ -48,12 +74,13 @@ export function client(port) {
   };
 }
 
-/** The nodes of one cluster, each with a folder of its own in `directory`. The first that is started founds it. */
+/** The nodes of one cluster, each with a folder of its own in `directory`, which is emptied. n1 founds it. */
 export class Nodes {
   /** Those that run. @type {Map<string, Server>} */
   running = new Map();
-  /** Where each is met by the others: it keeps that address. @type {Map<string, string>} */
-  peers = new Map();
+  /** @type {Map<string, Promise<number>>} */
+  #peerPorts = new Map();
+  removed = false;
 
   /**
    * @param {string} directory
@@ -62,19 +89,21 @@ export class Nodes {
   constructor(directory, options) {
     this.directory = directory;
     this.options = options;
+    rmSync(directory, { recursive: true, force: true });
+    mkdirSync(directory, { recursive: true });
   }
 
-  /**
-   * @param {string} name
-   * @param {Record<string, string>} [environment] besides this program's own
-   * @param {string} [peer] where the others are to reach it
-   */
-  async start(name, environment, peer = "127.0.0.1:0") {
-    const [founder] = this.peers.values();
-    const words = ["--data", `${this.directory}/${name}`, "--peer", this.peers.get(name) ?? peer, ...this.options];
-    if (!this.peers.has(name) && founder) words.push("--join", founder);
-    const node = await startServer([PROGRAM], words, environment);
-    this.peers.set(name, /** @type {string} */ (node.peer));
+  /** Where a node is met by the others, in all its lives. @param {string} name */
+  peerPort(name) {
+    if (!this.#peerPorts.has(name)) this.#peerPorts.set(name, freePort());
+    return /** @type {Promise<number>} */ (this.#peerPorts.get(name));
+  }
+
+  /** @param {string} name @param {Start} [how] */
+  async start(name, { before = [], options = [], environment } = {}) {
+    const words = ["--data", `${this.directory}/${name}`, "--peer", `127.0.0.1:${await this.peerPort(name)}`, ...this.options, ...options];
+    if (name !== "n1") words.push("--join", `127.0.0.1:${await this.peerPort("n1")}`);
+    const node = await startServer([...before, PROGRAM], words, environment);
     this.running.set(name, node);
     return node;
   }
@@ -94,39 +123,45 @@ export class Nodes {
     return node;
   }
 
-  /** What the nodes say of each other; nothing while none answers. @returns {Promise<Row[]>} */
-  async list() {
-    const addresses = [...this.running.values()].map((node) => `127.0.0.1:${node.line}`).join(",");
-    const { stdout } = await run(PROGRAM, ["node", "list", "--json", "--connect", addresses]).catch(() => ({ stdout: "{}" }));
-    return JSON.parse(stdout).nodes ?? [];
+  /**
+   * One request: what follows the OK of its reply. Any other reply is thrown.
+   * @param {string} name
+   * @param {string} line
+   */
+  async ask(name, line) {
+    const { ask, close } = client(this.get(name).line);
+    const reply = await ask(line).finally(close);
+    if (!reply.startsWith("OK")) throw new Error(`${name}: ${reply}`);
+    return JSON.parse(reply.slice(3) || "null");
   }
 
-  /** The same, as people see it. */
+  /** What a node says of itself. @param {string} name @returns {Promise<Row>} */
+  async row(name) {
+    return (await this.ask(name, "NODES"))[0];
+  }
+
+  /** `perilune node list`. */
   async show() {
     return (await run(PROGRAM, ["node", "list", "--connect", `127.0.0.1:${[...this.running.values()][0].line}`])).stdout;
   }
 
-  /** The name of the one that leads, once there is one. @returns {Promise<string>} */
-  async leader() {
-    for (;;) {
-      const leader = (await this.list()).find((row) => row.role === "leader" && row.state === "up");
-      if (leader) return leader.node;
-      await pause(50);
-    }
+  /** The name of the leader, once each node that runs knows it, and sees three voters that are up. */
+  async settled() {
+    let leaders = [];
+    await until("three nodes vote", async () => {
+      /** @type {Row[][]} */
+      const views = await Promise.all([...this.running.keys()].map((name) => this.ask(name, "NODES")));
+      leaders = views.map((rows) => rows.find((row) => row.role === "leader")?.node);
+      return leaders.every((leader) => leader && leader === leaders[0]) &&
+        views.every((rows) => rows.filter((row) => row.votes && row.state === "up").length === 3);
+    });
+    return /** @type {string} */ (leaders[0]);
   }
 
-  /** The same, once so many nodes are up and have all the data, and three vote. */
-  async settled(count = 3) {
-    for (;;) {
-      const rows = await this.list();
-      const ready = rows.filter((row) => row.state === "up" && "applied" in row);
-      const leader = rows.find((row) => row.role === "leader");
-      if (ready.length >= count && leader && ready.filter((row) => row.votes).length === 3) return /** @type {string} */ (leader.node);
-      await pause(100);
-    }
-  }
-
-  stop() {
-    return Promise.all([...this.running.values()].map((node) => node.stop()));
+  /** Kill all, and remove their data. */
+  async remove() {
+    this.removed = true;
+    await Promise.allSettled([...this.running.keys()].map((name) => this.kill(name)));
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }

@@ -7,15 +7,12 @@ const LATE_MS = 200; // the least time after which Linux sends a packet again
  * Listens on 127.0.0.1, and hands on to `port` there. Each piece of data, in both directions, is late with that probability.
  * @param {number} port
  * @param {() => number} loss from 0 to 1
- * @returns {Promise<{ port: number, close: () => void }>}
+ * @returns {Promise<number>} its own port, until this program ends
  */
 export function proxy(port, loss) {
-  /** @type {Set<import("node:net").Socket>} */
-  const sockets = new Set();
   /** @param {import("node:net").Socket} from @param {import("node:net").Socket} to */
   const pass = (from, to) => {
     let before = Promise.resolve();
-    sockets.add(from);
     from.setNoDelay(true);
     from.on("data", (bytes) => {
       const late = Math.random() < loss() ? new Promise((resolve) => setTimeout(resolve, LATE_MS)) : undefined;
@@ -26,20 +23,13 @@ export function proxy(port, loss) {
       });
     });
     from.on("error", () => from.destroy());
-    from.on("close", () => {
-      sockets.delete(from);
-      to.destroy();
-    });
+    from.on("close", () => to.destroy());
   };
   const server = createServer((from) => {
     const to = connect(port, "127.0.0.1");
     pass(from, to);
     pass(to, from);
   });
-  const close = () => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  };
   return new Promise((resolve) => server.listen(0, "127.0.0.1", () =>
-    resolve({ port: /** @type {import("node:net").AddressInfo} */ (server.address()).port, close })));
+    resolve(/** @type {import("node:net").AddressInfo} */ (server.address()).port)));
 }

@@ -1,5 +1,0 @@
---- What most of these tests write to.
-return {
-  table         = "Things",
-  partition_key = "K:S",
-}
