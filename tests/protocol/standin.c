@@ -78,6 +78,7 @@ static void put(struct standin *s, struct pl_item item)
     uint32_t i = find(s, item);
 
     standin_inside++;
+    atomic_fetch_add(&s->puts, 1);
     PL_ASSERT(i < STANDIN_ITEMS_MAX);
     if (i == s->item_count)
         s->item_count++;
@@ -134,6 +135,12 @@ static void scan(struct standin *s, struct pl_operation *op)
     atomic_fetch_add(&s->scans, 1);
     if (pl_bytes_equal(op->asked.table_name, pl_str("Big"))) {
         scan_big(s, op);
+    } else if (pl_bytes_equal(op->asked.table_name, pl_str("Huge"))) {
+        for (int i = 0; i < 42; i++)
+            scan_big(s, op);
+    } else if (pl_bytes_equal(op->asked.table_name, pl_str("Lapsing"))) {
+        (void)op->row(op, make(s, "{\"id\":0}"));
+        op->reply.rc = PL_ENOTLEADER;
     } else if (pl_bytes_equal(op->asked.table_name, pl_str("Pages"))) {
         scan_pages(s, op);
     } else {
@@ -180,7 +187,7 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op)
         return true;
     }
     if (pl_bytes_equal(op->asked.table_name, pl_str("Elsewhere"))) {
-        op->reply.rc = pl_operation_refuse(op, PL_ENOTLEADER, "10.0.0.1:7890 leads: send it there");
+        op->reply.rc = PL_ENOTLEADER;
         return true;
     }
     if (op->name == PL_OP_GET && op->asked.deferrable)
@@ -220,6 +227,14 @@ void pl_attachment_flush(struct pl_attachment *attachment)
 
 static void tell_tails(struct standin *s);
 
+static int refusal(struct standin *s)
+{
+    if (atomic_load(&s->refuses) == 0)
+        return 0;
+    atomic_fetch_sub(&s->refuses, 1);
+    return PL_ENOTLEADER;
+}
+
 void pl_attachment_deliver(struct pl_attachment *attachment)
 {
     struct standin *s = (struct standin *)attachment;
@@ -230,7 +245,8 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
 
         s->first = op->next;
         atomic_fetch_sub(&s->pending, 1);
-        if (op->name == PL_OP_PUT)
+        op->reply.rc = refusal(s);
+        if (op->name == PL_OP_PUT && op->reply.rc == 0)
             put(s, op->asked.item);
         op->done(op);
     }
@@ -238,7 +254,7 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
         pl_node_done_fn reloaded = s->reloaded;
 
         s->reloaded = NULL;
-        reloaded(s->reload_state, 0, NULL, pl_bytes(NULL, 0));
+        reloaded(s->reload_state, refusal(s), NULL, pl_str(STANDIN_MODULES));
     }
 }
 
@@ -382,6 +398,30 @@ int pl_node_check(struct pl_attachment *attachment, pl_node_report_fn done, void
     (void)done;
     (void)state;
     return PL_EOVERLOAD;
+}
+
+void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why)
+{
+    (void)node;
+    pl_reason_set(why, PL_ENOTLEADER, STANDIN_NOBODY_LEADS);
+}
+
+void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry)
+{
+    (void)term;
+    atomic_store(&((struct standin *)node)->commit, entry);
+}
+
+void pl_node_nodes(struct pl_node *node, struct pl_buf *out)
+{
+    (void)node;
+    pl_buf_append_bytes(out, pl_str("[]"));
+}
+
+void pl_node_ring(struct pl_node *node, struct pl_buf *out)
+{
+    (void)node;
+    pl_buf_append_bytes(out, pl_str("{}"));
 }
 
 struct pl_node *standin_node(struct standin *s)

@@ -10,11 +10,14 @@
  * Stands in for the engine: defines, in its place, the functions that server/front calls (of node/node.h,
  * node/attachment.h, node/stream_reader.h and route/router.h). It remembers items by their attribute `id` for one loop, holds
  * writes back for as long as a test wants, and counts what it is asked. The table "Big" gives
- * STANDIN_BIG_ROWS rows of about a kilobyte to every SCAN, "Pages" gives one row a page, seven times, and "Elsewhere"
- * is led by another node. Every table
+ * STANDIN_BIG_ROWS rows of about a kilobyte to every SCAN, "Huge" more than a frame holds, and "Pages" one row a page, seven
+ * times. "Elsewhere" is led by another node, and the lease for "Lapsing" ends after its first row. Every table
  * has the same stream: `records` numbered from 1, {"n":1} and so on, a kilobyte each in the table "Big".
  */
 enum { STANDIN_ITEMS_MAX = 4096, STANDIN_BIG_ROWS = 1000, STANDIN_PAGES = 7 };
+
+#define STANDIN_NOBODY_LEADS "- nobody leads: n2, n3 are missing"
+#define STANDIN_MODULES      "packed modules"
 
 struct pl_stream_reader;
 
@@ -35,7 +38,9 @@ struct standin {
 
     /* Between the test and the loop's thread. */
     atomic_bool hold;
-    atomic_uint scans, pending, pending_max, attached;
+    atomic_uint refuses;  /* so many writes or RELOADs come back with PL_ENOTLEADER */
+    atomic_ullong commit; /* as the leader has told */
+    atomic_uint puts, scans, pending, pending_max, attached;
     atomic_uint records, records_read, tails;
     atomic_bool stream_ended, stream_trimmed;
 };

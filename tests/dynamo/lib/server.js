@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreamsClient } from "@aws-sdk/client-dynamodb-streams";
 
@@ -16,8 +17,26 @@ const running = new Set();
 process.once("exit", () => running.forEach((child) => child.kill("SIGKILL")));
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 
-/** Start it; resolves when it serves. `stop()` ends it and removes its data. */
-export async function startServer(...flags) {
+/**
+ * Start it; resolves when it serves. `stop()` ends it and removes its data. With PL_FOLLOWER it is a follower in a cluster.
+ * @param {...string} flags
+ */
+export const startServer = (...flags) => (process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags));
+
+/**
+ * Only the leader votes, so it stays the leader however slow the machine is.
+ * @param {string[]} flags
+ */
+async function startFollower(flags) {
+  const member = ["--peer", "127.0.0.1:0", "--voters", "1", ...flags];
+  const leader = await startNode("--name", "leader", ...member);
+  const follower = await startNode("--name", "follower", "--join", leader.peer, ...member);
+  while (!(await fetch(follower.endpoint, { method: "HEAD" })).ok) await setTimeout(50);
+  return { ...follower, stop: () => follower.stop().finally(() => leader.stop()) };
+}
+
+/** @param {...string} flags */
+async function startNode(...flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
   const child = spawn(
     BINARY,
@@ -30,7 +49,7 @@ export async function startServer(...flags) {
   const [line, endpoint] = await new Promise((resolve, reject) => {
     const take = (chunk) => {
       said.push(chunk);
-      const match = /line protocol +(\S+)[^]*DynamoDB API +(http:\S+)/.exec(said.join(""));
+      const match = /line protocol +(\S+)[^]*DynamoDB API +(http:\S+)[^]*\n {2}tables /.exec(said.join(""));
       if (match) resolve(match.slice(1));
     };
     child.stdout.setEncoding("utf8").on("data", take);
@@ -42,6 +61,7 @@ export async function startServer(...flags) {
   return {
     endpoint,
     line, // the line protocol's HOST:PORT
+    peer: /other nodes +(\S+)/.exec(said.join(""))?.[1],
     client: new DynamoDBClient(options),
     streams: new DynamoDBStreamsClient(options),
     async stop() {

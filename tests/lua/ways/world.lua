@@ -14,11 +14,13 @@ local PAGES_MAX = 60
 local world = {}
 world.__index = world
 
-local function serve(folder, name)
+local function serve_alone(folder, name)
   return assert(server.start(folder .. "/log", "--data", folder .. "/" .. name, "--sync", "never", "--io-threads", "1"))
 end
 
-function world.open()
+---@param serve? fun(folder: string, name: string): table starts the server that is asked; by default one node
+function world.open(serve)
+  serve = serve or serve_alone
   local folder = server.new_folder()
   local self = setmetatable({ folder = folder, generation = 0 }, world)
   self.servers = { serve(folder, "http.data"), serve(folder, "line.data") }

@@ -1,0 +1,64 @@
+--- The random operations of ways_spec.lua, asked of each node of a cluster: the answers are those of the embedded engine.
+local line = require "ways.line"
+local operations = require "ways.operations"
+local server = require "server"
+local world = require "ways.world"
+
+local OPERATIONS = tonumber(os.getenv("PL_OPERATIONS")) or 10000
+local SEED = tonumber(os.getenv("PL_SEED")) or os.time()
+
+--- Three nodes. Only the first votes, so it leads however slow the machine is: a failover may leave an outcome unknown.
+---@param folder string
+---@param name string
+---@return table[] nodes as server.start() returns them
+local function start_cluster(folder, name)
+  local nodes, join = {}, {}
+  for i = 1, 3 do
+    nodes[i] = assert(server.start(folder .. "/log", "--data", ("%s/%s%d"):format(folder, name, i), "--io-threads", "1",
+      "--peer", "127.0.0.1:0", "--voters", "1", table.unpack(join)))
+    join = { "--join", table.concat(nodes[1].lines, "\n"):match "other nodes%s+(%S+)" }
+  end
+  return nodes
+end
+
+--- Wait until the node has the cluster's state, and knows the leader.
+---@param node table
+local function wait_until_whole(node)
+  local said
+  for _ = 1, 600 do
+    said = node:shell("-c", "NODES")
+    if said:find '"role":"leader"' and not said:find '"state":"copying"' then return end
+    server.execute "sleep 0.1"
+  end
+  error("a node never became whole: " .. said)
+end
+
+describe("the nodes of a cluster", function()
+  for asked, role in ipairs { "the leader", "a follower", "the other follower" } do
+    it("answer random operations as one node does: " .. role, function()
+      local others = {}
+      local ways = world.open(function(folder, name)
+        local nodes = start_cluster(folder, name)
+        local node = table.remove(nodes, asked)
+        table.move(nodes, 1, #nodes, #others + 1, others)
+        wait_until_whole(node)
+        return node
+      end)
+      finally(function()
+        for i, node in ipairs(others) do others[i] = node:stop() end
+        assert.are.same({ { 0, 0 }, { 0, 0, 0, 0 } }, { ways:close(), others })
+      end)
+      operations.seed(SEED)
+      for i = 1, OPERATIONS do
+        local operation = operations.random()
+        local agree, answers = ways:ask(operation)
+        if not agree then
+          error(("PL_SEED=%d, operation %d: %s\nembedded: %s\nHTTP: %s\nlines: %s"):format(SEED, i,
+            line.text(operation), answers.embedded, answers.HTTP, answers["line protocol"]), 0)
+        end
+      end
+      local streams = ways:streams("Pairs")
+      assert.is_true(streams.HTTP == streams.embedded and streams["line protocol"] == streams.embedded)
+    end)
+  end
+end)
