@@ -55,16 +55,24 @@ static void answer_not_found(struct pl_exchange *x)
 }
 
 /* A node of a cluster is of use to a balancer while it leads, or knows who does. */
-static bool is_healthy(const struct pl_role *role)
+static bool is_healthy(const struct pl_loop *loop)
 {
-    return role == NULL || (pl_role_leader(role).node != 0 && !pl_role_is_isolated(role));
+    uint16_t leader;
+
+    if (loop->role == NULL)
+        return true;
+    leader = pl_role_leader(loop->role).node;
+    if (leader == 0 || pl_role_is_isolated(loop->role))
+        return false;
+    return leader != pl_forwarding_options(loop->options.forwarding)->self ||
+           pl_role_lead_term(loop->role) != 0;
 }
 
 static void answer_health(struct pl_exchange *x)
 {
     struct pl_bytes region = shared(x)->options->settings.region;
     struct pl_buf *body = &x->call.dynamo.body;
-    bool healthy = is_healthy(loop_of(x)->role);
+    bool healthy = is_healthy(loop_of(x));
     struct pl_reason why;
 
     if (healthy) {

@@ -54,9 +54,14 @@ void pl_forward_lost(struct pl_forward *forward, uint64_t now_ms)
         pl_forward_fail(forward, PL_EUNSURE, NULL);
 }
 
+/* When a lost transaction fails the second time, that may be before its token was looked at. */
 void pl_forward_replied(struct pl_forward *forward, const struct pl_forwarded_reply *reply, uint64_t now_ms)
 {
     forward->queue->open--;
+    if (may_have_written(forward) && reply->outcome == PL_OUTCOME_UNCHANGED) {
+        pl_forward_fail(forward, PL_EUNSURE, NULL);
+        return;
+    }
     forward->state = PL_FORWARD_ANSWERED;
     forward->outcome = reply->outcome;
     forward->status = reply->status;
@@ -95,13 +100,13 @@ struct pl_forward *pl_forward_queue_take_unsent(struct pl_forward_queue *queue)
     return NULL;
 }
 
-/* The last write that has taken effect, or may have, and is not sent again. NULL: there is none. */
+/* The last write that has taken effect, or may have. NULL: there is none. */
 static const struct pl_forward *last_written(const struct pl_forward_queue *queue)
 {
     const struct pl_forward *last = NULL;
 
     for (const struct pl_forward *forward = queue->first; forward != NULL; forward = forward->next)
-        if (may_have_written(forward) && forward->state != PL_FORWARD_WAITING)
+        if (may_have_written(forward))
             last = forward;
     return last;
 }

@@ -6,6 +6,7 @@
 enum {
     TICK_MS = 10,
     RETRY_PAUSE_MS = 5,
+    LINKING_MS = 300,
     APPLY_MS = 50, /* then the reply goes out, and eventual reads go to the leader until the write is here */
 };
 
@@ -93,6 +94,12 @@ static void end_wait(struct pl_forwarder *forwarder, struct pl_forward *forward)
 }
 
 /* A link to a leader that is known is made within moments: until then the bounds of each client are enough. */
+static bool expects_link(const struct pl_forwarder *forwarder)
+{
+    return pl_role_leader(forwarder->loop->role).node != 0 &&
+           now_ms(forwarder) - forwarder->served_ms < LINKING_MS;
+}
+
 static void begin_wait(struct pl_forwarder *forwarder, struct pl_forward *forward)
 {
     static const struct pl_reason no_room = {
@@ -100,8 +107,7 @@ static void begin_wait(struct pl_forwarder *forwarder, struct pl_forward *forwar
     };
 
     forward->counted = true;
-    if (pl_forwarding_begin_wait(shared(forwarder), bytes_of(forward)) ||
-        pl_role_leader(forwarder->loop->role).node != 0)
+    if (pl_forwarding_begin_wait(shared(forwarder), bytes_of(forward)) || expects_link(forwarder))
         return;
     end_wait(forwarder, forward);
     pl_forward_fail(forward, PL_ECLOSED, &no_room);
@@ -117,6 +123,8 @@ static void enlist(struct pl_forwarder *forwarder, struct pl_forward_queue *queu
 void pl_forwarder_add(struct pl_forwarder *forwarder, struct pl_forward_queue *queue,
                       struct pl_forward *forward)
 {
+    if (forwarder->ready || forwarder->queues == NULL)
+        forwarder->served_ms = now_ms(forwarder);
     if (queue == NULL)
         queue = &forward->alone;
     if (queue->first == NULL)

@@ -12,6 +12,7 @@ struct pl_forwarder {
     struct pl_loop *loop;
     struct pl_leader_link link;
     bool ready;                      /* the link was, at the end of the last turn */
+    uint64_t served_ms;              /* when a request last found that so, or nobody before it */
     struct pl_forward_queue *queues; /* those that are not empty, oldest first */
     struct pl_forward_queue **queues_end;
     uv_timer_t timer;          /* this and the next bring turns while there are queues */

@@ -145,6 +145,19 @@ static void an_eventual_read_stays_here_and_no_write_passes_a_strong_one(void)
     end(&s);
 }
 
+static void dead_letters_are_listed_after_the_purge_before_it(void)
+{
+    struct scene s;
+    uint32_t purge;
+
+    begin(&s, "DEADLETTERS Things/t PURGE ALL\nDEADLETTERS Things/t\n#t PING\n");
+    purge = asked(s.leader, "DEADLETTERS Things/t PURGE ALL");
+    CHECK(is_silent(s.client));
+    written(s.leader, purge, "OK\n");
+    hear(s.client, "OK\n");
+    end(&s);
+}
+
 static void rows_that_were_read_here_in_vain_are_dropped(void)
 {
     struct scene s;
@@ -272,6 +285,20 @@ static void a_transaction_that_was_lost_and_finds_no_leader_is_unknown_too(void)
     pl_role_set_isolated(&s.m.role, true);
     shutdown(s.leader, SHUT_WR);
     hear(s.client, UNSURE);
+    end(&s);
+}
+
+static void of_two_lost_transactions_only_the_last_is_repeated_and_its_failure_proves_nothing(void)
+{
+    struct scene s;
+
+    begin(&s, WITH_TOKEN "\n" WITH_TOKEN " CAPACITY TOTAL\n");
+    asked(s.leader, WITH_TOKEN);
+    asked(s.leader, WITH_TOKEN " CAPACITY TOTAL");
+    break_link(&s);
+    answered(s.leader, asked(s.leader, WITH_TOKEN " CAPACITY TOTAL"),
+             "ERR InternalServerError out of memory\n");
+    hear(s.client, UNSURE UNSURE);
     end(&s);
 }
 
@@ -587,6 +614,7 @@ int main(void)
     signal(SIGPIPE, SIG_IGN);
     RUN(replies_keep_the_order_of_requests_without_tags);
     RUN(an_eventual_read_stays_here_and_no_write_passes_a_strong_one);
+    RUN(dead_letters_are_listed_after_the_purge_before_it);
     RUN(rows_that_were_read_here_in_vain_are_dropped);
     RUN(a_reload_carries_the_modules_of_this_node);
     RUN(reads_go_to_the_leader_until_an_own_write_is_applied);
@@ -595,6 +623,7 @@ int main(void)
     RUN(nothing_reaches_a_new_leader_while_anything_is_open_at_the_old_one);
     RUN(a_write_whose_link_broke_is_called_unknown_and_is_not_sent_again);
     RUN(a_transaction_that_was_lost_and_finds_no_leader_is_unknown_too);
+    RUN(of_two_lost_transactions_only_the_last_is_repeated_and_its_failure_proves_nothing);
     RUN(a_leader_that_is_silent_is_given_up_whether_another_leads_or_not);
     RUN(what_a_stopping_leader_has_not_answered_goes_to_the_next);
     RUN(a_request_is_not_repeated_behind_a_later_write);

@@ -70,6 +70,18 @@ static void consistent_reads_need_a_lease(void)
     rig_deinit(&f.rig);
 }
 
+static void a_missing_table_is_told_only_under_a_lease(void)
+{
+    struct fixture f;
+
+    start(&f, NULL);
+    lead(&f, 7, 270);
+    CHECK(rig_ask(&f.rig, "GET Newest {\"P\":\"a\"}") == PL_ENOTABLE);
+    rig_pass_ms(&f.rig, 270);
+    CHECK(rig_ask(&f.rig, "GET Newest {\"P\":\"a\"}") == PL_ENOTLEADER);
+    rig_deinit(&f.rig);
+}
+
 /* Another node leads for a moment, and then this one again. */
 static int lose_and_lead(struct pl_operation *op, struct pl_item item)
 {
@@ -174,11 +186,50 @@ static void triggers_stand_still_unless_this_node_leads(void)
     rig_deinit(&f.rig);
 }
 
+/* ---- batches ---------------------------------------------------------------------------------------- */
+
+static void ignore(struct pl_operation *op)
+{
+    (void)op;
+}
+
+/* A batch of two writes that come back like this ends with `rc`, and so many unprocessed. */
+static void check_batch(struct fixture *f, int first, int second, int rc, uint32_t unprocessed)
+{
+    struct pl_operation batch, children[2];
+
+    pl_operation_init(&batch, PL_OP_BATCH_WRITE);
+    batch.children = children;
+    batch.child_count = batch.pending = 2;
+    batch.done = ignore;
+    for (int i = 0; i < 2; i++) {
+        pl_operation_init(&children[i], PL_OP_PUT);
+        children[i].parent = &batch;
+        children[i].reply.rc = i == 0 ? first : second;
+        pl_router_returned(pl_attachment_router(f->rig.attachment), &children[i]);
+    }
+    CHECK(batch.reply.rc == rc && batch.reply.unprocessed == unprocessed);
+    pl_operation_deinit(&batch);
+}
+
+static void a_batch_is_left_to_the_next_leader_only_when_none_of_it_was_done(void)
+{
+    struct fixture f;
+
+    start(&f, NULL);
+    check_batch(&f, PL_ENOTLEADER, PL_ENOTLEADER, PL_ENOTLEADER, 0);
+    check_batch(&f, PL_ENOTLEADER, 0, 0, 1);
+    check_batch(&f, PL_ENOTLEADER, PL_EUNSURE, PL_EUNSURE, 0);
+    rig_deinit(&f.rig);
+}
+
 int main(void)
 {
     RUN(consistent_reads_need_a_lease);
+    RUN(a_missing_table_is_told_only_under_a_lease);
     RUN(a_read_over_which_the_lead_changed_was_not_the_newest);
     RUN(a_get_that_was_put_off_needs_the_lease_of_its_own_time);
     RUN(triggers_stand_still_unless_this_node_leads);
+    RUN(a_batch_is_left_to_the_next_leader_only_when_none_of_it_was_done);
     return test_summary();
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // A server of the test file's own, on ports that it picks itself, in a directory that goes with it.
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -28,9 +28,13 @@ export const startServer = (...flags) => (process.env.PL_FOLLOWER ? startFollowe
  * @param {string[]} flags
  */
 async function startFollower(flags) {
-  const member = ["--peer", "127.0.0.1:0", "--voters", "1", ...flags];
+  const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
+  const secret = join(folder, "secret");
+  execFileSync(BINARY, ["secret", secret]);
+  const member = ["--peer", "127.0.0.1:0", "--cluster-secret", secret, "--voters", "1", ...flags];
   const leader = await startNode("--name", "leader", ...member);
   const follower = await startNode("--name", "follower", "--join", leader.peer, ...member);
+  rmSync(folder, { recursive: true });
   while (!(await fetch(follower.endpoint, { method: "HEAD" })).ok) await setTimeout(50);
   return { ...follower, stop: () => follower.stop().finally(() => leader.stop()) };
 }

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: MIT
+// Cases of other files once more, asked of a follower. `PL_FOLLOWER=1 tests/dynamo/run` asks all of them.
+process.env.PL_FOLLOWER = "1";
+
+await Promise.all(
+  [
+    "items/update_item",
+    "items/return_values",
+    "batch/batch",
+    "batch/transactions",
+    "partiql/batch",
+    "partiql/transaction",
+    "query/query",
+    "tables/tags",
+    "protocol/access_keys",
+  ].map((name) => import(`../${name}.test.js`)),
+);
