@@ -51,9 +51,12 @@ static bool is_for_leader(const struct pl_api_call *call)
 
 /* --- running --- */
 
-/* A call travels whole. Once a part of it is written, a refusal is the failure of the next part alone. */
+/* A call travels whole. Once a part of it is written, a part that is refused fails alone, with a code that programs repeat. */
 static enum pl_dynamo_step advance(struct pl_api_call *call)
 {
+    static const struct pl_reason not_done = {
+        "the leader has changed, and this was not done: send it again"
+    };
     enum pl_outcome outcome =
         call->loop->role == NULL ? PL_OUTCOME_UNCHANGED : pl_outcome_of(&call->dynamo.op);
     struct pl_dynamo_context context;
@@ -62,6 +65,8 @@ static enum pl_dynamo_step advance(struct pl_api_call *call)
         call->outcome = PL_OUTCOME_REFUSED;
         return PL_DYNAMO_ANSWERED;
     }
+    if (outcome == PL_OUTCOME_REFUSED)
+        pl_operation_fail(&call->dynamo.op, PL_EOVERLOAD, &not_done);
     if (outcome > call->outcome)
         call->outcome = outcome;
     context = context_of(call, pl_bytes(NULL, 0));

@@ -153,7 +153,7 @@ static void publish_role(struct pl_driver *driver)
 {
     struct pl_shard_role role = pl_shard_role(driver->shard);
 
-    pl_role_publish(&driver->role, &role, pl_lag_ms(&driver->lag, now_ms()));
+    pl_role_publish(&driver->role, &role);
 }
 
 static void hand_out(struct pl_driver *driver)

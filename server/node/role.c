@@ -24,14 +24,14 @@ static bool update(atomic_uint_fast64_t *word, uint64_t value)
 }
 
 /* The term comes before the entry: who reads them the other way round has a term in which that entry was committed. */
-void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now, uint64_t behind_ms)
+void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now)
 {
     bool changed = update(&role->leader, now->term << NODE_BITS | now->leader);
 
     if (changed && now->leader != 0)
         atomic_store(&role->isolated, false);
     atomic_store(&role->whole, now->whole);
-    atomic_store(&role->lags, now->leader != 0 && behind_ms > BEHIND_MS_MAX);
+    atomic_store(&role->lags, now->leader != 0 && now->behind_ms > BEHIND_MS_MAX);
     changed = update(&role->applied_entry, now->applied_entry) || changed;
     changed = update(&role->lead_term, now->lead_term) || changed;
     if (changed)

@@ -26,8 +26,8 @@ struct pl_leader {
 void pl_role_init(struct pl_role *role);
 void pl_role_deinit(struct pl_role *role);
 
-/** Call it before any operation is finished whose entry it covers. `behind_ms` is how long entries wait to be applied. */
-void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now, uint64_t behind_ms);
+/** Call it before any operation is finished whose entry it covers. */
+void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now);
 
 /** Neither a leader nor a majority of the voters is connected, so no election is worth waiting for. A new leader ends it. */
 void pl_role_set_isolated(struct pl_role *role, bool isolated);

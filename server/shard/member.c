@@ -508,10 +508,14 @@ bool pl_shard_leave(struct pl_shard *shard)
 
 struct pl_shard_role pl_shard_role(const struct pl_shard *shard)
 {
+    uint64_t current_ns = shard->stats.current_ns;
+    uint64_t behind_ms = current_ns == 0 ? UINT64_MAX : (pl_shard_now_ns(shard) - current_ns) / 1000000;
+
     return (struct pl_shard_role){ .term = pl_group_term(shard->group),
                                    .leader = pl_group_leader(shard->group),
                                    .lead_term = pl_lease_epoch(&shard->lease),
                                    .applied_entry = shard->applied_entry,
+                                   .behind_ms = shard->leads ? 0 : behind_ms,
                                    .whole = !shard->copy.under_way };
 }
 

@@ -206,7 +206,9 @@ struct pl_shard_role {
     uint16_t leader;    /* in that term; 0: none is known */
     uint64_t lead_term; /* in which this node judges, and reads under its lease; 0: it does not */
     uint64_t applied_entry;
-    bool whole; /* false: its state is still copied */
+    uint64_t
+        behind_ms; /* since a follower last had all that was committed; UINT64_MAX: not since its start */
+    bool whole;    /* false: its state is still copied */
 };
 struct pl_shard_role pl_shard_role(const struct pl_shard *shard);
 

@@ -20,7 +20,6 @@ foreach(name forwarding_memory_test connection_memory_test http_connection_memor
 endforeach()
 pl_mutant(nonce_again auth_test)
 pl_mutant(open_to_all auth_test)
-pl_mutant(lost_write_repeated forwarding_test)
 pl_mutant(overtaken_repeated forwarding_test)
 pl_mutant(own_write_unseen forwarding_test)
 pl_mutant(any_term peer_connection_test)

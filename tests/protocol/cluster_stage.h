@@ -35,7 +35,7 @@ static inline void member_init(struct member *m)
     *m = (struct member){ .shard.whole = true };
     stage_init(&m->stage);
     pl_role_init(&m->role);
-    pl_role_publish(&m->role, &m->shard, 0);
+    pl_role_publish(&m->role, &m->shard);
     m->http = (struct pl_http_options){ .body_bytes_max = 100000,
                                         .gathered_bytes_max = 1000000,
                                         .settings.region = pl_str("eu-west-1"),
@@ -67,13 +67,13 @@ static inline void elect(struct member *m, uint16_t leader)
     m->shard.term++;
     m->shard.leader = leader;
     m->shard.lead_term = leader == SELF ? m->shard.term : 0;
-    pl_role_publish(&m->role, &m->shard, 0);
+    pl_role_publish(&m->role, &m->shard);
 }
 
 static inline void apply(struct member *m, uint64_t entry)
 {
     m->shard.applied_entry = entry;
-    pl_role_publish(&m->role, &m->shard, 0);
+    pl_role_publish(&m->role, &m->shard);
 }
 
 static inline void member_open(struct member *m, uint16_t leader)

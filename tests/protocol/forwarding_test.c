@@ -226,7 +226,8 @@ static void a_node_that_is_far_behind_or_not_whole_leaves_reads_to_the_leader(vo
     hear(s.client, "OK {}\n");
     for (int whole = 0; whole < 2; whole++) {
         s.m.shard.whole = whole;
-        pl_role_publish(&s.m.role, &s.m.shard, whole ? 10001 : 0);
+        s.m.shard.behind_ms = whole ? 10001 : 0;
+        pl_role_publish(&s.m.role, &s.m.shard);
         say(s.client, GET(1) "\n");
         answered(s.leader, asked(s.leader, GET(1)), "OK {}\n");
         hear(s.client, "OK {}\n");

@@ -138,6 +138,42 @@ static void what_cannot_be_done_here_is_refused_and_not_forwarded_again(void)
     member_close(&m);
 }
 
+static void add_things(struct member *m)
+{
+    struct pl_tables *tables;
+    struct pl_table *table;
+
+    CHECK(pl_table_from_text(pl_str("{\"table\":\"Things\",\"partition_key\":\"id:N\"}"), false, &table,
+                             NULL) == 0);
+    tables = pl_tables_with(m->stage.standin.tables, table->id, table);
+    pl_table_unref(table);
+    pl_tables_unref(m->stage.standin.tables);
+    m->stage.standin.tables = tables;
+}
+
+static void a_batch_of_statements_that_is_partly_written_is_answered_and_not_refused(void)
+{
+    struct member m;
+    int fd;
+
+    member_init(&m);
+    add_things(&m);
+    member_start(&m);
+    elect(&m, SELF);
+    fd = be_follower(&m, 1);
+    atomic_store(&m.stage.standin.hold, true);
+    call(fd, 1, "DynamoDB_20120810.BatchExecuteStatement",
+         "{\"Statements\":[{\"Statement\":\"INSERT INTO Things VALUE {'id':1}\"},"
+         "{\"Statement\":\"INSERT INTO Things VALUE {'id':2}\"}]}");
+    WAIT_UNTIL(atomic_load(&m.stage.standin.pending) == 1);
+    elect(&m, 3);
+    standin_release(&m.stage.standin);
+    CHECK(hear_reply(fd, 1, PL_OUTCOME_WRITTEN, "\"Code\":\"RequestLimitExceeded\"").status == 200);
+    CHECK(atomic_load(&m.stage.standin.puts) == 1);
+    close(fd);
+    member_close(&m);
+}
+
 static void a_new_link_of_a_thread_ends_its_old_one_and_no_other(void)
 {
     struct member m;
@@ -275,6 +311,7 @@ int main(void)
     RUN(a_leader_without_a_port_for_http_answers_calls);
     RUN(a_link_opens_only_when_this_node_judges_in_its_term);
     RUN(what_cannot_be_done_here_is_refused_and_not_forwarded_again);
+    RUN(a_batch_of_statements_that_is_partly_written_is_answered_and_not_refused);
     RUN(a_new_link_of_a_thread_ends_its_old_one_and_no_other);
     RUN(a_node_that_does_not_read_is_not_read_from);
     RUN(a_reply_that_is_too_long_for_a_frame_becomes_an_error);

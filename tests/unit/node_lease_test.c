@@ -172,6 +172,7 @@ static void triggers_stand_still_unless_this_node_leads(void)
     lead(&f, 7, 1000);
     run_triggers(&f);
     CHECK(times_told(&f, "a") == 1);
+    lead(&f, 7, 1000);
     rig_must(&f.rig, "DEADLETTERS Orders/tell PURGE ALL");
     pl_lease_end(&f.lease);
     rig_must(&f.rig, "PUT Orders {\"Id\":\"b\"}");

@@ -142,12 +142,12 @@ describe("streams", () => {
         const { ShardIterator } = await read("GetShardIterator", { StreamArn, ShardId, ShardIteratorType: "TRIM_HORIZON" });
         return (await read("GetRecords", { ShardIterator })).Records[0]?.dynamodb.SequenceNumber;
       };
-      await write(0);
+      const { Shards } = (await read("DescribeStream", { StreamArn })).StreamDescription;
       let shard, first;
-      for (const { ShardId } of (await read("DescribeStream", { StreamArn })).StreamDescription.Shards) {
-        first = await oldest(ShardId);
-        shard = ShardId;
-        if (first) break;
+      for (let i = 0; !first; i++) {
+        shard = Shards[i % Shards.length].ShardId;
+        await write(-i); // on a slow machine the record before is gone by now
+        first = await oldest(shard);
       }
       for (let v = 1; (await oldest(shard)) === first; v++) await write(v);
       await assert.rejects(read("GetShardIterator", { StreamArn, ShardId: shard, ShardIteratorType: "AT_SEQUENCE_NUMBER", SequenceNumber: first }), { name: "TrimmedDataAccessException" });
