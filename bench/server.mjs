@@ -34,9 +34,9 @@ export async function startServer(command, options, environment) {
   const ports = [];
   let peer;
   for await (const line of createInterface({ input: server.stdout })) {
-    const port = line.match(/^  (?:line protocol|DynamoDB API) .*?127\.0\.0\.1:(\d+)/)?.[1];
+    const port = line.match(/^ {2}(?:line protocol|DynamoDB API) .*?127\.0\.0\.1:(\d+)/)?.[1];
     if (port) ports.push(Number(port));
-    peer ??= line.match(/^  other nodes +(\S+)/)?.[1];
+    peer ??= line.match(/^ {2}other nodes +(\S+)/)?.[1];
     if (!line.startsWith("  tables ")) continue; // the last of the lines that every start prints
     const startedMs = performance.now() - begun;
     const stop = () => {

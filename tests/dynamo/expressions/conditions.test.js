@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: MIT
-import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { ask, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { P, arn, useServer } from "../lib/suite.js";
-import { B, L, M, N, S } from "../lib/values.js";
+import { L, M, N, S } from "../lib/values.js";
 
 const MISMATCH = "The provided key element does not match the schema";
 
