@@ -3,6 +3,7 @@ add_library(pl_shard STATIC
   background_turn.c
   background_work.c
   batch.c
+  bookmark.c
   catalog.c
   checkpoint.c
   copying.c

@@ -87,7 +87,8 @@ bool pl_shard_step_background_work(struct pl_shard *shard)
                                              .clock = shard->options.clock,
                                              .script = shard->script,
                                              .left_out = shard->left_out,
-                                             .logger = shard->options.logger };
+                                             .logger = shard->options.logger,
+                                             .keeps_bookmark = shard->member };
     int rc;
 
     if (!shard->leads || shard->failed != 0 || shard->stuck != 0 || shard->background_stopped ||

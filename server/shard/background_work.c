@@ -9,6 +9,7 @@
 #include "partition/dead_letter.h"
 #include "partition/expiry.h"
 #include "partition/index.h"
+#include "shard/bookmark.h"
 
 enum {
     STEP_RECORDS = 256,
@@ -330,8 +331,6 @@ static int backfill(struct pl_background_work *job, const struct pl_table *table
     const struct pl_index *index = index_by_id(table, job->fill_id);
     int rc;
 
-    if (index != NULL && job->done == 0)
-        pl_left_out_begin(context->left_out, index->id);
     if (context->script != NULL)
         work.script = pl_script_table(context->script, table->name);
     rc = job->counting.active ? count_collection(job, &work, context)
@@ -344,6 +343,34 @@ static int backfill(struct pl_background_work *job, const struct pl_table *table
     if (rc == PL_COLLECTION_UNCOUNTED)
         return 0;
     return rc == LAST ? 1 : rc;
+}
+
+/* Items that were left out are listed in memory only. So the bookmark stays before the first: the next leader finds them again. */
+static int move_bookmark(const struct pl_background_work *job, const struct pl_background_context *context)
+{
+    struct pl_buf change = { 0 };
+    int rc;
+
+    if (job->failed > 0)
+        return 0;
+    pl_bookmark_put(job, &change);
+    rc = pl_buf_status(&change);
+    if (rc == 0)
+        rc = context->append(context->state, 0, &change);
+    pl_buf_deinit(&change);
+    return rc;
+}
+
+/* The last bookmark may stay when the work is over, because ids are never used again. */
+static int backfill_from_bookmark(struct pl_background_work *job, const struct pl_table *table,
+                                  const struct pl_background_context *context)
+{
+    int rc = job->done == 0 ? pl_bookmark_resume(job, context->view) : 0;
+    uint64_t done_before = job->done;
+
+    if (rc == 0)
+        rc = backfill(job, table, context);
+    return rc == 0 && job->done > done_before ? move_bookmark(job, context) : rc;
 }
 
 /* ---- sweeping --------------------------------------------------------------------------------------- */
@@ -441,7 +468,10 @@ static int step(struct pl_background_work *job, const struct pl_catalog *catalog
         return 1;
     if (index != NULL && !can_fill(table, index, context->script))
         return PL_ESCRIPT;
-    return backfill(job, table, context);
+    if (index != NULL && job->done == 0)
+        pl_left_out_begin(context->left_out, index->id);
+    return context->keeps_bookmark ? backfill_from_bookmark(job, table, context)
+                                   : backfill(job, table, context);
 }
 
 int pl_background_work_step(struct pl_background_work *job, const struct pl_catalog *catalog,

@@ -13,8 +13,8 @@
 /**
  * Long work on a running shard, in small steps between its writes. It fills a new index, or the expiries of a
  * new TTL attribute, from the items, and it sweeps the keyspaces of what was dropped. Each step makes
- * ordinary changes through the journal. Its only state on disk is the catalog's. After an interruption it
- * begins again, and skips what is done already.
+ * ordinary changes through the journal. After an interruption it begins again, and skips what is done
+ * already. In a cluster, where leaders may change at any time, a backfill goes on at its bookmark (bookmark.h).
  *
  *     BACKFILL   every item of the table ─▸ its entry, unless it is there ─▸ index ACTIVE, or TTL on
  *     SWEEP      every record of the keyspace ─▸ deleted                  ─▸ garbage forgotten
@@ -50,6 +50,7 @@ struct pl_background_context {
     struct pl_script *script;
     struct pl_left_out *left_out; /* the items that a new index could not take */
     const struct pl_logger *logger;
+    bool keeps_bookmark;
 };
 
 /**

@@ -24,9 +24,16 @@ static struct pl_bytes modules_key(void)
     return pl_bytes(key, sizeof key);
 }
 
-bool pl_catalog_is_modules(struct pl_bytes key)
+struct pl_bytes pl_catalog_bookmark_key(void)
 {
-    return pl_bytes_equal(key, modules_key());
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 1 };
+
+    return pl_bytes(key, sizeof key);
+}
+
+bool pl_catalog_is_of_cluster(struct pl_bytes key)
+{
+    return pl_bytes_equal(key, modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key());
 }
 
 int pl_catalog_init(struct pl_catalog *catalog)
@@ -219,7 +226,7 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
         if (rc == 0)
             rc = pl_snapshot_next(snapshot, &key, &value);
     }
-    if (rc == 0 && pl_catalog_is_modules(key))
+    if (rc == 0 && pl_bytes_equal(key, modules_key()))
         return load_modules_hash(catalog, value, why);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

@@ -20,6 +20,8 @@
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 00
  *     value   hash u64 ▸ the packed set (script/pack.h)
  *
+ * Behind it, with 01 in place of 00, lies the bookmark of a backfill.
+ *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
  * keyspaces become garbage, which is swept in the background. Only its stream stays readable until its
@@ -62,8 +64,11 @@ void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, u
 /** The hash of the module whose functions the table uses; 0 when there never was one. */
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id);
 
-/** True for the key of the modules' record. */
-bool pl_catalog_is_modules(struct pl_bytes key);
+/** Is it a record that only a cluster has? A one-node directory must not get it. */
+bool pl_catalog_is_of_cluster(struct pl_bytes key);
+
+/** See bookmark.h. */
+struct pl_bytes pl_catalog_bookmark_key(void);
 
 /** The packed set, as a view into the snapshot. PL_ENOTFOUND: there is none. PL_ECORRUPT: it has another hash than it says. */
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out);

@@ -137,7 +137,8 @@ static bool touches_catalog(struct pl_bytes change)
     struct pl_effect effect;
 
     while (pl_change_take(&change, &effect) == 1)
-        if (effect.kind != PL_EFFECT_COUNT && effect.key.len > 2 && effect.key.data[2] == PL_KIND_CATALOG)
+        if (effect.kind != PL_EFFECT_COUNT && effect.key.len > 2 && effect.key.data[2] == PL_KIND_CATALOG &&
+            !pl_bytes_equal(effect.key, pl_catalog_bookmark_key()))
             return true;
     return false;
 }

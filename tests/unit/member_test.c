@@ -51,6 +51,48 @@ static void what_was_acknowledged_outlives_a_kill_and_a_clean_end(void)
     end(&r);
 }
 
+/* How many items the backfill has done when it is first seen to have more than `count`. */
+static uint64_t fill_beyond(struct rig *r, uint64_t count)
+{
+    for (int turns = 0; pl_shard_stats(r->shard).background_done <= count; turns++) {
+        CHECK(turns < 200);
+        turn_node(r);
+    }
+    return pl_shard_stats(r->shard).background_done;
+}
+
+static void the_next_leader_goes_on_with_a_backfill_where_it_stopped(void)
+{
+    struct pl_operation op;
+    uint64_t done;
+    char item[64];
+    struct rig r;
+
+    begin_member(&r);
+    wait_for_lead(&r);
+    CHECK(schema(&r, PL_OP_CREATE, "", things) == 0);
+    for (int i = 0; i < 1200; i++) {
+        snprintf(item, sizeof item, "{\"P\":\"%d\",\"V\":%d}", i, i);
+        put(&r, item);
+    }
+    pl_operation_init(&op, PL_OP_ALTER);
+    op.asked.table_name = pl_str("Things");
+    op.asked.definition = pl_str("{\"indexes\":{\"ByV\":{\"partition_key\":\"V:N\"}}}");
+    pl_shard_submit(r.shard, &op);
+    done = fill_beyond(&r, 400);
+    CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == 0);
+    pl_operation_deinit(&op);
+    stop_node(&r, false);
+    CHECK_MSG(open_member(&r, 1) == 0, "%s", r.why.text);
+    CHECK(fill_beyond(&r, 0) > done);
+    while (pl_shard_has_background_work(r.shard))
+        turn_node(&r);
+    run_until_idle(&r);
+    CHECK(pl_tables_find(r.tables, pl_str("Things"))->indexes[0].state == PL_INDEX_ACTIVE);
+    check_agreement(&r, 1200);
+    end(&r);
+}
+
 static void a_one_node_database_founds_a_cluster_and_is_closed_to_older_versions(void)
 {
     struct pl_datadir_options dir = { .random = pl_random_system() };
@@ -850,6 +892,7 @@ int main(void)
 {
     RUN(writes_wait_until_the_only_member_leads);
     RUN(what_was_acknowledged_outlives_a_kill_and_a_clean_end);
+    RUN(the_next_leader_goes_on_with_a_backfill_where_it_stopped);
     RUN(a_one_node_database_founds_a_cluster_and_is_closed_to_older_versions);
     RUN(founders_are_different_nodes);
     RUN(a_member_syncs_always);
