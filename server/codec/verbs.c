@@ -194,6 +194,12 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "verify checksums, indexes and counters of everything stored",
         .example = "CHECK",
     },
+    [PL_VERB_BACKUP] = {
+        .word = "BACKUP", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_WORD },
+        .grammar = "BACKUP [table]",
+        .summary = "everything stored, or a table's items, as of one moment: for perilune backup and perilune export",
+        .example = "BACKUP Messages",
+    },
     [PL_VERB_PING] = {
         .word = "PING", .kind = PL_VERB_CONTROL, .open = true,
         .grammar = "PING",

@@ -31,6 +31,7 @@ enum pl_verb_name {
     PL_VERB_STATS,
     PL_VERB_RELOAD,
     PL_VERB_CHECK,
+    PL_VERB_BACKUP,
     PL_VERB_PING,
     PL_VERB_HELLO,
     PL_VERB_AUTH,
@@ -121,7 +122,7 @@ enum pl_verb_kind {
     PL_VERB_OPERATION, /* goes to the router as `operation` */
     PL_VERB_ADMIN,     /* about the node; may take a while */
     PL_VERB_CONTROL,   /* about the connection; answered at once */
-    PL_VERB_LASTING,   /* goes on until the client's next line */
+    PL_VERB_LASTING,   /* sends rows for long, and has the connection to itself */
 };
 
 struct pl_verb {

@@ -2,6 +2,7 @@ add_library(pl_front STATIC
   api_call.c
   auth.c
   auth_delay.c
+  backup.c
   balance.c
   client.c
   connection.c

@@ -357,7 +357,9 @@ static void follow(struct pl_connection *c, struct pl_line *line)
     pl_operation_init(&op, PL_OP_TABLES);
     rc = pl_line_parse(line, &op, &why);
     from = line->word.len > 0 ? line->word : pl_str("latest");
-    if (rc == 0)
+    if (rc == 0 && line->verb == &pl_verbs[PL_VERB_BACKUP])
+        rc = pl_backup_sender_begin(c, line->tag, line->word);
+    else if (rc == 0)
         rc = pl_tail_begin(c, line->tag, op.asked.table_name, from, &why);
     if (rc != 0)
         pl_line_write_error(out(c), line->tag, rc, &why);
@@ -402,7 +404,7 @@ static bool may_follow(struct pl_connection *c, const struct pl_line *line)
 
 static bool must_wait(struct pl_connection *c, const struct pl_line *line)
 {
-    c->client.in_order = line->tag.len == 0 && !may_follow(c, line);
+    c->client.in_order = c->backup != NULL || (line->tag.len == 0 && !may_follow(c, line));
     return c->client.in_order;
 }
 
@@ -547,6 +549,8 @@ static void notified(struct pl_client *client)
 
     if (c->tail != NULL)
         pl_tail_resume(c->tail);
+    else if (c->backup != NULL)
+        pl_backup_sender_resume(c->backup);
 }
 
 /* The verdict on a proof may be due. */

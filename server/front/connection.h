@@ -3,6 +3,7 @@
 #define PL_FRONT_CONNECTION_H
 
 #include "front/auth.h"
+#include "front/backup.h"
 #include "front/client.h"
 #include "front/request.h"
 #include "front/tail.h"
@@ -22,6 +23,7 @@ enum pl_pipeline { PL_PIPELINE_NONE, PL_PIPELINE_GETS, PL_PIPELINE_WRITES };
  *   - On a server with access keys nothing reaches the engine before an AUTH was right, and what follows an AUTH waits for
  *     its verdict (front/auth.h).
  *   - A TAIL goes on until the next line, which ends it before anything else is done with that line.
+ *   - All that follows a BACKUP waits for its end.
  *   - From a client that does not read its replies nothing is read, and after a time it is disconnected (front/client.h).
  *
  *      consume ─▸ begin ─▸ run ─┬─▸ finish          answered at once
@@ -39,6 +41,7 @@ struct pl_connection {
     bool has_refused;                  /* some of them are to be forwarded when none is running */
     struct pl_forward_queue forwarded; /* those that are */
     size_t forwarded_bytes;            /* the weight of all that are forwarded, with or without tags */
+    struct pl_backup_sender *backup;   /* under way; NULL: none */
     struct pl_auth auth;
 };
 

@@ -1,5 +1,6 @@
 add_library(pl_node STATIC
   attachment.c
+  backup.c
   check.c
   command.c
   copies.c

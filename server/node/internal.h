@@ -13,6 +13,7 @@
  *     node.c        opening, closing, what the shard tells
  *     reload.c      the Lua modules, read anew
  *     check.c       everything stored, compared
+ *     backup.c      everything stored, as of one moment
  *     stats.c       STATS
  *     modules.c     tables whose modules are not there
  *     member.c      being a member of a cluster
@@ -49,6 +50,7 @@ struct pl_node {
     struct pl_hot_keys_set hot_keys;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_int failed;
+    atomic_uint backups; /* under way */
 };
 
 /** What the driver of a member calls (driver.h). */

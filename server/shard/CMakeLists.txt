@@ -2,6 +2,7 @@ add_library(pl_shard STATIC
   progress.c
   background_turn.c
   background_work.c
+  backup.c
   batch.c
   bookmark.c
   catalog.c

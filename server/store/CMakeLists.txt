@@ -1,5 +1,6 @@
 add_library(pl_store STATIC
   store_verifier.c
+  backup_block.c
   checkpoint.c
   datadir.c
   disk.c

@@ -441,10 +441,16 @@ static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_b
 int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
                      struct pl_bytes *value)
 {
+    s->version = published_version(s);
+    return pl_snapshot_skip_to(s, at_least, key, value);
+}
+
+int pl_snapshot_skip_to(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
+                        struct pl_bytes *value)
+{
     int rc;
 
     s->down = false;
-    s->version = published_version(s);
     for (int i = 0; i < TABLES; i++)
         enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek(s->tables[i], at_least));
     rc = note_stored(s, pl_cursor_seek(s->cursor, at_least, &s->stored_key, &s->stored_value));

@@ -91,6 +91,9 @@ int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, str
                      struct pl_bytes *value);
 int pl_snapshot_seek_before(struct pl_snapshot *snapshot, struct pl_bytes below, struct pl_bytes *key,
                             struct pl_bytes *value);
+/** As pl_snapshot_seek(), within a walk that has begun: it goes on as of that beginning. */
+int pl_snapshot_skip_to(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
+                        struct pl_bytes *value);
 int pl_snapshot_next(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
 int pl_snapshot_prev(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
 

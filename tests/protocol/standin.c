@@ -2,6 +2,7 @@
 #include "standin.h"
 
 #include "model/json/json.h"
+#include "node/backup.h"
 #include "node/stream_reader.h"
 
 #include <stdio.h>
@@ -422,6 +423,24 @@ void pl_node_ring(struct pl_node *node, struct pl_buf *out)
 {
     (void)node;
     pl_buf_append_bytes(out, pl_str("{}"));
+}
+
+int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table, pl_node_backup_fn done,
+                        void *state, struct pl_node_backup **out)
+{
+    (void)attachment, (void)table, (void)done, (void)state, (void)out;
+    return PL_EOVERLOAD;
+}
+
+int pl_node_backup_read(struct pl_node_backup *backup)
+{
+    (void)backup;
+    return PL_EOVERLOAD;
+}
+
+void pl_node_backup_close(struct pl_node_backup *backup)
+{
+    (void)backup;
 }
 
 struct pl_node *standin_node(struct standin *s)

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+#include "front/backup.h"
+
+#include "front/connection.h"
+#include "node/backup.h"
+
+#include <stdlib.h>
+
+struct pl_backup_sender {
+    struct pl_connection *connection;
+    struct pl_node_backup *backup;
+    struct pl_buf tag;
+    uint64_t row_count;
+    bool reading; /* a worker has the backup */
+};
+
+static void free_sender(struct pl_backup_sender *sender)
+{
+    pl_node_backup_close(sender->backup);
+    pl_buf_deinit(&sender->tag);
+    free(sender);
+}
+
+/* May free the connection. */
+static void end(struct pl_backup_sender *sender, int rc, const struct pl_reason *why)
+{
+    struct pl_client *client = &sender->connection->client;
+    char json[48];
+
+    if (pl_client_is_open(client)) {
+        snprintf(json, sizeof json, "{\"count\":%llu}", (unsigned long long)sender->row_count);
+        if (rc == 0)
+            pl_line_write_end_of(pl_client_out(client), pl_buf_view(&sender->tag), pl_str(json));
+        else
+            pl_line_write_error(pl_client_out(client), pl_buf_view(&sender->tag), rc, why);
+        pl_client_mark_dirty(client);
+        pl_client_defer(client);
+    }
+    sender->connection->backup = NULL;
+    free_sender(sender);
+    pl_client_release(client);
+}
+
+static void send_row(void *state, const struct pl_node_backup_row *row)
+{
+    struct pl_backup_sender *sender = state;
+    struct pl_client *client = &sender->connection->client;
+
+    sender->reading = false;
+    pl_client_heard(client);
+    if (row->rc != 0 || !pl_client_is_open(client)) {
+        end(sender, row->rc, &row->why);
+        return;
+    }
+    pl_line_write_row_of(pl_client_out(client), pl_buf_view(&sender->tag), pl_buf_view(&row->json));
+    sender->row_count++;
+    pl_client_mark_dirty(client);
+    if (row->last)
+        end(sender, 0, NULL);
+}
+
+int pl_backup_sender_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes table)
+{
+    struct pl_backup_sender *sender = calloc(1, sizeof *sender);
+    int rc;
+
+    if (sender == NULL)
+        return PL_ENOMEM;
+    sender->connection = c;
+    pl_buf_append_bytes(&sender->tag, tag);
+    rc = pl_buf_status(&sender->tag);
+    if (rc == 0)
+        rc = pl_node_backup_open(c->client.loop->attachment, table, send_row, sender, &sender->backup);
+    if (rc != 0) {
+        free_sender(sender);
+        return rc;
+    }
+    c->backup = sender;
+    pl_client_hold(&c->client);
+    pl_client_mark_dirty(&c->client); /* each flush asks for a row */
+    return 0;
+}
+
+void pl_backup_sender_resume(struct pl_backup_sender *sender)
+{
+    struct pl_client *client = &sender->connection->client;
+    bool closes = client->gone || client->loop->stopping;
+    int rc;
+
+    if (sender->reading ||
+        (!closes && pl_link_unsent(&client->link) >= client->loop->options.unsent_bytes_max))
+        return;
+    sender->reading = true;
+    rc = closes ? PL_ECLOSED : pl_node_backup_read(sender->backup);
+    if (rc != 0)
+        end(sender, rc, NULL);
+}

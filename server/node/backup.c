@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/backup.h"
+
+#include "model/base64.h"
+#include "node/internal.h"
+#include "shard/backup.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <time.h>
+
+enum {
+    BACKUPS_MAX = 8, /* each takes one of the store's spare readers */
+    /* Sending, verifying and writing a block cost about three times as much as reading it. */
+    PAUSE_PER_WORK = 40,
+    PAUSE_STEP_NS = 5 * 1000 * 1000,
+};
+
+struct pl_node_backup {
+    struct pl_node *node;
+    struct pl_attachment *attachment;
+    struct pl_attachment_job job;
+    struct pl_driver_job opening;
+    sem_t opened;
+    struct pl_buf table, block;
+    struct pl_backup *source;
+    uint64_t first_file_bytes; /* of the store */
+    uint64_t journal_end;      /* at the last look */
+    uint64_t work_ns;          /* processor time for the last block */
+    struct pl_node_backup_row row;
+    pl_node_backup_fn done;
+    void *state;
+};
+
+/* ---- the moment ------------------------------------------------------------------------------------- */
+
+static bool has_newest_state(const struct pl_node *node)
+{
+    return node->lease == NULL ||
+           pl_lease_holds(node->lease, pl_lease_epoch(node->lease), &node->options.clock);
+}
+
+/* On the shard's thread. A directory at rest is read as it is. */
+static void open_source(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, opening);
+    struct pl_node_backup_row *row = &backup->row;
+
+    if (backup->node->options.no_background_work || has_newest_state(backup->node))
+        row->rc = pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
+    else
+        row->rc = PL_ENOTLEADER;
+    sem_post(&backup->opened);
+}
+
+static int read_manifest(struct pl_node_backup *backup)
+{
+    struct pl_node_backup_row *row = &backup->row;
+
+    pl_driver_run(backup->node->driver, &backup->opening);
+    while (sem_wait(&backup->opened) != 0)
+        continue;
+    if (row->rc != PL_ENOTLEADER)
+        return row->rc;
+    if (backup->node->options.no_background_work)
+        return pl_reason_set(
+            &row->why, PL_EINVALID,
+            "this node had not finished copying its cluster's data: use another node's directory");
+    pl_node_tell_leader(backup->node, &row->why);
+    return row->rc;
+}
+
+/* ---- giving way to writers -------------------------------------------------------------------------- */
+
+static bool sees_writes(struct pl_node_backup *backup)
+{
+    struct pl_shard_stats stats = pl_driver_stats(backup->node->driver);
+    bool moved = stats.journal_end != backup->journal_end;
+
+    backup->journal_end = stats.journal_end;
+    return moved || stats.inflight_keys > 0;
+}
+
+static void pause_for_writers(struct pl_node_backup *backup)
+{
+    for (uint64_t ns = 0; ns < backup->work_ns * PAUSE_PER_WORK && sees_writes(backup); ns += PAUSE_STEP_NS)
+        nanosleep(&(struct timespec){ .tv_nsec = PAUSE_STEP_NS }, NULL);
+}
+
+/*
+ * Writes make the store's file grow for as long as the snapshot is held. When that has taken a quarter of the
+ * free space there are no more pauses, and at three quarters the backup ends, so that writes can go on.
+ */
+static int give_way(struct pl_node_backup *backup)
+{
+    struct pl_store_room room;
+    uint64_t grown_bytes;
+    int rc = pl_store_room(backup->node->store, &room);
+
+    if (rc != 0)
+        return rc;
+    if (backup->first_file_bytes == 0)
+        backup->first_file_bytes = room.file_bytes;
+    grown_bytes = room.file_bytes - backup->first_file_bytes;
+    if (grown_bytes > 3 * room.disk_free_bytes)
+        return pl_reason_set(
+            &backup->row.why, PL_EFULL,
+            "the server's disk has no room for both the snapshot and what is written meanwhile: "
+            "make room, or try again when less is written");
+    if (3 * grown_bytes < room.disk_free_bytes)
+        pause_for_writers(backup);
+    return 0;
+}
+
+/* ---- rows ------------------------------------------------------------------------------------------- */
+
+static uint64_t processor_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+static int read_block(struct pl_node_backup *backup)
+{
+    struct pl_buf *json = &backup->row.json;
+    int rc = give_way(backup);
+    uint64_t start_ns = processor_ns();
+
+    if (rc == 0)
+        rc = pl_backup_read(backup->source, &backup->block, &backup->row.last);
+    if (rc != 0)
+        return rc;
+    pl_buf_clear(json);
+    pl_buf_append_byte(json, '"');
+    pl_base64_write(json, pl_buf_view(&backup->block));
+    pl_buf_append_byte(json, '"');
+    backup->work_ns = processor_ns() - start_ns;
+    return pl_buf_status(json);
+}
+
+static void read_row(struct pl_attachment_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, job);
+
+    backup->row.rc = backup->source == NULL ? read_manifest(backup) : read_block(backup);
+    pl_attachment_post(&job->message);
+}
+
+static void deliver_row(struct pl_attachment_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, job);
+
+    backup->done(backup->state, &backup->row);
+}
+
+int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table, pl_node_backup_fn done,
+                        void *state, struct pl_node_backup **out)
+{
+    struct pl_node_backup *backup = malloc(sizeof *backup);
+    int rc;
+
+    if (backup == NULL)
+        return PL_ENOMEM;
+    *backup = (struct pl_node_backup){ .node = pl_attachment_node(attachment),
+                                       .attachment = attachment,
+                                       .job = { .body = read_row, .done = deliver_row },
+                                       .opening.body = open_source,
+                                       .done = done,
+                                       .state = state };
+    sem_init(&backup->opened, 0, 0);
+    pl_buf_append_bytes(&backup->table, table);
+    rc = atomic_fetch_add(&backup->node->backups, 1) < BACKUPS_MAX ? pl_buf_status(&backup->table)
+                                                                   : PL_EOVERLOAD;
+    if (rc != 0) {
+        pl_node_backup_close(backup);
+        return rc;
+    }
+    *out = backup;
+    return 0;
+}
+
+int pl_node_backup_read(struct pl_node_backup *backup)
+{
+    return pl_attachment_start_job(backup->attachment, &backup->job);
+}
+
+void pl_node_backup_close(struct pl_node_backup *backup)
+{
+    if (backup == NULL)
+        return;
+    pl_backup_close(backup->source);
+    atomic_fetch_sub(&backup->node->backups, 1);
+    sem_destroy(&backup->opened);
+    pl_buf_deinit(&backup->table);
+    pl_buf_deinit(&backup->block);
+    pl_buf_deinit(&backup->row.json);
+    free(backup);
+}

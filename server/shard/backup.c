@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: MIT */
+#include "shard/backup.h"
+
+#include "shard/internal.h"
+#include "store/backup_block.h"
+
+#include <cjson/cJSON.h>
+#include <stdlib.h>
+
+enum { BLOCK_BYTES = 256 << 10 };
+
+struct pl_backup {
+    struct pl_snapshot *snapshot;
+    struct pl_keyspace items; /* of the one table; id 0: everything is read */
+    uint16_t partition;       /* in which the walk over that table is */
+    /* The stored heads are as of the last checkpoint. These take their place. */
+    struct pl_buf heads;
+    struct pl_bytes heads_left;
+    struct pl_bytes key, value; /* where the walk stands, if `walk_rc` is 0 */
+    int walk_rc;
+    uint64_t chain;
+};
+
+/* ---- the manifest ----------------------------------------------------------------------------------- */
+
+static int describe_table(struct pl_shard *shard, const struct pl_table *table, struct pl_buf *out)
+{
+    cJSON *json = pl_table_to_json(table);
+    char *definition = json == NULL ? NULL : cJSON_PrintUnformatted(json);
+
+    cJSON_Delete(json);
+    if (definition == NULL)
+        return PL_ENOMEM;
+    pl_buf_append_format(out, "{\"id\":%u,\"items\":%lld,\"has_module\":%s,\"definition\":%s}", table->id,
+                         (long long)pl_counters_total(shard->counters, table->id).items,
+                         table->module.len > 0 ? "true" : "false", definition);
+    cJSON_free(definition);
+    return 0;
+}
+
+static int write_manifest(struct pl_shard *shard, struct pl_table *const *tables, uint32_t count,
+                          struct pl_buf *out)
+{
+    int rc = 0;
+
+    pl_buf_append_format(out,
+                         "{\"format\":%d,\"version\":\"%s\",\"at_ms\":%lld,\"partitions\":%u,\"tables\":[",
+                         PL_BACKUP_FORMAT, PL_VERSION, (long long)pl_clock_wall_ms(&shard->options.clock),
+                         shard->partition_count);
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        if (i > 0)
+            pl_buf_append_byte(out, ',');
+        rc = describe_table(shard, tables[i], out);
+    }
+    pl_buf_append_bytes(out, pl_str("]}"));
+    return rc != 0 ? rc : pl_buf_status(out);
+}
+
+/* ---- opening ---------------------------------------------------------------------------------------- */
+
+static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_tables *tables,
+                      struct pl_buf *manifest)
+{
+    struct pl_heads heads = pl_shard_heads(shard);
+    int rc = pl_heads_pack(&heads, &backup->heads);
+
+    backup->heads_left = pl_buf_view(&backup->heads);
+    backup->items.partition_count = shard->partition_count;
+    return rc != 0 ? rc : write_manifest(shard, tables->tables, tables->count, manifest);
+}
+
+static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct pl_table *table,
+                        struct pl_buf *manifest)
+{
+    if (table == NULL)
+        return PL_ENOTABLE;
+    backup->items = (struct pl_keyspace){ PL_KIND_ITEM, table->id, shard->partition_count };
+    return write_manifest(shard, &table, 1, manifest);
+}
+
+/* The shard's own catalog may be ahead of what is applied, so the snapshot's is read. */
+static int choose(struct pl_backup *backup, struct pl_shard *shard, struct pl_bytes table,
+                  struct pl_buf *manifest, struct pl_reason *why)
+{
+    struct pl_catalog catalog;
+    int rc = pl_catalog_init(&catalog);
+
+    if (rc == 0)
+        rc = pl_catalog_load(&catalog, backup->snapshot, why);
+    if (rc == 0)
+        rc = table.len == 0 ? choose_all(backup, shard, catalog.tables, manifest)
+                            : choose_table(backup, shard, pl_tables_find(catalog.tables, table), manifest);
+    pl_catalog_deinit(&catalog);
+    return rc;
+}
+
+int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+                   struct pl_backup **out, struct pl_reason *why)
+{
+    struct pl_backup *backup;
+    struct pl_key first;
+    int rc;
+
+    if (shard->copy.under_way)
+        return PL_ENOTLEADER;
+    if (shard->stuck != 0)
+        return shard->stuck; /* within a batch, the counters may disagree with the items */
+    backup = calloc(1, sizeof *backup);
+    rc = backup == NULL ? PL_ENOMEM : pl_snapshot_open(shard->state, &backup->snapshot);
+    if (rc == 0)
+        rc = pl_snapshot_renew(backup->snapshot);
+    if (rc == 0)
+        rc = choose(backup, shard, table, manifest, why);
+    if (rc != 0) {
+        pl_backup_close(backup);
+        return rc;
+    }
+    backup->chain = pl_backup_chain_begin(pl_buf_view(manifest));
+    pl_key_partition_start(&first, &backup->items, 0, 0);
+    backup->walk_rc = pl_snapshot_seek(backup->snapshot, pl_key_view(&first), &backup->key, &backup->value);
+    *out = backup;
+    return 0;
+}
+
+void pl_backup_close(struct pl_backup *backup)
+{
+    if (backup == NULL)
+        return;
+    pl_snapshot_close(backup->snapshot);
+    pl_buf_deinit(&backup->heads);
+    free(backup);
+}
+
+/* ---- reading ---------------------------------------------------------------------------------------- */
+
+static int enter_next_partition(struct pl_backup *backup)
+{
+    struct pl_key first;
+
+    if (++backup->partition == backup->items.partition_count)
+        return PL_ENOTFOUND;
+    pl_key_partition_start(&first, &backup->items, backup->partition, 0);
+    return pl_snapshot_skip_to(backup->snapshot, pl_key_view(&first), &backup->key, &backup->value);
+}
+
+static int step(struct pl_backup *backup, struct pl_buf *block)
+{
+    if (backup->items.id != 0 && !pl_key_in_partition(backup->key, &backup->items, backup->partition))
+        return enter_next_partition(backup);
+    if (!pl_heads_is_in(backup->key))
+        pl_copy_add_record(block, backup->key, backup->value);
+    return pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
+}
+
+static bool has_room(const struct pl_buf *block)
+{
+    return block->len < BLOCK_BYTES && !block->failed;
+}
+
+int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last)
+{
+    static const char header[PL_BACKUP_HEADER_BYTES];
+    struct pl_bytes key, value;
+
+    pl_buf_clear(block);
+    pl_buf_append(block, header, sizeof header);
+    while (has_room(block) && backup->walk_rc == 0)
+        backup->walk_rc = step(backup, block);
+    if (backup->walk_rc != 0 && backup->walk_rc != PL_ENOTFOUND)
+        return backup->walk_rc;
+    while (has_room(block) && pl_copy_take_record(&backup->heads_left, &key, &value) == 1)
+        pl_copy_add_record(block, key, value);
+    if (pl_buf_status(block) != 0)
+        return PL_ENOMEM;
+    pl_backup_block_seal(block, &backup->chain);
+    *last = block->len == sizeof header;
+    return 0;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_BACKUP_H
+#define PL_SHARD_BACKUP_H
+
+#include "shard/shard.h"
+
+/**
+ * A shard's state as of one moment, in the form of store/backup_block.h. It is one walk over a snapshot, begun
+ * between two turns. It writes nothing, so it also works on a full disk. Until it is closed, it keeps that
+ * moment's memtables, and the store uses no freed page again.
+ *
+ *     manifest   {"format":1,"version":"0.1.0","at_ms":..,"partitions":64,
+ *                 "tables":[{"id":1,"items":4,"has_module":true,"definition":{..}}]}
+ */
+struct pl_backup;
+
+/**
+ * Shard's thread. With a `table`, only the items of that table are read. The manifest is appended to `manifest`.
+ * PL_ENOTABLE. PL_ENOTLEADER: the state is still copied from another node.
+ */
+int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+                   struct pl_backup **out, struct pl_reason *why);
+
+/** Replace `block` with the next one. Any thread, one at a time. PL_ECORRUPT: a stored value is damaged. */
+int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last);
+
+/** Any thread, before the shard is closed. NULL is allowed. */
+void pl_backup_close(struct pl_backup *backup);
+
+#endif
