@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -20,6 +21,8 @@ struct pl_datadir {
     const struct pl_disk *disk;
     struct pl_datadir_facts facts;
     struct pl_file *lock;
+    uint64_t lock_inode;     /* 0: not known */
+    uint64_t verified_inode; /* of the lock where the directory was made, or last verified as a copy */
     char *path;
     char *parent_path;
     char *format_path;
@@ -393,11 +396,34 @@ static int say_who_has_it(struct pl_datadir *dir, struct pl_reason *why)
     return pl_reason_set(why, PL_ELOCKED, "the data directory %s is in use by process %s", dir->path, holder);
 }
 
+static int read_inodes(struct pl_datadir *dir, struct pl_reason *why)
+{
+    char text[64] = "";
+    struct stat file;
+    size_t got;
+    int rc = pl_disk_read(dir->disk, dir->lock, text, sizeof text - 1, 0, &got, why);
+
+    dir->lock_inode = stat(dir->lock_path, &file) == 0 ? file.st_ino : 0;
+    if (sscanf(text, "%*d inode %" SCNu64, &dir->verified_inode) != 1)
+        dir->verified_inode = dir->lock_inode;
+    return rc;
+}
+
+static int write_lock(const struct pl_datadir *dir, uint64_t inode, struct pl_reason *why)
+{
+    char text[64];
+    int len = snprintf(text, sizeof text, "%ld\ninode %" PRIu64 "\n", (long)getpid(), inode);
+    int rc = pl_disk_write(dir->disk, dir->lock, text, (size_t)len, 0, why);
+
+    if (rc == 0)
+        rc = pl_disk_truncate(dir->disk, dir->lock, (uint64_t)len, why);
+    return rc == PL_EFULL ? 0 : rc; /* on a full disk the lock still works, but without its text */
+}
+
 static int lock(struct pl_datadir *dir, struct pl_reason *why)
 {
     const struct pl_disk *disk = dir->disk;
-    char holder[32];
-    int len, rc;
+    int rc;
 
     rc = pl_disk_open(disk, dir->lock_path, PL_DISK_WRITE | PL_DISK_CREATE, &dir->lock, why);
     if (rc == PL_ENOTFOUND)
@@ -409,11 +435,18 @@ static int lock(struct pl_datadir *dir, struct pl_reason *why)
         return say_who_has_it(dir, why);
     if (rc != 0)
         return rc;
-    len = snprintf(holder, sizeof holder, "%ld\n", (long)getpid());
-    rc = pl_disk_truncate(disk, dir->lock, 0, why);
-    if (rc == 0)
-        rc = pl_disk_write(disk, dir->lock, holder, (size_t)len, 0, why);
-    return rc == PL_EFULL ? 0 : rc; /* on a full disk the lock still works, but without the process id */
+    rc = read_inodes(dir, why);
+    return rc != 0 ? rc : write_lock(dir, dir->verified_inode, why);
+}
+
+bool pl_datadir_is_copy(const struct pl_datadir *dir)
+{
+    return dir->lock_inode != dir->verified_inode;
+}
+
+int pl_datadir_accept_copy(const struct pl_datadir *dir, struct pl_reason *why)
+{
+    return write_lock(dir, dir->lock_inode, why);
 }
 
 static void draw_id(const struct pl_random *random, uint8_t id[PL_DATADIR_ID_BYTES])

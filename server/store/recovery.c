@@ -275,6 +275,12 @@ static int check_length(struct recovery *r, struct pl_file *file)
     return 0;
 }
 
+/* A checkpoint is recorded after its store was synced, so no crash leaves two older meta pages. */
+static bool is_older(const struct recovery *r, const uint8_t *meta)
+{
+    return pl_meta_plausible(meta) && pl_meta_txn_id(meta) < r->facts.txn_id;
+}
+
 static int put_meta_back(struct recovery *r, struct pl_file *file)
 {
     uint8_t there[2][PL_PAGE_META_BYTES];
@@ -285,6 +291,8 @@ static int put_meta_back(struct recovery *r, struct pl_file *file)
                           r->why);
     if (rc != 0 || memcmp(there, r->facts.meta, sizeof there) == 0)
         return rc;
+    if (pl_datadir_is_copy(r->dir) && is_older(r, there[0]) && is_older(r, there[1]))
+        return pl_reason_set(r->why, PL_ECORRUPT, "%s is older than its journal", r->store_path);
     for (int i = 0; rc == 0 && i < 2; i++)
         rc = pl_disk_write(r->disk, file, r->facts.meta[i], sizeof r->facts.meta[i],
                            (uint64_t)i * r->facts.page_bytes, r->why);
@@ -316,7 +324,7 @@ static int verify_store(struct recovery *r)
 
     if (rc != 0)
         return rc;
-    rc = pl_store_verifier_step(verifier, pages, r->why);
+    rc = pl_store_verifier_step(verifier, pl_datadir_is_copy(r->dir) ? UINT64_MAX : pages, r->why);
     pl_store_verifier_close(verifier);
     return rc;
 }
@@ -416,6 +424,20 @@ static int revive(struct recovery *r, pl_recovery_replay_fn body, void *arg)
     return replay(r, body, arg);
 }
 
+static int conclude_copy(struct recovery *r, int rc)
+{
+    struct pl_reason found;
+
+    if (rc != PL_ECORRUPT)
+        return rc != 0 ? rc : pl_datadir_accept_copy(r->dir, r->why);
+    pl_reason_set(&found, rc, "%s", pl_reason_text(r->why, rc));
+    return pl_reason_set(
+        r->why, rc,
+        "%s. This directory is a copy. If a server was running while it was made, use perilune backup "
+        "instead, or stop the server and copy it again",
+        found.text);
+}
+
 static char *with_ending(const char *path, const char *ending)
 {
     char *text = malloc(strlen(path) + strlen(ending) + 1);
@@ -457,6 +479,8 @@ int pl_recovery_open(const struct pl_disk *disk, const struct pl_datadir *dir, u
         rc = open_journal(&r);
     if (rc == 0)
         rc = r.has_facts ? revive(&r, body, arg) : create(&r);
+    if (pl_datadir_is_copy(dir))
+        rc = conclude_copy(&r, rc);
     if (rc == 0)
         report(&r);
     free(r.fresh_path);

@@ -14,7 +14,7 @@
  *     open the journal   its torn tail is cut; the last CHECKPOINT record is found
  *     check the file     it is long enough, and belongs to this directory
  *     put meta back      both meta pages as of the checkpoint, and sync
- *     verify             as many pages as the options say; all, when the file is small
+ *     verify             as many pages as the options say; all, when the file is small or a copy
  *     open the store     and pin the checkpoint's state before the first write
  *     replay             the journal's records after the checkpoint, into the caller's memory
  *
