@@ -47,6 +47,8 @@ if(PL_SERVER)
   pkg_check_modules(DEFLATE REQUIRED IMPORTED_TARGET libdeflate)
   pkg_check_modules(TLS REQUIRED IMPORTED_TARGET libssl libcrypto)
   pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
+  pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
+  find_library(CSV_LIBRARY csv REQUIRED)
   include(cmake/llhttp.cmake)
 endif()
 

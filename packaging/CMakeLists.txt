@@ -6,6 +6,8 @@ if(NOT PL_SERVER)
 endif()
 
 install(TARGETS perilune RUNTIME DESTINATION bin)
+install(PROGRAMS nightly-backup DESTINATION libexec/perilune)
+install(FILES perilune-backup.timer DESTINATION lib/systemd/system)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/examples DESTINATION share/doc/perilune)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/perilune RENAME copyright)
 install(FILES completions/perilune.bash DESTINATION share/bash-completion/completions RENAME perilune)

@@ -8,7 +8,7 @@ if(prefix STREQUAL "/usr")
 endif()
 file(INSTALL ${templates}/completions/_perilune DESTINATION ${prefix}/share/zsh/${zsh})
 
-foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/pkgconfig/perilune.pc")
+foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/systemd/system/perilune-backup.service" "lib/pkgconfig/perilune.pc")
   get_filename_component(folder ${file} DIRECTORY)
   get_filename_component(name ${file} NAME)
   configure_file(${templates}/${name}.in ${made}/${name} @ONLY)

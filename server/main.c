@@ -5,6 +5,7 @@
 #include "server.h"
 #include "shell/nodes.h"
 #include "shell/shell.h"
+#include "transfer/commands.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -70,6 +71,26 @@ static int shell(int count, char **args)
 static int node(int count, char **args)
 {
     return pl_nodes_main(count, args, find_secret);
+}
+
+static int export_table(int count, char **args)
+{
+    return pl_transfer_main("export", count, args, find_secret);
+}
+
+static int import_table(int count, char **args)
+{
+    return pl_transfer_main("import", count, args, find_secret);
+}
+
+static int backup(int count, char **args)
+{
+    return pl_transfer_main("backup", count, args, find_secret);
+}
+
+static int restore(int count, char **args)
+{
+    return pl_transfer_main("restore", count, args, find_secret);
 }
 
 static int cut_journal(const char *data_path)
@@ -138,6 +159,14 @@ static const struct command commands[] = {
       "talk to a server", shell },
     { "node", "perilune node list [--json] | lead NAME | remove NAME [--connect HOST:PORT,...] [--user ID]",
       "show the nodes of a cluster, hand the lead to one, or remove one", node },
+    { "export", "perilune export [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
+      "write a table's items to a file", export_table },
+    { "import", "perilune import [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
+      "put a file's rows into a table", import_table },
+    { "backup", "perilune backup [--connect HOST:PORT | --data DIR] FOLDER",
+      "save a whole database as of one moment", backup },
+    { "restore", "perilune restore [--connect HOST:PORT --table NAME [--as NAME]] FOLDER [DATA]",
+      "make a new data directory, or one table, from a backup", restore },
     { "check", "perilune check [--cut-journal] DATA", "verify a data directory that no server has open",
       check },
     { "secret", "perilune secret FILE", "make a file with the secret that the nodes of a cluster share",
@@ -183,6 +212,8 @@ static int help(int count, char **args)
         pl_nodes_print_flags(stdout);
     else if (command->run == check)
         printf("  %-36s %s\n", "--cut-journal", "give up what was written after the journal's first damage");
+    else
+        pl_transfer_print_flags(command->name, stdout);
     return PL_EXIT_OK;
 }
 

@@ -11,6 +11,9 @@ local NOT_RUN = {
   ["./dev build sanitize"] = "this test is part of that",
   ["./dev bench"] = "it takes minutes",
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
+  ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
+  ['aws dynamodb export-table-to-point-in-time --table-arn "$ARN" --s3-bucket "$BUCKET" --s3-prefix users'] =
+    "it needs an account at AWS",
   ["podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune"] = "it needs a container engine",
   ["build/release/perilune serve --scripts examples/chat --data chat.data"] = "it serves until it is stopped",
   ["ASAN_OPTIONS=detect_leaks=0 gdb build/sanitize/tests/unit/key_test"] = "a debugger waits for a person",
@@ -87,13 +90,17 @@ end
 function workspace:localize(text)
   local ports = { ["7890"] = self.server.address:match("%d+$"), ["8000"] = self.server.http:match("%d+$") }
   text = text:gsub("perilune shell ", "perilune shell --connect 127.0.0.1:7890 ")
+  for _, command in ipairs { "export", "import", "backup" } do
+    text = text:gsub("perilune " .. command .. " ", "%0--connect 127.0.0.1:7890 ")
+  end
+  text = text:gsub("redis%-cli ", "%0-s redis.socket ")
   return (text:gsub("127%.0%.0%.1([: ])(%d+)", function(between, port)
     return "127.0.0.1" .. between .. (ports[port] or port)
   end))
 end
 
 function workspace:execute(command)
-  local line = "cd %s && bash -e -o pipefail -c %s"
+  local line = "cd %s && PATH=$PWD/build/release:$PATH bash -e -o pipefail -c %s"
   return server.execute(line:format(self.folder, server.quote(self:localize(command))))
 end
 
@@ -127,7 +134,20 @@ function run.sh(at, block)
   assert.are.equal(0, code, said)
 end
 
+-- A Redis of the block's own, without a port.
+local function start_redis(at)
+  local pipe = assert(io.popen(("cd %s && echo $$ && exec redis-server --port 0 --unixsocket redis.socket --save ''")
+    :format(at.folder)))
+  local pid = pipe:read "l"
+  repeat until assert(pipe:read "l", "Redis did not start"):lower():find "ready to accept"
+  return setmetatable({}, { __close = function()
+    server.execute("kill -KILL " .. pid)
+    pipe:close()
+  end })
+end
+
 function run.commands(at, block)
+  local _ <close> = block.text:find("redis-cli", 1, true) and start_redis(at)
   for _, step in ipairs(markdown.session(block.text, "$")) do
     shows(step.reply, (at:execute(step.command)), step.command)
   end
@@ -319,7 +339,8 @@ describe("the program and its pages agree about", function()
   end)
 
   -- The page of each command says what its flags do, in whatever form.
-  for command, page in pairs { shell = "docs/shell.md", check = "docs/operating.md" } do
+  for command, page in pairs { shell = "docs/shell.md", check = "docs/operating.md",
+    export = "docs/data.md", import = "docs/data.md", backup = "docs/data.md", restore = "docs/data.md" } do
     it("the flags of perilune " .. command, function()
       local text, flags = markdown.read(page), all(server.run("help", command), "\n  (%-[%w-]+)")
       assert(#flags > 0, "no flag")

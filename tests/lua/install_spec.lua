@@ -115,10 +115,11 @@ describe("cmake --install", function()
     assert(lfs.attributes(ask "--variable=INSTALL_CMOD" .. "/perilune.so", "mode"))
   end)
 
-  it_with("systemd-analyze", "leaves a unit that systemd accepts", function()
-    local unit = prefix .. "/lib/systemd/system/perilune.service"
-    local said = run(("systemd-analyze verify --man=no %s"):format(unit))
-    assert.is_nil(said:find("perilune.service", 1, true), said)
+  it_with("systemd-analyze", "leaves units that systemd accepts", function()
+    for _, unit in ipairs { "perilune.service", "perilune-backup.service", "perilune-backup.timer" } do
+      local said = run(("systemd-analyze verify --man=no %s/lib/systemd/system/%s"):format(prefix, unit))
+      assert.is_nil(said:find(unit, 1, true), said)
+    end
   end)
 
   describe("leaves a manual that", function()

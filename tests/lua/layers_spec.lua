@@ -25,6 +25,10 @@ local SEES = {
   codec = { "base", "model" },
   front = { "base", "model", "route", "node", "net", "codec" },
   shell = { "base", "model", "net", "codec" },
+
+  -- Files. `transfer` is a client, which also serves a directory at rest to itself and makes one from a backup.
+  format = { "base", "model" },
+  transfer = { "base", "model", "store", "replica", "shard", "front", "shell", "format" },
 }
 
 -- The top: server/*.c joins all parts.

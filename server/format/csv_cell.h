@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FORMAT_CSV_CELL_H
+#define PL_FORMAT_CSV_CELL_H
+
+#include "format/format.h"
+
+/** What the text of a cell looks like. A column's type follows from the kinds of all its cells. */
+enum pl_cell_kind {
+    PL_CELL_TEXT,
+    PL_CELL_BOOL,
+    PL_CELL_CODE,        /* digits that a number would change: 007, +4930123, more than 38 */
+    PL_CELL_INTEGER,     /* the same number with either decimal mark */
+    PL_CELL_POINT,       /* 1.5 or 1,234.5 */
+    PL_CELL_COMMA,       /* 1,5 or 1.234,5 */
+    PL_CELL_MAYBE_POINT, /* 1.234 */
+    PL_CELL_MAYBE_COMMA, /* 1,234 */
+    PL_CELL_DMY,         /* 31/01/2026, and 01.02.2026 */
+    PL_CELL_MDY,         /* 01/31/2026 */
+    PL_CELL_DATE,        /* 01/02/2026 */
+    PL_CELL_KINDS,
+};
+
+enum { PL_CELL_DATE_BYTES = sizeof "2026-01-31" };
+
+/* All of these ignore spaces around the text. False: it is no such value. */
+enum pl_cell_kind pl_cell_kind(struct pl_bytes text);
+bool pl_cell_bool(struct pl_bytes text, bool *out);
+/** Digits may be grouped in threes by the other mark. */
+bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct pl_number *out);
+/** Gives the date as ISO 8601 writes it. */
+bool pl_cell_date(struct pl_bytes text, enum pl_date_order order, char out[PL_CELL_DATE_BYTES]);
+
+#endif

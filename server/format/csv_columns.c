@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: MIT */
+#include "format/csv_columns.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define KIND(name) (1u << PL_CELL_##name)
+
+enum {
+    ALL = (1u << PL_CELL_KINDS) - 1,
+    EITHER_MARK = KIND(MAYBE_POINT) | KIND(MAYBE_COMMA),
+    NUMBERS = KIND(INTEGER) | KIND(POINT) | KIND(COMMA) | EITHER_MARK,
+    DATES = KIND(DMY) | KIND(MDY) | KIND(DATE),
+    RARE_ONE_IN = 10, /* fewer numbers among text, such as the title 1984, are text too */
+};
+
+const char *pl_column_type_name(enum pl_column_type type)
+{
+    static const char *const names[] = { "", "S", "N", "B", "BOOL", "JSON" };
+
+    return names[type];
+}
+
+enum pl_column_type pl_column_type_of(enum pl_type type)
+{
+    static const enum pl_column_type scalars[] = { [PL_TYPE_S] = PL_COLUMN_S,
+                                                   [PL_TYPE_N] = PL_COLUMN_N,
+                                                   [PL_TYPE_B] = PL_COLUMN_B,
+                                                   [PL_TYPE_BOOL] = PL_COLUMN_BOOL };
+
+    return type <= PL_TYPE_BOOL ? scalars[type] : PL_COLUMN_JSON;
+}
+
+enum pl_column_type pl_column_split_type(struct pl_bytes *name)
+{
+    const char *colon = name->len == 0 ? NULL : memrchr(name->data, ':', name->len);
+
+    for (enum pl_column_type type = PL_COLUMN_S; colon != NULL && type <= PL_COLUMN_JSON; type++) {
+        size_t len = (size_t)(colon - name->data);
+
+        if (pl_bytes_equal(pl_bytes(colon + 1, name->len - len - 1), pl_str(pl_column_type_name(type)))) {
+            name->len = len;
+            return type;
+        }
+    }
+    return PL_COLUMN_UNKNOWN;
+}
+
+void pl_column_observe(struct pl_column *column, struct pl_bytes text, uint64_t line)
+{
+    struct pl_column_cells *cells = &column->cells[pl_cell_kind(text)];
+
+    if (cells->count++ > 0)
+        return;
+    cells->line = line;
+    memcpy(cells->sample, text.data, pl_bytes_shortened(text, sizeof cells->sample - 1).len);
+}
+
+static uint64_t count_of(const struct pl_column *column, unsigned kinds)
+{
+    uint64_t count = 0;
+
+    for (int kind = 0; kind < PL_CELL_KINDS; kind++)
+        count += kinds >> kind & 1 ? column->cells[kind].count : 0;
+    return count;
+}
+
+/* ---- naming what is ambiguous ----------------------------------------------------------------------- */
+
+static void show_sample(struct pl_buf *out, const struct pl_column *column, unsigned kinds)
+{
+    int kind = 0;
+
+    while (count_of(column, kinds & 1u << kind) == 0)
+        kind++;
+    pl_buf_append_format(out, "\"%s\" (line %" PRIu64 ")", column->cells[kind].sample,
+                         column->cells[kind].line);
+}
+
+/* Begin a line about a column that has cells of `kinds`, and of `others` unless that is 0. */
+static void show_problem(struct pl_buf *out, const struct pl_column *column, unsigned kinds, unsigned others,
+                         const char *advice)
+{
+    pl_buf_append_format(out, "\n  column %.*s has ", (int)column->name.len, column->name.data);
+    show_sample(out, column, kinds);
+    if (others != 0) {
+        pl_buf_append_bytes(out, pl_str(" and "));
+        show_sample(out, column, others);
+    }
+    pl_buf_append_format(out, ": %s", advice);
+}
+
+/* ---- resolving -------------------------------------------------------------------------------------- */
+
+static enum pl_column_type key_type(const struct pl_table *table, struct pl_bytes name)
+{
+    const struct pl_key_attribute *key = pl_key_schema_find(&table->keys, name);
+
+    for (uint32_t i = 0; key == NULL && i < table->index_count; i++)
+        if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
+            key = pl_key_schema_find(&table->indexes[i].keys, name);
+    return key == NULL ? PL_COLUMN_UNKNOWN : pl_column_type_of(key->type);
+}
+
+static enum pl_column_type infer_type(const struct pl_column *column, struct pl_buf *problems)
+{
+    uint64_t all = count_of(column, ALL), numbers = count_of(column, NUMBERS);
+
+    if (all > 0 && count_of(column, KIND(BOOL)) == all)
+        return PL_COLUMN_BOOL;
+    if (all == 0 || count_of(column, KIND(CODE)) > 0 || numbers * RARE_ONE_IN < all)
+        return PL_COLUMN_S;
+    if (numbers == all)
+        return PL_COLUMN_N;
+    show_problem(problems, column, NUMBERS, ALL & ~NUMBERS, "numbers or text? Add ");
+    pl_buf_append_format(problems, "--type '%.*s:S', or :N to reject the rows without a number",
+                         (int)column->name.len, column->name.data);
+    return PL_COLUMN_UNKNOWN;
+}
+
+/* The mark that the numbers of these columns prove, if they agree. */
+static enum pl_decimal_mark proven_mark(const struct pl_column *columns, size_t count)
+{
+    bool point = false, comma = false;
+
+    for (const struct pl_column *column = columns; column < columns + count; column++) {
+        point |= column->type == PL_COLUMN_N && count_of(column, KIND(POINT)) > 0;
+        comma |= column->type == PL_COLUMN_N && count_of(column, KIND(COMMA)) > 0;
+    }
+    return point == comma ? PL_DECIMAL_UNKNOWN : point ? PL_DECIMAL_POINT : PL_DECIMAL_COMMA;
+}
+
+/* Between commas 1.234 has a decimal point, unless other columns prove decimal commas. */
+static enum pl_decimal_mark infer_mark(const struct pl_column *column, enum pl_decimal_mark of_file,
+                                       char delimiter, struct pl_buf *problems)
+{
+    static const char advice[] = "which is the decimal mark? Add --decimal point or --decimal comma";
+    unsigned doubtful = delimiter == ',' ? KIND(MAYBE_COMMA) : EITHER_MARK;
+    enum pl_decimal_mark own = proven_mark(column, 1);
+
+    if (own != PL_DECIMAL_UNKNOWN)
+        return own;
+    if (count_of(column, KIND(POINT)) > 0)
+        show_problem(problems, column, KIND(POINT), KIND(COMMA), advice);
+    else if (of_file != PL_DECIMAL_UNKNOWN)
+        return of_file;
+    else if (count_of(column, doubtful) > 0)
+        show_problem(problems, column, doubtful, 0, advice);
+    return PL_DECIMAL_POINT;
+}
+
+static enum pl_date_order infer_dates(const struct pl_column *column, enum pl_date_order given,
+                                      struct pl_buf *problems)
+{
+    static const char advice[] = "day or month first? Add --dates dmy, --dates mdy or --dates text";
+    bool dmy = count_of(column, KIND(DMY)) > 0, mdy = count_of(column, KIND(MDY)) > 0;
+
+    if (column->type != PL_COLUMN_S || column->declared != PL_COLUMN_UNKNOWN ||
+        2 * count_of(column, DATES) <= count_of(column, ALL))
+        return PL_DATES_TEXT;
+    if (given != PL_DATES_UNKNOWN)
+        return given;
+    if (count_of(column, ALL & ~DATES) > 0)
+        show_problem(
+            problems, column, DATES, ALL & ~DATES,
+            "dates or text? Add --dates text, or --dates dmy or mdy to reject the rows without a date");
+    else if (dmy == mdy)
+        show_problem(problems, column, dmy ? KIND(DMY) : KIND(DATE), mdy ? KIND(MDY) : 0, advice);
+    return dmy ? PL_DATES_DMY : PL_DATES_MDY;
+}
+
+int pl_columns_resolve(struct pl_column *columns, size_t count, const struct pl_table *table,
+                       const struct pl_read_options *options, struct pl_reason *why)
+{
+    struct pl_buf problems = { 0 };
+    enum pl_decimal_mark of_file;
+    int rc;
+
+    for (struct pl_column *column = columns; column < columns + count; column++) {
+        column->type =
+            column->declared != PL_COLUMN_UNKNOWN ? column->declared : key_type(table, column->name);
+        if (column->type == PL_COLUMN_UNKNOWN)
+            column->type = infer_type(column, &problems);
+        column->dates = infer_dates(column, options->dates, &problems);
+        column->decimal = options->decimal;
+    }
+    of_file = proven_mark(columns, count);
+    for (struct pl_column *column = columns; column < columns + count; column++)
+        if (column->type == PL_COLUMN_N && column->decimal == PL_DECIMAL_UNKNOWN)
+            column->decimal = infer_mark(column, of_file, options->delimiter, &problems);
+    rc = pl_buf_status(&problems);
+    if (problems.len > 0)
+        rc = pl_reason_set(why, PL_EINVALID, "the file is ambiguous, and nothing was imported:%.*s",
+                           (int)problems.len, problems.data);
+    pl_buf_deinit(&problems);
+    return rc;
+}

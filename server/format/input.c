@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: MIT */
+#include "format/input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+#include <zlib.h>
+
+enum { CHUNK_BYTES = 64 << 10, UTF8_BYTES_MAX = 4 };
+
+/* ---- bytes ------------------------------------------------------------------------------------------ */
+
+static int read_chunk(struct pl_input *input, struct pl_buf *to, struct pl_reason *why)
+{
+    char *room = pl_buf_reserve(to, CHUNK_BYTES);
+    int len, error;
+
+    if (room == NULL)
+        return PL_ENOMEM;
+    len = gzread(input->file, room, CHUNK_BYTES);
+    gzerror(input->file, &error);
+    if (error == Z_ERRNO)
+        return pl_file_failed("read", input->name, why);
+    if (error != Z_OK)
+        return pl_reason_set(why, PL_ECORRUPT, "%s is a gzip file that is damaged or cut short", input->name);
+    to->len += (size_t)len;
+    input->ended = len < CHUNK_BYTES;
+    return 0;
+}
+
+/* An incomplete character stays in `raw` for the next chunk. */
+static int convert(struct pl_input *input, struct pl_reason *why)
+{
+    size_t left = input->raw.len, room = (left + 1) * UTF8_BYTES_MAX;
+    char *from = input->raw.data, *to = pl_buf_reserve(&input->text, room);
+
+    if (to == NULL)
+        return PL_ENOMEM;
+    if (iconv(input->converter, &from, &left, &to, &room) == (size_t)-1 && (errno == EILSEQ || input->ended))
+        return pl_reason_set(why, PL_EINVALID, "%s is not valid %s: name its encoding with --encoding",
+                             input->name, input->encoding);
+    if (input->ended)
+        iconv(input->converter, NULL, NULL, &to, &room);
+    input->text.len = (size_t)(to - input->text.data);
+    pl_buf_consume(&input->raw, input->raw.len - left);
+    return 0;
+}
+
+static int fill(struct pl_input *input, struct pl_reason *why)
+{
+    int rc;
+
+    pl_buf_consume(&input->text, input->taken_bytes);
+    input->taken_bytes = 0;
+    if (input->converter == NULL)
+        return read_chunk(input, &input->text, why);
+    rc = read_chunk(input, &input->raw, why);
+    return rc != 0 ? rc : convert(input, why);
+}
+
+/* ---- the beginning ---------------------------------------------------------------------------------- */
+
+static int refuse_other_formats(const struct pl_input *input, struct pl_reason *why)
+{
+    static const char ion[] = "Amazon Ion, which is not supported: export the table as DYNAMODB_JSON";
+    static const struct {
+        char magic[5];
+        const char *what;
+    } formats[] = {
+        { "$ion", ion },
+        { "\xE0\x01\x00\xEA", ion },
+        { "PK\x03\x04", "a ZIP archive or a spreadsheet: unpack it, or save it as CSV" },
+        { "\xD0\xCF\x11\xE0", "a spreadsheet: save it as CSV" },
+        { "\x28\xB5\x2F\xFD", "compressed with zstd: unpack it first" },
+    };
+
+    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
+        if (pl_bytes_has_prefix(pl_buf_view(&input->raw), pl_bytes(formats[i].magic, 4)))
+            return pl_reason_set(why, PL_EINVALID, "%s is %s", input->name, formats[i].what);
+    return 0;
+}
+
+/* By the byte-order mark, or by the zero bytes of two ASCII characters. */
+static const char *detect_encoding(struct pl_bytes start)
+{
+    uint32_t first = start.len < 4 ? 1 << 24 | 1 : pl_get_be32(start.data);
+
+    if (first == 0xFFFE0000)
+        return "UTF-32LE";
+    if (first == 0x0000FEFF)
+        return "UTF-32BE";
+    if (first >> 16 == 0xFFFE || (first & 0x00FF00FF) == 0)
+        return "UTF-16LE";
+    if (first >> 16 == 0xFEFF || (first & 0xFF00FF00) == 0)
+        return "UTF-16BE";
+    return NULL;
+}
+
+static void close_converter(struct pl_input *input)
+{
+    if (input->converter != NULL)
+        iconv_close(input->converter);
+    input->converter = NULL;
+}
+
+static int decode_first_chunk(struct pl_input *input, struct pl_reason *why)
+{
+    iconv_t converter;
+
+    if (input->encoding == NULL)
+        input->encoding = detect_encoding(pl_buf_view(&input->raw));
+    if (input->encoding == NULL) {
+        pl_buf_append_bytes(&input->text, pl_buf_view(&input->raw));
+        return pl_buf_status(&input->text);
+    }
+    converter = iconv_open("UTF-8", input->encoding);
+    if (converter == (iconv_t)-1)
+        return pl_reason_set(why, PL_EINVALID, "there is no encoding %s: iconv --list names them",
+                             input->encoding);
+    input->converter = converter;
+    return convert(input, why);
+}
+
+static int begin(struct pl_input *input, struct pl_reason *why)
+{
+    struct pl_bytes mark = pl_str("\xEF\xBB\xBF");
+    int rc =
+        pl_buf_reserve(&input->text, CHUNK_BYTES) == NULL ? PL_ENOMEM : read_chunk(input, &input->raw, why);
+
+    if (rc == 0)
+        rc = refuse_other_formats(input, why);
+    if (rc == 0)
+        rc = decode_first_chunk(input, why);
+    input->line = 0;
+    input->taken_bytes = pl_bytes_has_prefix(pl_buf_view(&input->text), mark) ? mark.len : 0;
+    return rc;
+}
+
+/* Copy all that `fd` has to a temporary file, which takes its place. */
+static int spool(const struct pl_input *input, int fd, struct pl_reason *why)
+{
+    char chunk[CHUNK_BYTES];
+    ssize_t len;
+    FILE *copy;
+    int rc = pl_file_open_temporary(&copy, why);
+
+    if (rc != 0)
+        return rc;
+    while ((len = read(fd, chunk, sizeof chunk)) > 0 && fwrite(chunk, (size_t)len, 1, copy) == 1)
+        continue;
+    if (len < 0)
+        rc = pl_file_failed("read", input->name, why);
+    else if (len > 0 || fflush(copy) != 0 || dup2(fileno(copy), fd) < 0)
+        rc = pl_file_temporary_failed(why);
+    fclose(copy);
+    lseek(fd, 0, SEEK_SET);
+    return rc;
+}
+
+int pl_input_open(struct pl_input *input, const char *path, const char *encoding, bool rewinds,
+                  struct pl_reason *why)
+{
+    int fd = path == NULL ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC), rc = 0;
+
+    *input = (struct pl_input){ .name = path == NULL ? "standard input" : path, .encoding = encoding };
+    if (fd < 0)
+        return pl_file_failed("read", input->name, why);
+    if (rewinds && lseek(fd, 0, SEEK_CUR) < 0)
+        rc = spool(input, fd, why);
+    if (rc == 0)
+        input->file = gzdopen(fd, "r");
+    if (input->file != NULL)
+        return begin(input, why);
+    close(fd);
+    return rc != 0 ? rc : PL_ENOMEM;
+}
+
+int pl_input_rewind(struct pl_input *input, struct pl_reason *why)
+{
+    close_converter(input);
+    pl_buf_clear(&input->raw);
+    pl_buf_clear(&input->text);
+    return gzrewind(input->file) == 0 ? begin(input, why) : pl_file_failed("read", input->name, why);
+}
+
+void pl_input_close(struct pl_input *input)
+{
+    if (input->file != NULL)
+        gzclose(input->file);
+    close_converter(input);
+    pl_buf_deinit(&input->raw);
+    pl_buf_deinit(&input->text);
+}
+
+/* ---- lines ------------------------------------------------------------------------------------------ */
+
+/* With its end, which is not within the first `scanned` bytes. 0: it may go on after `text`. */
+static size_t line_length(struct pl_bytes text, size_t scanned)
+{
+    const char *from = text.data + scanned, *end = text.data + text.len;
+    const char *lf = memchr(from, '\n', (size_t)(end - from));
+    const char *limit = lf != NULL ? lf : end, *cr = memchr(from, '\r', (size_t)(limit - from));
+
+    if (cr != NULL && cr + 1 < limit)
+        return (size_t)(cr + 1 - text.data);
+    return lf == NULL ? 0 : (size_t)(lf + 1 - text.data);
+}
+
+int pl_input_next(struct pl_input *input, struct pl_bytes *line, struct pl_reason *why)
+{
+    for (size_t scanned = 0;;) {
+        struct pl_bytes rest =
+            pl_bytes(input->text.data + input->taken_bytes, input->text.len - input->taken_bytes);
+        size_t len = line_length(rest, scanned);
+        int rc;
+
+        if (len > 0 || input->ended) {
+            *line = len > 0 ? pl_bytes(rest.data, len) : rest;
+            input->taken_bytes += line->len;
+            input->line += line->len > 0;
+            return line->len > 0;
+        }
+        if (rest.len > PL_INPUT_LINE_BYTES_MAX)
+            return pl_reason_set(why, PL_ELIMIT,
+                                 "%s:%llu: the line is longer than 16 MiB: each item needs a line of its own",
+                                 input->name, (unsigned long long)input->line + 1);
+        scanned = rest.len - (rest.len > 0);
+        rc = fill(input, why);
+        if (rc != 0)
+            return rc;
+    }
+}
+
+struct pl_bytes pl_input_without_line_end(struct pl_bytes line)
+{
+    while (line.len > 0 && (line.data[line.len - 1] == '\n' || line.data[line.len - 1] == '\r'))
+        line.len--;
+    return line;
+}

@@ -1,0 +1,14 @@
+add_library(pl_transfer STATIC
+  backup.c
+  backup_reader.c
+  commands.c
+  database.c
+  directory.c
+  export.c
+  import.c
+  import_state.c
+  loader.c
+  progress.c
+  restore.c
+  restore_table.c)
+target_link_libraries(pl_transfer PUBLIC pl_format pl_front pl_shell)

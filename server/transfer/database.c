@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+#include "transfer/database.h"
+
+#include "transfer/progress.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { PATIENCE_MS = 30000, RETRY_US = 50000 };
+
+/* ---- connecting ------------------------------------------------------------------------------------- */
+
+static int connect_to(struct pl_database *db, struct pl_bytes where, struct pl_reason *why)
+{
+    char text[PL_ADDRESS_TEXT_MAX];
+    struct pl_address address;
+    int rc;
+
+    snprintf(text, sizeof text, "%.*s", (int)where.len, where.data);
+    pl_shell_client_close(&db->client);
+    rc = pl_address_parse(text, &address, why);
+    if (rc == 0)
+        rc = pl_shell_client_connect(&db->client, &address, why);
+    if (rc == 0 && db->options->user != NULL)
+        rc = pl_shell_client_authenticate(&db->client, pl_str(db->options->user), pl_buf_view(&db->secret),
+                                          why);
+    return rc;
+}
+
+static int connect_to_any(struct pl_database *db, struct pl_reason *why)
+{
+    for (const char *rest = db->options->addresses;;) {
+        size_t len = strcspn(rest, ",");
+        int rc = connect_to(db, pl_bytes(rest, len), why);
+
+        if (rc == 0 || rest[len] == '\0')
+            return rc;
+        rest += len + 1;
+    }
+}
+
+int pl_database_open(struct pl_database *db, const struct pl_database_options *options, struct pl_reason *why)
+{
+    int rc = 0;
+
+    *db = (struct pl_database){ .client.fd = -1, .options = options };
+    if (options->directory.path != NULL)
+        return pl_directory_open(&options->directory, &db->directory, &db->client.fd, why);
+    if (options->user != NULL)
+        rc = pl_shell_secret_find(pl_str(options->user), options->find_secret, &db->secret, why);
+    return rc != 0 ? rc : connect_to_any(db, why);
+}
+
+void pl_database_close(struct pl_database *db)
+{
+    pl_shell_client_close(&db->client);
+    pl_directory_close(db->directory);
+    if (db->secret.data != NULL)
+        explicit_bzero(db->secret.data, db->secret.capacity);
+    pl_buf_deinit(&db->secret);
+}
+
+/* ---- replies ---------------------------------------------------------------------------------------- */
+
+static bool says(struct pl_bytes sentence, const char *words)
+{
+    return memmem(sentence.data, sentence.len, words, strlen(words)) != NULL;
+}
+
+/* Several failures share a code. These stand for theirs. */
+static int error_of(struct pl_bytes code, struct pl_bytes sentence)
+{
+    static const int known[] = { PL_EINVALID,  PL_ESYNTAX,   PL_EREJECTED, PL_ESCRIPT,    PL_ECOLLECTION,
+                                 PL_ENOTABLE,  PL_EINUSE,    PL_ENEEDAUTH, PL_ENOTLEADER, PL_ETHROUGHPUT,
+                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED };
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (pl_bytes_equal(code, pl_str(pl_error_code(known[i]))))
+            return known[i];
+    return says(sentence, "may or may not") ? PL_EUNSURE : PL_EIO;
+}
+
+static int read_error(struct pl_bytes text, struct pl_reason *why)
+{
+    const char *space = memchr(text.data, ' ', text.len);
+    size_t code_len = space == NULL ? text.len : (size_t)(space - text.data);
+    struct pl_bytes sentence = pl_bytes_trim(pl_bytes(text.data + code_len, text.len - code_len));
+    int rc = error_of(pl_bytes(text.data, code_len), sentence);
+
+    if (rc == PL_ESCRIPT && says(sentence, "module with") && says(sentence, "is not loaded"))
+        return pl_reason_set(why, PL_ECONFIG, "%.*s: --scripts must name its folder", (int)sentence.len,
+                             sentence.data);
+    if (rc == PL_ENEEDAUTH)
+        return pl_reason_set(why, rc, "the server asks for an access key: add --user ID");
+    return pl_reason_set(why, rc, "%.*s", (int)sentence.len, sentence.data);
+}
+
+int pl_database_receive(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why)
+{
+    int rc = pl_shell_client_receive(&db->client, out, why);
+
+    if (rc != 0)
+        return rc == PL_ECLOSED ? rc : PL_EIO;
+    if (out->kind == PL_REPLY_ERR)
+        return read_error(out->text, why);
+    db->failing_since_ms = 0;
+    return 0;
+}
+
+/* ---- asking again ----------------------------------------------------------------------------------- */
+
+static bool is_transient(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EUNSURE || rc == PL_ECLOSED || rc == PL_ETHROUGHPUT ||
+           rc == PL_EOVERLOAD || rc == PL_ECONFLICT;
+}
+
+int pl_database_recover(struct pl_database *db, int rc, struct pl_reason *why)
+{
+    uint64_t now_ms = pl_progress_now_ms();
+
+    if (db->failing_since_ms == 0 || rc == PL_ETHROUGHPUT)
+        db->failing_since_ms = now_ms;
+    if (!is_transient(rc) || now_ms - db->failing_since_ms > PATIENCE_MS ||
+        (db->directory != NULL && rc != PL_ETHROUGHPUT))
+        return rc;
+    usleep(RETRY_US);
+    /* That sentence begins with the leader's address. A leader that is gone is looked for again. */
+    if (rc == PL_ENOTLEADER && why->text[0] != '-')
+        (void)connect_to(db, pl_bytes(why->text, strcspn(why->text, " ")), NULL);
+    if (db->client.fd < 0 && connect_to_any(db, NULL) != 0)
+        return rc;
+    why->text[0] = '\0';
+    return pl_progress_check_signals(why);
+}
+
+int pl_database_ask(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why,
+                    const char *format, ...)
+{
+    va_list args;
+    char *request;
+    int rc;
+
+    va_start(args, format);
+    rc = vasprintf(&request, format, args);
+    va_end(args);
+    if (rc < 0)
+        return PL_ENOMEM;
+    do {
+        rc = pl_shell_client_queue(&db->client, pl_str(request), why);
+        if (rc == 0)
+            rc = pl_database_receive(db, out, why);
+    } while (rc != 0 && (rc = pl_database_recover(db, rc, why)) == 0);
+    free(request);
+    return rc;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSFER_DIRECTORY_H
+#define PL_TRANSFER_DIRECTORY_H
+
+#include "base/error.h"
+
+/**
+ * A data directory at rest, served to this process alone over a pair of sockets. So every command is a client of
+ * the line protocol, wherever the data is. Triggers, expiry and the trimming of streams are left to the next server,
+ * which has the settings for them.
+ */
+struct pl_directory;
+
+struct pl_directory_options {
+    const char *path, *scripts; /* outlive the directory */
+    bool writes;
+};
+
+/** The caller closes `fd`, its connection, before the directory. */
+int pl_directory_open(const struct pl_directory_options *options, struct pl_directory **out, int *fd,
+                      struct pl_reason *why);
+
+/** NULL is allowed. */
+void pl_directory_close(struct pl_directory *directory);
+
+/** Open a directory, append what CHECK says of it to `report`, and close it. Its connection cannot take that verb. */
+int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+#include "transfer/loader.h"
+
+#include "model/json/json.h"
+
+enum { WINDOW_MAX = 4096, QUEUE_BYTES_MAX = 4 << 20, SEND_BYTES = 64 << 10 };
+
+/* In the queue it is followed by the file's name, the row's text, and the request or else the reason. */
+struct entry {
+    uint64_t line;
+    size_t file_bytes, text_bytes, request_bytes;
+    int kind;
+};
+
+static int enqueue(struct pl_loader *loader, const struct pl_row *row)
+{
+    struct entry entry = {
+        .line = row->line, .file_bytes = strlen(row->file) + 1, .text_bytes = row->text.len, .kind = row->kind
+    };
+    struct pl_buf *queue = &loader->queue;
+    size_t start = queue->len, request_start;
+
+    pl_buf_append(queue, &entry, sizeof entry);
+    pl_buf_append(queue, row->file, entry.file_bytes);
+    pl_buf_append_bytes(queue, row->text);
+    request_start = queue->len;
+    if (row->kind == PL_ROW_REJECTED) {
+        pl_buf_append(queue, row->reason, strlen(row->reason) + 1);
+    } else {
+        pl_buf_append_bytes(queue, pl_str(row->kind == PL_ROW_PUT ? "PUT " : "DEL "));
+        pl_buf_append_bytes(queue, pl_str(loader->table));
+        pl_buf_append_byte(queue, ' ');
+        pl_json_write_item(queue, PL_JSON_PLAIN, row->item);
+    }
+    if (pl_buf_status(queue) != 0)
+        return PL_ENOMEM;
+    entry.request_bytes = queue->len - request_start;
+    memcpy(queue->data + start, &entry, sizeof entry);
+    return 0;
+}
+
+/* Returns the offset of the entry after that at `offset`. */
+static size_t read_entry(const struct pl_loader *loader, size_t offset, struct pl_row *row,
+                         struct pl_bytes *request)
+{
+    const char *file = loader->queue.data + offset + sizeof(struct entry);
+    struct entry entry;
+
+    memcpy(&entry, loader->queue.data + offset, sizeof entry);
+    *request = pl_bytes(file + entry.file_bytes + entry.text_bytes, entry.request_bytes);
+    *row = (struct pl_row){ .kind = entry.kind,
+                            .reason = request->data,
+                            .file = file,
+                            .line = entry.line,
+                            .text = pl_bytes(file + entry.file_bytes, entry.text_bytes) };
+    return (size_t)(request->data + request->len - loader->queue.data);
+}
+
+/* A failure closes the client, and so shows when the next reply is waited for. */
+static void send_waiting(struct pl_loader *loader)
+{
+    struct pl_shell_client *client = &loader->db->client;
+    struct pl_bytes request;
+    struct pl_row row;
+
+    while (loader->next < loader->queue.len && loader->in_flight <= loader->window) {
+        loader->next = read_entry(loader, loader->next, &row, &request);
+        if (row.kind == PL_ROW_REJECTED)
+            continue;
+        loader->in_flight++;
+        if (pl_shell_client_unsent_bytes(client) < SEND_BYTES)
+            (void)pl_shell_client_queue(client, request, NULL);
+        else
+            (void)pl_shell_client_send(client, request, NULL);
+    }
+}
+
+static void discard_replies(struct pl_loader *loader)
+{
+    struct pl_reply_line reply;
+
+    for (; loader->in_flight > 0; loader->in_flight--)
+        (void)pl_shell_client_receive(&loader->db->client, &reply, NULL);
+}
+
+static int go_back(struct pl_loader *loader, int rc, struct pl_reason *why)
+{
+    discard_replies(loader);
+    loader->next = loader->first;
+    loader->window = 0;
+    return pl_database_recover(loader->db, rc, why);
+}
+
+static bool concerns_the_row(int rc)
+{
+    return rc == PL_EINVALID || rc == PL_ESYNTAX || rc == PL_EREJECTED || rc == PL_ESCRIPT ||
+           rc == PL_ECOLLECTION;
+}
+
+static int complete_first(struct pl_loader *loader, struct pl_reason *why)
+{
+    struct pl_reply_line reply;
+    struct pl_reason refusal;
+    struct pl_bytes request;
+    struct pl_row row;
+    size_t end = read_entry(loader, loader->first, &row, &request);
+    int rc = 0;
+
+    if (row.kind != PL_ROW_REJECTED) {
+        rc = pl_database_receive(loader->db, &reply, &refusal);
+        loader->in_flight--;
+    }
+    if (rc != 0 && !concerns_the_row(rc))
+        return go_back(loader, pl_reason_set(why, rc, "%s", refusal.text), why);
+    if (rc != 0) {
+        row.kind = PL_ROW_REJECTED;
+        row.reason = refusal.text;
+    }
+    loader->first = end;
+    loader->window += loader->window < WINDOW_MAX;
+    return loader->done(loader->state, &row, why);
+}
+
+/* Go on until every row is sent, and the unanswered ones have at most `bytes_max`. */
+static int run(struct pl_loader *loader, size_t bytes_max, struct pl_reason *why)
+{
+    int rc = 0;
+
+    while (rc == 0) {
+        send_waiting(loader);
+        if (loader->next == loader->queue.len && loader->queue.len - loader->first <= bytes_max)
+            break;
+        rc = complete_first(loader, why);
+    }
+    return rc;
+}
+
+int pl_loader_add(struct pl_loader *loader, const struct pl_row *row, struct pl_reason *why)
+{
+    int rc;
+
+    if (loader->first > QUEUE_BYTES_MAX) {
+        pl_buf_consume(&loader->queue, loader->first);
+        loader->next -= loader->first;
+        loader->first = 0;
+    }
+    rc = enqueue(loader, row);
+    if (rc == 0)
+        rc = run(loader, QUEUE_BYTES_MAX, why);
+    loader->failed = rc != 0;
+    return rc;
+}
+
+int pl_loader_flush(struct pl_loader *loader, struct pl_reason *why)
+{
+    return run(loader, 0, why);
+}
+
+void pl_loader_deinit(struct pl_loader *loader)
+{
+    discard_replies(loader);
+    pl_buf_deinit(&loader->queue);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSFER_PROGRESS_H
+#define PL_TRANSFER_PROGRESS_H
+
+#include "base/error.h"
+
+/** Tells on standard error how far a command is: in place at a terminal, otherwise a line every ten seconds. */
+struct pl_progress_meter {
+    const char *verb; /* "exported" */
+    uint64_t total;   /* items; 0: not known */
+    uint64_t start_ms, shown_ms;
+};
+
+struct pl_progress_meter pl_progress_begin(const char *verb, uint64_t total);
+
+/** Cheap enough for every item. Fails as pl_progress_check_signals(). */
+int pl_progress_show(struct pl_progress_meter *meter, uint64_t count, struct pl_reason *why);
+
+/** "exported 4 items from Users in 0.1 s" */
+void pl_progress_end(const struct pl_progress_meter *meter, uint64_t count, const char *preposition,
+                     const char *name);
+
+/** Print a line. */
+void pl_progress_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/** The first SIGINT or SIGTERM lets the command fail and clean up. The second ends the process. */
+void pl_progress_catch_signals(void);
+/** PL_ECANCELLED, once, after such a signal. */
+int pl_progress_check_signals(struct pl_reason *why);
+
+/** Monotonic, and exact to a few milliseconds. */
+uint64_t pl_progress_now_ms(void);
+
+#endif

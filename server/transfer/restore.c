@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: MIT */
+#include "format/output.h"
+#include "replica/copy.h"
+#include "shard/catalog.h"
+#include "store/recovery.h"
+#include "transfer/backup_reader.h"
+#include "transfer/progress.h"
+#include "transfer/transfer.h"
+
+#include <sys/stat.h>
+#include <time.h>
+
+#define SCRIPTS "scripts"
+
+/*
+ * A backup becomes a one-node database. Its records go straight into the store of a new directory, and one
+ * checkpoint makes them durable. The directory is then opened and checked, before it gets its place.
+ */
+struct restore {
+    const struct pl_transfer *transfer;
+    struct pl_backup_reader reader;
+    struct pl_progress_meter meter;
+    struct pl_buf modules; /* their record of a cluster's catalog; empty: there was none */
+    struct pl_reason *why;
+};
+
+/* Only a cluster keeps Lua modules in its catalog. */
+static int put_records(struct pl_store *store, struct pl_bytes records, struct pl_buf *modules)
+{
+    struct pl_bytes key, value;
+    struct pl_txn *txn;
+    int rc = pl_txn_begin(store, &txn);
+
+    if (rc != 0)
+        return rc;
+    while (rc == 0 && pl_copy_take_record(&records, &key, &value) == 1) {
+        if (pl_catalog_is_modules(key))
+            pl_buf_append_bytes(modules, value);
+        else
+            rc = pl_txn_put(txn, key, value);
+    }
+    if (rc == 0)
+        return pl_txn_commit(txn);
+    pl_txn_abort(txn);
+    return rc;
+}
+
+static int fill_store(struct restore *restore, struct pl_recovered *files)
+{
+    int rc = 0;
+
+    while (rc == 0 && (rc = pl_backup_reader_next_block(&restore->reader, restore->why)) == 1) {
+        rc = put_records(files->store, restore->reader.records, &restore->modules);
+        if (rc != 0)
+            return pl_reason_set(restore->why, rc, "cannot write to %s: %s", restore->transfer->destination,
+                                 rc == PL_EFULL ? "the disk is full" : pl_error_sentence(rc));
+        rc = pl_progress_show(&restore->meter, restore->reader.item_count, restore->why);
+    }
+    return rc != 0 ? rc : pl_recovery_checkpoint(files, restore->why);
+}
+
+static int make_directory(struct restore *restore, const char *path)
+{
+    struct pl_datadir_options options = { .partition_count =
+                                              (uint32_t)restore->reader.manifest.partition_count,
+                                          .random = pl_random_system() };
+    struct pl_recovery_options recovery = { .journal.random = options.random };
+    struct pl_disk disk = pl_disk_system();
+    struct pl_recovered files;
+    struct pl_datadir *dir;
+    int rc = pl_datadir_open(&disk, path, &options, &dir, restore->why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_recovery_open(&disk, dir, 0, &recovery, NULL, NULL, &files, restore->why);
+    if (rc == 0) {
+        rc = fill_store(restore, &files);
+        pl_recovery_close(&files);
+    }
+    pl_datadir_close(dir);
+    return rc;
+}
+
+static int write_module(const char *folder, struct pl_bytes *rest, struct pl_reason *why)
+{
+    struct pl_bytes name, text;
+    char file[PATH_MAX];
+    int rc;
+
+    if (!pl_element_step(rest, &name) || !pl_element_step(rest, &text) ||
+        memchr(name.data, '/', name.len) != NULL)
+        return pl_reason_set(why, PL_ECORRUPT, "the Lua modules of the backup cannot be read");
+    rc = pl_path_format(file, why, "%.*s", (int)name.len, name.data);
+    return rc != 0 ? rc : pl_output_write_file(folder, file, text, why);
+}
+
+/* They become files again: the catalog may have been the only place that had them. */
+static int write_modules(struct restore *restore, const char *path)
+{
+    enum { HEAD_BYTES = 8 + 1 }; /* the hash of shard/catalog.h, and the first byte of script/pack.h */
+    struct pl_bytes rest = pl_buf_view(&restore->modules);
+    char folder[PATH_MAX];
+    int rc = pl_buf_status(&restore->modules);
+
+    if (rc != 0 || rest.len < HEAD_BYTES)
+        return rc;
+    rc = pl_path_format(folder, restore->why, "%s/" SCRIPTS, path);
+    if (rc == 0 && mkdir(folder, 0700) != 0)
+        rc = pl_file_failed("make the folder", folder, restore->why);
+    for (rest = pl_bytes(rest.data + HEAD_BYTES, rest.len - HEAD_BYTES); rc == 0 && rest.len > 0;)
+        rc = write_module(folder, &rest, restore->why);
+    return rc;
+}
+
+/*
+ * The backup is intact by its checksums, so a fault here was in the original too. That is reported, but must not
+ * keep anybody from their data.
+ */
+static int check_directory(const char *path, struct pl_reason *why)
+{
+    struct pl_buf report = { 0 };
+    int rc = pl_directory_check(path, &report, why);
+
+    if (rc == 0 && !pl_bytes_has_prefix(pl_buf_view(&report), pl_str("{\"ok\":true")))
+        pl_progress_note("warning: the database had faults when it was backed up: %.*s", (int)report.len,
+                         report.data);
+    pl_buf_deinit(&report);
+    return rc;
+}
+
+static int fill_folder(struct restore *restore)
+{
+    struct pl_new_folder folder;
+    int rc = pl_new_folder_open(&folder, restore->transfer->destination, restore->why);
+
+    if (rc != 0)
+        return rc;
+    rc = make_directory(restore, folder.staging);
+    if (rc == 0)
+        rc = write_modules(restore, folder.staging);
+    if (rc == 0)
+        rc = check_directory(folder.staging, restore->why);
+    return pl_new_folder_close(&folder, rc, "format", restore->why);
+}
+
+static void tell_result(const struct restore *restore)
+{
+    const struct pl_backup_manifest *manifest = &restore->reader.manifest;
+    time_t seconds = (time_t)(manifest->at_ms / 1000);
+    bool has_modules = false;
+    struct tm calendar;
+    char moment[48];
+
+    for (size_t i = 0; i < manifest->table_count; i++)
+        has_modules |= manifest->tables[i].has_module;
+    strftime(moment, sizeof moment, "%F %T UTC", gmtime_r(&seconds, &calendar));
+    pl_progress_end(&restore->meter, manifest->item_count, "to", restore->transfer->destination);
+    pl_progress_note("the data is as of %s%s", moment,
+                     has_modules ? "; serve it with --scripts and its tables' Lua modules" : "");
+    if (has_modules && restore->modules.len > 0)
+        pl_progress_note("the cluster's modules are in %s/" SCRIPTS, restore->transfer->destination);
+}
+
+int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)
+{
+    struct restore restore = { .transfer = transfer, .why = why };
+    int rc = pl_backup_reader_open(&restore.reader, transfer->path, why);
+
+    restore.meter = pl_progress_begin("restored", restore.reader.manifest.item_count);
+    if (rc == 0)
+        rc = fill_folder(&restore);
+    if (rc == 0)
+        tell_result(&restore);
+    pl_buf_deinit(&restore.modules);
+    pl_backup_reader_close(&restore.reader);
+    return rc;
+}

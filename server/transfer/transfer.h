@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSFER_TRANSFER_H
+#define PL_TRANSFER_TRANSFER_H
+
+#include "format/format.h"
+#include "transfer/database.h"
+
+/** What the command line asks for. Texts are NULL where it says nothing. */
+struct pl_transfer {
+    struct pl_database_options database;
+    const char *table, *new_name;
+    const char *path;        /* FILE or FOLDER */
+    const char *destination; /* DATA of a restore */
+    const char *rejected_path, *progress_path;
+    const struct pl_format {
+        const char *name;
+        int (*read)(const struct pl_read_job *job, struct pl_reason *why);
+        int (*write)(const struct pl_write_job *job, struct pl_reason *why);
+    } * format;
+    struct pl_read_options read_options;
+};
+
+/* Each reports its progress and its result (progress.h). The caller prints a failure. */
+int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,
+                              struct pl_reason *why);
+int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,161 @@
+--- `perilune export`, and that an import brings back what it wrote.
+local chance = require "ways.chance"
+local json = require "ways.json"
+local workbench = require "workbench"
+
+local SEED = tonumber(os.getenv "PL_SEED") or os.time()
+local FORMATS = { "json", "dynamodb-json", "csv", "s3" }
+local TEXTS = { "", " ", "a", "007", "12", "1,5", "1.234", "true", "null", "01/02/2026", '"', ",", ";", "\t", "\n",
+  "\r\n", "\r", "\0", "\\", "ü€🌙", "\u{FEFF}", "$set", "Item", "x:N" }
+local NUMBERS = { "0", "-1", "1.234", "0.5", "1e125", "-1e-130", ("9"):rep(38), "12345678901234567890.123456789" }
+
+local function text() return chance.one_of(TEXTS) .. (chance.percent(30) and chance.one_of(TEXTS) or "") end
+local function binary(bytes) return ('{"$binary":"%s"}'):format(json.base64(bytes)) end
+
+--- Plain JSON of a random value, by type.
+---@type table<string, fun(): string>
+local random = {}
+local TYPES = { "S", "N", "B", "BOOL", "NULL", "L", "M", "SS", "NS", "BS" }
+local function any() return random[chance.one_of(TYPES)]() end
+function random.S() return json.quote(text()) end
+function random.N() return chance.one_of(NUMBERS) end
+function random.B() return binary(text():reverse()) end
+function random.BOOL() return tostring(chance.percent(50)) end
+function random.NULL() return "null" end
+function random.L() return chance.percent(20) and "[]" or ("[%s,%s]"):format(any(), any()) end
+function random.M() return ('{"$map":{%s:%s}}'):format(json.quote("$" .. text()), any()) end
+function random.SS() return ('{"$set":["other",%s]}'):format(random.S()) end
+function random.NS() return ('{"$set":[77,%s]}'):format(random.N()) end
+function random.BS() return ('{"$set":[%s]}'):format(random.B()) end
+
+-- Long keys differ only at their end, so that they share a record of the store.
+local function key(kind, number, length)
+  local bytes = (chance.percent(50) and ("k"):rep(length) or text()) .. number
+  return kind == "N" and number .. ".125" or kind == "S" and json.quote(bytes) or binary(bytes)
+end
+
+local function random_item(p, s, number)
+  local members = { P = key(p, number % 5, 2000), R = key(s, number, 1000), [text() .. ":S"] = any(), Item = any() }
+  for _, kind in ipairs(TYPES) do members[kind] = chance.percent(70) and random[kind]() or nil end
+  -- A column of nothing but one text that looks like something else.
+  local which = math.random(#TEXTS)
+  members["T" .. which] = json.quote(TEXTS[which])
+  return json.members(members, tostring)
+end
+
+describe("perilune export", function()
+  local at
+  setup(function()
+    at = workbench.open()
+    at:ask 'CREATE Big {"partition_key":"Id:N"}'
+    at:write_rows("big", 2000, ("v"):rep(10000))
+    at:run "perilune import $AT Big big"
+  end)
+  teardown(function() at:close() end)
+
+  for p, s in pairs { S = "B", N = "S", B = "N" } do
+    it(("and import keep a random table with keys %s and %s, PL_SEED=%d"):format(p, s, SEED), function()
+      local name = "Random" .. p
+      local definition = ([[ {"partition_key":"P:%s","sort_key":"R:%s","indexes":{"Local":{"sort_key":"N:N"},
+        "Global":{"partition_key":"N:N","project":["S"]}}}]]):format(p, s):gsub("\n", "")
+      local function contents(of) return { at:items(of), at:items(of .. "/Local"), at:items(of .. "/Global") } end
+      local requests = { "CREATE " .. name .. definition }
+      math.randomseed(SEED, p:byte())
+      for i = 1, 150 do requests[i + 1] = ("PUT %s %s"):format(name, random_item(p, s, i)) end
+      at:ask(table.concat(requests, "\n"))
+      local original = contents(name)
+      for _, format in ipairs(FORMATS) do
+        local copy = name .. "-" .. format
+        at:ask("CREATE " .. copy .. definition)
+        at:run(("perilune export $AT --format %s %s %s"):format(format, name, copy), "exported 150 items")
+        at:run(("perilune import $AT --format %s %s %s"):format(format, copy, copy), "imported 150 items")
+        assert.are.same(original, contents(copy))
+      end
+      at:run(("perilune backup $AT b%s && perilune restore $AT --table %s --as Back%s b%s"):format(p, name, p, p))
+      assert.are.same(original, contents("Back" .. p))
+    end)
+  end
+
+  it("keeps an empty table in each format", function()
+    at:ask 'CREATE Empty {"partition_key":"Id:N"}'
+    for _, format in ipairs(FORMATS) do
+      at:run(("for verb in export import; do perilune $verb $AT --format %s Empty %s || exit; done"):format(format,
+        "empty." .. format), "imported 0 items")
+    end
+  end)
+
+  it("writes only rows to standard output, and declares a column's type only where it must", function()
+    at:ask 'CREATE One {"partition_key":"Id:S"}\nPUT One {"Id":"1","A":2.5,"B":"a, b","C":"12","D":[1]}'
+    assert.are.equal(at:items "One" .. "\n", at:run "perilune export $AT One 2>/dev/null")
+    assert.are.equal('Id,A,B,C:S,D:JSON\n1,2.5,"a, b",12,[1]\n',
+      at:run "perilune export $AT One --format=csv one.gz 2>/dev/null && zcat one.gz")
+  end)
+
+  it("refuses a table with more attribute names than CSV has columns", function()
+    local names = {}
+    for i = 1, 16384 do names[i] = ('"a%05d":1'):format(i) end
+    at:ask(('CREATE Wide {"partition_key":"Id:N"}\nPUT Wide {"Id":1,%s}'):format(table.concat(names, ",")))
+    at:fails("perilune export $AT --format csv Wide wide", "too many columns for CSV: use JSON lines")
+    at:run "! ls wide*"
+  end)
+
+  it("fails at a broken pipe and a full disk, and leaves the file that was there", function()
+    at:fails("perilune export $AT Big | head -c 1", "cannot write to standard output: Broken pipe")
+    at:fails("perilune export $AT Big >/dev/full", "No space left on device")
+    at:fails("echo old >kept; ulimit -f 100; perilune export $AT Big kept", "cannot write kept: File too large")
+    assert.are.equal("old\n", at:run "cat kept*")
+    at:fails("ulimit -f 10; perilune export $AT --format s3 Big parts", "File too large")
+    at:fails("TMPDIR=none perilune export $AT --format csv Big parts", "TMPDIR names another folder")
+    at:run "! ls -d parts*"
+  end)
+
+  it("names what is missing or wrong in its arguments", function()
+    at:fails("perilune export $AT Nothing", "there is no table Nothing")
+    at:fails("perilune export --data none Big", "there is no data directory at none")
+    at:fails("perilune export --data data Big", "if it is a server, use --connect")
+    for arguments, sentence in pairs {
+      [""] = "expected TABLE [FILE]",
+      ["Big a b"] = "expected TABLE [FILE]",
+      ["Big --format"] = "expected json|dynamodb-json|csv|s3 after --format",
+      ["Big --format ion"] = "Amazon Ion is not supported",
+      ["Big --format s3"] = "needs a folder",
+      ["Big --data data"] = "--data goes with neither --connect nor --user",
+      ["Big --dates dmy"] = "there is no flag --dates",
+      ["'a b'"] = "a table's name has",
+    } do
+      at:expect(2, "perilune export $AT " .. arguments, sentence)
+    end
+  end)
+
+  it("is of one moment, whatever is written before its reader goes on #threads", function()
+    at:write_rows("small", 3000, "new")
+    at:run [[perilune export $AT Big |
+      { read -r first; echo "$first"; perilune import $AT Big small; cat; } | sort | cmp - <(sort big)]]
+  end)
+
+  it("and import need no more memory for ten times the rows", function()
+    local function peak_kb(command)
+      return tonumber(at:run("ASAN_OPTIONS=$ASAN_OPTIONS:quarantine_size_mb=1:hard_rss_limit_mb=100 " ..
+        "/usr/bin/time -f 'peak %M' perilune " .. command):match "peak (%d+)")
+    end
+    local usual = {}
+    at:ask 'CREATE Many {"partition_key":"Id:N"}'
+    for _, count in ipairs { 5000, 50000 } do
+      at:write_rows("many", count, ("v"):rep(1000))
+      for i, command in ipairs { "import $AT Many many", "export $AT --format csv Many many",
+        "import $AT --format csv Many many", "export $AT Many many" } do
+        local peak = peak_kb(command)
+        usual[i] = usual[i] or peak
+        assert(peak < usual[i] + 20000, ("%s: %d kB, then %d kB"):format(command, usual[i], peak))
+      end
+    end
+  end)
+
+  it("fails when the server is killed under it", function()
+    at:write_rows("more", 6000, ("v"):rep(10000))
+    at:run "perilune import $AT Big more"
+    at:fails(("perilune export $AT Big | { read -r; kill -KILL %d; wc -l; }"):format(at.server.pid),
+      "the server has closed the connection")
+    at:kill()
+  end)
+end)

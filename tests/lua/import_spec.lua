@@ -1,0 +1,239 @@
+--- `perilune import`: files as people save them, DynamoDB's exports, rejected rows, and imports that break off.
+local json = require "ways.json"
+local lfs = require "lfs"
+local workbench = require "workbench"
+
+describe("perilune import", function()
+  local at
+  setup(function() at = workbench.open() end)
+  teardown(function() at:close() end)
+  before_each(function() at:ask 'CREATE Things {"partition_key":"Id:N"}' end)
+  after_each(function()
+    at:ask "DROP Things"
+    at:run "rm -rf in in.*"
+  end)
+
+  local IMPORT, CSV = "perilune import $AT Things in ", "perilune import $AT --format csv Things in "
+
+  --- "line: reason" of each rejected row.
+  local function rejected()
+    return at:run [[jq -r '"\(.line): \(.reason)"' in.rejected]]
+  end
+
+  describe("reads the same from CSV", function()
+    local PLAIN = 'Id,Name,Price\n1,"Zoë, ""Z""",1234.5\n2,5" disk,\n'
+    for what, case in pairs {
+      ["as it is"] = { PLAIN },
+      ["with a byte-order mark and CR LF"] = { "\u{FEFF}" .. PLAIN:gsub("\n", "\r\n") },
+      ["with CR, and none at the end"] = { PLAIN:gsub("\n", "\r"):sub(1, -2) },
+      ["in UTF-16"] = { PLAIN, "iconv -f UTF-8 -t UTF-16" },
+      ["in UTF-16 without a mark"] = { PLAIN, "iconv -f UTF-8 -t UTF-16BE" },
+      ["in UTF-32"] = { PLAIN, "iconv -f UTF-8 -t UTF-32" },
+      ["in a named encoding"] = { PLAIN, "iconv -f UTF-8 -t CP1252", "--encoding windows-1252" },
+      ["in gzip"] = { PLAIN, "gzip" },
+      ["with a title and empty rows"] = { 'Stock; "May",,\n\n' .. PLAIN:gsub("\n", "\n,,\n \n") },
+      ["with semicolons and decimal commas"] = { 'sep=;\nId;Name;Price\n1;Zoë, "Z";1.234,50\n2;5" disk;\n' },
+      ["with tabs, also at the ends"] = { 'Id\tName\tPrice\t\n1\tZoë, "Z"\t1,234.5\t\n2\t5" disk\t\t\n' },
+      ["with a named delimiter"] = { 'Id~Name~Price\n1~Zoë, "Z"~1234.5\n2~5" disk~\n', "cat", "--delimiter '~'" },
+      ["with padding"] = { 'Id, Name, Price\n1, "Zoë, ""Z""", 1234.5\n2, 5" disk, \n' },
+      ["with all cells quoted"] = { '"Id","Name","Price"\n"1","Zoë, ""Z""","1234.5"\n"2","5"" disk",""' },
+    } do
+      it(what, function()
+        at:write("in", case[1])
+        at:run(("%s <in | perilune import $AT --format csv Things %s"):format(case[2] or "cat", case[3] or ""))
+        assert.are.equal('{"Id":1,"Name":"Zoë, \\"Z\\"","Price":1234.5}\n{"Id":2,"Name":"5\\" disk"}',
+          at:items "Things")
+      end)
+    end
+  end)
+
+  -- Two cells; the values that they become; and if they are ambiguous, the flag that is named and settles it.
+  for _, case in ipairs {
+    { "01234", "99999", '"01234" "99999"' },
+    { "+4930123", "5", '"+4930123" "5"' },
+    { ("1"):rep(39), "5", '"' .. ("1"):rep(39) .. '" "5"' },
+    { "12345678901234567891", "-5e2", "12345678901234567891 -500" },
+    { "TRUE", "false", "true false" },
+    { " a ", '"b\r\nc"', '" a " "b\\r\\nc"' },
+    { "1.234", "0,5", "1234 0.5" },
+    { "01/02/2026", "29/2/2024", '"2026-02-01" "2024-02-29"' },
+    { "01/02/2026", "12/31/2026", '"2026-01-02" "2026-12-31"' },
+    { "01/02/2026", "03/04/2026", '"2026-02-01" "2026-04-03"', "--dates dmy" },
+    { "01/02/2026", "03/04/2026", '"2026-01-02" "2026-03-04"', "--dates mdy" },
+    { "31/01/2026", "01/31/2026", '"31/01/2026" "01/31/2026"', "--dates text" },
+    { "1.234", "5", "1.234 5", "--decimal point" },
+    { "1,234", "1.234", "1.234 1234", "--decimal comma" },
+    { "12", "n/a", '"12" "n/a"', "--type 'V:S'" },
+  } do
+    local first, second, values, flag = table.unpack(case)
+    it(("reads a column of %q and %q %s"):format(first, second, flag or ""), function()
+      at:write("in", ("Id;V\n1;%s\n2;%s\n"):format(first, second))
+      if flag then
+        assert.matches('column V has ".-" %(line %d%)', at:fails(CSV, flag))
+        assert.are.equal("", at:items "Things")
+      end
+      at:run(CSV .. (flag or ""))
+      assert.are.equal(values, (at:items "Things":gsub('{"Id":%d,"V":(.-)}', "%1"):gsub("\n", " ")))
+    end)
+  end
+
+  it("refuses a file that it cannot read as a whole, and imports nothing", function()
+    for _, case in ipairs {
+      { CSV, "id,V\n1,2\n", "has no header that names the table's key, Id" },
+      { CSV, "Id,V,V\n1,2,3\n", "in:1: the header has the column V twice" },
+      { CSV, 'Id,V\n1,a\n2,"b\n3,c\n', "in:3: a quote is opened and never closed" },
+      { CSV, "Id,V\n1,a\n2,\xE9\n", "in:3: the text is not UTF-8: name its encoding" },
+      { CSV, "Id;V\n1;1.5\n2;1,5\n", "which is the decimal mark?" },
+      { CSV, "Id,V\n1,31.1.2026\n2,1.2.2026\n3,soon\n", "dates or text?" },
+      { CSV, "PK\3\4", "save it as CSV" },
+      { CSV, "\xFF\xFEI\0d", "is not valid UTF-16LE" },
+      { CSV .. "--type W:N", "Id,V\n1,2\n", "--type W:N: expected a column of the file" },
+      { CSV .. "--encoding none", "Id\n1\n", "there is no encoding none" },
+      { IMPORT, "Id,V\n1,2\n", "add --format csv" },
+      { IMPORT, '[{"Id":1}]', "is one JSON document" },
+      { IMPORT, '{"Item":{"Id":{"N":"1"}}}', "add --format dynamodb-json" },
+      { IMPORT, "$ion_1_0 {Item:{Id:1.}}", "Amazon Ion" },
+      { IMPORT, ("x"):rep(17 << 20), "in:1: the line is longer than 16 MiB" },
+      { IMPORT .. "--rejected in", '{"Id":1}', "names the file that is imported" },
+      { IMPORT .. "--progress in", '{"Id":1}', "in is not the progress of an import" },
+      { IMPORT .. "--rejected /dev/full", "{}", "cannot write rejected rows to /dev/full" },
+      { "gzip <in | head -c -3 | perilune import $AT Things", '{"Id":1}', "damaged or cut short" },
+      { "perilune import $AT Things none", "", "cannot read none: No such file" },
+      { "perilune import $AT Nothing in", "", "there is no table Nothing: make it first" },
+    } do
+      at:write("in", case[2])
+      at:fails(case[1], case[3])
+      assert.are.equal("", at:items "Things")
+    end
+  end)
+
+  it("writes rejected rows of CSV to a file, and imports the others", function()
+    at:write("in", 'Id,V\n1,"two\nlines"\nx,a\n3\n4,a,b\n5,"a"b\n6,fine\n')
+    at:fails(CSV, "4 rows were rejected: see in.rejected")
+    assert.are.equal([[
+4: column Id: expected a number of up to 38 digits, found "x"
+5: the header has 2 columns, and the row has 1
+6: the header has 2 columns, and the row has 3
+7: a quoted cell goes on after its closing quote: a quote within it must be doubled
+]], rejected())
+    assert.are.equal('x,a\n3\n4,a,b\n5,"a"b\n', at:run "jq -r .row in.rejected")
+    assert.are.equal('{"Id":1,"V":"two\\nlines"}\n{"Id":6,"V":"fine"}', at:items "Things")
+  end)
+
+  it("rejects JSON lines in their order, whoever refuses them; the last row of a key wins", function()
+    at:write("in", '{"Id":1,"V":1}\n\n{"V":2}\n{"Id":3} RETURN ALL_OLD\n{"Id":4,"V":"\xFF"}\n{"Id":1,"V":5}')
+    at:fails(IMPORT, "3 rows were rejected")
+    assert.matches("^3: [^\n]*key[^\n]*\n4: [^\n]*expected[^\n]*\n5: the row is not UTF%-8[^\n]*\n$", rejected())
+    assert.are.equal('{"Id":1,"V":5}', at:items "Things")
+  end)
+
+  describe("of DynamoDB's export to S3", function()
+    -- The folders, members and rows are those of "DynamoDB table export output format" in AWS's developer guide.
+    local function write_export(id, kind, parts)
+      local home, list, total = "in/AWSDynamoDB/" .. id, {}, 0
+      local data = kind == "FULL_EXPORT" and home .. "/data" or "in/AWSDynamoDB/data"
+      at:run(("mkdir -p %s %s && touch %s/_started"):format(home, data, home))
+      for i, rows in ipairs(parts) do
+        local path = ("%s/part%d.json"):format(data, i)
+        at:write(path, table.concat(rows, "\n"))
+        local hex = at:run(("gzip -f %s && md5sum <%s.gz"):format(path, path)):match "%x+"
+        local md5 = json.base64((hex:gsub("..", function(byte) return string.char(tonumber(byte, 16)) end)))
+        list[i] = ('{"itemCount":%d,"md5Checksum":"%s","etag":"%s-1","dataFileS3Key":"%s.gz"}\n'):format(#rows, md5,
+          hex, path)
+        total = total + #rows
+      end
+      at:write(home .. "/manifest-files.json", table.concat(list))
+      at:write(home .. "/manifest-summary.json", ([[{
+        "version": "2020-06-30", "tableArn": "arn:aws:dynamodb:us-east-1:000000000000:table/Things",
+        "s3Bucket": "bucket", "s3Prefix": "in", "s3SseKmsKeyId": null, "manifestFilesS3Key": "%s/manifest-files.json",
+        "billedSizeBytes": 0, "itemCount": %d, "outputFormat": "DYNAMODB_JSON", "exportType": "%s"
+      }]]):format(home, total, kind))
+    end
+
+    local FULL = { { '{"Item":{"Id":{"N":"1"},"V":{"SS":["b","a"]}}}', '{"Item":{"Id":{"N":"2"}}}' }, {},
+      { '{"Item":{"Id":{"N":"3"}}}' } }
+
+    it("takes a full one, and then an incremental one", function()
+      local change = '{"Metadata":{"WriteTimestampMicros":{"N":"1767225600000000"}},"Keys":{"Id":{"N":"%d"}}%s}'
+      write_export("01-a", "FULL_EXPORT", FULL)
+      at:run(IMPORT, "imported 3 items")
+      assert.are.equal('{"Id":1,"V":{"$set":["a","b"]}}\n{"Id":2}\n{"Id":3}', at:items "Things")
+      write_export("02-b", "INCREMENTAL_EXPORT", { {
+        change:format(1, ',"OldImage":{"Id":{"N":"1"}},"NewImage":{"Id":{"N":"1"},"V":{"NULL":true}}'),
+        change:format(2, ',"OldImage":{"Id":{"N":"2"}}'),
+        change:format(3, ""),
+        change:format(4, ',"NewImage":{"Id":{"N":"4"}}'),
+      } })
+      at:fails(IMPORT, "holds 2 exports")
+      at:run("perilune import $AT --format s3 Things in/*/02-b/manifest-summary.json", "and deleted 2")
+      assert.are.equal('{"Id":1,"V":null}\n{"Id":4}', at:items "Things")
+    end)
+
+    it("goes on within the same export, and starts over with another in its place", function()
+      write_export("01-a", "FULL_EXPORT", { FULL[1], { "{}" } })
+      at:fails(IMPORT .. "--rejected /dev/full", "stopped after row 2")
+      at:fails(IMPORT .. "--rejected /dev/full", "going on after row 2")
+      write_export("01-a", "FULL_EXPORT", FULL)
+      at:run(IMPORT, "starting over")
+    end)
+
+    it("imports nothing of one that is incomplete, damaged or in Ion", function()
+      for damage, sentence in pairs {
+        ["rm data/part3*"] = "part3.json.gz: No such file",
+        ["echo >>data/part3.json.gz"] = "part3.json.gz does not have the checksum",
+        ["sed -i 3d manifest-files.json"] = "lists 2 items, and manifest-summary.json 3",
+        ["echo {} >>manifest-files.json"] = "expected dataFileS3Key",
+        ["sed -i s/DYNAMODB_JSON/ION/ manifest-summary.json"] = "Amazon Ion",
+        ["rm manifest-summary.json"] = "there is no manifest-summary.json",
+      } do
+        write_export("01-a", "FULL_EXPORT", FULL)
+        at:fails(("(cd in/*/01-a && %s) && %s"):format(damage, IMPORT), sentence)
+        assert.are.equal("", at:items "Things")
+      end
+    end)
+  end)
+
+  describe("that breaks off", function()
+    -- The table's throughput holds the import up until the test lifts it.
+    local function break_off(how)
+      at:ask 'ALTER Things {"throughput":{"read":1,"write":5}}'
+      at:write_rows("in", 6000, "v")
+      return at:execute([[sed -i '2s/Id/No/; 5999s/Id/No/' in; ]] .. IMPORT .. [[&
+        until grep -qs 'rejected 1' in.progress; do sleep 0.05; done; ]] .. how .. "; wait $!")
+    end
+
+    local function go_on(sentence)
+      at:ask 'ALTER Things {"throughput":null}\nPUT Things {"Id":1,"V":"newer"}'
+      assert.matches("imported 5998 items", at:fails(IMPORT, sentence))
+      assert.matches('"count":5998', at:ask "COUNT Things")
+      assert.matches("^2: [^\n]*\n5999: [^\n]*\n$", rejected())
+      at:run "! ls in.progress"
+      return at:ask 'GET Things {"Id":1}':match '"V":"(.-)"'
+    end
+
+    it("goes on after kill -9 without repeating what was done", function()
+      assert.are.equal(137, select(2, break_off "kill -KILL $!"))
+      assert.are.equal("newer", go_on "going on after row")
+    end)
+
+    it("says where it stopped when the server is killed, and goes on there", function()
+      assert.matches("the same command goes on from there", (break_off("kill -KILL " .. at.server.pid)))
+      at:kill()
+      at:serve "data"
+      assert.are.equal("newer", go_on "going on after row")
+    end)
+
+    it("starts over when the file has changed", function()
+      assert.matches("interrupted", (break_off "kill -TERM $!; touch -d yesterday in"))
+      assert.are.equal("v", go_on "starting over")
+    end)
+  end)
+
+  it("applies the rules of a directory at rest, and asks for its modules #threads", function()
+    at:write("in", '{"UserID":"a","Name":"Ada"}\n{"UserID":"b"}\n')
+    at:fails(("perilune import --data in.data --scripts '%s/examples/chat' Users in"):format(lfs.currentdir()),
+      "in:2: a user needs a Name")
+    at:fails("perilune import --data in.data Users in", "--scripts must name its folder")
+    assert.are.equal('{"Name":"Ada","UserID":"a"}\n', at:run "perilune export --data in.data Users 2>/dev/null")
+  end)
+end)
