@@ -1,0 +1,124 @@
+// Measures import, export, backup and restore, and what a backup costs writers: node bench/data.mjs ITEMS [DIRECTORY]
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { PROGRAM, run } from "./nodes.mjs";
+import { median, startServer } from "./server.mjs";
+
+/** @typedef {import("./server.mjs").Server} Server */
+
+const ITEMS = Number(process.argv[2]);
+const VALUE_BYTES = 100;
+const [PAIRS, SECONDS] = ITEMS < 1000000 ? [3, 1] : [9, 2];
+const directory = `${process.argv[3] ?? "build/bench"}/transfer`;
+const [data, rows, file, backup] = ["data", "rows", "file", "backup"].map((name) => `${directory}/${name}`);
+
+/** @param {...string} paths */
+const remove = (...paths) => paths.forEach((path) => rmSync(path, { recursive: true, force: true }));
+
+/** @param {(server: Server, connect: string) => Promise<unknown>} work gets a server with empty tables */
+async function withServer(work) {
+  const server = await startServer([PROGRAM], ["--scripts", "bench/tables", "--data", data]);
+  await work(server, `--connect=127.0.0.1:${server.line}`);
+  await server.stop();
+  remove(data);
+}
+
+/**
+ * Puts per second of 64 connections.
+ * @param {Server} server
+ * @param {...(string | number)} options
+ * @returns {Promise<number>}
+ */
+async function puts(server, ...options) {
+  const { stdout } = await run("build/release/bench/load", ["--protocol", "line", "--port", server.line, "--operation", "put",
+    "--keys", ITEMS, "--value-bytes", VALUE_BYTES, ...options].map(String));
+  return JSON.parse(stdout).per_second;
+}
+
+let loadRate = 0;
+
+/**
+ * Run a command and print its row. Memory is the process's own: mapped pages of a store are the kernel's cache.
+ * @param {string} label
+ * @param {...string} words
+ */
+async function measure(label, ...words) {
+  const begun = performance.now();
+  const child = spawn(PROGRAM, words, { stdio: ["ignore", "ignore", "pipe"] });
+  let peakKb = 0, said = "";
+  const sampler = setInterval(() => {
+    peakKb = Math.max(peakKb, Number(readFileSync(`/proc/${child.pid}/status`, "latin1").match(/RssAnon:\s*(\d+)/)?.[1] ?? 0));
+  }, 20);
+  child.stderr.on("data", (text) => (said += text));
+  child.on("exit", () => clearInterval(sampler));
+  if ((await once(child, "close"))[0] !== 0) throw new Error(said);
+  const rate = ITEMS / (performance.now() - begun) * 1000;
+  console.log(`${label.padEnd(28)}${rate.toFixed(0).padStart(10)} items/s${(peakKb / 1000).toFixed(0).padStart(6)} MB` +
+    (words[0] === "import" ? `   ${(rate / loadRate).toFixed(2)} of the load` : ""));
+}
+
+/** The items of the load, in its order. An export has them in the store's order, which imports faster. */
+function writeRows() {
+  for (let first = 0; first < ITEMS; first += 10000) {
+    appendFileSync(rows, Array.from({ length: Math.min(10000, ITEMS - first) },
+      (_, i) => `{"K":"k${String(first + i).padStart(7, "0")}","V":"${"v".repeat(VALUE_BYTES)}"}\n`).join(""));
+  }
+}
+
+/**
+ * The result of `work`, while one backup follows another.
+ * @param {string} connect
+ * @param {() => Promise<number>} work
+ */
+async function duringBackups(connect, work) {
+  let child, over = false;
+  const result = work().finally(() => {
+    over = true;
+    child.kill();
+  });
+  while (!over) {
+    child = spawn(PROGRAM, ["backup", connect, file], { stdio: "ignore" });
+    if ((await once(child, "exit"))[0] !== 0 && !over) throw new Error("a backup failed");
+    remove(file);
+  }
+  return result;
+}
+
+/**
+ * Runs with and without a backup take turns, so that whatever else slows the machine meets both.
+ * @param {Server} server
+ * @param {string} connect
+ * @param {number} pipeline
+ */
+async function measureWriters(server, connect, pipeline) {
+  const write = () => puts(server, "--pipeline", pipeline, "--seconds", SECONDS, "--warmup", 0.2);
+  const ratios = [];
+  for (let pair = 0; pair < PAIRS; pair++) {
+    const before = pair % 2 === 0 ? await write() : undefined;
+    ratios.push(await duringBackups(connect, write) / (before ?? await write()));
+  }
+  console.log(`64 x ${pipeline} writers keep ${median(ratios).toFixed(2)} of their rate during a backup ` +
+    `(pairs from ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`);
+}
+
+remove(directory);
+mkdirSync(directory, { recursive: true });
+writeRows();
+await withServer(async (server) => (loadRate = await puts(server, "--load", "--pipeline", 64)));
+console.log(`\n${ITEMS} items of ${VALUE_BYTES} bytes; the load puts ${loadRate.toFixed(0)} a second`);
+await measure("import, directory at rest", "import", "--data", data, "--scripts", "bench/tables", "Bench", rows);
+remove(data);
+await withServer(async (server, connect) => {
+  await measure("import", "import", connect, "Bench", rows);
+  remove(rows);
+  for (const format of ["json", "s3", "csv"]) {
+    remove(rows);
+    await measure(`export, ${format}`, "export", connect, "--format", format, "Bench", rows);
+  }
+  await measure("backup", "backup", connect, backup);
+  for (const pipeline of [1, 16]) await measureWriters(server, connect, pipeline);
+});
+await withServer((_, connect) => measure("import of the export, csv", "import", connect, "--format", "csv", "Bench", rows));
+await measure("restore", "restore", backup, data);
+remove(directory);
