@@ -142,19 +142,25 @@ static enum wire_told ask_once(struct recorder_client *client, struct call *call
     return told;
 }
 
-/* Under a token until there is an answer, from whichever life or node: it is one call for all that. */
+/*
+ * Under a token until there is an answer, from whichever life or node: it is one call for all that. But a refusal leaves no token
+ * behind, so it says nothing of an earlier attempt that is still on its way.
+ */
 static enum wire_told ask_until_told(struct recorder_client *client, struct call *call, char *line)
 {
     struct call planned = *call;
     enum wire_told told = ask_once(client, call, line);
-    uint64_t ended_ns;
+    uint64_t ended_ns = 0;
 
     while (told == WIRE_CUT_OFF && call->token != 0 && lose_link(client, &ended_ns)) {
         planned.begun = call->begun;
         *call = planned;
         told = ask_once(client, call, line);
     }
-    return told;
+    if (told != WIRE_TOLD || call->outcome != CALL_REFUSED || ended_ns <= call->ended)
+        return told;
+    *call = planned;
+    return WIRE_CUT_OFF;
 }
 
 static bool make_call(struct recorder_client *client)
