@@ -24,7 +24,7 @@ struct restore {
     struct pl_reason *why;
 };
 
-/* Only a cluster keeps Lua modules in its catalog. */
+/* Only a cluster keeps Lua modules and the bookmark of a backfill in its catalog. */
 static int put_records(struct pl_store *store, struct pl_bytes records, struct pl_buf *modules)
 {
     struct pl_bytes key, value;
@@ -34,10 +34,10 @@ static int put_records(struct pl_store *store, struct pl_bytes records, struct p
     if (rc != 0)
         return rc;
     while (rc == 0 && pl_copy_take_record(&records, &key, &value) == 1) {
-        if (pl_catalog_is_modules(key))
-            pl_buf_append_bytes(modules, value);
-        else
+        if (!pl_catalog_is_of_cluster(key))
             rc = pl_txn_put(txn, key, value);
+        else if (!pl_bytes_equal(key, pl_catalog_bookmark_key()))
+            pl_buf_append_bytes(modules, value);
     }
     if (rc == 0)
         return pl_txn_commit(txn);
