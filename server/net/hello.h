@@ -14,8 +14,8 @@
  * whose payload is a sentence in UTF-8: nodes of all versions can tell each other why they do not go together.
  */
 enum {
-    PL_PROTOCOL_LOWEST = 1,
-    PL_PROTOCOL_HIGHEST = 1,
+    PL_PROTOCOL_LOWEST = 2,
+    PL_PROTOCOL_HIGHEST = 2,
     PL_HELLO_ID_BYTES = 16,
     PL_HELLO_TEXT_MAX = 64, /* with its NUL */
     PL_HELLO_ADDRESS_MAX = 256 + 16,

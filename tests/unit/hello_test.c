@@ -91,8 +91,8 @@ static void check_protocols(uint16_t lowest, uint16_t highest, int expected, con
 static void a_version_without_a_common_protocol_is_told_which_node_is_older(void)
 {
     check_protocols(7, 9, PL_EFORMAT,
-                    "it speaks the protocols 7 to 9, and this node 1 to 1: upgrade this node");
-    check_protocols(0, 0, PL_EFORMAT, "upgrade the other node");
+                    "it speaks the protocols 7 to 9, and this node 2 to 2: upgrade this node");
+    check_protocols(1, 1, PL_EFORMAT, "upgrade the other node");
     check_protocols(2, 1, PL_ESYNTAX, "lowest protocol is above its highest");
 }
 
@@ -122,7 +122,7 @@ static void what_is_no_hello_is_refused_with_a_sentence(void)
 
     check_broken(pl_bytes(NULL, 0), "does not begin like one");
     check_broken(pl_str("GET / HTTP/1.1\r\n\r\n"), "does not begin like one");
-    check_broken(pl_bytes("PRLN\x01\0\x01\0", 8), "does not say who that is");
+    check_broken(pl_bytes("PRLN\x02\0\x02\0", 8), "does not say who that is");
     check_broken(pl_bytes(bytes.data, len - 1), "cut short");
     check_broken(pl_bytes(bytes.data, 9), "cut short");
     for (size_t i = 0; i < sizeof lens / sizeof lens[0]; i++) {

@@ -174,7 +174,7 @@ static void frames_out_of_turn_end_the_link_with_a_sentence(void)
     check_refused(&stage, &stranger, "a frame of kind 4 out of turn");
     stranger = come(&stage);
     say(&stranger, PL_FRAME_HELLO, pl_bytes(later, sizeof later - 1));
-    check_refused(&stage, &stranger, "the protocols 5 to 9, and this node 1 to 1: upgrade this node");
+    check_refused(&stage, &stranger, "the protocols 5 to 9, and this node 2 to 2: upgrade this node");
     stranger = introduced(&stage, 2, PL_LINK_CONSENSUS);
     say(&stranger, PL_FRAME_HELLO, pl_bytes(later, sizeof later - 1));
     check_refused(&stage, &stranger, "a frame of kind 1 out of turn");
