@@ -1,4 +1,4 @@
---- The random operations of ways_spec.lua, asked of each node of a cluster: the answers are those of the embedded engine.
+--- The random operations of ways_spec.lua, asked of each node of a cluster and of the embedded engine.
 local line = require "ways.line"
 local operations = require "ways.operations"
 local server = require "server"
