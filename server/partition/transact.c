@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "partition/transact.h"
 
+#include "base/deadline.h"
 #include "model/transaction.h"
 #include "partition/admission.h"
 #include "partition/change.h"
@@ -23,6 +24,7 @@ enum {
 
 static int clear(struct pl_transact *transact)
 {
+    transact->scripts_ns = 0;
     pl_arena_reset(&transact->arena);
     /* Memory that a large transaction needed is not kept for small ones. */
     if (transact->change.capacity > KEPT_BYTES_MAX)
@@ -76,6 +78,38 @@ static bool cancels(int rc)
            rc == PL_ETHROUGHPUT || rc == PL_ECOLLECTION;
 }
 
+static bool may_run_scripts(const struct pl_operation *child)
+{
+    const struct pl_table *table = child->plan.table;
+    bool may = table->has_before_write || child->asked.condition_name.len > 0;
+
+    for (uint32_t i = 0; i < table->index_count && !may; i++)
+        may = table->indexes[i].projection == PL_PROJECT_FUNCTION;
+    return may;
+}
+
+static int evaluate_in_time(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                            struct pl_operation *child, struct pl_table_script *functions)
+{
+    uint64_t began_ns;
+    int rc;
+
+    if (transact->scripts_ms_max == 0 || !may_run_scripts(child))
+        return pl_evaluate(evaluator, child, child->plan.table, functions);
+    if (transact->scripts_ns >= transact->scripts_ms_max * PL_MS_NS) {
+        child->reply.rc =
+            pl_operation_refuse(child, PL_ESCRIPT,
+                                "the functions of the writes before this one ran longer than %u ms "
+                                "together: write fewer items at once",
+                                transact->scripts_ms_max);
+        return child->reply.rc;
+    }
+    began_ns = pl_clock_monotonic_ns(&evaluator->clock);
+    rc = pl_evaluate(evaluator, child, child->plan.table, functions);
+    transact->scripts_ns += pl_clock_monotonic_ns(&evaluator->clock) - began_ns;
+    return rc;
+}
+
 static int judge_child(struct pl_transact *transact, struct pl_evaluator *evaluator,
                        struct pl_operation *child, struct pl_script *script, uint32_t times)
 {
@@ -84,7 +118,7 @@ static int judge_child(struct pl_transact *transact, struct pl_evaluator *evalua
 
     if (script != NULL && child->plan.table->module.len > 0)
         functions = pl_script_table(script, child->plan.table->name);
-    rc = pl_evaluate(evaluator, child, child->plan.table, functions);
+    rc = evaluate_in_time(transact, evaluator, child, functions);
     child->reply.capacity.table_halves *= times;
     if (rc == 0 && evaluator->change.len > 0)
         rc = stage(transact, pl_buf_view(&evaluator->change));

@@ -20,6 +20,8 @@ struct pl_transact {
     struct pl_inflight *staged; /* made when first needed */
     struct pl_arena arena;      /* of what is staged */
     struct pl_buf change;       /* the result; empty: nothing changes */
+    uint32_t scripts_ms_max;    /* after so much Lua no further child may run any; 0: no limit */
+    uint64_t scripts_ns;        /* of the transaction that is judged */
 };
 
 void pl_transact_deinit(struct pl_transact *transact);

@@ -20,6 +20,7 @@
  */
 enum {
     FATE_MS = 3000,
+    SCRIPTS_MS_MAX = 1000, /* of one operation: a leader that is held for 5 s is taken for dead */
     DECLINE_PAUSE_MS = 300,
     DECLINE_AGAIN_MS = 3000,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
@@ -408,6 +409,7 @@ int pl_shard_join_group(struct pl_shard *shard, struct pl_reason *why)
     shard->received = pl_batch_new();
     if (shard->received == NULL)
         return PL_ENOMEM;
+    shard->transact.scripts_ms_max = SCRIPTS_MS_MAX;
     shard->applied_entry = shard->stored.index;
     shard->applied_position = pl_group_position(shard->group, shard->applied_entry);
     pl_shard_begin_copying(shard);

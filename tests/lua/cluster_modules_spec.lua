@@ -87,6 +87,25 @@ describe("the Lua modules of a cluster", function()
     end
   end)
 
+  it("get one second in a transaction, which would else hold the leader until it is taken for dead", function()
+    trio.open({
+      things = [[return { table = "Things", partition_key = "P:N", before_write = function(_, new)
+        while new.Endless do end
+        return new
+      end }]],
+    }, "--script-time-ms", "500")
+    local function transaction(count, endless)
+      local puts = {}
+      for i = 1, count do puts[i] = ('{"put":"Things","item":{"P":%d,"Endless":%s}}'):format(i, endless) end
+      return "TRANSACT [" .. table.concat(puts, ",") .. "]"
+    end
+    local reasons = trio.ask(transaction(20, true)).rows[1].reasons
+    says(reasons[1].message, "the function ran longer than 500 ms")
+    says(reasons[3].message, "ran longer than 1000 ms together: write fewer items at once")
+    must(transaction(2, false))
+    assert.are.equal(2, must("COUNT Things CONSISTENT").count)
+  end)
+
   it("may have 8 MiB, in a copy and in a RELOAD", function()
     local function large(version, count)
       local files = modules(version)
