@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { READ_BYTES = 64 * 1024, SENT_BYTES_MAX = 256 * 1024 };
+enum { READ_BYTES = 64 * 1024, SENT_BYTES_MAX = 256 * 1024, PROBE_MS = 5000 };
 
 int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_address *address,
                             struct pl_reason *why)
@@ -184,6 +184,39 @@ int pl_shell_client_receive(struct pl_shell_client *client, struct pl_reply_line
     }
     pl_shell_client_close(client);
     return pl_reason_set(why, PL_EINVALID, "the server does not speak Perilune's line protocol");
+}
+
+/* --- one of several nodes --- */
+
+static int wait_for_answer(const struct pl_shell_client *client, const struct pl_address *address,
+                           struct pl_reason *why)
+{
+    struct pollfd waits = { .fd = client->fd, .events = POLLIN };
+    char text[PL_ADDRESS_TEXT_MAX];
+
+    if (pl_shell_client_has_line(client) || poll(&waits, 1, PROBE_MS) > 0)
+        return 0;
+    pl_address_format(address, text);
+    return pl_reason_set(why, PL_EIO, "%s does not answer", text);
+}
+
+int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
+                          struct pl_reason *why)
+{
+    struct pl_reply_line line;
+    int rc = pl_shell_client_connect(client, address, why);
+
+    if (rc == 0)
+        rc = pl_shell_client_send(client, pl_str("PING"), why);
+    if (rc == 0)
+        rc = wait_for_answer(client, address, why);
+    if (rc == 0)
+        rc = pl_shell_client_receive(client, &line, why);
+    if (rc == 0 && line.kind != PL_REPLY_OK)
+        rc = pl_reason_set(why, PL_ECLOSED, "ERR %.*s", (int)line.text.len, line.text.data);
+    if (rc != 0)
+        pl_shell_client_close(client);
+    return rc;
 }
 
 /* --- access keys --- */

@@ -27,6 +27,13 @@ int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_addr
                             struct pl_reason *why);
 void pl_shell_client_close(struct pl_shell_client *client);
 
+/**
+ * Connect to one of several nodes. The kernel accepts connections for a process that is paused, so this one must answer a PING
+ * within some seconds. On failure the client is closed.
+ */
+int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
+                          struct pl_reason *why);
+
 /** True when the server has closed the connection and there is nothing left to read. Does not wait. */
 bool pl_shell_client_is_lost(const struct pl_shell_client *client);
 

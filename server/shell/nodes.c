@@ -32,7 +32,7 @@ static cJSON *ask(const struct nodes *nodes, const char *address, struct pl_reas
     int rc = pl_address_parse(address, &at, why);
 
     if (rc == 0)
-        rc = pl_shell_client_connect(&client, &at, why);
+        rc = pl_shell_client_probe(&client, &at, why);
     if (rc == 0 && nodes->user != NULL)
         rc = pl_shell_client_authenticate(&client, pl_str(nodes->user), pl_buf_view(&nodes->secret), why);
     if (rc == 0)

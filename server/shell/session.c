@@ -50,14 +50,23 @@ static void fail_at(struct pl_session *session, uint64_t line, const char *sente
     pl_session_fail(session, said.text);
 }
 
+static bool is_same(const struct pl_address *a, const struct pl_address *b)
+{
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
 /* Of several nodes the first that answers, beginning with the one that was asked last. */
 static int connect_to_any(struct pl_session *session, struct pl_shell_client *client, struct pl_reason *why)
 {
-    int rc = pl_shell_client_connect(client, &session->address, why);
+    struct pl_address last = session->address;
+    int rc = session->node_count == 0 ? pl_shell_client_connect(client, &last, why)
+                                      : pl_shell_client_probe(client, &last, why);
 
     for (uint32_t i = 0; i < session->node_count && rc != 0; i++) {
+        if (is_same(&session->nodes[i], &last))
+            continue;
         session->address = session->nodes[i];
-        rc = pl_shell_client_connect(client, &session->address, why);
+        rc = pl_shell_client_probe(client, &session->address, why);
     }
     return rc;
 }
@@ -146,6 +155,8 @@ static void lose(struct pl_session *session, const struct pl_sent_statement *fir
 
     if (session->interactive && pl_interrupt_was_pressed())
         sentence = is_read(first->verb) ? "\ninterrupted" : "\ninterrupted: a write may still have been made";
+    else if (session->node_count > 0 && !is_read(first->verb))
+        sentence = "the connection to the node was lost: a write may or may not have happened";
     if (session->in_flight == 0) {
         fail_at(session, first->line, sentence);
         return;
@@ -181,8 +192,7 @@ static void choose_node(struct pl_session *session, struct pl_bytes sentence)
              sentence.data);
     if (pl_address_parse(text, &session->address, NULL) == 0)
         return;
-    while (asked < session->node_count && (session->nodes[asked].port != session->address.port ||
-                                           strcmp(session->nodes[asked].host, session->address.host) != 0))
+    while (asked < session->node_count && !is_same(&session->nodes[asked], &session->address))
         asked++;
     session->address = session->nodes[(asked + 1) % session->node_count];
 }

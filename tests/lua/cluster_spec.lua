@@ -93,6 +93,17 @@ describe("a cluster", function()
     assert.are.equal("ERR NotLeaderException - nobody leads: n1, n2 are missing\n", said)
   end)
 
+  it("is asked at the next address when the first is a node that is paused", function()
+    cluster.start_three()
+    local all = table.concat({ nodes.n3.address, nodes.n2.address, nodes.n1.address }, ",")
+    server.execute("kill -STOP " .. nodes.n3.pid)
+    local pinged = server.run("shell", "--connect", all, "-c", "PING")
+    local listed = server.run("node", "list", "--connect", all)
+    kill "n3"
+    assert.are.equal("OK\n", pinged)
+    says(listed, "3 nodes: ")
+  end)
+
   it("gives the place of a lost member to one that is started under its name", function()
     start "n1"
     must 'CREATE Things {"partition_key":"P:S"}'

@@ -175,6 +175,15 @@ END]])
       "and the rest was not sent (five:3)\n", said)
     assert.are.equal(1, code)
   end)
+
+  it("goes on at the next of several nodes, and calls the outcome of a lost write unknown", function()
+    local address, pipe = stand_in "requests.readline()\nreplies.write(b'OK\\n')\nreplies.flush()\nrequests.readline()"
+    write("two", 'PUT Nowhere {"P":"1"}\nPING\n')
+    local said, code = shell("--file two", address .. "," .. running.address)
+    pipe:close()
+    assert.are.equal("the connection to the node was lost: a write may or may not have happened (two:1)\nOK\n", said)
+    assert.are.equal(1, code)
+  end)
 end)
 
 describe("a program that asks through a pipe", function()
