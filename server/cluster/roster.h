@@ -30,8 +30,7 @@ struct pl_roster_node {
     struct pl_status status;
     uint64_t status_ms; /* when that came, monotonic; 0: none since it is connected */
     bool has_clock;
-    int64_t
-        clock_offset_ms; /* its wall clock less the monotonic clock here: it stays true while the node is missing */
+    int64_t clock_offset_ms; /* its wall clock less the monotonic clock here; kept while it is missing */
 };
 
 /** The nodes of a cluster as this one knows them: the members, and whoever else is connected. Plain data, which may be copied. */

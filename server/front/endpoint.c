@@ -123,9 +123,9 @@ static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
     pl_dynamo_request_reset(&x->call.dynamo);
     pl_dynamo_fail(&x->call.dynamo, rc, why);
+    /* Behind a name of several nodes the next connection may meet one that is not cut off. */
     if (rc == PL_ENOTLEADER)
-        x->keep_alive =
-            false; /* behind a name of several nodes the next connection may meet one that is not cut off */
+        x->keep_alive = false;
     conclude(x);
 }
 

@@ -11,8 +11,7 @@ enum {
     DIAL_PAUSE_MS = 150,
     OPEN_PAUSE_MS = 5,
     SILENCE_MS = 5000, /* the other end says something every second */
-    REPLACED_MS =
-        700, /* a leader that has handed over answers within milliseconds, one that is cut off never */
+    REPLACED_MS = 700, /* a leader that has handed over answers at once, one that is cut off never */
     SLOTS_MIN = 64,
 };
 

@@ -768,12 +768,12 @@ int pl_consensus_restore(struct pl_consensus *c, uint64_t term, const struct pl_
     return 0;
 }
 
-/* What is not on disk yet was never answered for. Votes that are on their way must not make it lead. */
 void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant)
 {
     c->reluctant = reluctant;
 }
 
+/* What is not on disk yet was never answered for. Votes that are on their way must not make it lead. */
 void pl_consensus_set_copying(struct pl_consensus *c, bool copying)
 {
     if (copying && !c->copying)

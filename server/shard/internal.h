@@ -90,8 +90,8 @@ struct pl_shard {
     struct pl_batch *received; /* where entries of the log are unpacked */
     bool catalog_stale;        /* it is not what is applied */
     struct pl_lease lease;
-    uint64_t told_commit,
-        told_ns; /* the oldest commit index from a leader that is not applied yet; 0: none */
+    uint64_t told_commit; /* the oldest commit index from a leader that is not applied yet; 0: none */
+    uint64_t told_ns;
 
     /* The state that another node's is copied to. */
     struct pl_copy copy;

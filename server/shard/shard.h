@@ -50,9 +50,8 @@ struct pl_shard_options {
     struct pl_clock clock;
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
-    const atomic_bool
-        *clock_in_doubt;        /* while set, timed work rests and every known token is alive; NULL: never */
-    struct pl_members founders; /* when it begins a log; none: this node alone */
+    const atomic_bool *clock_in_doubt; /* timed work rests, every known token is alive; NULL: never */
+    struct pl_members founders;        /* when it begins a log; none: this node alone */
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
     uint64_t copy_bytes_per_second; /* that this node takes; 0: 64 MiB */
@@ -206,9 +205,8 @@ struct pl_shard_role {
     uint16_t leader;    /* in that term; 0: none is known */
     uint64_t lead_term; /* in which this node judges, and reads under its lease; 0: it does not */
     uint64_t applied_entry;
-    uint64_t
-        behind_ms; /* since a follower last had all that was committed; UINT64_MAX: not since its start */
-    bool whole;    /* false: its state is still copied */
+    uint64_t behind_ms; /* since a follower last had all that was committed; UINT64_MAX: not yet */
+    bool whole;         /* false: its state is still copied */
 };
 struct pl_shard_role pl_shard_role(const struct pl_shard *shard);
 
@@ -293,9 +291,8 @@ struct pl_shard_stats {
     bool whole;              /* false: its state is still copied */
     uint32_t copied_percent; /* then: how much of it is here */
     bool full;
-    bool lacks_modules; /* those of the cluster's catalog do not load here */
-    uint64_t
-        current_ns; /* a follower has applied all that it was told to be committed up to this time of its clock */
+    bool lacks_modules;  /* those of the cluster's catalog do not load here */
+    uint64_t current_ns; /* a follower has applied all that it knew to be committed at this time */
     enum { PL_BACKGROUND_IDLE, PL_BACKGROUND_FILLING, PL_BACKGROUND_SWEEPING } background;
     uint32_t background_id; /* of the index or the expiries filled, or of the keyspace swept */
     uint64_t background_done;
