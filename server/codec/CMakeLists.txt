@@ -10,7 +10,7 @@ add_library(pl_codec STATIC
   dynamo/create_table.c
   dynamo/description.c
   dynamo/dynamo.c
-  dynamo/unsupported.c
+  dynamo/echo.c
   dynamo/execute_statement.c
   dynamo/failure.c
   dynamo/index_input.c
@@ -24,6 +24,7 @@ add_library(pl_codec STATIC
   dynamo/metadata.c
   dynamo/params.c
   dynamo/query.c
+  dynamo/rules.c
   dynamo/settings.c
   dynamo/shape.c
   dynamo/statement.c
@@ -35,5 +36,8 @@ add_library(pl_codec STATIC
   dynamo/time_to_live.c
   dynamo/transact.c
   dynamo/transact_statements.c
-  dynamo/update_table.c)
+  dynamo/unsupported.c
+  dynamo/update_table.c
+  dynamo/wording.c
+  dynamo/wrong_value.c)
 target_link_libraries(pl_codec PUBLIC pl_model m llhttp PkgConfig::DEFLATE PkgConfig::NETTLE)

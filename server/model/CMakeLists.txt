@@ -11,6 +11,7 @@ add_library(pl_model STATIC
   key.c
   legacy.c
   number.c
+  numeral.c
   operation.c
   record.c
   rows.c
@@ -38,12 +39,19 @@ add_library(pl_model STATIC
   json/read.c
   json/typed.c
   json/write.c
-  partiql/alternatives.c
-  partiql/expression.c
+  partiql/condition.c
+  partiql/failure.c
+  partiql/keys.c
   partiql/lexer.c
+  partiql/literal.c
+  partiql/operand.c
+  partiql/order.c
   partiql/parser.c
   partiql/plan.c
-  partiql/reads.c
   partiql/reserved.c
-  partiql/value.c)
+  partiql/target.c
+  partiql/term.c
+  partiql/translate.c
+  partiql/type.c
+  partiql/update.c)
 target_link_libraries(pl_model PUBLIC pl_base PkgConfig::XXHASH PkgConfig::CJSON)

@@ -89,7 +89,7 @@ static bool begin_value(struct pl_builder *b)
     if (failed(b))
         return false;
     if (b->level > PL_NESTING_MAX) {
-        pl_builder_fail(b, PL_EINVALID, "Nesting Levels have exceeded supported limits");
+        pl_builder_fail(b, PL_EINVALID, PL_NESTING_EXCEEDED);
         return false;
     }
     if (frame == NULL) {
@@ -183,24 +183,6 @@ void pl_builder_null(struct pl_builder *b)
         append_scalar(b, PL_TYPE_NULL, (struct pl_bytes){ 0 }, 1);
 }
 
-/* How many levels `value` has, itself included. The search stops at `most` + 1. */
-static uint32_t levels(struct pl_value value, uint32_t most)
-{
-    struct pl_bytes rest = value.payload, name;
-    struct pl_value inner;
-    uint32_t deepest = 0;
-
-    if (most == 0 || (value.type != PL_TYPE_L && value.type != PL_TYPE_M))
-        return 1;
-    while (value.type == PL_TYPE_L ? pl_value_take(&rest, &inner) : pl_attribute_take(&rest, &name, &inner)) {
-        uint32_t below = levels(inner, most - 1);
-
-        if (below > deepest)
-            deepest = below;
-    }
-    return 1 + deepest;
-}
-
 void pl_builder_value(struct pl_builder *b, struct pl_value value)
 {
     uint32_t room;
@@ -209,8 +191,8 @@ void pl_builder_value(struct pl_builder *b, struct pl_value value)
         return;
     /* At the top level a value may nest as deep as when it was built. */
     room = PL_NESTING_MAX + 1 - b->level;
-    if (b->level > 1 && levels(value, room) > room) {
-        pl_builder_fail(b, PL_EINVALID, "Nesting Levels have exceeded supported limits");
+    if (b->level > 1 && pl_value_levels(value) > room) {
+        pl_builder_fail(b, PL_EINVALID, PL_NESTING_EXCEEDED);
         return;
     }
     pl_buf_append_bytes(b->out, value.whole);

@@ -154,6 +154,22 @@ void pl_value_show(struct pl_buf *out, struct pl_value value)
     pl_buf_append_byte(out, '}');
 }
 
+uint32_t pl_value_levels(struct pl_value value)
+{
+    struct pl_bytes rest = value.payload, name;
+    struct pl_value child;
+    uint32_t most = 0;
+
+    if (value.type != PL_TYPE_L && value.type != PL_TYPE_M)
+        return 1;
+    while (value.type == PL_TYPE_L ? pl_value_take(&rest, &child) : pl_attribute_take(&rest, &name, &child)) {
+        uint32_t levels = pl_value_levels(child);
+
+        most = levels > most ? levels : most;
+    }
+    return 1 + most;
+}
+
 bool pl_value_bool(struct pl_value value)
 {
     PL_ASSERT(value.type == PL_TYPE_BOOL && value.payload.len == 1);

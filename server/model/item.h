@@ -45,6 +45,8 @@ enum {
     PL_KEY_ATTRIBUTE_NAME_MAX = 255,
 };
 
+#define PL_NESTING_EXCEEDED "Nesting Levels have exceeded supported limits"
+
 /** A view of one encoded value. `payload` and `whole` point into the same bytes. */
 struct pl_value {
     enum pl_type type;
@@ -107,6 +109,8 @@ void pl_value_number(struct pl_value value, struct pl_number *out);
 /** Append a string, a number or a binary as DynamoDB's sentences show it: AttributeValue: {N:5}. Long texts are cut. */
 void pl_value_show(struct pl_buf *out, struct pl_value value);
 bool pl_value_bool(struct pl_value value);
+/** Levels of nesting: a scalar or a set has one. */
+uint32_t pl_value_levels(struct pl_value value);
 /** Bytes as DynamoDB counts a value (without its name). */
 uint32_t pl_value_size_bytes(struct pl_value value);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/number.h"
 
+#include "model/numeral.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,10 +35,7 @@ static const u128 tens[PL_NUMBER_DIGITS_MAX + 1 + 1] = {
     TEN_POWERS_FROM(E10 *E10 *E10),
 };
 
-static const char overflow_text[] =
-    "Number overflow. Attempting to store a number with magnitude larger than supported range";
-static const char underflow_text[] =
-    "Number underflow. Attempting to store a number with magnitude smaller than supported range";
+static const char overflow_text[] = PL_NUMERAL_OVERFLOW, underflow_text[] = PL_NUMERAL_UNDERFLOW;
 
 /* Digits of `v`; 0 has none. The estimate from its bit count and log10(2) is right or one too low. */
 static int digit_count(u128 v)
@@ -159,7 +158,7 @@ static const char *read_exponent(int64_t *exponent, const char *p, const char *e
 
 static int not_numeric(struct pl_bytes text, struct pl_reason *why)
 {
-    static const char sentence[] = "The parameter cannot be converted to a numeric value";
+    static const char sentence[] = PL_NUMERAL_INVALID;
 
     if (text.len == 0 || !pl_bytes_is_utf8(text))
         return pl_reason_set(why, PL_EINVALID, "%s", sentence);

@@ -89,3 +89,25 @@ int pl_operation_fail(struct pl_operation *op, int rc, const struct pl_reason *w
         pl_operation_refuse(op, rc, "%s", why->text);
     return rc;
 }
+
+int pl_operation_parse(struct pl_operation *op)
+{
+    struct pl_reason *why = pl_operation_why(op);
+    int rc = 0;
+
+    op->asked.params.arena = &op->arena;
+    if (op->asked.update_text.data != NULL)
+        rc = pl_update_parse(&op->asked.params, op->asked.update_text, &op->plan.update, why);
+    if (rc == 0 && op->asked.condition_text.data != NULL)
+        rc = pl_condition_parse(&op->asked.params, PL_EXPR_CONDITION, op->asked.condition_text,
+                                &op->plan.condition, why);
+    if (rc == 0 && op->asked.key_condition_text.data != NULL)
+        rc = pl_key_condition_parse(&op->asked.params, op->asked.key_condition_text, &op->plan.walk.key_parts,
+                                    why);
+    if (rc == 0 && op->asked.filter_text.data != NULL)
+        rc = pl_condition_parse(&op->asked.params, PL_EXPR_FILTER, op->asked.filter_text, &op->plan.filter,
+                                why);
+    if (rc == 0 && op->asked.projection_text.data != NULL)
+        rc = pl_projection_parse(&op->asked.params, op->asked.projection_text, &op->plan.projection, why);
+    return rc != 0 ? rc : pl_expr_check_used(&op->asked.params, why);
+}

@@ -115,8 +115,10 @@ struct pl_asked {
         /* In the older form without expressions, key conditions are only gathered, because they need the schema. */
         const struct pl_legacy_condition *key_conditions;
         uint32_t key_condition_count;
-        bool legacy;       /* sentences name QueryFilter */
-        bool filters_keys; /* QUERY: the filter may speak of keys, as PartiQL's WHERE does */
+        bool legacy;          /* sentences name QueryFilter */
+        bool of_statement;    /* PartiQL: the filter of a QUERY may speak of keys */
+        bool filters_entries; /* of an index: what it does not hold is a missing attribute to the filter */
+        bool looks_ahead;     /* QUERY: a full page has a last key only if another row follows */
         bool descending;
         bool has_segment;
         bool has_start_key;
@@ -157,6 +159,7 @@ struct pl_digest {
 /**
  * What the operation means for the data: partition/prepare.c makes it from what is asked and the table. For requests in
  * the older form without expressions, and for PartiQL, the codec has made the expressions' trees already.
+ * For PartiQL it has also set the range of a query that has a condition on its sort key.
  */
 struct pl_plan {
     struct pl_table *table; /* a reference of ours */
@@ -280,6 +283,9 @@ void pl_operation_init(struct pl_operation *op, enum pl_operation_name name);
 void pl_operation_reset(struct pl_operation *op, enum pl_operation_name name);
 
 void pl_operation_deinit(struct pl_operation *op);
+
+/** Parse the expressions that are asked as text into the plan. PL_EINVALID with the reply's sentence; PL_ENOMEM. */
+int pl_operation_parse(struct pl_operation *op);
 
 /** The sentence of a failure: its own, or the general one. */
 const char *pl_reply_sentence(const struct pl_reply *reply);

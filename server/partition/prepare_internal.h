@@ -36,4 +36,7 @@ int pl_prepare_check_key_paths(struct pl_operation *op, struct pl_path_list path
 /** A QUERY or SCAN whose table is found: its index, range of keys and start. */
 int pl_prepare_walk(struct pl_operation *op);
 
+/** Refuse a PUT whose item is too large. */
+int pl_prepare_check_size(struct pl_operation *op);
+
 #endif

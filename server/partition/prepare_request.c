@@ -1,31 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "partition/prepare_internal.h"
 
-/* ---- expressions ------------------------------------------------------------------------------------ */
-
-static int parse_expressions(struct pl_operation *op)
-{
-    struct pl_reason *why = pl_operation_why(op);
-    int rc = 0;
-
-    op->asked.params.arena = &op->arena;
-    if (op->asked.update_text.data != NULL)
-        rc = pl_update_parse(&op->asked.params, op->asked.update_text, &op->plan.update, why);
-    if (rc == 0 && op->asked.condition_text.data != NULL)
-        rc = pl_condition_parse(&op->asked.params, PL_EXPR_CONDITION, op->asked.condition_text,
-                                &op->plan.condition, why);
-    if (rc == 0 && op->asked.key_condition_text.data != NULL)
-        rc = pl_key_condition_parse(&op->asked.params, op->asked.key_condition_text, &op->plan.walk.key_parts,
-                                    why);
-    if (rc == 0 && op->asked.filter_text.data != NULL)
-        rc = pl_condition_parse(&op->asked.params, PL_EXPR_FILTER, op->asked.filter_text, &op->plan.filter,
-                                why);
-    if (rc == 0 && op->asked.projection_text.data != NULL)
-        rc = pl_projection_parse(&op->asked.params, op->asked.projection_text, &op->plan.projection, why);
-    return rc != 0 ? rc : pl_expr_check_used(&op->asked.params, why);
-}
-
-/* ---- checks without the table ----------------------------------------------------------------------- */
+/* The checks that need no table. */
 
 static int check_returns(struct pl_operation *op)
 {
@@ -45,7 +21,7 @@ static int check_has_condition(struct pl_operation *op)
     return 0;
 }
 
-static int check_put_size(struct pl_operation *op)
+int pl_prepare_check_size(struct pl_operation *op)
 {
     if (op->name == PL_OP_PUT && op->asked.item.size_bytes > PL_ITEM_SIZE_MAX)
         return pl_prepare_refuse(op, "Item size has exceeded the maximum allowed size");
@@ -142,7 +118,10 @@ static int check_item(struct pl_operation *op)
 
     if (rc == 0)
         rc = check_has_condition(op);
-    return rc != 0 ? rc : check_put_size(op);
+    /* A transaction measures its items after it has found their tables. */
+    if (rc != 0 || (op->parent != NULL && op->parent->name == PL_OP_TRANSACT_WRITE))
+        return rc;
+    return pl_prepare_check_size(op);
 }
 
 static int check_walk(struct pl_operation *op)
@@ -163,5 +142,5 @@ int pl_prepare_request(struct pl_operation *op)
         rc = op->name == PL_OP_QUERY || op->name == PL_OP_SCAN ? check_walk(op) : check_item(op);
     if (rc != 0 || (!takes_values(op) && op->asked.projection_text.data == NULL))
         return rc;
-    return parse_expressions(op);
+    return pl_operation_parse(op);
 }

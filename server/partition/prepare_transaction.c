@@ -2,7 +2,7 @@
 #include "partition/prepare_transaction.h"
 
 #include "model/transaction.h"
-#include "partition/prepare.h"
+#include "partition/prepare_internal.h"
 
 /* ---- the request ------------------------------------------------------------------------------------ */
 
@@ -47,8 +47,11 @@ static int prepare_keys(struct pl_operation *op, uint32_t partition_count, bool 
 {
     for (uint32_t i = 0; i < op->child_count; i++) {
         struct pl_operation *child = &op->children[i];
-        int rc = pl_prepare_keys(child, partition_count);
+        int rc = pl_prepare_check_size(child);
 
+        if (rc != 0)
+            return pl_prepare_adopt(op, child, rc);
+        rc = pl_prepare_keys(child, partition_count);
         if (rc != 0 && (rc != PL_EINVALID || has_empty_key(child)))
             return pl_prepare_adopt(op, child, rc);
         if (rc == 0)

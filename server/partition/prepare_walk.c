@@ -39,20 +39,50 @@ static bool index_holds(const struct pl_operation *op, struct pl_bytes name)
     return false;
 }
 
+static bool named_before(const struct pl_path_list *paths, uint32_t at)
+{
+    for (uint32_t i = 0; i < at; i++)
+        if (pl_bytes_equal(paths->paths[i]->steps[0].name, paths->paths[at]->steps[0].name))
+            return true;
+    return false;
+}
+
+/* Refuse the paths if the index lacks any of their attributes: "<subject> <index> <complaint> [a, b]". */
+static int check_held(struct pl_operation *op, struct pl_path_list paths, const char *subject,
+                      const char *complaint)
+{
+    struct pl_buf missing = { 0 };
+    int rc;
+
+    for (uint32_t i = 0; i < paths.count; i++) {
+        struct pl_bytes name = paths.paths[i]->steps[0].name;
+
+        if (index_holds(op, name) || named_before(&paths, i))
+            continue;
+        pl_buf_append(&missing, ", ", missing.len > 0 ? 2 : 0);
+        pl_buf_append_bytes(&missing, name);
+    }
+    rc = pl_buf_status(&missing);
+    if (rc == 0 && missing.len > 0)
+        rc = pl_operation_refuse(op, PL_EINVALID, P "%s %.*s %s [%.*s]", subject, NAME(op->plan.index->name),
+                                 complaint, NAME(missing));
+    pl_buf_deinit(&missing);
+    return rc;
+}
+
 /* A global index can return only what it holds. For a local one, the item is fetched from the table. */
 static int check_index_projection(struct pl_operation *op)
 {
     struct pl_path_list paths = pl_projection_paths(op->plan.projection);
 
     for (uint32_t i = 0; i < paths.count; i++) {
-        struct pl_bytes name = paths.paths[i]->steps[0].name;
+        struct pl_path_list first = { .paths = &paths.paths[i], .count = 1 };
 
-        if (index_holds(op, name))
+        if (index_holds(op, paths.paths[i]->steps[0].name))
             continue;
-        if (op->plan.index->global)
-            return pl_operation_refuse(op, PL_EINVALID,
-                                       P "Global secondary index %.*s does not project [%.*s]",
-                                       NAME(op->plan.index->name), NAME(name));
+        if (op->plan.index->global) /* only PartiQL names all that are missing */
+            return check_held(op, op->asked.walk.of_statement ? paths : first, "Global secondary index",
+                              "does not project");
         op->plan.walk.fetches_item = true;
     }
     return 0;
@@ -93,37 +123,13 @@ static int check_filter(struct pl_operation *op)
     return 0;
 }
 
-static bool named_before(const struct pl_path_list *paths, uint32_t at)
-{
-    for (uint32_t i = 0; i < at; i++)
-        if (pl_bytes_equal(paths->paths[i]->steps[0].name, paths->paths[at]->steps[0].name))
-            return true;
-    return false;
-}
-
 /* A query's filter sees only the index's entries. Even for a local index no item is fetched for it. */
 static int check_filter_projected(struct pl_operation *op)
 {
-    struct pl_path_list paths = pl_condition_paths(op->plan.filter);
-    struct pl_buf missing = { 0 };
-    int rc = 0;
-
-    for (uint32_t i = 0; op->plan.index != NULL && i < paths.count; i++) {
-        struct pl_bytes name = paths.paths[i]->steps[0].name;
-
-        if (index_holds(op, name) || named_before(&paths, i))
-            continue;
-        pl_buf_append(&missing, ", ", missing.len > 0 ? 2 : 0);
-        pl_buf_append_bytes(&missing, name);
-    }
-    if (pl_buf_status(&missing) != 0)
-        rc = PL_ENOMEM;
-    else if (missing.len > 0)
-        rc = pl_operation_refuse(
-            op, PL_EINVALID, P "Secondary index %.*s does not project one or more filter attributes: [%.*s]",
-            NAME(op->plan.index->name), NAME(pl_buf_view(&missing)));
-    pl_buf_deinit(&missing);
-    return rc;
+    if (op->plan.index == NULL || op->asked.walk.filters_entries)
+        return 0;
+    return check_held(op, pl_condition_paths(op->plan.filter), "Secondary index",
+                      "does not project one or more filter attributes:");
 }
 
 /* Copy the bytes of a growing buffer into the arena. */
@@ -164,6 +170,8 @@ static int take_key_condition(struct pl_operation *op)
     if (rc != 0)
         return rc;
     op->plan.pk = pl_buf_view(&op->key_bytes);
+    if (walk->has_sort_condition)
+        return 0; /* a statement brings its range, which two conditions may have made */
     walk->has_sort_condition = where.equal_count > 0 || where.range != PL_RANGE_NONE;
     return pl_key_condition_range(&where, &op->arena, &walk->low, &walk->high);
 }
@@ -314,7 +322,7 @@ int pl_prepare_walk(struct pl_operation *op)
         rc = op->name == PL_OP_QUERY ? take_key_condition(op) : check_select(op);
     if (rc == 0 && op->plan.projection != NULL)
         rc = pl_prepare_check_key_paths(op, pl_projection_paths(op->plan.projection));
-    if (rc == 0 && op->name == PL_OP_QUERY && op->plan.filter != NULL && !op->asked.walk.filters_keys)
+    if (rc == 0 && op->name == PL_OP_QUERY && op->plan.filter != NULL && !op->asked.walk.of_statement)
         rc = check_filter(op);
     if (rc == 0 && op->plan.filter != NULL)
         rc = pl_prepare_check_key_paths(op, pl_condition_paths(op->plan.filter));

@@ -119,7 +119,7 @@ static int remember_last(struct walk *walk, struct pl_item item)
         add_key_attributes(&b, op->plan.index->keys.sort, op->plan.index->keys.sort_count, table, item);
     }
     pl_builder_end(&b);
-    op->reply.has_last_key = true;
+    op->reply.has_last_key = !walk->asked->looks_ahead;
     return pl_builder_finish_item(&b, &op->reply.last_key, pl_operation_why(op));
 }
 
@@ -164,7 +164,8 @@ static int visit(struct walk *walk, struct pl_item entry)
     op->reply.scanned++;
     walk->size_bytes += entry.size_bytes;
     walk->page_bytes += walk->plan->fetches_item ? item.size_bytes : entry.size_bytes;
-    if (op->plan.filter == NULL || pl_condition_test(op->plan.filter, &item)) {
+    if (op->plan.filter == NULL ||
+        pl_condition_test(op->plan.filter, walk->asked->filters_entries ? &entry : &item)) {
         rc = give_row(walk, item);
         if (rc != 0)
             return rc;
@@ -172,8 +173,8 @@ static int visit(struct walk *walk, struct pl_item entry)
     if ((walk->asked->limit > 0 && op->reply.scanned >= walk->asked->limit) ||
         walk->page_bytes >= PL_READ_PAGE_BYTES_MAX) {
         walk->full = true;
-        rc = may_go_on(op) ? remember_last(walk, entry) : 0;
-        return rc != 0 ? rc : STOP;
+        rc = may_go_on(op) ? remember_last(walk, entry) : STOP;
+        return rc != 0 || walk->asked->looks_ahead ? rc : STOP;
     }
     return GO_ON;
 }
@@ -197,7 +198,12 @@ static int visit_tail(struct walk *walk, struct pl_bytes tail, struct pl_item it
     bool wanted;
     int rc = judge_tail(walk, tail, &wanted);
 
-    return rc == GO_ON && wanted ? visit(walk, item) : rc;
+    if (rc != GO_ON || !wanted)
+        return rc;
+    if (!walk->full)
+        return visit(walk, item);
+    walk->op->reply.has_last_key = true; /* the look ahead has found another row */
+    return STOP;
 }
 
 /* A bucket holds few items. To go backwards, it is walked from its start for each of them. */

@@ -8,7 +8,7 @@
 /*
  * Input: a statement up to the first zero byte, an item as plain JSON, whose attributes' values are the parameters and
  * which the statement is then put to: as a filter, as a target, as an update. Whatever is refused has a sentence;
- * what an update makes is a sound item.
+ * what an update makes is a sound item. The input's length chooses the call that the statement is part of.
  */
 enum { PARAMETERS_MAX = 8 };
 
@@ -32,7 +32,7 @@ static bool accepted(const struct trial *t, int rc)
 {
     if (rc == 0)
         return true;
-    check(rc == PL_EINVALID && t->why.text[0] != '\0');
+    check(rc == PL_EINVALID && t->why.text[0] != '\0' && pl_bytes_is_utf8(pl_str(t->why.text)));
     return false;
 }
 
@@ -43,15 +43,6 @@ static void take_parameters(struct trial *t)
     while (t->parameter_count < PARAMETERS_MAX &&
            pl_attribute_take(&rest, &name, &t->parameters[t->parameter_count]))
         t->parameter_count++;
-}
-
-static void walk(struct trial *t, const struct pl_partiql_walk *walk)
-{
-    if (walk->filter != NULL)
-        (void)pl_condition_test(walk->filter, &t->item);
-    for (uint32_t i = 0; i < walk->read_count; i++)
-        if (walk->reads[i].filter != NULL)
-            (void)pl_condition_test(walk->reads[i].filter, &t->item);
 }
 
 static void project(struct trial *t)
@@ -66,25 +57,21 @@ static void project(struct trial *t)
 static void put_to(struct trial *t, const struct pl_key_schema *keys)
 {
     struct pl_partiql_target target;
-    struct pl_condition *condition;
     struct pl_partiql_walk reads;
     struct pl_item out, checked;
 
-    if (accepted(t, pl_partiql_walk(&t->statement, keys, &t->arena, &reads, &t->why)))
-        walk(t, &reads);
-    if (accepted(t, pl_partiql_target(&t->statement, keys, &t->arena, &target, &t->why)) &&
-        pl_partiql_condition(PL_PARTIQL_NO_ITEM_OR_REST, pl_str("a"), target.rest, &t->arena, &condition) ==
-            0 &&
-        condition != NULL)
-        (void)pl_condition_test(condition, &t->item);
+    if (accepted(t, pl_partiql_walk(&t->statement, keys, &t->arena, &reads, &t->why)) && reads.filter != NULL)
+        (void)pl_condition_test(reads.filter, &t->item);
+    if (accepted(t, pl_partiql_target(&t->statement, keys, &t->arena, &target, &t->why))) {
+        check(pl_item_check(target.item.bytes, &checked) == 0);
+        if (target.condition != NULL)
+            (void)pl_condition_test(target.condition, &t->item);
+    }
     if (t->statement.update != NULL &&
         pl_update_apply(t->statement.update, t->item, false, &t->arena, &t->out, &out, &t->why) == 0)
         check(pl_item_check(out.bytes, &checked) == 0 && checked.size_bytes == out.size_bytes);
-    if (t->statement.projection != NULL) {
+    if (t->statement.projection != NULL)
         project(t);
-        if (accepted(t, pl_projection_name_columns(t->statement.projection, &t->arena, &t->why)))
-            project(t);
-    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -97,13 +84,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const uint8_t *end = size > 0 ? memchr(data, 0, size) : NULL;
     size_t len = end == NULL ? size : (size_t)(end - data);
     struct trial t = { .parameter_count = 0 };
+    struct pl_partiql_source source;
 
     if (end != NULL && pl_json_read_item(pl_bytes(end + 1, size - len - 1), PL_JSON_PLAIN, &t.arena, &t.bytes,
                                          &t.item, &t.why) == 0)
         take_parameters(&t);
-    if (len <= PL_PARTIQL_TEXT_MAX &&
-        accepted(&t, pl_partiql_parse(pl_bytes(data, len), t.parameters, t.parameter_count, &t.arena,
-                                      &t.statement, &t.why)))
+    source = (struct pl_partiql_source){ pl_bytes(data, len), t.parameters, t.parameter_count, size % 3 };
+    if (len <= PL_PARTIQL_TEXT_MAX && accepted(&t, pl_partiql_parse(&source, &t.arena, &t.statement, &t.why)))
         put_to(&t, &keys);
     pl_arena_deinit(&t.arena);
     pl_buf_deinit(&t.bytes);

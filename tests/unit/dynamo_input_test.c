@@ -11,8 +11,8 @@ static const struct pl_dynamo_shape colour = { .kind = PL_DYNAMO_STRING, .words 
 static const struct pl_dynamo_shape amount = {
     .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = 5
 };
-static const struct pl_dynamo_shape modern = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .modern = true
+static const struct pl_dynamo_shape newer = {
+    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .newer_min = true
 };
 static const struct pl_dynamo_shape name = {
     .kind = PL_DYNAMO_STRING, .has_min = true, .min = 2, .max = 4, .pattern = "[a-zA-Z0-9_.-]+"
@@ -26,7 +26,7 @@ static const struct pl_dynamo_shape list = {
 static const struct pl_dynamo_shape map = { .kind = PL_DYNAMO_MAP, .element = &inner };
 static const struct pl_dynamo_member members[] = {
     { "Amount", &amount, false },
-    { "Modern", &modern, false },
+    { "Newer", &newer, false },
     { "List", &list, false },
     { "Map", &map, false },
     { "Item", &pl_dynamo_item, false },
@@ -51,7 +51,7 @@ static void read_text(struct reading *r, const char *text)
     *r = (struct reading){ 0 };
     r->rc = pl_dynamo_input_read(&shape, pl_str(text), &r->arena, &r->bytes, &r->input, &r->why);
     if (r->rc == 0)
-        r->rc = pl_dynamo_constraint_check(r->input, &r->arena, &r->violations);
+        r->rc = pl_dynamo_constraint_check(NULL, r->input, &r->arena, &r->violations);
 }
 
 static void forget(struct reading *r)
@@ -105,8 +105,8 @@ static void violations_are_told_in_the_order_of_the_shape(void)
           "1 validation error detected: Value 'abcde' at 'map.Key.member.name' failed to satisfy constraint: "
           "Member "
           "must have length less than or equal to 4" },
-        { "{\"Modern\":0}",
-          "1 validation error detected: Value at 'Modern' failed to satisfy constraint: Member must "
+        { "{\"Newer\":0}",
+          "1 validation error detected: Value at 'Newer' failed to satisfy constraint: Member must "
           "have value greater than or equal to 1" },
         { "{\"List\":[]}",
           "1 validation error detected: Value '[]' at 'list' failed to satisfy constraint: Member "
@@ -149,11 +149,11 @@ static void long_values_are_shown_in_part(void)
     char text[20000] = "{\"List\":[{\"Name\":\"x";
     struct reading r;
 
-    for (int i = 0; i < 4500; i++)
+    for (int i = 0; i < 9000; i++)
         strcat(text, "\xC3\xA9");
     strcat(text, "\"}]}");
     read_text(&r, text);
-    CHECK(r.rc == PL_EINVALID && r.violations.len < 2 * 4096 + 500);
+    CHECK(r.rc == PL_EINVALID && r.violations.len < 2 * 16384 + 500);
     CHECK(pl_bytes_is_utf8(r.violations));
     CHECK(memmem(r.violations.data, r.violations.len, "\xC3\xA9...' at 'list.1", 17) != NULL);
     forget(&r);

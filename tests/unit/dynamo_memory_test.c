@@ -47,6 +47,15 @@ static const struct {
     { "GetItem", "{\"TableName\":\"a;\",\"Key\":1}" },
     { "GetItem", "{\"TableName\":\"a;\"}" },
     { "GetItem", "{\"TableName\":\"Things\",\"Key\":{\"p\":{\"N\":\"x\"}}}" },
+    { "PutItem", "{\"TableName\":\"Things\",\"Item\":{\"p\":{\"BS\":[\"Ag==\",\"AQ==\",\"Ag==\"]}}}" },
+    { "BatchWriteItem", "{\"RequestItems\":{\"a\":[{}]}}" },
+    { "TransactGetItems", "{\"TransactItems\":[{\"Get\":{\"TableName\":\"Things\",\"Key\":{\"p\":{}},"
+                          "\"ProjectionExpression\":\"!\"}}]}" },
+    { "ExecuteStatement",
+      "{\"Statement\":\"SELECT a FROM Things WHERE p IN ['a', ?]\",\"Parameters\":[{\"S\":\"b\"}]}" },
+    { "BatchExecuteStatement", "{\"Statements\":[{\"Statement\":\"UPDATE Things SET a = "
+                               "[1e126]\"},{\"Statement\":\"DELETE FROM Things WHERE p = 'a'\"}]}" },
+    { "ExecuteTransaction", "{\"TransactStatements\":[{\"Statement\":\"DELETE FROM Absent\"}]}" },
     { "Moon", "{}" },
 };
 

@@ -100,7 +100,7 @@ static void what_is_wrong_with_a_walk_is_said(void)
           "value "
           "greater than or equal to 1\"" },
         { "Scan", NOTES("\"Limit\":0"),
-          "\"1 validation error detected: Value '0' at 'limit' failed to satisfy constraint: Member must "
+          "\"1 validation error detected: Value at 'Limit' failed to satisfy constraint: Member must "
           "have "
           "value greater than or equal to 1\"" },
         { "Query", NOTES("\"Select\":\"COUNT\""),
@@ -253,10 +253,8 @@ static void what_is_wrong_with_a_batch_is_said(void)
     static const struct {
         const char *call, *body, *sentence;
     } cases[] = {
-        { "BatchGetItem", "{\"RequestItems\":{}}",
-          "The requestItems parameter is required for BatchGetItem" },
-        { "BatchWriteItem", "{\"RequestItems\":{}}",
-          "The requestItems parameter is required for BatchWriteItem" },
+        { "BatchGetItem", "{\"RequestItems\":{}}", "Value at 'RequestItems' failed to satisfy constraint" },
+        { "BatchWriteItem", "{\"RequestItems\":{}}", "Value at 'RequestItems' failed to satisfy constraint" },
         { "BatchGetItem", "{}",
           "1 validation error detected: Value null at 'requestItems' failed to satisfy constraint: Member "
           "must not "
@@ -272,7 +270,7 @@ static void what_is_wrong_with_a_batch_is_said(void)
           "supported "
           "datatypes" },
         { "BatchWriteItem", "{\"RequestItems\":{\"Things\":[]}}",
-          "Value '{\\\"Things\\\":[]}' at 'requestItems' failed to satisfy constraint: Map value must "
+          "Value '{Things=[]}' at 'requestItems' failed to satisfy constraint: Map value must "
           "satisfy "
           "constraint: [Member must have length less than or equal to 25, Member must have length greater "
           "than or "

@@ -53,16 +53,16 @@ static void a_select_queries_where_it_can(void)
                ASK("SELECT song FROM Music WHERE artist='a' AND (song = 's1' OR song = 's3')", ""),
                "{\"Items\":[{\"song\":{\"S\":\"s1\"}},{\"song\":{\"S\":\"s3\"}}]}");
     CHECK_HOLDS(&w, "ExecuteStatement", ASK("SELECT * FROM Music WHERE year = 1992", ""), "\"s5\"");
-    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELECT * FROM Music.Nothing", ""), "ValidationException",
+    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELECT * FROM Music.Absent", ""), "ValidationException",
                 "The table does not have the specified index");
-    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELECT * FROM Nothing", ""), "ResourceNotFoundException",
+    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELECT * FROM Absent", ""), "ResourceNotFoundException",
                 "not found");
     CHECK_FAILS(
         &w, "ExecuteStatement", ASK("SELECT * FROM Music.ByYear WHERE year=1990", ",\"ConsistentRead\":true"),
         "ValidationException", "Strongly consistent read is not supported on Global Secondary Indexes");
     CHECK_FAILS(&w, "ExecuteStatement", ASK("SELECT * FROM Music WHERE artist = ?", ""),
                 "ValidationException", "Number of parameters in request and statement don't match.");
-    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELEKT", ""), "ValidationException",
+    CHECK_FAILS(&w, "ExecuteStatement", ASK("SELEKT * FROM Music", ""), "ValidationException",
                 "Statement wasn't well formed, can't be processed: ");
     world_end(&w);
 }
@@ -171,23 +171,20 @@ static void a_batch_answers_each_statement_in_its_place(void)
         "{\"Statement\":\"SELECT * FROM Music WHERE artist='a'\"},"
         "{\"Statement\":\"SELECT * FROM Music WHERE artist='a' AND song=?\","
         "\"Parameters\":[{\"S\":\"none\"}]},"
-        "{\"Statement\":\"SELECT song FROM Music WHERE artist='a' AND song='s2' AND year = 3\"},"
         "{\"Statement\":\"nonsense\"},{\"Statement\":\"SELECT * FROM Nowhere WHERE a = 1\"}],"
         "\"ReturnConsumedCapacity\":\"TOTAL\"}",
         "{\"Responses\":[{\"TableName\":\"Music\",\"Item\":{\"song\":{\"S\":\"s1\"},\"year\":{\"N\":\"1991\"}"
         "}},"
         "{\"Error\":{\"Code\":\"ValidationError\",\"Message\":\"Select statements within "
-        "BatchExecuteStatement must specify the primary key in the where clause.\"},\"TableName\":\"Music\"},"
-        "{\"TableName\":\"Music\"},{\"TableName\":\"Music\"},"
-        "{\"Error\":{\"Code\":\"ValidationError\",\"Message\":\"Statement wasn't well formed, can't be "
-        "processed: expected SELECT, INSERT, UPDATE, DELETE or EXISTS at column 1, found nonsense\"}},"
-        "{\"Error\":{\"Code\":\"ResourceNotFound\",\"Message\":\"Requested resource not "
-        "found\"},\"TableName\":\"Nowhere\"}],"
-        "\"ConsumedCapacity\":[{\"TableName\":\"Music\",\"CapacityUnits\":1.5}]}");
+        "BatchExecuteStatement must specify the primary key in the where clause.\"}},"
+        "{\"TableName\":\"Music\"},"
+        "{\"Error\":{\"Code\":\"ValidationError\",\"Message\":\"Unsupported operation: Id\"}},"
+        "{\"Error\":{\"Code\":\"ResourceNotFound\",\"Message\":\"Requested resource not found\"}}],"
+        "\"ConsumedCapacity\":[{\"TableName\":\"Music\",\"CapacityUnits\":1.0}]}");
     CHECK_SAYS(
         &w, "BatchExecuteStatement",
         "{\"Statements\":[{\"Statement\":\"INSERT INTO Music VALUE {'artist':'c','song':'x'}\"},"
-        "{\"Statement\":\"INSERT INTO Music VALUE {'artist':'c','song':'x'}\"},"
+        "{\"Statement\":\"INSERT INTO Music VALUE {'artist':'a','song':'s0'}\"},"
         "{\"Statement\":\"DELETE FROM Music WHERE artist='a' AND song='s1' AND year = 1\"}]}",
         "{\"Responses\":[{\"TableName\":\"Music\"},{\"Error\":{\"Code\":\"DuplicateItem\",\"Message\":"
         "\"Duplicate primary key exists in table\"},\"TableName\":\"Music\"},"
@@ -196,7 +193,7 @@ static void a_batch_answers_each_statement_in_its_place(void)
     CHECK_FAILS(&w, "BatchExecuteStatement",
                 "{\"Statements\":[{\"Statement\":\"SELECT * FROM Music WHERE artist='a' AND song='s1'\"},"
                 "{\"Statement\":\"DELETE FROM Music WHERE artist='a' AND song='s1'\"}]}",
-                "ValidationException", "all reads or all writes");
+                "ValidationException", "Read and write requests together");
     world_end(&w);
 }
 

@@ -81,7 +81,7 @@ static void what_is_wrong_with_a_transaction_is_said(void)
         const char *call, *body, *sentence;
     } cases[] = {
         { "TransactWriteItems", ALL(""),
-          "\"1 validation error detected: Value '[]' at 'transactItems' failed to satisfy constraint: Member "
+          "\"1 validation error detected: Value at 'TransactItems' failed to satisfy constraint: Member "
           "must "
           "have length greater than or equal to 1\"" },
         { "TransactWriteItems", ALL("{\"Put\":{" ITEM("a") "},\"Delete\":{" KEY("a") "}}"),
@@ -97,7 +97,7 @@ static void what_is_wrong_with_a_transaction_is_said(void)
         { "TransactWriteItems",
           "{\"ClientRequestToken\":\"1234567890123456789012345678901234567\",\"TransactItems\":[{\"Put\":"
           "{" ITEM("a") "}}]}",
-          "at 'clientRequestToken' failed to satisfy constraint: Member must have length less than or equal "
+          "at 'ClientRequestToken' failed to satisfy constraint: Member must have length less than or equal "
           "to 36" },
         { "TransactWriteItems",
           ALL("{\"Put\":{" ITEM("a") ",\"ExpressionAttributeValues\":{\":a\":{\"S\":\"\"}}}}"),

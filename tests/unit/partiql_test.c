@@ -31,14 +31,15 @@ static struct pl_item item_of(struct reading *r, const char *json)
 
 static int read_statement(struct reading *r, const char *text, const char *parameters)
 {
+    struct pl_partiql_source source;
     struct pl_bytes rest, name;
 
     *r = (struct reading){ .rc = 0 };
     rest = item_of(r, parameters).bytes;
     while (pl_attribute_take(&rest, &name, &r->parameters[r->parameter_count]))
         r->parameter_count++;
-    r->rc =
-        pl_partiql_parse(pl_str(text), r->parameters, r->parameter_count, &r->arena, &r->statement, &r->why);
+    source = (struct pl_partiql_source){ pl_str(text), r->parameters, r->parameter_count, PL_PARTIQL_ALONE };
+    r->rc = pl_partiql_parse(&source, &r->arena, &r->statement, &r->why);
     return r->rc;
 }
 
@@ -71,7 +72,7 @@ static bool holds(const char *where, const char *json)
     struct pl_item item;
     bool result;
 
-    snprintf(text, sizeof text, "SELECT * FROM \"T\" WHERE %s", where);
+    snprintf(text, sizeof text, "SELECT * FROM \"Tab\" WHERE %s", where);
     CHECK_MSG(read_statement(&r, text, "{}") == 0, "%s: %s", where, r.why.text);
     CHECK(pl_partiql_walk(&r.statement, &keys, &r.arena, &walk, &r.why) == 0);
     CHECK(walk.read_count == 0 && walk.filter != NULL);
@@ -116,52 +117,33 @@ static bool refused(const char *text, const char *sentence)
     return result;
 }
 
-static void what_is_no_statement_is_told_where(void)
+/* tests/dynamo/partiql has every sentence. These are the texts that are awkward to send. */
+static void a_text_is_checked_byte_by_byte(void)
 {
-    char deep[400] = "SELECT * FROM T WHERE ";
+    static const char zero[] = "SELECT * FROM Tab \0";
+    struct pl_partiql_source source = { .text = pl_bytes(zero, sizeof zero - 1) };
+    struct reading r = { .rc = 0 };
 
-    CHECK(refused("", "expected SELECT, INSERT, UPDATE, DELETE or EXISTS, found the end"));
-    CHECK(refused("DROP TABLE x", "column 1, found DROP"));
-    CHECK(refused("SELECT * T", "expected FROM at column 10"));
-    CHECK(refused("SELECT * FROM a.b.c", "at most 2 components"));
-    CHECK(refused("SELECT * FROM \"\"", "Path component cannot be an empty string"));
-    CHECK(refused("SELECT \"\" FROM T", "Path component cannot be an empty string"));
-    CHECK(refused("SELECT \xff FROM T", "it is not UTF-8"));
-    CHECK(refused("SELECT * FROM T WHERE a", "a comparison"));
-    CHECK(refused("SELECT * FROM T WHERE a = 'never ends", "found 'never ends"));
-    CHECK(refused("SELECT * FROM T WHERE a = 1 b", "expected the end"));
-    CHECK(
-        refused("SELECT * FROM T WHERE a = ?", "Number of parameters in request and statement don't match."));
-    CHECK(refused("SELECT * FROM T WHERE a < true", "operator or function: <, operand type: BOOL"));
-    CHECK(refused("SELECT * FROM T WHERE begins_with(a, 1)",
-                  "operator or function: begins_with, operand type: N"));
-    CHECK(refused("SELECT * FROM T WHERE size(true) = 1", "operator or function: size, operand type: BOOL"));
-    CHECK(refused("SELECT * FROM T WHERE nothing(a)", "there is no function nothing"));
-    CHECK(refused("SELECT * FROM T WHERE attribute_type(a, 'X')",
-                  "Invalid attribute type name found; type: X"));
-    CHECK(refused("SELECT * FROM T WHERE a + 1 = 2", "wants a path, a value or a size"));
-    CHECK(refused("SELECT * FROM T WHERE a BETWEEN 2 AND 1", "upper bound to be greater than or equal"));
-    CHECK(refused("SELECT * FROM T WHERE a = a", "must be distinct"));
-    CHECK(refused("SELECT a, a FROM T", "overlap"));
-    CHECK(refused("SELECT a.b, a[1] FROM T", "conflict"));
-    CHECK(refused("SELECT from FROM T", "expected an attribute's name at column 8, found from"));
-    CHECK(refused("SELECT * FROM Table", "expected a table's name at column 15, found Table"));
-    CHECK(refused("INSERT INTO T VALUE {'a':1, 'a':2}", ""));
-    CHECK(refused("INSERT INTO T VALUE {a:1}", "a name in quotes"));
-    CHECK(refused("INSERT INTO T.i VALUE {}", "an index cannot be written to"));
-    CHECK(refused("INSERT INTO T VALUE {'a':<<>>}", ""));
-    CHECK(refused("INSERT INTO T VALUE {'a':<<1,'x'>>}", "one kind of them"));
-    CHECK(refused("UPDATE T WHERE a = 1", "SET or REMOVE"));
-    CHECK(refused("UPDATE T SET a = b = 1 WHERE a = 1", ""));
-    CHECK(refused("UPDATE T SET a.b = 1 REMOVE a WHERE a = 1", "overlap"));
-    CHECK(refused("UPDATE T SET a.b = 1 REMOVE a[0] WHERE a = 1", "conflict"));
-    CHECK(refused("UPDATE T SET a = set_add(b, <<1>>) WHERE a = 1", "the attribute that is SET"));
-    CHECK(refused("UPDATE T SET a = set_add(a, 1) WHERE a = 1", "set_add, operand type: N"));
-    CHECK(refused("DELETE FROM T WHERE a = 1 RETURNING MODIFIED NEW *",
-                  "Invalid returning clause: RETURNING MODIFIED NEW *. Only RETURNING ALL OLD * is allowed"));
-    for (int i = 0; i < 200; i++)
-        strcat(deep, "(");
-    CHECK(refused(deep, "nested more than 64 deep"));
+    CHECK(refused("", "Unexpected term"));
+    CHECK(refused("SELECT \xff FROM Tab", "it is not UTF-8"));
+    CHECK(refused("INSERT INTO Tab VALUE {'a':1, 'a':2}", "given twice"));
+    CHECK(pl_partiql_parse(&source, &r.arena, &r.statement, NULL) == PL_EINVALID);
+    end(&r);
+}
+
+static void depth_is_limited_however_it_comes_about(void)
+{
+    static const char *const parts[] = {
+        "[", "NOT ", "- ", "f(", "a[", "(1+", "a+", "a=1 OR ", "CASE ", "{1:"
+    };
+
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        char text[PL_PARTIQL_TEXT_MAX] = "SELECT * FROM Tab WHERE ";
+
+        for (int n = 0; n < 1000; n++)
+            strcat(text, parts[i]);
+        CHECK(refused(text, "nested more than 640 deep"));
+    }
 }
 
 /* ---- plans ---- */
@@ -175,27 +157,26 @@ static void plan_of(struct plan *plan, const char *where)
 {
     char text[512];
 
-    snprintf(text, sizeof text, "SELECT * FROM T WHERE %s", where);
+    snprintf(text, sizeof text, "SELECT * FROM Tab WHERE %s", where);
     CHECK_MSG(read_statement(&plan->reading, text, "{}") == 0, "%s", plan->reading.why.text);
     CHECK_MSG(pl_partiql_walk(&plan->reading.statement, &keys, &plan->reading.arena, &plan->walk,
                               &plan->reading.why) == 0,
               "%s", plan->reading.why.text);
 }
 
-/* So many reads, of which the last has so many conditions; or none, and `filter` is a scan's. */
+/* So many reads, of which the last has so many conditions; or none for a scan. */
 static bool plans(const char *where, uint32_t reads, uint32_t conditions, enum pl_legacy_operator last,
-                  bool filter, bool whole)
+                  bool filter)
 {
     struct plan plan;
     struct pl_partiql_read scan = { 0 }, *read;
     bool result;
 
     plan_of(&plan, where);
-    scan.filter = plan.walk.filter;
     read = plan.walk.read_count > 0 ? &plan.walk.reads[plan.walk.read_count - 1] : &scan;
     result = plan.walk.read_count == reads && read->condition_count == conditions &&
              (conditions == 0 || read->conditions[conditions - 1].comparison == last) &&
-             (read->filter != NULL) == filter && read->whole_key == whole;
+             (plan.walk.filter != NULL) == filter;
     if (!result)
         fprintf(stderr, "%s: %u reads, %u conditions\n", where, plan.walk.read_count, read->condition_count);
     end(&plan.reading);
@@ -204,24 +185,22 @@ static bool plans(const char *where, uint32_t reads, uint32_t conditions, enum p
 
 static void where_is_taken_apart_by_the_keys(void)
 {
-    CHECK(plans("pk = 'a'", 1, 1, PL_LEGACY_EQ, false, false));
-    CHECK(plans("'a' = pk AND sk = 1", 1, 2, PL_LEGACY_EQ, false, true));
-    CHECK(plans("sk > 1 AND x = 2 AND pk = 'a'", 1, 2, PL_LEGACY_GT, true, false));
-    CHECK(plans("pk = 'a' AND 1 > sk", 1, 2, PL_LEGACY_LT, false, false));
-    CHECK(plans("pk = 'a' AND sk BETWEEN 1 AND 2", 1, 2, PL_LEGACY_BETWEEN, false, false));
-    CHECK(plans("pk = 'a' AND begins_with(sk, 'x')", 1, 2, PL_LEGACY_BEGINS_WITH, false, false));
-    CHECK(plans("pk = 'a' AND sk > 1 AND sk < 5", 1, 2, PL_LEGACY_GT, true, false));
-    CHECK(plans("pk IN ['a','b','a'] AND sk = 1", 2, 2, PL_LEGACY_EQ, false, true));
-    CHECK(plans("pk = 'a' AND sk IN [1, 2, 1.0]", 2, 2, PL_LEGACY_EQ, false, true));
-    CHECK(plans("pk IN ['a','b'] AND (sk = 1 AND x = 2 OR sk > 5)", 4, 2, PL_LEGACY_GT, false, false));
-    CHECK(plans("pk = 'a' AND (sk <> 1 OR x = 2)", 1, 1, PL_LEGACY_EQ, true, false));
-    CHECK(plans("pk = 'a' AND NOT sk IN [1, 2]", 1, 1, PL_LEGACY_EQ, true, false));
-    CHECK(plans("pk = 'a' OR pk = 'b'", 2, 1, PL_LEGACY_EQ, false, false));
-    CHECK(plans("pk = 'a' OR x = 'b'", 0, 0, PL_LEGACY_EQ, true, false));
-    CHECK(plans("pk > 'a'", 0, 0, PL_LEGACY_EQ, true, false));
-    CHECK(plans("pk.x = 'a'", 0, 0, PL_LEGACY_EQ, true, false));
-    CHECK(plans("NOT pk = 'a'", 0, 0, PL_LEGACY_EQ, true, false));
-    CHECK(plans("pk = 'a' AND pk = 'b'", 1, 1, PL_LEGACY_EQ, true, false));
+    CHECK(plans("pk = 'a'", 1, 1, PL_LEGACY_EQ, false));
+    CHECK(plans("'a' = pk AND sk = 1", 1, 2, PL_LEGACY_EQ, false));
+    CHECK(plans("sk > 1 AND x = 2 AND pk = 'a'", 1, 2, PL_LEGACY_GT, true));
+    CHECK(plans("pk = 'a' AND 1 > sk", 1, 2, PL_LEGACY_LT, false));
+    CHECK(plans("pk = 'a' AND sk BETWEEN 1 AND 2", 1, 2, PL_LEGACY_BETWEEN, false));
+    CHECK(plans("pk = 'a' AND sk > 1 AND sk < 5", 1, 2, PL_LEGACY_GT, false));
+    CHECK(plans("pk IN ['a','b'] AND sk = 1", 2, 2, PL_LEGACY_EQ, false));
+    CHECK(plans("pk = 'a' AND pk IN ['a'] AND sk IN [1, 2]", 2, 2, PL_LEGACY_EQ, false));
+    CHECK(plans("pk IN ['a','b'] AND (sk = 1 AND x = 2 OR sk > 5)", 4, 2, PL_LEGACY_GT, true));
+    CHECK(plans("pk = 'a' OR pk = 'b'", 2, 1, PL_LEGACY_EQ, false));
+    CHECK(plans("pk = 'a' AND (sk <> 1 OR x = 2)", 0, 0, PL_LEGACY_EQ, true));
+    CHECK(plans("pk = 'a' AND NOT sk IN [1, 2]", 0, 0, PL_LEGACY_EQ, true));
+    CHECK(plans("pk = 'a' OR x = 'b'", 0, 0, PL_LEGACY_EQ, true));
+    CHECK(plans("pk > 'a'", 0, 0, PL_LEGACY_EQ, true));
+    CHECK(plans("NOT pk = 'a'", 0, 0, PL_LEGACY_EQ, true));
+    CHECK(plans("pk = 'a' AND pk = 'b'", 0, 0, PL_LEGACY_EQ, true));
 }
 
 static bool order_refused(const char *text, const char *sentence)
@@ -241,9 +220,9 @@ static void an_order_wants_a_partition_and_a_key(void)
 {
     struct plan plan;
 
-    CHECK(order_refused("SELECT * FROM T ORDER BY sk", "Must have WHERE clause"));
-    CHECK(order_refused("SELECT * FROM T WHERE x = 1 ORDER BY sk", "hash key condition"));
-    CHECK(order_refused("SELECT * FROM T WHERE pk = 'a' ORDER BY x DESC", "part of the primary key"));
+    CHECK(order_refused("SELECT * FROM Tab ORDER BY sk", "Must have WHERE clause"));
+    CHECK(order_refused("SELECT * FROM Tab WHERE x = 1 ORDER BY sk", "hash key condition"));
+    CHECK(order_refused("SELECT * FROM Tab WHERE pk = 'a' ORDER BY x DESC", "part of the primary key"));
     plan_of(&plan, "pk = 'a' ORDER BY sk DESC");
     CHECK(plan.walk.descending && plan.walk.read_count == 1);
     end(&plan.reading);
@@ -254,50 +233,49 @@ static void a_target_is_a_whole_key_and_the_rest(void)
     struct pl_partiql_target target;
     struct reading r;
 
-    CHECK(read_statement(&r, "DELETE FROM \"T\" WHERE sk = ? AND pk = ? AND x > 1 RETURNING ALL OLD *",
+    CHECK(read_statement(&r, "DELETE FROM \"Tab\" WHERE sk = ? AND pk = ? AND x > 1 RETURNING ALL OLD *",
                          "{\"1\":7,\"2\":\"a\"}") == 0);
-    CHECK(r.statement.returning == PL_PARTIQL_RETURNING_ALL_OLD && r.statement.verb == PL_PARTIQL_DELETE);
+    CHECK(r.statement.returns == PL_RETURN_ALL_OLD && r.statement.verb == PL_PARTIQL_DELETE);
     CHECK(pl_partiql_target(&r.statement, &keys, &r.arena, &target, &r.why) == 0);
-    CHECK(item_is(&r, target.key, "{\"pk\":\"a\",\"sk\":7}") && target.rest != NULL);
+    CHECK(item_is(&r, target.item, "{\"pk\":\"a\",\"sk\":7}") && target.condition != NULL);
     end(&r);
-    CHECK(read_statement(&r, "DELETE FROM T WHERE pk = 'a'", "{}") == 0);
+    CHECK(read_statement(&r, "DELETE FROM Tab WHERE pk = 'a'", "{}") == 0);
     CHECK(pl_partiql_target(&r.statement, &keys, &r.arena, &target, &r.why) == PL_EINVALID);
     CHECK(strcmp(r.why.text, "Where clause does not contain a mandatory equality on all key attributes") ==
           0);
     end(&r);
 }
 
-static bool rule_holds(enum pl_partiql_rule rule, const char *where, const char *json)
+/* `json` is the stored item; NULL: there is none. */
+static bool may_write(const char *text, const char *json)
 {
-    char text[256];
     struct pl_partiql_target target;
-    struct pl_condition *condition;
     struct pl_item item;
     struct reading r;
     bool result;
 
-    snprintf(text, sizeof text, "DELETE FROM T WHERE pk = 'a' AND sk = 1%s", where);
     CHECK(read_statement(&r, text, "{}") == 0);
     CHECK(pl_partiql_target(&r.statement, &keys, &r.arena, &target, &r.why) == 0);
-    CHECK(pl_partiql_condition(rule, pl_str("pk"), target.rest, &r.arena, &condition) == 0);
     if (json != NULL)
         item = item_of(&r, json);
-    result = condition == NULL || pl_condition_test(condition, json != NULL ? &item : NULL);
+    result = target.condition == NULL || pl_condition_test(target.condition, json != NULL ? &item : NULL);
     end(&r);
     return result;
 }
+
+#define INSERT "INSERT INTO Tab VALUE {'pk': 'a', 'sk': 1}"
+#define UPDATE "UPDATE Tab REMOVE y WHERE pk = 'a' AND sk = 1"
+#define DELETE "DELETE FROM Tab WHERE pk = 'a' AND sk = 1"
 
 static void a_write_happens_by_its_rule(void)
 {
     const char *there = "{\"pk\":\"a\",\"sk\":1,\"x\":5}";
 
-    CHECK(rule_holds(PL_PARTIQL_NO_SUCH_ITEM, "", NULL) && !rule_holds(PL_PARTIQL_NO_SUCH_ITEM, "", there));
-    CHECK(!rule_holds(PL_PARTIQL_ITEM_AND_REST, "", NULL) && rule_holds(PL_PARTIQL_ITEM_AND_REST, "", there));
-    CHECK(rule_holds(PL_PARTIQL_ITEM_AND_REST, " AND x = 5", there));
-    CHECK(!rule_holds(PL_PARTIQL_ITEM_AND_REST, " AND x = 6", there));
-    CHECK(rule_holds(PL_PARTIQL_NO_ITEM_OR_REST, " AND x = 6", NULL));
-    CHECK(!rule_holds(PL_PARTIQL_NO_ITEM_OR_REST, " AND x = 6", there));
-    CHECK(rule_holds(PL_PARTIQL_NO_ITEM_OR_REST, "", there));
+    CHECK(may_write(INSERT, NULL) && !may_write(INSERT, there));
+    CHECK(!may_write(UPDATE, NULL) && may_write(UPDATE, there));
+    CHECK(may_write(UPDATE " AND x = 5", there) && !may_write(UPDATE " AND x = 6", there));
+    CHECK(may_write(DELETE " AND x = 6", NULL) && !may_write(DELETE " AND x = 6", there));
+    CHECK(may_write(DELETE, there));
 }
 
 /* ---- items and updates ---- */
@@ -307,9 +285,9 @@ static void an_insert_is_an_item(void)
     struct reading r;
 
     CHECK(read_statement(&r,
-                         "INSERT INTO \"T\" VALUE {'pk':'a', 'sk': -1.50, 'l': [?, true], 's': <<1, 1.0e1>>, "
+                         "INSERT INTO \"Tab\" VALUE {'pk':'a', 'sk': -1.50, 'l': ?, 's': <<1, 1.0e1>>, "
                          "'m': {}, 'quo''te': '' }",
-                         "{\"1\":{\"k\":null}}") == 0);
+                         "{\"1\":[{\"k\":null},true]}") == 0);
     CHECK(item_is(&r, r.statement.item,
                   "{\"pk\":\"a\",\"sk\":-1.5,\"l\":[{\"k\":null},true],\"s\":{\"$set\":[1,10]},\"m\":{},"
                   "\"quo'te\":\"\"}"));
@@ -323,11 +301,11 @@ static void an_update_changes_what_it_names(void)
     struct reading r;
 
     CHECK(read_statement(&r,
-                         "UPDATE T SET n = n + 2 - m SET l = list_append(l, [?]), t = 'x' "
+                         "UPDATE Tab SET n = n + 2 - m SET l = list_append(l, ?), t = 'x' "
                          "SET s = set_add(s, <<'c'>>) SET d = set_delete(d, <<1>>) REMOVE gone, deep.a[0] "
                          "WHERE pk = 'a' AND sk = 1 RETURNING MODIFIED OLD *",
-                         "{\"1\":9}") == 0);
-    CHECK(r.statement.returning == PL_PARTIQL_RETURNING_MODIFIED_OLD);
+                         "{\"1\":[9]}") == 0);
+    CHECK(r.statement.returns == PL_RETURN_UPDATED_OLD);
     old = item_of(&r, "{\"pk\":\"a\",\"sk\":1,\"n\":5,\"m\":1,\"l\":[1],\"s\":{\"$set\":[\"a\"]},"
                       "\"d\":{\"$set\":[1,2]},\"gone\":1,\"deep\":{\"a\":[1,2]}}");
     CHECK_MSG(pl_update_apply(r.statement.update, old, false, &r.arena, &bytes, &out, &r.why) == 0, "%s",
@@ -346,17 +324,14 @@ static void a_select_names_table_index_and_paths(void)
     struct pl_item out;
     struct reading r;
 
-    CHECK(read_statement(&r, "select a, b.c[1] from \"my.table\".\"ix\" where x is missing", "{}") == 0);
+    CHECK(read_statement(&r, "select a, b.c[1] from \"my.table\".\"idx\" where x is missing", "{}") == 0);
     CHECK(pl_bytes_equal(r.statement.table, pl_str("my.table")) &&
-          pl_bytes_equal(r.statement.index, pl_str("ix")));
+          pl_bytes_equal(r.statement.index, pl_str("idx")));
     CHECK(pl_projection_apply(r.statement.projection,
                               item_of(&r, "{\"a\":1,\"b\":{\"c\":[1,2],\"d\":3},\"e\":4}"), &r.arena, &bytes,
                               &out) == 0);
-    CHECK(item_is(&r, out, "{\"a\":1,\"b\":{\"c\":[2]}}"));
+    CHECK(item_is(&r, out, "{\"a\":1,\"c[1]\":2}"));
     pl_buf_deinit(&bytes);
-    end(&r);
-    CHECK(read_statement(&r, "EXISTS(SELECT * FROM T WHERE pk = 'a')", "{}") == 0);
-    CHECK(r.statement.verb == PL_PARTIQL_EXISTS && r.statement.projection == NULL);
     end(&r);
 }
 
@@ -368,35 +343,33 @@ static int whole_way(const char *text, struct pl_arena *arena)
     static const char parameter_bytes[] = { PL_TYPE_S, 1, 'a' };
     struct pl_bytes rest = pl_bytes(parameter_bytes, sizeof parameter_bytes);
     struct pl_partiql_target target;
-    struct pl_condition *condition;
     struct pl_partiql_walk walk;
     struct pl_partiql statement;
     struct pl_value parameter;
+    struct pl_partiql_source source = { pl_str(text), &parameter, 1, PL_PARTIQL_ALONE };
     struct pl_reason why;
     int rc;
 
     CHECK(pl_value_take(&rest, &parameter));
-    rc = pl_partiql_parse(pl_str(text), &parameter, 1, arena, &statement, &why);
-    if (rc == 0)
-        rc = pl_partiql_walk(&statement, &keys, arena, &walk, &why);
-    if (rc == 0 && walk.read_count == 1 && walk.reads[0].whole_key)
-        rc = pl_partiql_target(&statement, &keys, arena, &target, &why);
-    if (rc == 0 && walk.read_count == 1 && walk.reads[0].whole_key)
-        rc = pl_partiql_condition(PL_PARTIQL_ITEM_AND_REST, pl_str("pk"), target.rest, arena, &condition);
-    return rc;
+    rc = pl_partiql_parse(&source, arena, &statement, &why);
+    if (rc != 0)
+        return rc;
+    return statement.verb == PL_PARTIQL_SELECT ? pl_partiql_walk(&statement, &keys, arena, &walk, &why)
+                                               : pl_partiql_target(&statement, &keys, arena, &target, &why);
 }
 
 static void no_memory_is_an_error_and_no_more(void)
 {
     static const char *const texts[] = {
-        "SELECT a, b.c[1] FROM \"T\".\"i\" WHERE pk = ? AND sk = 1 AND NOT (x BETWEEN 1 AND 2 OR y IN [1, "
-        "2]) "
-        "AND z IS NULL AND begins_with(q, 'it''s') ORDER BY sk DESC",
-        "INSERT INTO T VALUE {'pk': ?, 'l': [1, {'k': <<'s', 't'>>}], 'n': -1.5}",
-        "UPDATE T SET n = n + 1, l = list_append(l, [2]) SET s = set_add(s, <<1>>) REMOVE b WHERE pk = ? AND "
-        "sk = 1",
-        "SELECT * FROM T WHERE pk = ? OR pk = 'b'",
-        "SELECT a.b FROM T WHERE pk IN [?, 'b'] AND sk IN [1, 2] ORDER BY pk DESC, sk",
+        "SELECT a, b.c[1] FROM \"Tab\".\"idx\" WHERE pk = ? AND sk = 1 AND NOT (x BETWEEN 1 AND 2 OR y IN "
+        "[1, 2]) AND z IS NULL AND begins_with(q, 'it''s') ORDER BY sk DESC",
+        "INSERT INTO Tab VALUE {'pk': ?, 'l': [1, {'k': <<'s', 't'>>}], 'sk': -1.5}",
+        "UPDATE Tab SET n = n + 1, l = list_append(l, [2]) SET s = set_add(s, <<1>>) REMOVE b WHERE pk = ? "
+        "AND sk = 1",
+        "SELECT * FROM Tab WHERE pk = ? OR pk = 'b'",
+        "SELECT * FROM Tab WHERE ((pk = ?) AND sk > 1) AND sk <= 5 AND (x IN (1, 2)) = false AND y = (1, 2)",
+        "DELETE FROM Tab WHERE pk = ? AND sk = 1 AND x IS NOT MISSING AND y = 2",
+        "SELECT a.b FROM Tab WHERE pk IN [?, 'b'] AND sk IN [1, 2] ORDER BY pk DESC, sk",
     };
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
@@ -405,7 +378,7 @@ static void no_memory_is_an_error_and_no_more(void)
                 struct pl_arena arena = { 0 };
                 int rc = whole_way(texts[i], &arena);
 
-                CHECK(rc == (allocation_failed() ? PL_ENOMEM : 0));
+                CHECK_MSG(rc == (allocation_failed() ? PL_ENOMEM : 0), "%s: %d at %ld", texts[i], rc, n);
                 pl_arena_deinit(&arena);
             }
 }
@@ -414,7 +387,8 @@ int main(void)
 {
     RUN(no_memory_is_an_error_and_no_more);
     RUN(conditions_mean_what_they_say);
-    RUN(what_is_no_statement_is_told_where);
+    RUN(a_text_is_checked_byte_by_byte);
+    RUN(depth_is_limited_however_it_comes_about);
     RUN(where_is_taken_apart_by_the_keys);
     RUN(an_order_wants_a_partition_and_a_key);
     RUN(a_target_is_a_whole_key_and_the_rest);

@@ -28,7 +28,8 @@ static const struct pl_dynamo_shape keys = { .kind = PL_DYNAMO_LIST,
                                              .has_min = true,
                                              .min = 1,
                                              .max = GETS_MAX,
-                                             .modern = true,
+                                             .newer_min = true,
+                                             .newer_max = true,
                                              .element = &pl_dynamo_item };
 static const struct pl_dynamo_member table_keys_members[] = {
     { "Keys", &keys, true },
@@ -39,7 +40,13 @@ static const struct pl_dynamo_member table_keys_members[] = {
 };
 static const struct pl_dynamo_shape table_keys =
     PL_DYNAMO_STRUCTURE_OF("KeysAndAttributes", table_keys_members);
-static const struct pl_dynamo_shape get_tables = { .kind = PL_DYNAMO_MAP, .element = &table_keys };
+static const struct pl_dynamo_shape get_tables = { .kind = PL_DYNAMO_MAP,
+                                                   .has_min = true,
+                                                   .min = 1,
+                                                   .newer_min = true,
+                                                   .table_keys = true,
+                                                   .echoes_json = true,
+                                                   .element = &table_keys };
 static const struct pl_dynamo_member get_members[] = {
     { "RequestItems", &get_tables, true },
     { "ReturnConsumedCapacity", &pl_dynamo_report, false },
@@ -59,7 +66,12 @@ static const struct pl_dynamo_shape write_request =
 static const struct pl_dynamo_shape writes = {
     .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .max = WRITES_MAX, .element = &write_request
 };
-static const struct pl_dynamo_shape write_tables = { .kind = PL_DYNAMO_MAP, .element = &writes };
+static const struct pl_dynamo_shape write_tables = { .kind = PL_DYNAMO_MAP,
+                                                     .has_min = true,
+                                                     .min = 1,
+                                                     .newer_min = true,
+                                                     .table_keys = true,
+                                                     .element = &writes };
 static const struct pl_dynamo_member write_members[] = {
     { "RequestItems", &write_tables, true },
     { "ReturnConsumedCapacity", &pl_dynamo_report, false },
@@ -88,9 +100,6 @@ static int begin_batch(struct pl_dynamo_request *request, enum pl_operation_name
     struct batch *batch;
     uint32_t count = 0;
 
-    if (tables->count == 0)
-        return pl_dynamo_invalid(request, "The requestItems parameter is required for %s",
-                                 request->call->name);
     for (const struct pl_dynamo_node *at = tables->first; at != NULL; at = at->next)
         count += keys_of(at)->count;
     if (count > most)
@@ -213,11 +222,22 @@ static int write_row(struct pl_operation *child, struct pl_item item)
     return pl_buf_status(&request->body);
 }
 
+static bool any_has(const struct pl_dynamo_node *tables, const char *member)
+{
+    const struct pl_dynamo_node *at = tables->first;
+
+    while (at != NULL && pl_dynamo_get(at, member) == NULL)
+        at = at->next;
+    return at != NULL;
+}
+
 static int begin_get(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *tables = pl_dynamo_get(request->input, "RequestItems");
     int rc = 0;
 
+    if (any_has(tables, "AttributesToGet") && any_has(tables, "ProjectionExpression"))
+        return pl_dynamo_refuse_mixed(request, "AttributesToGet", "ProjectionExpression");
     for (const struct pl_dynamo_node *at = tables->first; rc == 0 && at != NULL; at = at->next)
         rc = pl_dynamo_params_check(request, at, &get_params);
     if (rc == 0)

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "codec/dynamo/consumed.h"
-#include "codec/dynamo/failure.h"
 #include "codec/dynamo/params.h"
 #include "codec/dynamo/statement.h"
+#include "codec/dynamo/transact.h"
 #include "model/json/json.h"
-#include "model/transaction.h"
 
 /*
  * BatchExecuteStatement: up to 25 statements, either all reads or all writes, one after the other. Each has
@@ -30,16 +29,14 @@ static const struct pl_dynamo_member members[] = {
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("BatchExecuteStatementInput", members);
 
 struct batch {
-    struct parsed { /* each statement, or its error */
+    struct entry { /* each statement, or why it could not be read */
         struct pl_dynamo_statement statement;
         int rc;
-        struct pl_reason *why; /* NULL: nothing */
-    } parsed[STATEMENTS_MAX];
-    const struct pl_dynamo_node *at; /* the statement that is under way */
-    uint32_t index;                  /* and its place */
-    struct pl_dynamo_statement *statement;
-    struct pl_condition *rest; /* of a SELECT: the condition that its item must meet */
-    bool reads;
+        const char *sentence;
+    } entries[STATEMENTS_MAX];
+    uint32_t count;
+    uint32_t index; /* of the statement that is under way */
+    bool any_succeeded;
     struct used { /* by table, in the order of the statements */
         struct pl_bytes table;
         struct pl_capacity capacity;
@@ -50,65 +47,43 @@ struct batch {
 
 /* ---- responses -------------------------------------------------------------------------------------- */
 
-static void begin_response(struct pl_dynamo_request *request)
-{
-    pl_buf_append_bytes(&request->body, request->row_count++ > 0 ? pl_str(",{") : pl_str("{"));
-}
-
-/* "ConditionalCheckFailed", "ValidationError", "ResourceNotFound": these codes do not end with Exception. */
-static struct pl_bytes code_of(const struct batch *batch, int rc)
-{
-    if (rc == PL_ECONDITION && batch->statement->partiql.verb == PL_PARTIQL_INSERT)
-        return pl_str("DuplicateItem");
-    return rc == PL_ENOTABLE ? pl_str("ResourceNotFound") : pl_transaction_reason_code(rc);
-}
-
-static void write_error(struct pl_dynamo_request *request, int rc)
-{
-    const struct batch *batch = request->state;
-    const struct pl_reply *reply = &request->op.reply;
-    struct pl_bytes code = code_of(batch, rc);
-    struct pl_buf *out = &request->body;
-
-    begin_response(request);
-    pl_buf_append_bytes(out, pl_str("\"Error\":{\"Code\":"));
-    pl_json_write_string(out, code);
-    pl_buf_append_bytes(out, pl_str(",\"Message\":"));
-    pl_json_write_string(out, pl_bytes_equal(code, pl_str("DuplicateItem"))
-                                  ? pl_str("Duplicate primary key exists in table")
-                                  : pl_str(pl_reason_text(reply->why, rc)));
-    if (rc == PL_ECONDITION && reply->has_item) {
-        pl_buf_append_bytes(out, pl_str(",\"Item\":"));
-        pl_json_write_item(out, PL_JSON_TYPED, reply->item);
-    }
-    pl_buf_append_byte(out, '}');
-    if (batch->statement->partiql.table.len > 0) {
-        pl_buf_append_bytes(out, pl_str(",\"TableName\":"));
-        pl_json_write_string(out, batch->statement->partiql.table);
-    }
-    pl_buf_append_byte(out, '}');
-}
-
+/* Of the request's operation. The table is named only when the statement came as far as its item. */
 static void write_response(struct pl_dynamo_request *request)
 {
-    const struct batch *batch = request->state;
-    const struct pl_reply *reply = &request->op.reply;
+    const struct pl_operation *op = &request->op;
     struct pl_buf *out = &request->body;
 
-    begin_response(request);
-    pl_buf_append_bytes(out, pl_str("\"TableName\":"));
-    pl_json_write_string(out, batch->statement->partiql.table);
-    if (reply->has_item && (batch->rest == NULL || pl_condition_test(batch->rest, &reply->item))) {
+    pl_buf_append_bytes(out, request->row_count++ > 0 ? pl_str(",{") : pl_str("{"));
+    if (op->reply.rc != 0) {
+        pl_buf_append_bytes(out, pl_str("\"Error\":"));
+        pl_dynamo_reason_write(out, request, op);
+    }
+    if (op->asked.table_name.len > 0) {
+        pl_buf_append_bytes(out, pl_str(op->reply.rc != 0 ? ",\"TableName\":" : "\"TableName\":"));
+        pl_json_write_string(out, op->asked.table_name);
+    }
+    if (op->reply.rc == 0 && op->reply.has_item) {
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));
-        pl_json_write_item(out, PL_JSON_TYPED, reply->item);
+        pl_json_write_item(out, PL_JSON_TYPED, op->reply.item);
     }
     pl_buf_append_byte(out, '}');
 }
 
-static void note_used(struct pl_dynamo_request *request)
+/* The names belong to the table, which may be gone when the last statement is done. */
+static int keep_index_names(struct pl_capacity *capacity, struct pl_arena *arena)
+{
+    for (uint32_t i = 0; i < capacity->index_count; i++) {
+        capacity->indexes[i].name = pl_arena_copy(arena, capacity->indexes[i].name);
+        if (capacity->indexes[i].name.data == NULL)
+            return PL_ENOMEM;
+    }
+    return 0;
+}
+
+static int note_used(struct pl_dynamo_request *request)
 {
     struct batch *batch = request->state;
-    struct pl_bytes table = batch->statement->partiql.table;
+    struct pl_bytes table = request->op.asked.table_name;
     uint32_t i = 0;
 
     while (i < batch->used_count && !pl_bytes_equal(batch->used[i].table, table))
@@ -119,6 +94,7 @@ static void note_used(struct pl_dynamo_request *request)
         batch->used_count++;
     }
     pl_capacity_add(&batch->used[i].capacity, &request->op.reply.capacity);
+    return keep_index_names(&batch->used[i].capacity, &request->arena);
 }
 
 static int end_answer(struct pl_dynamo_request *request)
@@ -128,7 +104,7 @@ static int end_answer(struct pl_dynamo_request *request)
     struct pl_buf *out = &request->body;
 
     pl_buf_append_byte(out, ']');
-    if (report != PL_CAPACITY_NONE) {
+    if (report != PL_CAPACITY_NONE && batch->any_succeeded) {
         pl_buf_append_bytes(out, pl_str(",\"ConsumedCapacity\":["));
         for (uint32_t i = 0; i < batch->used_count; i++) {
             pl_buf_append(out, ",", i > 0);
@@ -140,138 +116,118 @@ static int end_answer(struct pl_dynamo_request *request)
     return 0;
 }
 
-/* ---- one statement ---------------------------------------------------------------------------------- */
+/* ---- reading the statements ------------------------------------------------------------------------- */
 
-static int make_operation(struct pl_dynamo_request *request)
+static int read_entry(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                      struct entry *out)
 {
-    static const char without_key[] =
-        "Select statements within BatchExecuteStatement must specify the primary key in the where clause.";
-    struct batch *batch = request->state;
-    const struct pl_dynamo_statement *s = batch->statement;
-    int rc;
+    const char *sentence;
 
     pl_dynamo_operation(request, PL_OP_GET);
-    request->op.asked.report = pl_dynamo_report_asked(request->input);
-    batch->rest = NULL;
-    if (pl_dynamo_statement_reads(s)) {
-        request->op.asked.consistent = pl_dynamo_get_bool(batch->at, "ConsistentRead");
-        if (s->index != NULL)
-            return pl_dynamo_invalid(request,
-                                     "Reads on indices are not supported within batches of statements.");
-        rc = pl_dynamo_statement_name_columns(request, s);
-        return rc != 0 ? rc : pl_dynamo_statement_get(request, s, without_key, &request->op, &batch->rest);
+    out->rc = pl_dynamo_statement_read(request, structure, PL_PARTIQL_IN_BATCH, &out->statement);
+    if (out->rc == 0 || out->rc == PL_ENOMEM)
+        return out->rc;
+    sentence = pl_reason_text(request->op.reply.why, out->rc);
+    out->sentence = pl_arena_copy(&request->arena, pl_bytes(sentence, strlen(sentence) + 1)).data;
+    return out->sentence != NULL ? 0 : PL_ENOMEM;
+}
+
+static bool agree_in(struct pl_item a, struct pl_item b, struct pl_bytes attribute)
+{
+    struct pl_value x, y;
+
+    return pl_item_find(a, attribute, &x) && pl_item_find(b, attribute, &y) && pl_value_equal(x, y);
+}
+
+static bool name_one_item(const struct pl_dynamo_statement *a, const struct pl_dynamo_statement *b)
+{
+    return a->table == b->table && agree_in(a->target.item, b->target.item, a->keys.partition[0].name) &&
+           (a->keys.sort_count == 0 || agree_in(a->target.item, b->target.item, a->keys.sort[0].name));
+}
+
+static bool read_and_write(const struct pl_dynamo_statement *a, const struct pl_dynamo_statement *b)
+{
+    return pl_dynamo_statement_reads(a) != pl_dynamo_statement_reads(b);
+}
+
+/* Statements that could not be read are left out: they get their own errors. */
+static bool any_two(const struct batch *batch,
+                    bool (*test)(const struct pl_dynamo_statement *a, const struct pl_dynamo_statement *b))
+{
+    for (const struct entry *a = batch->entries; a < batch->entries + batch->count; a++)
+        for (const struct entry *b = batch->entries; b < a; b++)
+            if (a->rc == 0 && b->rc == 0 && test(&a->statement, &b->statement))
+                return true;
+    return false;
+}
+
+static int read_all(struct pl_dynamo_request *request, const struct pl_dynamo_node *list, struct batch *batch)
+{
+    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next) {
+        int rc = read_entry(request, at, &batch->entries[batch->count++]);
+
+        if (rc != 0)
+            return rc;
     }
-    if (s->partiql.verb == PL_PARTIQL_EXISTS)
-        return pl_dynamo_invalid(request, "EXISTS is not supported in BatchExecuteStatement");
-    return pl_dynamo_statement_write(request, s, batch->at, &request->op);
+    if (any_two(batch, read_and_write))
+        return pl_dynamo_invalid(request,
+                                 "Read and write requests together in the same batch is not supported.");
+    if (any_two(batch, name_one_item))
+        return pl_dynamo_invalid(request, "Provided list of item keys contains duplicates");
+    return 0;
 }
 
-static int begin_statement(struct pl_dynamo_request *request)
-{
-    struct batch *batch = request->state;
-    const struct parsed *parsed = &batch->parsed[batch->index];
-    int rc = parsed->rc;
-
-    batch->statement = &batch->parsed[batch->index].statement;
-    request->op.reply.why = parsed->why;
-    if (rc == 0)
-        rc = pl_dynamo_statement_find(request, batch->statement);
-    return rc != 0 ? rc : make_operation(request);
-}
-
-static void step_on(struct batch *batch)
-{
-    batch->at = batch->at->next;
-    batch->index++;
-}
+/* ---- running them ----------------------------------------------------------------------------------- */
 
 /* Continue with the next statement that can be run. Wrong ones before it get their error. */
 static int go_on(struct pl_dynamo_request *request)
 {
     struct batch *batch = request->state;
+    struct pl_operation *op = &request->op;
 
-    for (; batch->at != NULL; step_on(batch)) {
-        int rc = begin_statement(request);
+    for (; batch->index < batch->count; batch->index++) {
+        const struct entry *entry = &batch->entries[batch->index];
 
-        if (rc == 0)
+        pl_dynamo_operation(request, PL_OP_GET);
+        if (entry->rc == 0) {
+            pl_dynamo_statement_operation(request, &entry->statement, op);
+            op->asked.consistent = pl_dynamo_get_bool(entry->statement.structure, "ConsistentRead");
             return PL_DYNAMO_GO_ON;
-        if (rc == PL_ENOMEM)
-            return rc;
-        write_error(request, rc);
+        }
+        op->reply.rc = pl_operation_refuse(op, entry->rc, "%s", entry->sentence);
+        write_response(request);
     }
     return end_answer(request);
-}
-
-/* ---- the whole batch -------------------------------------------------------------------------------- */
-
-static int parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *at, struct parsed *out)
-{
-    request->op.reply.why = NULL;
-    out->rc = pl_dynamo_statement_parse(request, at, &out->statement);
-    if (out->rc == 0 || out->rc == PL_ENOMEM)
-        return out->rc;
-    /* The operation's own sentence is gone with the first statement that is run. */
-    out->why = pl_arena_alloc(&request->arena, sizeof *out->why);
-    if (out->why == NULL)
-        return PL_ENOMEM;
-    pl_reason_set(out->why, 0, "%s", pl_reason_text(request->op.reply.why, out->rc));
-    return 0;
-}
-
-/* An invalid statement counts as a read and as a write: it gets its own error. */
-static int parse_all(struct pl_dynamo_request *request, const struct pl_dynamo_node *list,
-                     struct parsed *parsed)
-{
-    uint32_t reads = 0, writes = 0;
-
-    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next, parsed++) {
-        int rc = parse(request, at, parsed);
-
-        if (rc != 0)
-            return rc;
-        if (parsed->rc != 0)
-            continue;
-        reads += pl_dynamo_statement_reads(&parsed->statement);
-        writes += !pl_dynamo_statement_reads(&parsed->statement);
-    }
-    return reads > 0 && writes > 0
-               ? pl_dynamo_invalid(request, "Statements of a batch must be all reads or all writes")
-               : 0;
 }
 
 static int begin(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *list = pl_dynamo_get(request->input, "Statements");
     struct batch *batch = pl_arena_zalloc(&request->arena, 1, sizeof *batch);
-    int rc = batch == NULL ? PL_ENOMEM : parse_all(request, list, batch->parsed);
+    int rc = batch == NULL ? PL_ENOMEM : read_all(request, list, batch);
 
     if (rc != 0)
         return rc;
     request->state = batch;
-    batch->at = list->first;
     pl_buf_append_bytes(&request->body, pl_str("{\"Responses\":["));
     return go_on(request);
 }
 
+/* Also after a failure: a write that was refused at its item is charged too. */
 static int finish(struct pl_dynamo_request *request)
 {
     struct batch *batch = request->state;
+    const struct pl_reply *reply = &request->op.reply;
+    int rc = reply->capacity.table_halves > 0 ? note_used(request) : 0;
 
-    note_used(request);
+    if (rc != 0)
+        return rc;
+    batch->any_succeeded |= reply->rc == 0;
     write_response(request);
-    step_on(batch);
-    return go_on(request);
-}
-
-static int failed(struct pl_dynamo_request *request)
-{
-    struct batch *batch = request->state;
-
-    write_error(request, request->op.reply.rc);
-    step_on(batch);
+    batch->index++;
     return go_on(request);
 }
 
 const struct pl_dynamo_call pl_dynamo_batch_execute_statement = {
-    .name = "BatchExecuteStatement", .input = &input, .begin = begin, .finish = finish, .failed = failed
+    .name = "BatchExecuteStatement", .input = &input, .begin = begin, .finish = finish, .failed = finish
 };

@@ -86,3 +86,12 @@ struct pl_dynamo_request *pl_dynamo_request_of(struct pl_operation *op)
 {
     return pl_container_of(op->parent != NULL ? op->parent : op, struct pl_dynamo_request, op);
 }
+
+int pl_dynamo_check_absent(struct pl_dynamo_request *request, const char *const *members)
+{
+    for (; *members != NULL; members++)
+        if (pl_dynamo_get(request->input, *members) != NULL)
+            return pl_dynamo_invalid(
+                request, "One or more parameter values were invalid: %s is not available here", *members);
+    return 0;
+}

@@ -30,6 +30,9 @@ struct pl_dynamo_call {
 typedef int (*pl_dynamo_check_fn)(struct pl_dynamo_request *request);
 int pl_dynamo_check_each(struct pl_dynamo_request *request, const pl_dynamo_check_fn *checks);
 
+/** Refuse a request with one of `members` (ended by NULL), which ask for something that only AWS has. */
+int pl_dynamo_check_absent(struct pl_dynamo_request *request, const char *const *members);
+
 /** NULL: there is none. `target` is the header's value, prefix and all. */
 const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
 

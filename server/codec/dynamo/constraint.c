@@ -1,127 +1,124 @@
 /* SPDX-License-Identifier: MIT */
 #include "codec/dynamo/constraint.h"
 
+#include "codec/dynamo/arn.h"
+#include "codec/dynamo/echo.h"
+
 #include <ctype.h>
 
-enum { VIOLATIONS_MAX = 10, NAME_MAX_LENGTH = 255, SHOWN_MAX = 4096 };
+enum { VIOLATIONS_MAX = 10 };
 
-/* Where a value stands: "keySchema.1.member.attributeName". */
+/* A sentence has violations of one rank only: the first in this list that occurs. */
+enum rank { TABLE_NAME, WHOLE_SENTENCE, NEWER_FORM, OLDER_FORM, LAST };
+
+/* A value and where it stands: "keySchema.1.member.attributeName". */
 struct path {
     const struct path *outer;
+    const struct pl_dynamo_node *node; /* NULL: absent */
+    const struct pl_dynamo_shape *shape;
     struct pl_bytes name; /* a member's; a map's key; empty: element `index` of a list */
     uint32_t index;
     bool inside; /* an element or entry: ".member" follows */
 };
 
 struct violations {
+    const struct pl_dynamo_rules *rules;
+    bool all_together; /* the older validator has no ranks */
     struct pl_buf text;
     uint32_t count;
-    bool table_name; /* the value is part of a table's name: a second mistake in it is not reported */
+    enum rank rank;
 };
 
 /* ---- sentences -------------------------------------------------------------------------------------- */
 
-static void write_path(struct pl_buf *out, const struct path *path, bool modern)
+static void write_path(struct pl_buf *out, const struct path *path, bool newer)
 {
     if (path->outer != NULL) {
-        write_path(out, path->outer, modern);
+        write_path(out, path->outer, newer);
         pl_buf_append_byte(out, '.');
     }
     if (path->inside && path->name.data == NULL)
         pl_buf_append_format(out, "%u", path->index);
-    else if (path->inside || modern || path->name.len == 0)
+    else if (path->inside || newer)
         pl_buf_append_bytes(out, path->name);
-    else {
-        pl_buf_append_byte(out, (uint8_t)tolower((unsigned char)path->name.data[0]));
-        pl_buf_append(out, path->name.data + 1, path->name.len - 1);
-    }
+    else
+        pl_dynamo_echo_name(out, path->name);
     if (path->inside)
         pl_buf_append_bytes(out, pl_str(".member"));
 }
 
-static void write_list(struct pl_buf *out, const struct pl_dynamo_node *list);
-
-/* Long values are shortened, so that the answer stays shorter than the request. */
-static void write_text(struct pl_buf *out, struct pl_bytes text)
+/* True when the sentence takes another violation of this rank, which the caller then writes. */
+static bool takes_more(struct violations *v, enum rank rank)
 {
-    size_t len = text.len;
+    uint32_t most = v->rules->first_member_alone && rank != TABLE_NAME ? 1 : VIOLATIONS_MAX;
 
-    if (len > SHOWN_MAX) {
-        len = SHOWN_MAX;
-        while (len > 0 && ((unsigned char)text.data[len] & 0xC0) == 0x80)
-            len--; /* not within a character */
-    }
-    pl_buf_append(out, text.data, len);
-    if (len < text.len)
-        pl_buf_append_bytes(out, pl_str("..."));
-}
-
-static void write_value(struct pl_buf *out, const struct pl_dynamo_node *node)
-{
-    switch (node->shape->kind) {
-    case PL_DYNAMO_INTEGER:
-    case PL_DYNAMO_LONG:
-        pl_buf_append_format(out, "%lld", (long long)node->number);
-        return;
-    case PL_DYNAMO_LIST:
-        write_list(out, node);
-        return;
-    default:
-        write_text(out, node->text);
-    }
-}
-
-static void write_list(struct pl_buf *out, const struct pl_dynamo_node *list)
-{
-    pl_buf_append_byte(out, '[');
-    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next) {
-        if (at != list->first)
-            pl_buf_append_bytes(out, pl_str(", "));
-        write_value(out, at);
-    }
-    pl_buf_append_byte(out, ']');
-}
-
-/* `node` is NULL when the value is absent. */
-static void begin(struct violations *v, const struct pl_dynamo_node *node, const struct path *path,
-                  bool modern)
-{
-    if (v->count++ > 0)
-        pl_buf_append_bytes(&v->text, pl_str("; "));
-    if (modern) {
-        pl_buf_append_bytes(&v->text, pl_str("Value at '"));
-    } else if (node == NULL) {
-        pl_buf_append_bytes(&v->text, pl_str("Value null at '"));
-    } else {
-        pl_buf_append_bytes(&v->text, pl_str("Value '"));
-        write_value(&v->text, node);
-        pl_buf_append_bytes(&v->text, pl_str("' at '"));
-    }
-    write_path(&v->text, path, modern);
-    pl_buf_append_bytes(&v->text, pl_str("' failed to satisfy constraint: "));
-}
-
-static bool takes_more(struct violations *v, const struct pl_dynamo_shape *shape)
-{
-    if (shape->table_name && !v->table_name) {
-        v->table_name = true;
+    if (v->all_together)
+        rank = OLDER_FORM;
+    if (rank < v->rank) {
+        v->rank = rank;
         v->count = 0;
         pl_buf_clear(&v->text);
     }
-    return v->count < VIOLATIONS_MAX && v->table_name == shape->table_name;
+    if (rank > v->rank || v->count == most)
+        return false;
+    pl_buf_append_bytes(&v->text, pl_str(v->count++ > 0 ? "; " : ""));
+    return true;
 }
 
-static void violate(struct violations *v, const struct pl_dynamo_node *node, const struct path *path,
-                    const char *format, long long limit)
+/* Write a violation up to its constraint. False: it is left out. */
+static bool begin(struct violations *v, const struct path *path, enum rank rank)
 {
-    if (!takes_more(v, node->shape))
-        return;
-    begin(v, node, path, node->shape->modern);
-    pl_buf_append_bytes(&v->text, pl_str(format));
-    pl_buf_append_format(&v->text, "%lld", limit);
+    if (!takes_more(v, path->shape->table_name ? TABLE_NAME : rank))
+        return false;
+    if (rank == NEWER_FORM) {
+        pl_buf_append_bytes(&v->text, pl_str("Value at '"));
+    } else if (path->node == NULL) {
+        pl_buf_append_bytes(&v->text, pl_str("Value null at '"));
+    } else {
+        pl_buf_append_bytes(&v->text, pl_str("Value '"));
+        pl_dynamo_echo(&v->text, path->node);
+        pl_buf_append_bytes(&v->text, pl_str("' at '"));
+    }
+    write_path(&v->text, path, rank == NEWER_FORM);
+    pl_buf_append_bytes(&v->text, pl_str("' failed to satisfy constraint: "));
+    return true;
 }
 
 /* ---- single values ---------------------------------------------------------------------------------- */
+
+/* The newer validator leaves a number with a fraction to the older one. */
+static enum rank form_of(const struct pl_dynamo_node *node, bool newer)
+{
+    bool has_fraction =
+        node->shape->kind == PL_DYNAMO_INTEGER && memchr(node->text.data, '.', node->text.len) != NULL;
+
+    return newer && !has_fraction ? NEWER_FORM : OLDER_FORM;
+}
+
+/* `what` is "length" or "value". False when it is out of bounds. */
+static bool check_bounds(struct violations *v, const struct path *path, const char *what, int64_t amount,
+                         int64_t max)
+{
+    const struct pl_dynamo_shape *shape = path->shape;
+    bool low = shape->has_min && amount < shape->min;
+
+    if (!low && (max == 0 || amount <= max))
+        return true;
+    if (begin(v, path, form_of(path->node, low ? shape->newer_min : shape->newer_max)))
+        pl_buf_append_format(&v->text, "Member must have %s %s than or equal to %lld", what,
+                             low ? "greater" : "less", (long long)(low ? shape->min : max));
+    return false;
+}
+
+static int64_t length_of(struct pl_bytes text, bool in_utf16)
+{
+    int64_t count = 0;
+
+    for (size_t i = 0; i < text.len; i++)
+        count += (((unsigned char)text.data[i] & 0xC0) != 0x80) +
+                 (in_utf16 && (unsigned char)text.data[i] >= 0xF0);
+    return count;
+}
 
 static bool matches_name_pattern(struct pl_bytes text)
 {
@@ -131,171 +128,213 @@ static bool matches_name_pattern(struct pl_bytes text)
     return text.len > 0 && memchr(text.data, 0, text.len) == NULL;
 }
 
-static int64_t character_count(struct pl_bytes text)
+static void check_pattern(struct violations *v, const struct path *path)
 {
-    int64_t count = 0;
-
-    for (size_t i = 0; i < text.len; i++)
-        count += ((unsigned char)text.data[i] & 0xC0) != 0x80;
-    return count;
+    if (path->shape->pattern != NULL && !matches_name_pattern(path->node->text) && begin(v, path, OLDER_FORM))
+        pl_buf_append_format(&v->text, "Member must satisfy regular expression pattern: %s",
+                             path->shape->pattern);
 }
 
-static void check_length(struct violations *v, const struct pl_dynamo_node *node, const struct path *path,
-                         int64_t length, int64_t max)
+static void check_table_name(struct violations *v, const struct path *path)
 {
-    if (node->shape->has_min && length < node->shape->min)
-        violate(v, node, path, "Member must have length greater than or equal to ", node->shape->min);
-    if (max > 0 && length > max)
-        violate(v, node, path, "Member must have length less than or equal to ", max);
-}
+    struct pl_dynamo_name_rules rules = v->rules->table_name;
+    struct pl_bytes name = path->node->text;
+    int64_t length = length_of(name, rules.in_utf16);
 
-static void check_words(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
-{
-    const char *const *words = node->shape->words;
-
-    for (uint32_t i = 0; words[i] != NULL; i++)
-        if (pl_bytes_equal(node->text, pl_str(words[i])))
-            return;
-    if (!takes_more(v, node->shape))
-        return;
-    begin(v, node, path, node->shape->modern);
-    pl_buf_append_bytes(&v->text, pl_str("Member must satisfy enum value set: ["));
-    for (uint32_t i = 0; words[i] != NULL; i++) {
-        pl_buf_append(&v->text, ", ", i > 0 ? 2 : 0);
-        pl_buf_append_bytes(&v->text, pl_str(words[i]));
+    if (path->shape->max > PL_TABLE_NAME_MAX && pl_dynamo_arn_is(name)) {
+        check_bounds(v, path, "length", length, path->shape->max);
+    } else if (length == 0 && rules.empty_is_newer) {
+        if (begin(v, path, NEWER_FORM))
+            pl_buf_append_bytes(&v->text, pl_str("Member must have length greater than or equal to 1"));
+    } else if (!rules.length_first) {
+        check_pattern(v, path);
+        check_bounds(v, path, "length", length, PL_TABLE_NAME_MAX);
+    } else if (check_bounds(v, path, "length", length, PL_TABLE_NAME_MAX) || !rules.first_alone) {
+        check_pattern(v, path);
     }
-    pl_buf_append_byte(&v->text, ']');
 }
 
-static void check_string(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static bool is_among(struct pl_bytes text, const char *const *words)
 {
-    const struct pl_dynamo_shape *shape = node->shape;
-    bool is_arn = shape->table_name && shape->max > NAME_MAX_LENGTH && node->text.len >= 4 &&
-                  memcmp(node->text.data, "arn:", 4) == 0;
-    int64_t max = shape->table_name && !is_arn ? NAME_MAX_LENGTH : shape->max;
-
-    if (shape->words != NULL) {
-        check_words(v, node, path);
-        return;
-    }
-    if (shape->pattern != NULL && !is_arn && !matches_name_pattern(node->text) && takes_more(v, shape)) {
-        begin(v, node, path, shape->modern);
-        pl_buf_append_bytes(&v->text, pl_str("Member must satisfy regular expression pattern: "));
-        pl_buf_append_bytes(&v->text, pl_str(shape->pattern));
-    }
-    check_length(v, node, path, shape->in_bytes ? (int64_t)node->text.len : character_count(node->text), max);
+    while (*words != NULL && !pl_bytes_equal(text, pl_str(*words)))
+        words++;
+    return *words != NULL;
 }
 
-static void check_range(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static void refuse_word(struct violations *v, const struct path *path)
 {
-    const struct pl_dynamo_shape *shape = node->shape;
+    enum pl_dynamo_operator_rule rule = v->rules->conditional_operator;
+    const char *const *words = path->shape->words;
 
-    if (shape->has_min && node->number < shape->min)
-        violate(v, node, path, "Member must have value greater than or equal to ", shape->min);
-    if (shape->max > 0 && node->number > shape->max)
-        violate(v, node, path, "Member must have value less than or equal to ", shape->max);
+    if (path->shape == &pl_dynamo_conditional_operator && rule != PL_DYNAMO_OPERATOR_AS_ENUM) {
+        /* DynamoDB's sentence has ALL for AND. */
+        if (takes_more(v, rule == PL_DYNAMO_OPERATOR_ALONE ? WHOLE_SENTENCE : OLDER_FORM))
+            pl_buf_append_bytes(
+                &v->text,
+                pl_str("Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"));
+    } else if (begin(v, path, OLDER_FORM)) {
+        pl_buf_append_bytes(&v->text, pl_str("Member must satisfy enum value set: ["));
+        for (uint32_t i = 0; words[i] != NULL; i++)
+            pl_buf_append_format(&v->text, "%s%s", words[i], words[i + 1] != NULL ? ", " : "]");
+    }
+}
+
+static void check_string(struct violations *v, const struct path *path)
+{
+    const struct pl_dynamo_shape *shape = path->shape;
+    struct pl_bytes text = path->node->text;
+
+    if (shape->table_name) {
+        check_table_name(v, path);
+    } else if (shape->words == NULL) {
+        check_pattern(v, path);
+        check_bounds(v, path, "length", shape->in_bytes ? (int64_t)text.len : length_of(text, false),
+                     shape->max);
+    } else if (!is_among(text, shape->words)) {
+        refuse_word(v, path);
+    }
 }
 
 /* ---- lists, maps and structures --------------------------------------------------------------------- */
 
-static void check(struct violations *v, const struct pl_dynamo_node *node, const struct path *path);
+static void check(struct violations *v, const struct path *path);
 
-static void check_members(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static void check_member(struct violations *v, const struct pl_dynamo_node *structure, uint32_t i,
+                         const struct path *outer)
 {
-    for (uint32_t i = 0; i < node->shape->member_count; i++) {
-        const struct pl_dynamo_member *member = &node->shape->members[i];
-        const struct pl_dynamo_node *value = node->members != NULL ? node->members[i] : NULL;
-        struct path here = { .outer = path };
+    const struct pl_dynamo_member *member = &structure->shape->members[i];
+    struct path here = {
+        .outer = outer, .node = structure->members[i], .shape = member->shape, .name = pl_str(member->name)
+    };
 
-        if (value == NULL && !member->required)
-            continue;
-        here.name = pl_str(member->name);
-        if (value != NULL) {
-            check(v, value, &here);
-        } else if (!v->table_name && v->count < VIOLATIONS_MAX) {
-            begin(v, NULL, &here, false);
-            pl_buf_append_bytes(&v->text, pl_str("Member must not be null"));
-        }
-    }
+    if (here.node != NULL)
+        check(v, &here);
+    else if (member->required && begin(v, &here, OLDER_FORM))
+        pl_buf_append_bytes(&v->text, pl_str("Member must not be null"));
 }
 
-static void check_elements(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static void check_members(struct violations *v, const struct pl_dynamo_node *structure,
+                          const struct path *path)
+{
+    for (uint32_t i = 0; i < structure->shape->member_count; i++)
+        if (structure->members[i] != NULL || structure->shape->members[i].required)
+            check_member(v, structure, i, path);
+}
+
+static void check_elements(struct violations *v, const struct path *path)
 {
     uint32_t index = 0;
 
-    for (const struct pl_dynamo_node *at = node->first; at != NULL; at = at->next) {
-        struct path here = { .outer = path, .name = at->name, .index = ++index, .inside = true };
+    for (const struct pl_dynamo_node *at = path->node->first; at != NULL; at = at->next)
+        check(v, &(struct path){ path, at, at->shape, at->name, ++index, true });
+}
 
-        check(v, at, &here);
-    }
+static void check_table_keys(struct violations *v, const struct path *path)
+{
+    const struct pl_dynamo_node *at = path->node->first;
+
+    while (at != NULL && (pl_table_name_is_valid(at->name) || pl_dynamo_arn_is(at->name)))
+        at = at->next;
+    if (at != NULL && begin(v, path, v->rules->table_keys_last ? LAST : OLDER_FORM))
+        pl_buf_append_format(
+            &v->text,
+            "Map keys must satisfy constraint: [Member must have length less than or equal to %d, "
+            "Member must have length greater than or equal to %d, "
+            "Member must satisfy regular expression pattern: %s]",
+            PL_TABLE_NAME_MAX, PL_TABLE_NAME_MIN, pl_dynamo_table_name.pattern);
 }
 
 /* For the lists of a map there is one sentence, about the map. */
-static void check_map_lists(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static void check_map_lists(struct violations *v, const struct path *path)
 {
-    const struct pl_dynamo_shape *list = node->shape->element;
+    const struct pl_dynamo_shape *list = path->shape->element;
+    const struct pl_dynamo_node *at = path->node->first;
 
-    for (const struct pl_dynamo_node *at = node->first; at != NULL; at = at->next) {
-        if (at->count >= list->min && at->count <= list->max)
-            continue;
-        if (takes_more(v, node->shape)) {
-            begin(v, node, path, false);
-            pl_buf_append_format(&v->text,
-                                 "Map value must satisfy constraint: [Member must have length less than or "
-                                 "equal to %lld, Member must have length greater than or equal to %lld]",
-                                 (long long)list->max, (long long)list->min);
-        }
-        return;
-    }
+    while (at != NULL && at->count >= list->min && at->count <= list->max)
+        at = at->next;
+    if (at != NULL && begin(v, path, OLDER_FORM))
+        pl_buf_append_format(&v->text,
+                             "Map value must satisfy constraint: [Member must have length less than or "
+                             "equal to %lld, Member must have length greater than or equal to %lld]",
+                             (long long)list->max, (long long)list->min);
 }
 
-static void check(struct violations *v, const struct pl_dynamo_node *node, const struct path *path)
+static void check(struct violations *v, const struct path *path)
 {
-    const struct pl_dynamo_shape *shape = node->shape;
+    const struct pl_dynamo_shape *shape = path->shape;
 
     switch (shape->kind) {
     case PL_DYNAMO_STRING:
-        check_string(v, node, path);
+        check_string(v, path);
         break;
     case PL_DYNAMO_INTEGER:
     case PL_DYNAMO_LONG:
-        check_range(v, node, path);
+        check_bounds(v, path, "value", path->node->number, shape->max);
         break;
     case PL_DYNAMO_STRUCTURE:
-        check_members(v, node, path);
+        check_members(v, path->node, path);
         break;
     case PL_DYNAMO_LIST:
         if (!path->inside || path->name.data == NULL)
-            check_length(v, node, path, node->count, shape->max);
-        check_elements(v, node, path);
+            check_bounds(v, path, "length", path->node->count, shape->max);
+        check_elements(v, path);
         break;
     case PL_DYNAMO_MAP:
-        check_length(v, node, path, node->count, shape->max);
+        check_bounds(v, path, "length", path->node->count, shape->max);
+        if (shape->table_keys)
+            check_table_keys(v, path);
         if (shape->element->kind == PL_DYNAMO_LIST)
-            check_map_lists(v, node, path);
-        check_elements(v, node, path);
+            check_map_lists(v, path);
+        check_elements(v, path);
         break;
     default:
         break;
     }
 }
 
-int pl_dynamo_constraint_check(const struct pl_dynamo_node *input, struct pl_arena *arena,
-                               struct pl_bytes *out)
-{
-    struct violations v = { 0 };
-    struct pl_buf whole = { 0 };
-    int rc = 0;
+/* ---- the request ------------------------------------------------------------------------------------ */
 
-    check_members(&v, input, NULL);
-    if (v.count > 0) {
-        pl_buf_append_format(&whole, "%u validation error%s detected: ", v.count, v.count > 1 ? "s" : "");
-        pl_buf_append_bytes(&whole, pl_buf_view(&v.text));
-        *out = pl_arena_copy(arena, pl_buf_view(&whole));
-        rc = pl_buf_status(&whole) != 0 || pl_buf_status(&v.text) != 0 || out->data == NULL ? PL_ENOMEM
-                                                                                            : PL_EINVALID;
-    }
-    pl_buf_deinit(&v.text);
+static void check_as_older(struct violations *v, const struct pl_dynamo_node *input, const char *const *order)
+{
+    const struct pl_dynamo_shape *shape = input->shape;
+
+    v->rules = pl_dynamo_rules_of(NULL);
+    v->all_together = true;
+    for (const char *const *name = order; *name != NULL; name++)
+        for (uint32_t i = 0; i < shape->member_count; i++)
+            if (strcmp(shape->members[i].name, *name) == 0)
+                check_member(v, input, i, NULL);
+    for (uint32_t i = 0; i < shape->member_count; i++)
+        if (!is_among(pl_str(shape->members[i].name), order))
+            check_member(v, input, i, NULL);
+}
+
+static int conclude(struct violations *v, struct pl_arena *arena, struct pl_bytes *out)
+{
+    struct pl_buf whole = { 0 };
+    int rc;
+
+    if (v->rank != WHOLE_SENTENCE)
+        pl_buf_append_format(&whole, "%u validation error%s detected: ", v->count, v->count > 1 ? "s" : "");
+    pl_buf_append_bytes(&whole, pl_buf_view(&v->text));
+    *out = pl_arena_copy(arena, pl_buf_view(&whole));
+    rc = pl_buf_status(&whole) != 0 || pl_buf_status(&v->text) != 0 || out->data == NULL ? PL_ENOMEM
+                                                                                         : PL_EINVALID;
+    pl_buf_deinit(&v->text);
     pl_buf_deinit(&whole);
     return rc;
+}
+
+int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct pl_dynamo_node *input,
+                               struct pl_arena *arena, struct pl_bytes *out)
+{
+    struct violations v = { .rules = pl_dynamo_rules_of(call), .rank = LAST };
+
+    if (input->very_deep && v.rules->very_deep_order != NULL)
+        check_as_older(&v, input, v.rules->very_deep_order);
+    else if (v.rules->keyless_order != NULL && pl_dynamo_get(input, "Key") == NULL)
+        check_as_older(&v, input, v.rules->keyless_order);
+    else
+        check_members(&v, input, NULL);
+    return v.count > 0 ? conclude(&v, arena, out) : 0;
 }

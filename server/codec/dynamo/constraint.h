@@ -2,14 +2,14 @@
 #ifndef PL_CODEC_DYNAMO_CONSTRAINT_H
 #define PL_CODEC_DYNAMO_CONSTRAINT_H
 
-#include "codec/dynamo/input.h"
+#include "codec/dynamo/rules.h"
 
 /**
  * Check the input by the constraints of its shape. 0, PL_ENOMEM, or PL_EINVALID with "N validation errors
- * detected: ..." in `out`, which lives in `arena`. It has at most ten errors, in the order of the shape. A
- * wrong table name is reported alone.
+ * detected: ..." in `out`, which lives in `arena`. It has at most ten errors, in the order of the shape. Which
+ * ones they are follows from the rules of `call`, which may be NULL.
  */
-int pl_dynamo_constraint_check(const struct pl_dynamo_node *input, struct pl_arena *arena,
-                               struct pl_bytes *out);
+int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct pl_dynamo_node *input,
+                               struct pl_arena *arena, struct pl_bytes *out);
 
 #endif

@@ -20,8 +20,8 @@ static const struct pl_dynamo_member members[] = {
     { "KeySchema", &pl_dynamo_key_schema, true },
     { "BillingMode", &pl_dynamo_billing_mode, false },
     { "ProvisionedThroughput", &pl_dynamo_throughput, false },
-    { "LocalSecondaryIndexes", &pl_dynamo_local_indexes, false },
     { "GlobalSecondaryIndexes", &pl_dynamo_global_indexes, false },
+    { "LocalSecondaryIndexes", &pl_dynamo_local_indexes, false },
     { "StreamSpecification", &pl_dynamo_stream_specification, false },
     { "SSESpecification", &pl_dynamo_sse_specification, false },
     { "Tags", &pl_dynamo_tags, false },
@@ -31,6 +31,7 @@ static const struct pl_dynamo_member members[] = {
     { "WarmThroughput", &pl_dynamo_warm_throughput, false },
     { "VectorIndexes", &vector_indexes, false },
     { "ResourcePolicy", &pl_dynamo_string, false },
+    { "GlobalTableSettingsReplicationMode", &pl_dynamo_string, false },
     { "GlobalTableSourceArn", &pl_dynamo_string, false },
 };
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("CreateTableInput", members);
@@ -270,12 +271,10 @@ static int check_stream(struct pl_dynamo_request *request)
 /* Refuse what this server does not have: the table would not be as requested. */
 static int check_here(struct pl_dynamo_request *request)
 {
-    static const char *const unsupported[] = { "VectorIndexes", "ResourcePolicy", "GlobalTableSourceArn" };
+    static const char *const unsupported[] = { "VectorIndexes", "ResourcePolicy", "GlobalTableSourceArn",
+                                               "GlobalTableSettingsReplicationMode", NULL };
 
-    for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
-        if (pl_dynamo_get(request->input, unsupported[i]) != NULL)
-            return pl_dynamo_invalid(request, P "%s is not available here", unsupported[i]);
-    return 0;
+    return pl_dynamo_check_absent(request, unsupported);
 }
 
 static int check_settings(struct pl_dynamo_request *request)

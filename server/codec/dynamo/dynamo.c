@@ -77,7 +77,7 @@ void pl_dynamo_fail(struct pl_dynamo_request *request, int rc, const struct pl_r
 
 static int check_constraints(struct pl_dynamo_request *request)
 {
-    return pl_dynamo_constraint_check(request->input, &request->arena, &request->sentence);
+    return pl_dynamo_constraint_check(request->call, request->input, &request->arena, &request->sentence);
 }
 
 static int read_call(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body)

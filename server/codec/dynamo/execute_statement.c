@@ -35,7 +35,6 @@ static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("ExecuteState
 struct execution {
     struct pl_dynamo_statement statement;
     struct pl_partiql_walk walk;
-    struct pl_bytes table_name, index_name;
     uint32_t at;              /* which of the walk's reads */
     uint32_t left;            /* items that may still be looked at; 0: as many as there are */
     struct pl_item start_key; /* of the first query; no bytes: none */
@@ -120,6 +119,16 @@ static int write_row(struct pl_operation *op, struct pl_item item)
     return pl_buf_status(&request->body);
 }
 
+static void take_read(struct pl_operation *op, const struct pl_partiql_read *read)
+{
+    op->asked.walk.key_conditions = read->conditions;
+    op->asked.walk.key_condition_count = read->condition_count;
+    op->asked.walk.looks_ahead = true;
+    op->plan.walk.has_sort_condition = read->condition_count > 1;
+    op->plan.walk.low = read->low;
+    op->plan.walk.high = read->high;
+}
+
 /* The read that is next, or the scan. */
 static int look(struct pl_dynamo_request *request)
 {
@@ -128,20 +137,19 @@ static int look(struct pl_dynamo_request *request)
     const struct pl_partiql_read *read = e->walk.read_count > 0 ? &e->walk.reads[e->at] : NULL;
 
     pl_dynamo_operation(request, read != NULL ? PL_OP_QUERY : PL_OP_SCAN);
-    op->asked.table_name = e->table_name;
-    op->asked.walk.index_name = e->index_name;
+    op->asked.table_name = e->statement.partiql.table;
+    op->asked.walk.index_name = e->statement.partiql.index;
     op->row = write_row;
     op->asked.consistent = pl_dynamo_get_bool(request->input, "ConsistentRead");
     op->asked.walk.descending = e->walk.descending;
     op->plan.projection = e->statement.partiql.projection;
-    op->plan.filter = read != NULL ? read->filter : e->walk.filter;
-    op->asked.walk.filters_keys = true;
+    op->plan.filter = e->walk.filter;
+    op->asked.walk.of_statement = true;
+    op->asked.walk.filters_entries = !e->walk.filter_beside_key;
     op->asked.walk.limit = e->left;
     op->asked.report = pl_dynamo_report_asked(request->input);
-    if (read != NULL) {
-        op->asked.walk.key_conditions = read->conditions;
-        op->asked.walk.key_condition_count = read->condition_count;
-    }
+    if (read != NULL)
+        take_read(op, read);
     op->asked.walk.has_start_key = e->start_key.bytes.len > 0;
     op->asked.walk.start_key = e->start_key;
     e->start_key.bytes.len = 0;
@@ -164,16 +172,13 @@ static int begin_select(struct pl_dynamo_request *request, struct execution *e)
     int rc = check_index(request, e);
 
     if (rc == 0)
-        rc = pl_partiql_walk(&s->partiql, s->index != NULL ? &s->index->keys : &s->table->keys,
-                             &request->arena, &e->walk, pl_operation_why(&request->op));
+        rc =
+            pl_partiql_walk(&s->partiql, &s->keys, &request->arena, &e->walk, pl_operation_why(&request->op));
     if (rc == 0)
         rc = read_token(request, e);
-    if (rc == 0)
-        rc = pl_dynamo_statement_name_columns(request, s);
     if (rc != 0)
         return rc;
     e->left = most != NULL ? (uint32_t)most->number : 0;
-    e->index_name = s->partiql.index;
     pl_buf_append_bytes(&request->body, pl_str("{\"Items\":["));
     return look(request);
 }
@@ -184,18 +189,10 @@ static int end_answer(struct pl_dynamo_request *request, const struct execution 
 
     if (request->op.asked.report != PL_CAPACITY_NONE) {
         pl_buf_append_bytes(out, pl_str(",\"ConsumedCapacity\":"));
-        pl_dynamo_consumed_write(out, e->table_name, &e->capacity, request->op.asked.report);
+        pl_dynamo_consumed_write(out, e->statement.partiql.table, &e->capacity, request->op.asked.report);
     }
     pl_buf_append_byte(out, '}');
     return 0;
-}
-
-/* Of several keys, one that was read has nothing behind it. */
-static bool is_unfinished(const struct pl_dynamo_request *request, const struct execution *e)
-{
-    bool is_item = e->walk.read_count > 1 && e->walk.reads[e->at].whole_key && e->statement.index == NULL;
-
-    return request->op.reply.has_last_key && !is_item;
 }
 
 static int end_page(struct pl_dynamo_request *request, struct execution *e, bool more)
@@ -204,7 +201,7 @@ static int end_page(struct pl_dynamo_request *request, struct execution *e, bool
     struct pl_buf *out = &request->body;
 
     pl_buf_append_byte(out, ']');
-    if (is_unfinished(request, e)) {
+    if (reply->has_last_key) {
         write_token(request, e->at, &reply->last_key);
         pl_buf_append_bytes(out, pl_str(",\"LastEvaluatedKey\":"));
         pl_json_write_item(out, PL_JSON_TYPED, reply->last_key);
@@ -222,7 +219,7 @@ static int finish_select(struct pl_dynamo_request *request, struct execution *e)
 
     pl_capacity_add(&e->capacity, &reply->capacity);
     full = request->body.len >= PAGE_BYTES_MAX || (e->left > 0 && reply->scanned >= e->left);
-    if (is_unfinished(request, e) || !more || full)
+    if (reply->has_last_key || !more || full)
         return end_page(request, e, more);
     e->left -= e->left > 0 ? (uint32_t)reply->scanned : 0;
     e->at++;
@@ -233,27 +230,22 @@ static int finish_select(struct pl_dynamo_request *request, struct execution *e)
 
 static int begin_change(struct pl_dynamo_request *request, struct execution *e)
 {
-    int rc;
-
-    if (e->statement.partiql.verb == PL_PARTIQL_EXISTS)
-        return pl_dynamo_invalid(request, "EXISTS is not supported in ExecuteStatement");
     if (pl_dynamo_get(request->input, "NextToken") != NULL)
         return foreign_token(request); /* a write has no next page */
     pl_dynamo_operation(request, PL_OP_PUT);
-    request->op.asked.report = pl_dynamo_report_asked(request->input);
-    rc = pl_dynamo_statement_write(request, &e->statement, request->input, &request->op);
-    return rc != 0 ? rc : PL_DYNAMO_GO_ON;
+    pl_dynamo_statement_operation(request, &e->statement, &request->op);
+    return PL_DYNAMO_GO_ON;
 }
 
 static int begin(struct pl_dynamo_request *request)
 {
     struct execution *e = pl_arena_zalloc(&request->arena, 1, sizeof *e);
-    int rc = e == NULL ? PL_ENOMEM : pl_dynamo_statement_read(request, request->input, &e->statement);
+    int rc = e == NULL ? PL_ENOMEM
+                       : pl_dynamo_statement_read(request, request->input, PL_PARTIQL_ALONE, &e->statement);
 
     if (rc != 0)
         return rc;
     request->state = e;
-    e->table_name = e->statement.partiql.table;
     e->capacity.indexes = e->indexes;
     return pl_dynamo_statement_reads(&e->statement) ? begin_select(request, e) : begin_change(request, e);
 }
@@ -276,11 +268,9 @@ static int finish(struct pl_dynamo_request *request)
 /* The condition of an INSERT has its own error. */
 static int failed(struct pl_dynamo_request *request)
 {
-    const struct execution *e = request->state;
-
-    if (request->op.reply.rc != PL_ECONDITION || e->statement.partiql.verb != PL_PARTIQL_INSERT)
+    if (!pl_dynamo_statement_is_duplicate(&request->op))
         return request->op.reply.rc;
-    return pl_dynamo_error(request, "DuplicateItemException", "Duplicate primary key exists in table");
+    return pl_dynamo_error(request, "DuplicateItemException", PL_DYNAMO_DUPLICATE_ITEM);
 }
 
 const struct pl_dynamo_call pl_dynamo_execute_statement = {

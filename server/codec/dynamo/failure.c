@@ -2,6 +2,7 @@
 #include "codec/dynamo/failure.h"
 
 #include "codec/dynamo/description.h"
+#include "codec/dynamo/wording.h"
 #include "model/json/json.h"
 
 #define MODEL   "com.amazonaws.dynamodb.v20120810#"
@@ -32,11 +33,14 @@ static const struct {
 };
 static const size_t type_count = sizeof types / sizeof types[0];
 
-static struct pl_bytes sentence_of(const struct pl_dynamo_request *request, int rc)
+static void write_sentence(struct pl_dynamo_request *request, int rc)
 {
+    struct pl_reason room;
+
     if (request->sentence.data != NULL)
-        return request->sentence;
-    return pl_str(pl_reason_text(request->op.reply.why, rc));
+        pl_json_write_string(&request->body, request->sentence);
+    else
+        pl_json_write_string(&request->body, pl_str(pl_dynamo_wording(request, rc, &room)));
 }
 
 /*
@@ -72,7 +76,7 @@ static void write_body(struct pl_dynamo_request *request, const char *type, size
     pl_buf_append_format(out, "{\"__type\":\"%s%s\"", known < type_count ? types[known].prefix : MODEL, type);
     if (!request->untold) {
         pl_buf_append_format(out, ",\"%s\":", known < type_count ? types[known].member : "message");
-        pl_json_write_string(out, sentence_of(request, rc));
+        write_sentence(request, rc);
     }
     if (rc == PL_ECONDITION && request->op.reply.has_item) {
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));

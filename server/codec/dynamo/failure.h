@@ -10,7 +10,7 @@
  *     {"__type":"com.amazonaws.dynamodb.v20120810#ResourceNotFoundException","message":"..."}
  *
  * The type is request->error_type or, without one, follows from `rc`. The sentence is request->sentence or,
- * without one, the reply's.
+ * without one, the reply's in DynamoDB's wording (wording.h).
  */
 void pl_dynamo_failure_write(struct pl_dynamo_request *request, int rc);
 

@@ -16,13 +16,21 @@ enum { NODES_MAX = 1 << 17 };
 
 enum { NUMBER_TEXT_MAX = 64 };
 
+enum { VERY_DEEP_LEVELS = 62 }; /* DynamoDB's newer validator reads values up to here */
+
 struct input {
     struct pl_json_reader r;
     struct pl_arena *arena;
     struct pl_buf *bytes;
     struct pl_reason *why;
     uint32_t node_count;
+    bool very_deep;
+
+    /* While a wrong value is read for the second time. */
     bool forgets; /* only JSON types are checked, and nothing is kept */
+    uint32_t level;
+    const char *failed_at;          /* where the first reading stopped */
+    struct pl_dynamo_node *culprit; /* receives what ends there */
 };
 
 static int take(struct input *in, const struct pl_dynamo_shape *shape, bool element,
@@ -116,11 +124,13 @@ static int step_over_wrong(struct input *in, const char *start, bool element, st
         return rc;
     out->rc = rc;
     sentence = pl_arena_copy(in->arena, pl_bytes(in->why->text, strlen(in->why->text) + 1));
-    if (sentence.data == NULL)
+    out->culprit = in->culprit = pl_arena_zalloc(in->arena, 1, sizeof *in->culprit);
+    if (sentence.data == NULL || in->culprit == NULL)
         return PL_ENOMEM;
     out->why = sentence.data;
+    in->failed_at = in->r.at;
     in->r.at = start;
-    rc = pl_json_skip(&in->r, in->why);
+    rc = pl_json_skip_deep(&in->r, in->why);
     if (rc != 0)
         return rc;
     in->r.at = start;
@@ -157,6 +167,7 @@ static int take_attribute_value(struct input *in, bool element, struct pl_dynamo
     int rc;
 
     pl_builder_init(&b, in->bytes, in->arena);
+    b.level -= out->shape->one_level_more;
     rc = pl_json_take_value(&in->r, PL_JSON_TYPED, &b, in->why);
     if (rc == 0)
         rc = pl_builder_finish_value(&b, &value, in->why);
@@ -224,7 +235,7 @@ static int take_member(struct input *in, struct pl_dynamo_node *out)
         return rc;
     at = memchr(name.data, 0, name.len) == NULL ? find_member(out->shape, name) : -1;
     if (at < 0 || pl_json_peek(&in->r) == PL_JSON_NULL)
-        return pl_json_skip(&in->r, in->why);
+        return pl_json_skip_deep(&in->r, in->why);
     rc = new_node(in, &spare, &node);
     if (rc == 0)
         rc = take(in, out->shape->members[at].shape, false, node);
@@ -258,20 +269,36 @@ static int take_structure(struct input *in, bool element, struct pl_dynamo_node 
     return rc;
 }
 
+/* One level of a wrong value. What is very deep is skipped, which also bounds the recursion. */
+static int take_level(struct input *in, bool element, struct pl_dynamo_node *out)
+{
+    int rc;
+
+    if (in->level == VERY_DEEP_LEVELS) {
+        in->very_deep = true;
+        return pl_json_skip_deep(&in->r, in->why);
+    }
+    in->level++;
+    rc = take_structure(in, element, out);
+    in->level--;
+    return rc;
+}
+
 static int append(struct input *in, struct pl_dynamo_node *out, struct pl_dynamo_node **last,
                   struct pl_bytes name)
 {
     struct pl_dynamo_node spare, *node;
     int rc;
 
-    /* Only the length of a list that is too long is reported, so its elements are not kept. */
-    if (out->shape->max > 0 && out->count >= out->shape->max) {
+    /* Only the length of a list that is too long is reported, so its further elements are not kept. */
+    if (out->shape->max > 0 && out->count > out->shape->max) {
         out->count++;
-        return pl_json_skip(&in->r, in->why);
+        return pl_json_skip_deep(&in->r, in->why);
     }
     rc = new_node(in, &spare, &node);
     if (rc != 0)
         return rc;
+    out->count++;
     if (in->forgets)
         return take(in, out->shape->element, true, node);
     node->name = name;
@@ -280,7 +307,6 @@ static int append(struct input *in, struct pl_dynamo_node *out, struct pl_dynamo
     else
         (*last)->next = node;
     *last = node;
-    out->count++;
     return take(in, out->shape->element, true, node);
 }
 
@@ -353,7 +379,7 @@ static int take_by_kind(struct input *in, bool element, struct pl_dynamo_node *o
     case PL_DYNAMO_MAP:
         return take_map(in, out);
     case PL_DYNAMO_STRUCTURE:
-        return take_structure(in, element, out);
+        return in->forgets ? take_level(in, element, out) : take_structure(in, element, out);
     case PL_DYNAMO_ITEM:
         return take_item(in, out);
     case PL_DYNAMO_VALUE:
@@ -378,6 +404,8 @@ static int take(struct input *in, const struct pl_dynamo_shape *shape, bool elem
     rc = take_by_kind(in, element, out);
     if (rc == 0 && shape->kind != PL_DYNAMO_STRING && shape->kind != PL_DYNAMO_BLOB)
         out->text = pl_bytes(start, (size_t)(in->r.at - start));
+    if (in->forgets && in->r.at == in->failed_at)
+        *in->culprit = *out;
     return rc;
 }
 
@@ -386,7 +414,7 @@ bool pl_dynamo_input_is_json(struct pl_bytes text)
     struct pl_json_reader r;
 
     pl_json_reader_init(&r, text, NULL);
-    return pl_json_skip(&r, NULL) == 0 && pl_json_take_end(&r, NULL) == 0;
+    return pl_json_skip_deep(&r, NULL) == 0 && pl_json_take_end(&r, NULL) == 0;
 }
 
 int pl_dynamo_input_read(const struct pl_dynamo_shape *shape, struct pl_bytes text, struct pl_arena *arena,
@@ -409,6 +437,7 @@ int pl_dynamo_input_read(const struct pl_dynamo_shape *shape, struct pl_bytes te
         rc = pl_json_take_end(&in.r, why);
     if (rc == PL_ESYNTAX && !pl_dynamo_input_is_json(text))
         why->text[0] = '\0'; /* reported before anything else, and without a sentence */
+    root->very_deep = in.very_deep;
     if (rc == 0)
         *out = root;
     return rc;

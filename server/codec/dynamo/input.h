@@ -21,7 +21,8 @@ struct pl_dynamo_node {
     /* VALUE, ITEM: `rc` is 0, or PL_EINVALID with the sentence about the mistake. */
     int rc;
     const char *why;
-    size_t at, len; /* in the buffer of encoded bytes */
+    const struct pl_dynamo_node *culprit; /* the number or set that `why` is about, without its elements */
+    size_t at, len;                       /* in the buffer of encoded bytes */
     uint32_t size_bytes;
     enum pl_type type; /* of a VALUE */
 
@@ -29,6 +30,7 @@ struct pl_dynamo_node {
     const struct pl_dynamo_node *first;    /* of a list or map: entries in the order of the text */
     const struct pl_dynamo_node *next;
     uint32_t count;
+    bool very_deep; /* of the root: a value nests deeper than DynamoDB's newer validator reads */
 };
 
 /**

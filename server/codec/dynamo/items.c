@@ -149,10 +149,23 @@ static int begin_put(struct pl_dynamo_request *request)
     return rc != 0 ? rc : PL_DYNAMO_GO_ON;
 }
 
+/* The older validator reports this before the depth, and does not count it. */
+static int check_very_deep_delete(struct pl_dynamo_request *request)
+{
+    enum pl_return_values asked = returns_asked(request->input);
+
+    if (asked == PL_RETURN_NONE || asked == PL_RETURN_ALL_OLD)
+        return 0;
+    request->sentence = pl_str("ReturnValues can only be ALL_OLD or NONE");
+    return PL_EINVALID;
+}
+
 static int begin_delete(struct pl_dynamo_request *request)
 {
-    int rc = begin_write(request, PL_OP_DELETE, "Key", &put_params);
+    int rc = request->input->very_deep ? check_very_deep_delete(request) : 0;
 
+    if (rc == 0)
+        rc = begin_write(request, PL_OP_DELETE, "Key", &put_params);
     return rc != 0 ? rc : PL_DYNAMO_GO_ON;
 }
 

@@ -2,6 +2,7 @@
 #include "codec/dynamo/params.h"
 
 #include "codec/dynamo/arn.h"
+#include "codec/dynamo/wrong_value.h"
 
 #include <stdio.h>
 
@@ -28,6 +29,14 @@ static uint32_t list_present(const struct pl_dynamo_node *structure, const char 
     return count;
 }
 
+int pl_dynamo_refuse_mixed(struct pl_dynamo_request *request, const char *legacy, const char *expressions)
+{
+    return pl_dynamo_invalid(request,
+                             "Can not use both expression and non-expression parameters in the same request: "
+                             "Non-expression parameters: {%s} Expression parameters: {%s}",
+                             legacy, expressions);
+}
+
 static int check_not_mixed(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                            const struct pl_dynamo_params *params)
 {
@@ -36,10 +45,7 @@ static int check_not_mixed(struct pl_dynamo_request *request, const struct pl_dy
     if (list_present(structure, params->legacy, old) == 0 ||
         list_present(structure, params->expressions, expressions) == 0)
         return 0;
-    return pl_dynamo_invalid(request,
-                             "Can not use both expression and non-expression parameters in the same request: "
-                             "Non-expression parameters: {%s} Expression parameters: {%s}",
-                             old, expressions);
+    return pl_dynamo_refuse_mixed(request, old, expressions);
 }
 
 /* ---- placeholders ----------------------------------------------------------------------------------- */
@@ -96,9 +102,7 @@ static int check_values(struct pl_dynamo_request *request, const struct pl_dynam
     rc = check_keys(request, "ExpressionAttributeValues", values, ':');
     for (const struct pl_dynamo_node *at = values->first; rc == 0 && at != NULL; at = at->next)
         if (at->rc != 0)
-            rc = pl_dynamo_invalid(request,
-                                   "ExpressionAttributeValues contains invalid value: %s for key %.*s",
-                                   at->why, NAME(at->name));
+            rc = pl_dynamo_refuse_placeholder(request, at);
     return rc;
 }
 
@@ -172,7 +176,7 @@ int pl_dynamo_params_take(struct pl_dynamo_request *request, const struct pl_dyn
 
 int pl_dynamo_check_value(struct pl_dynamo_request *request, const struct pl_dynamo_node *node)
 {
-    return node == NULL || node->rc == 0 ? 0 : pl_dynamo_invalid(request, "%s", node->why);
+    return node == NULL || node->rc == 0 ? 0 : pl_dynamo_refuse_value(request, node);
 }
 
 uint32_t pl_dynamo_word(struct pl_bytes text, const char *const *words)

@@ -19,6 +19,9 @@ struct pl_dynamo_params {
 int pl_dynamo_params_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                            const struct pl_dynamo_params *params);
 
+/** Both kinds are used: each text lists the members of one. Returns PL_EINVALID. */
+int pl_dynamo_refuse_mixed(struct pl_dynamo_request *request, const char *legacy, const char *expressions);
+
 /**
  * The structure's placeholders, in `arena`. Call it after everything was read: values are views into
  * request->bytes.

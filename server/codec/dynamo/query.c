@@ -3,6 +3,8 @@
 #include "codec/dynamo/consumed.h"
 #include "codec/dynamo/legacy.h"
 #include "codec/dynamo/params.h"
+#include "codec/dynamo/rules.h"
+#include "codec/dynamo/wrong_value.h"
 #include "model/json/json.h"
 
 /* Query and Scan. Rows are written as they are found, and the counts after them. */
@@ -12,22 +14,21 @@ enum { SEGMENTS_MAX = 1000000 };
 static const char *const selects[] = { "SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES",
                                        "ALL_PROJECTED_ATTRIBUTES", NULL };
 static const struct pl_dynamo_shape select = { .kind = PL_DYNAMO_STRING, .words = selects };
-static const struct pl_dynamo_shape query_limit = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .modern = true
+static const struct pl_dynamo_shape page_limit = {
+    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .newer_min = true
 };
-static const struct pl_dynamo_shape scan_limit = { .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1 };
 static const struct pl_dynamo_shape segment = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 0, .max = SEGMENTS_MAX - 1
+    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 0, .max = SEGMENTS_MAX - 1, .newer_min = true
 };
 static const struct pl_dynamo_shape total_segments = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = SEGMENTS_MAX
+    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = SEGMENTS_MAX, .newer_min = true
 };
 
 static const struct pl_dynamo_member query_members[] = {
     { "TableName", &pl_dynamo_table_name, true },
     { "IndexName", &pl_dynamo_index_name, false },
     { "Select", &select, false },
-    { "Limit", &query_limit, false },
+    { "Limit", &page_limit, false },
     { "ReturnConsumedCapacity", &pl_dynamo_report, false },
     { "AttributesToGet", &pl_dynamo_attribute_names, false },
     { "ConsistentRead", &pl_dynamo_boolean, false },
@@ -47,11 +48,11 @@ static const struct pl_dynamo_shape query_input = PL_DYNAMO_STRUCTURE_OF("QueryI
 static const struct pl_dynamo_member scan_members[] = {
     { "TableName", &pl_dynamo_table_name, true },
     { "IndexName", &pl_dynamo_index_name, false },
-    { "Select", &select, false },
-    { "Limit", &scan_limit, false },
-    { "ReturnConsumedCapacity", &pl_dynamo_report, false },
-    { "TotalSegments", &total_segments, false },
+    { "Limit", &page_limit, false },
     { "Segment", &segment, false },
+    { "TotalSegments", &total_segments, false },
+    { "ReturnConsumedCapacity", &pl_dynamo_report, false },
+    { "Select", &select, false },
     { "AttributesToGet", &pl_dynamo_attribute_names, false },
     { "ConsistentRead", &pl_dynamo_boolean, false },
     { "ScanFilter", &pl_dynamo_conditions, false },
@@ -102,7 +103,7 @@ static int take_start_key(struct pl_dynamo_request *request)
     if (key == NULL)
         return 0;
     if (key->rc != 0)
-        return pl_dynamo_invalid(request, "The provided starting key is invalid: %s", key->why);
+        return pl_dynamo_refuse_start_key(request, key);
     request->op.asked.walk.has_start_key = true;
     request->op.asked.walk.start_key = pl_dynamo_node_item(key, &request->bytes);
     return 0;
@@ -115,6 +116,31 @@ static enum pl_select select_asked(const struct pl_dynamo_node *input)
     struct pl_bytes text = pl_dynamo_get_text(input, "Select");
 
     return text.data == NULL ? PL_SELECT_DEFAULT : values[pl_dynamo_word(text, selects)];
+}
+
+/* The engine refuses the same, but later than DynamoDB does and in other words. */
+static int check_select(struct pl_dynamo_request *request)
+{
+    const struct pl_asked *asked = &request->op.asked;
+    const char *projection = asked->projection_text.data != NULL ? "ProjectionExpression" : "AttributesToGet";
+    bool projects = pl_dynamo_has(request->input, projection);
+    struct pl_bytes chosen = asked->walk.select == PL_SELECT_COUNT
+                                 ? pl_str("only the Count")
+                                 : pl_dynamo_get_text(request->input, "Select");
+
+    if (projects && asked->walk.select != PL_SELECT_SPECIFIC)
+        return pl_dynamo_invalid(request,
+                                 PL_DYNAMO_ONE_ERROR "Cannot specify the %s when choosing to get %.*s",
+                                 projection, (int)chosen.len, chosen.data);
+    if (!projects && asked->walk.select == PL_SELECT_SPECIFIC)
+        return pl_dynamo_invalid(request, PL_DYNAMO_ONE_ERROR
+                                 "Must specify the AttributesToGet or ProjectionExpression when choosing to "
+                                 "get SPECIFIC_ATTRIBUTES");
+    if (asked->walk.select == PL_SELECT_ALL_PROJECTED && asked->walk.index_name.len == 0)
+        return pl_dynamo_invalid(
+            request,
+            PL_DYNAMO_ONE_ERROR "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName");
+    return 0;
 }
 
 static int write_row(struct pl_operation *op, struct pl_item item)
@@ -152,7 +178,8 @@ static int begin_walk(struct pl_dynamo_request *request, enum pl_operation_name 
         return rc;
     pl_dynamo_operation(request, name);
     take_words(request);
-    rc = take_start_key(request);
+    if (op->asked.walk.select != PL_SELECT_DEFAULT && !pl_dynamo_is_native_table(request))
+        rc = check_select(request);
     if (rc == 0)
         rc = pl_dynamo_legacy_filter(request, input, filter, op);
     if (rc == 0)
@@ -164,6 +191,8 @@ static int begin_walk(struct pl_dynamo_request *request, enum pl_operation_name 
 
 static int go_on(struct pl_dynamo_request *request, int rc)
 {
+    if (rc == 0)
+        rc = take_start_key(request);
     if (rc != 0)
         return rc;
     pl_buf_append_bytes(&request->body, request->op.asked.walk.select == PL_SELECT_COUNT
@@ -182,6 +211,15 @@ static const struct pl_dynamo_params *params_of(const struct pl_dynamo_node *que
     return mixed ? &query_params : &key_conditions_params;
 }
 
+/* Such a query has no LastEvaluatedKey when its last row fills the Limit. */
+static bool looks_ahead(const struct pl_dynamo_request *request)
+{
+    const struct pl_operation *op = &request->op;
+
+    return op->asked.walk.limit > 0 && !op->asked.walk.descending && op->asked.filter_text.data == NULL &&
+           op->plan.filter == NULL && !pl_dynamo_is_native_table(request);
+}
+
 static int begin_query(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *forward = pl_dynamo_get(request->input, "ScanIndexForward");
@@ -190,6 +228,7 @@ static int begin_query(struct pl_dynamo_request *request)
     if (rc != 0)
         return rc;
     request->op.asked.walk.descending = forward != NULL && forward->number == 0;
+    request->op.asked.walk.looks_ahead = looks_ahead(request);
     request->op.asked.key_condition_text = pl_dynamo_get_text(request->input, "KeyConditionExpression");
     return go_on(request, pl_dynamo_legacy_keys(request, request->input, &request->op));
 }
@@ -245,9 +284,26 @@ static int finish_walk(struct pl_dynamo_request *request)
     return 0;
 }
 
-const struct pl_dynamo_call pl_dynamo_query = {
-    .name = "Query", .input = &query_input, .begin = begin_query, .finish = finish_walk
-};
+/* The engine counts key conditions only from three on. DynamoDB also counts two for a key of one attribute. */
+static int query_failed(struct pl_dynamo_request *request)
+{
+    struct pl_operation *op = &request->op;
+    const struct pl_plan *plan = &op->plan;
+    bool has_schema = op->asked.walk.index_name.len > 0 ? plan->index != NULL : plan->table != NULL;
+
+    if (op->reply.rc == PL_EINVALID && has_schema && plan->walk.key_parts != NULL &&
+        !pl_dynamo_is_native_table(request))
+        (void)pl_key_condition_check_count(plan->walk.key_parts,
+                                           plan->index != NULL ? &plan->index->keys : &plan->table->keys,
+                                           pl_operation_why(op));
+    return op->reply.rc;
+}
+
+const struct pl_dynamo_call pl_dynamo_query = { .name = "Query",
+                                                .input = &query_input,
+                                                .begin = begin_query,
+                                                .finish = finish_walk,
+                                                .failed = query_failed };
 const struct pl_dynamo_call pl_dynamo_scan = {
     .name = "Scan", .input = &scan_input, .begin = begin_scan, .finish = finish_walk
 };

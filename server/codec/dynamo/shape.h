@@ -33,8 +33,13 @@ struct pl_dynamo_shape {
     const char *pattern;      /* as it is printed: a name of [a-zA-Z0-9_.-] */
     const char *const *words; /* of an enumeration, in the order in which they are printed; NULL-ended */
     bool in_bytes;            /* a string's length is counted in bytes, not in characters */
-    bool modern;              /* of the service's newer validator: "Value at 'Limit' failed ..." */
     bool table_name;          /* a mistake in it is reported alone */
+    bool table_keys;          /* the keys of this map are table names */
+    bool one_level_more;      /* this value may nest one level deeper than an attribute */
+
+    /* How a violation is worded. The newer form does not echo the value: "Value at 'Limit' failed ...". */
+    bool newer_min, newer_max;
+    bool echoes_json; /* see echo.h */
 
     const struct pl_dynamo_member *members; /* of a structure */
     uint32_t member_count;

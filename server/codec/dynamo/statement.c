@@ -6,66 +6,105 @@
 const struct pl_dynamo_shape pl_dynamo_statement_text = {
     .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = PL_PARTIQL_TEXT_MAX
 };
+static const struct pl_dynamo_shape parameter = { .kind = PL_DYNAMO_VALUE,
+                                                  .name = "AttributeValue",
+                                                  .one_level_more = true };
 const struct pl_dynamo_shape pl_dynamo_statement_parameters = {
-    .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .element = &pl_dynamo_value
+    .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .element = &parameter
 };
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
 
-static int take_parameters(struct pl_dynamo_request *request, const struct pl_dynamo_node *list,
-                           struct pl_value **out)
+int pl_dynamo_statement_check_parameters(struct pl_dynamo_request *request,
+                                         const struct pl_dynamo_node *structure)
 {
-    struct pl_value *values;
-    uint32_t count = 0;
+    const struct pl_dynamo_node *list = pl_dynamo_get(structure, "Parameters");
+    const struct pl_dynamo_node *at = list != NULL ? list->first : NULL;
 
-    *out = NULL;
-    if (list == NULL)
-        return 0;
+    while (at != NULL && at->rc == 0)
+        at = at->next;
+    return pl_dynamo_check_value(request, at);
+}
+
+static int take_parameters(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                           struct pl_partiql_source *out)
+{
+    const struct pl_dynamo_node *list = pl_dynamo_get(structure, "Parameters");
+    struct pl_value *values;
+    int rc = pl_dynamo_statement_check_parameters(request, structure);
+
+    if (rc != 0 || list == NULL)
+        return rc;
     values = pl_arena_zalloc(&request->arena, list->count, sizeof *values);
     if (values == NULL)
         return PL_ENOMEM;
-    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next) {
-        int rc = pl_dynamo_check_value(request, at);
-
-        if (rc != 0)
-            return rc;
-        values[count++] = pl_dynamo_node_value(at, &request->bytes);
-    }
-    *out = values;
+    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next)
+        values[out->parameter_count++] = pl_dynamo_node_value(at, &request->bytes);
+    out->parameters = values;
     return 0;
 }
 
-int pl_dynamo_statement_find(struct pl_dynamo_request *request, struct pl_dynamo_statement *s)
+/* Why the statement cannot use the index that it names; NULL: it can. */
+static const char *index_refusal(const struct pl_dynamo_statement *s)
 {
-    s->index = NULL;
-    s->table = pl_tables_find(request->context->tables, s->partiql.table);
-    if (s->table == NULL)
-        return PL_ENOTABLE;
-    if (s->partiql.index.len == 0)
-        return 0;
-    s->index = pl_table_index(s->table, s->partiql.index);
-    return s->index != NULL ? 0 : pl_dynamo_invalid(request, "The table does not have the specified index");
+    if (s->index == NULL)
+        return "The table does not have the specified index";
+    if (s->partiql.verb == PL_PARTIQL_EXISTS)
+        return "Operations on indices are not supported in transactions";
+    if (s->partiql.verb != PL_PARTIQL_SELECT)
+        return "This operation is not supported on an index";
+    if (s->partiql.source.call == PL_PARTIQL_IN_TRANSACTION)
+        return "Reads on indices are not supported within transactions.";
+    return NULL;
 }
 
-int pl_dynamo_statement_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
-                              struct pl_dynamo_statement *out)
+/* `parsed` is 0 or PL_EINVALID: an index with several attributes in a key is refused before most other mistakes. */
+static int find_table(struct pl_dynamo_request *request, struct pl_dynamo_statement *s, int parsed)
 {
-    const struct pl_dynamo_node *list = pl_dynamo_get(structure, "Parameters");
-    struct pl_value *parameters;
-    int rc = take_parameters(request, list, &parameters);
+    const char *refusal;
 
-    *out = (struct pl_dynamo_statement){ .text = pl_dynamo_get_text(structure, "Statement") };
-    return rc != 0 ? rc
-                   : pl_partiql_parse(out->text, parameters, list == NULL ? 0 : list->count, &request->arena,
-                                      &out->partiql, pl_operation_why(&request->op));
+    if (s->partiql.table.len > 0)
+        s->table = pl_tables_find(request->context->tables, s->partiql.table);
+    if (s->table != NULL && s->partiql.index.len > 0)
+        s->index = pl_table_index(s->table, s->partiql.index);
+    if (s->index != NULL && (s->index->keys.partition_count > 1 || s->index->keys.sort_count > 1))
+        return pl_dynamo_invalid(request, "PartiQL statements cannot be executed on tables with "
+                                          "multi-attribute HASH keys or multi-attribute RANGE keys.");
+    if (parsed != 0)
+        return parsed;
+    if (s->table == NULL)
+        return PL_ENOTABLE;
+    refusal = s->partiql.index.len > 0 ? index_refusal(s) : NULL;
+    return refusal == NULL ? 0 : pl_dynamo_invalid(request, "%s", refusal);
+}
+
+/* A plan names key attributes and may be used in a later step, when the table is no longer this one. */
+static int keep_keys(struct pl_dynamo_request *request, struct pl_dynamo_statement *s)
+{
+    s->keys = s->index != NULL ? s->index->keys : s->table->keys;
+    s->keys.partition[0].name = pl_arena_copy(&request->arena, s->keys.partition[0].name);
+    s->keys.sort[0].name =
+        pl_arena_copy(&request->arena, s->keys.sort_count > 0 ? s->keys.sort[0].name : pl_str(""));
+    return s->keys.partition[0].name.data != NULL && s->keys.sort[0].name.data != NULL ? 0 : PL_ENOMEM;
 }
 
 int pl_dynamo_statement_read(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
-                             struct pl_dynamo_statement *out)
+                             enum pl_partiql_call call, struct pl_dynamo_statement *out)
 {
-    int rc = pl_dynamo_statement_parse(request, structure, out);
+    struct pl_partiql_source source = { .text = pl_dynamo_get_text(structure, "Statement"), .call = call };
+    struct pl_reason *why = pl_operation_why(&request->op);
+    int rc = take_parameters(request, structure, &source);
 
-    return rc != 0 ? rc : pl_dynamo_statement_find(request, out);
+    *out = (struct pl_dynamo_statement){ .structure = structure };
+    if (rc == 0)
+        rc = pl_partiql_parse(&source, &request->arena, &out->partiql, why);
+    if (rc != PL_ENOMEM)
+        rc = find_table(request, out, rc);
+    if (rc == 0)
+        rc = keep_keys(request, out);
+    if (rc != 0 || (call == PL_PARTIQL_ALONE && pl_dynamo_statement_reads(out)))
+        return rc;
+    return pl_partiql_target(&out->partiql, &out->keys, &request->arena, &out->target, why);
 }
 
 bool pl_dynamo_statement_reads(const struct pl_dynamo_statement *statement)
@@ -73,101 +112,33 @@ bool pl_dynamo_statement_reads(const struct pl_dynamo_statement *statement)
     return statement->partiql.verb == PL_PARTIQL_SELECT;
 }
 
-/* ---- writing ---------------------------------------------------------------------------------------- */
+/* ---- the operation ---------------------------------------------------------------------------------- */
 
-static enum pl_return_values returns_of(enum pl_partiql_returning returning)
+void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
+                                   const struct pl_dynamo_statement *s, struct pl_operation *op)
 {
-    switch (returning) {
-    case PL_PARTIQL_RETURNING_ALL_OLD:
-        return PL_RETURN_ALL_OLD;
-    case PL_PARTIQL_RETURNING_ALL_NEW:
-        return PL_RETURN_ALL_NEW;
-    case PL_PARTIQL_RETURNING_MODIFIED_OLD:
-        return PL_RETURN_UPDATED_OLD;
-    case PL_PARTIQL_RETURNING_MODIFIED_NEW:
-        return PL_RETURN_UPDATED_NEW;
-    default:
-        return PL_RETURN_NONE;
-    }
+    static const enum pl_operation_name names[] = {
+        [PL_PARTIQL_SELECT] = PL_OP_GET,
+        [PL_PARTIQL_INSERT] = PL_OP_PUT,
+        [PL_PARTIQL_UPDATE] = PL_OP_UPDATE,
+        [PL_PARTIQL_DELETE] = PL_OP_DELETE,
+        [PL_PARTIQL_EXISTS] = PL_OP_CONDITION_CHECK,
+    };
+    struct pl_bytes on_failure = pl_dynamo_get_text(s->structure, "ReturnValuesOnConditionCheckFailure");
+
+    op->name = names[s->partiql.verb];
+    op->asked.table_name = s->partiql.table;
+    op->asked.item = s->target.item;
+    op->asked.returns = s->partiql.returns;
+    op->asked.return_old_on_failure = (op->name == PL_OP_UPDATE || op->name == PL_OP_DELETE) &&
+                                      pl_bytes_equal(on_failure, pl_str("ALL_OLD"));
+    op->asked.report = pl_dynamo_report_asked(request->input);
+    op->plan.condition = s->target.condition;
+    op->plan.update = s->partiql.update;
+    op->plan.projection = op->name == PL_OP_GET ? s->partiql.projection : NULL;
 }
 
-static struct pl_bytes any_key(const struct pl_dynamo_statement *s)
+bool pl_dynamo_statement_is_duplicate(const struct pl_operation *op)
 {
-    return s->table->keys.partition[0].name;
-}
-
-static int make_insert(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s,
-                       struct pl_operation *op)
-{
-    op->name = PL_OP_PUT;
-    op->asked.item = s->partiql.item;
-    return pl_partiql_condition(PL_PARTIQL_NO_SUCH_ITEM, any_key(s), NULL, &request->arena,
-                                &op->plan.condition);
-}
-
-/* UPDATE, DELETE and EXISTS name one item, and may have further conditions on it. */
-static int aim(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s,
-               enum pl_operation_name name, enum pl_partiql_rule rule, struct pl_operation *op)
-{
-    struct pl_partiql_target target;
-    int rc = pl_partiql_target(&s->partiql, &s->table->keys, &request->arena, &target,
-                               pl_operation_why(&request->op));
-
-    if (rc == 0)
-        rc = pl_partiql_check_order(&s->partiql, &s->table->keys, true, pl_operation_why(&request->op));
-    if (rc != 0)
-        return rc;
-    op->name = name;
-    op->asked.item = target.key;
-    return pl_partiql_condition(rule, any_key(s), target.rest, &request->arena, &op->plan.condition);
-}
-
-int pl_dynamo_statement_write(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s,
-                              const struct pl_dynamo_node *structure, struct pl_operation *op)
-{
-    op->asked.returns = returns_of(s->partiql.returning);
-    op->asked.return_old_on_failure = pl_bytes_equal(
-        pl_dynamo_get_text(structure, "ReturnValuesOnConditionCheckFailure"), pl_str("ALL_OLD"));
-    op->asked.table_name = pl_arena_copy(&request->arena, s->table->name);
-    if (op->asked.table_name.data == NULL)
-        return PL_ENOMEM;
-    switch (s->partiql.verb) {
-    case PL_PARTIQL_INSERT:
-        return make_insert(request, s, op);
-    case PL_PARTIQL_UPDATE:
-        op->plan.update = s->partiql.update;
-        return aim(request, s, PL_OP_UPDATE, PL_PARTIQL_ITEM_AND_REST, op);
-    case PL_PARTIQL_DELETE:
-        return aim(request, s, PL_OP_DELETE, PL_PARTIQL_NO_ITEM_OR_REST, op);
-    default:
-        return aim(request, s, PL_OP_CONDITION_CHECK, PL_PARTIQL_ITEM_AND_REST, op);
-    }
-}
-
-int pl_dynamo_statement_name_columns(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s)
-{
-    if (s->partiql.projection == NULL)
-        return 0;
-    return pl_projection_name_columns(s->partiql.projection, &request->arena, pl_operation_why(&request->op));
-}
-
-int pl_dynamo_statement_get(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s,
-                            const char *without_key, struct pl_operation *op, struct pl_condition **rest)
-{
-    struct pl_partiql_target target;
-    int rc = pl_partiql_target(&s->partiql, &s->table->keys, &request->arena, &target, NULL);
-
-    if (rc == PL_EINVALID)
-        return pl_dynamo_invalid(request, "%s", without_key);
-    if (rc == 0)
-        rc = pl_partiql_check_order(&s->partiql, &s->table->keys, true, pl_operation_why(&request->op));
-    if (rc != 0)
-        return rc;
-    op->name = PL_OP_GET;
-    op->asked.item = target.key;
-    op->plan.projection = s->partiql.projection;
-    op->asked.table_name = pl_arena_copy(&request->arena, s->table->name);
-    if (op->asked.table_name.data == NULL)
-        return PL_ENOMEM;
-    return pl_partiql_condition(PL_PARTIQL_REST, any_key(s), target.rest, &request->arena, rest);
+    return op->name == PL_OP_PUT && op->reply.rc == PL_ECONDITION;
 }

@@ -10,39 +10,38 @@
  * index are good during the step in which they were found.
  */
 struct pl_dynamo_statement {
+    const struct pl_dynamo_node *structure; /* has Statement and Parameters */
     struct pl_partiql partiql;
-    struct pl_bytes text;
     const struct pl_table *table;
-    const struct pl_index *index; /* NULL: none */
+    const struct pl_index *index;    /* NULL: none */
+    struct pl_key_schema keys;       /* of the index or else the table: a copy, good in later steps too */
+    struct pl_partiql_target target; /* of all but a SELECT that stands alone */
 };
+
+#define PL_DYNAMO_DUPLICATE_ITEM "Duplicate primary key exists in table"
 
 /** Shapes of the members that all three calls share. */
 extern const struct pl_dynamo_shape pl_dynamo_statement_text, pl_dynamo_statement_parameters;
 
-/** `structure` has Statement and Parameters. A failure's sentence is in request->op.reply.why. */
-int pl_dynamo_statement_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
-                              struct pl_dynamo_statement *out);
-/** PL_ENOTABLE, or PL_EINVALID when the table does not have the index. */
-int pl_dynamo_statement_find(struct pl_dynamo_request *request, struct pl_dynamo_statement *statement);
-/** Both. */
+/** The failure of the first parameter that is no valid value. */
+int pl_dynamo_statement_check_parameters(struct pl_dynamo_request *request,
+                                         const struct pl_dynamo_node *structure);
+
+/**
+ * Check its parameters, parse it, and find its table and its item. PL_EINVALID with the sentence in
+ * request->op.reply.why; PL_ENOMEM; PL_ENOTABLE, and then `out->partiql` is complete.
+ */
 int pl_dynamo_statement_read(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
-                             struct pl_dynamo_statement *out);
+                             enum pl_partiql_call call, struct pl_dynamo_statement *out);
 
 /** True for a SELECT. */
 bool pl_dynamo_statement_reads(const struct pl_dynamo_statement *statement);
 
-/** Make `op`, which is fresh, from an INSERT, UPDATE or DELETE. */
-int pl_dynamo_statement_write(struct pl_dynamo_request *request, const struct pl_dynamo_statement *statement,
-                              const struct pl_dynamo_node *structure, struct pl_operation *op);
+/** Make `op`, which is fresh, the operation on the statement's item. */
+void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
+                                   const struct pl_dynamo_statement *statement, struct pl_operation *op);
 
-/** A SELECT's values come under the last step of their paths, but for ExecuteTransaction. PL_EINVALID, PL_ENOMEM. */
-int pl_dynamo_statement_name_columns(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s);
-
-/**
- * Make `op` the GET of a SELECT that names a whole key. `rest` is the further condition on the item; NULL:
- * none. `without_key` is the sentence for any other SELECT.
- */
-int pl_dynamo_statement_get(struct pl_dynamo_request *request, const struct pl_dynamo_statement *statement,
-                            const char *without_key, struct pl_operation *op, struct pl_condition **rest);
+/** True when `op`, made from a statement, is an INSERT that has found an item under its key. */
+bool pl_dynamo_statement_is_duplicate(const struct pl_operation *op);
 
 #endif

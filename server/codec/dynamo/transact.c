@@ -3,6 +3,7 @@
 #include "codec/dynamo/call.h"
 #include "codec/dynamo/consumed.h"
 #include "codec/dynamo/params.h"
+#include "codec/dynamo/statement.h"
 #include "model/json/json.h"
 #include "model/transaction.h"
 
@@ -57,15 +58,17 @@ static const struct pl_dynamo_shape write_actions = { .kind = PL_DYNAMO_LIST,
                                                       .has_min = true,
                                                       .min = 1,
                                                       .max = PL_TRANSACTION_CHILDREN_MAX,
+                                                      .newer_min = true,
+                                                      .newer_max = true,
                                                       .element = &write_action };
-const struct pl_dynamo_shape pl_dynamo_token = {
-    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = PL_TRANSACTION_TOKEN_MAX
+static const struct pl_dynamo_shape token = {
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = PL_TRANSACTION_TOKEN_MAX, .newer_max = true
 };
 static const struct pl_dynamo_member write_input_members[] = {
     { "TransactItems", &write_actions, true },
     { "ReturnConsumedCapacity", &pl_dynamo_report, false },
     { "ReturnItemCollectionMetrics", &pl_dynamo_metrics, false },
-    { "ClientRequestToken", &pl_dynamo_token, false },
+    { "ClientRequestToken", &token, false },
 };
 static const struct pl_dynamo_shape write_input =
     PL_DYNAMO_STRUCTURE_OF("TransactWriteItemsInput", write_input_members);
@@ -83,6 +86,8 @@ static const struct pl_dynamo_shape get_actions = { .kind = PL_DYNAMO_LIST,
                                                     .has_min = true,
                                                     .min = 1,
                                                     .max = PL_TRANSACTION_CHILDREN_MAX,
+                                                    .newer_min = true,
+                                                    .newer_max = true,
                                                     .element = &get_action };
 static const struct pl_dynamo_member get_input_members[] = {
     { "TransactItems", &get_actions, true },
@@ -167,8 +172,6 @@ static int take_action(struct pl_dynamo_request *request, const struct kind *kin
                                  "TransactItems can only contain one of Check, Put, Update or Delete");
     in = pl_dynamo_get(action, kind->member);
     rc = pl_dynamo_params_check(request, in, kind->params);
-    if (rc == 0)
-        rc = pl_dynamo_check_value(request, pl_dynamo_get(in, kind->item));
     if (rc != 0)
         return rc;
     pl_operation_init(child, kind->name);
@@ -179,9 +182,23 @@ static int take_action(struct pl_dynamo_request *request, const struct kind *kin
     take_expressions(child, kind, in);
     rc = pl_dynamo_params_take(request, in, &op->arena, &child->asked.params);
     child->asked.params.arena = &child->arena;
+    if (rc == 0)
+        rc = pl_dynamo_check_value(request, pl_dynamo_get(in, kind->item));
     return rc != 0
                ? rc
                : pl_dynamo_take_table(request, pl_dynamo_get_text(in, "TableName"), &child->asked.table_name);
+}
+
+/* An action is invalid. The expressions that were taken so far stand before that, and may have an earlier mistake. */
+static int first_mistake(struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        int rc = pl_operation_parse(&op->children[i]);
+
+        if (rc != 0)
+            return pl_operation_refuse(op, rc, "%s", pl_reason_text(op->children[i].reply.why, rc));
+    }
+    return PL_EINVALID;
 }
 
 static int begin_transaction(struct pl_dynamo_request *request, enum pl_operation_name name,
@@ -198,6 +215,8 @@ static int begin_transaction(struct pl_dynamo_request *request, enum pl_operatio
         return PL_ENOMEM;
     for (const struct pl_dynamo_node *at = actions->first; rc == 0 && at != NULL; at = at->next)
         rc = take_action(request, kinds, at);
+    if (rc == PL_EINVALID && request->error_type == NULL)
+        return first_mistake(op);
     return rc != 0 ? rc : PL_DYNAMO_GO_ON;
 }
 
@@ -325,13 +344,27 @@ static int finish_write(struct pl_dynamo_request *request)
 
 /* ---- cancelled -------------------------------------------------------------------------------------- */
 
-static void write_reason(struct pl_buf *out, const struct pl_reply *reply)
+static bool is_duplicate(const struct pl_dynamo_request *request, const struct pl_operation *op)
 {
+    return request->call != &pl_dynamo_transact_write_items && pl_dynamo_statement_is_duplicate(op);
+}
+
+static struct pl_bytes code_of(const struct pl_dynamo_request *request, const struct pl_operation *op)
+{
+    return is_duplicate(request, op) ? pl_str("DuplicateItem") : pl_transaction_reason_code(op->reply.rc);
+}
+
+void pl_dynamo_reason_write(struct pl_buf *out, const struct pl_dynamo_request *request,
+                            const struct pl_operation *op)
+{
+    const struct pl_reply *reply = &op->reply;
+
     pl_buf_append_bytes(out, pl_str("{\"Code\":"));
-    pl_json_write_string(out, pl_transaction_reason_code(reply->rc));
+    pl_json_write_string(out, code_of(request, op));
     if (reply->rc != 0) {
         pl_buf_append_bytes(out, pl_str(",\"Message\":"));
-        pl_json_write_string(out, pl_str(pl_reply_sentence(reply)));
+        pl_json_write_string(
+            out, pl_str(is_duplicate(request, op) ? PL_DYNAMO_DUPLICATE_ITEM : pl_reply_sentence(reply)));
     }
     if (reply->rc != 0 && reply->has_item) {
         pl_buf_append_bytes(out, pl_str(",\"Item\":"));
@@ -347,12 +380,15 @@ int pl_dynamo_cancelled(struct pl_dynamo_request *request)
 
     if (op->reply.rc != PL_ECANCELLED)
         return op->reply.rc;
-    pl_transaction_write_sentence(&text, op);
+    pl_buf_append_bytes(&text, pl_str(pl_error_sentence(PL_ECANCELLED)));
     pl_buf_append_bytes(&reasons, pl_str(",\"CancellationReasons\":["));
     for (uint32_t i = 0; i < op->child_count; i++) {
         pl_buf_append(&reasons, ",", i > 0);
-        write_reason(&reasons, &op->children[i].reply);
+        pl_dynamo_reason_write(&reasons, request, &op->children[i]);
+        pl_buf_append_bytes(&text, pl_str(i > 0 ? ", " : " ["));
+        pl_buf_append_bytes(&text, code_of(request, &op->children[i]));
     }
+    pl_buf_append_byte(&text, ']');
     pl_buf_append_byte(&reasons, ']');
     if (pl_buf_status(&text) == 0 && pl_buf_status(&reasons) == 0) {
         request->sentence = pl_arena_copy(&request->arena, pl_buf_view(&text));

@@ -19,76 +19,70 @@ static const struct pl_dynamo_shape statements = { .kind = PL_DYNAMO_LIST,
                                                    .min = 1,
                                                    .max = PL_TRANSACTION_CHILDREN_MAX,
                                                    .element = &statement };
+static const struct pl_dynamo_shape token = {
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = PL_TRANSACTION_TOKEN_MAX
+};
 static const struct pl_dynamo_member members[] = {
     { "TransactStatements", &statements, true },
-    { "ClientRequestToken", &pl_dynamo_token, false },
+    { "ClientRequestToken", &token, false },
     { "ReturnConsumedCapacity", &pl_dynamo_report, false },
 };
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("ExecuteTransactionInput", members);
 
 /* ---- the operation ---------------------------------------------------------------------------------- */
 
-static int refuse_statement(struct pl_dynamo_request *request, uint32_t i, const char *sentence)
+/* Say which statement the operation's sentence is about. */
+static int refuse_statement(struct pl_dynamo_request *request)
 {
-    return pl_dynamo_invalid(request, "Validation failed in TransactStatements[%u]: %s", i, sentence);
-}
-
-static int make_get(struct pl_dynamo_request *request, const struct pl_dynamo_statement *s, uint32_t i,
-                    struct pl_operation *child)
-{
-    struct pl_condition *rest = NULL;
     struct pl_reason why;
-    int rc = pl_dynamo_statement_get(request, s, "The primary key must be given in the WHERE clause.", child,
-                                     &rest);
 
-    if (rc == PL_EINVALID) {
-        pl_reason_set(&why, rc, "%s", pl_reason_text(request->op.reply.why, rc));
-        return refuse_statement(request, i, why.text);
-    }
-    if (rc == 0 && rest != NULL)
-        return refuse_statement(request, i, "Only the primary key may stand in the WHERE clause of a read.");
-    return rc;
+    pl_reason_set(&why, PL_EINVALID, "%s", pl_reason_text(request->op.reply.why, PL_EINVALID));
+    return pl_dynamo_invalid(request, "Validation failed in TransactStatements[%u]: %s",
+                             request->op.child_count, why.text);
 }
 
-static int make_child(struct pl_dynamo_request *request, const struct pl_dynamo_node *at, uint32_t i)
+/* A missing table is noted in the child's reply: it cancels the transaction if all statements can be read. */
+static int add_child(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure)
 {
-    struct pl_operation *op = &request->op, *child = &op->children[i];
+    struct pl_operation *op = &request->op, *child = &op->children[op->child_count];
     struct pl_dynamo_statement s;
-    int rc = pl_dynamo_statement_read(request, at, &s);
+    int rc = pl_dynamo_statement_read(request, structure, PL_PARTIQL_IN_TRANSACTION, &s);
 
-    if (rc != 0)
-        return rc;
-    if (s.partiql.returning != PL_PARTIQL_RETURNING_NONE)
-        return refuse_statement(request, i, "RETURNING clause is not supported in ExecuteTransaction.");
-    if (s.index != NULL)
-        return refuse_statement(request, i, "Reads on indices are not supported within transactions.");
+    if (rc != 0 && rc != PL_ENOTABLE)
+        return rc == PL_EINVALID ? refuse_statement(request) : rc;
     pl_operation_init(child, PL_OP_GET);
     op->child_count++;
     child->parent = op;
-    child->asked.report = op->asked.report;
     child->asked.params.arena = &child->arena;
-    return pl_dynamo_statement_reads(&s) ? make_get(request, &s, i, child)
-                                         : pl_dynamo_statement_write(request, &s, at, child);
+    child->reply.rc = rc;
+    pl_dynamo_statement_operation(request, &s, child);
+    return 0;
 }
 
-static int choose_name(struct pl_dynamo_request *request)
+static int run_or_cancel(struct pl_dynamo_request *request)
 {
     struct pl_operation *op = &request->op;
     uint32_t reads = 0;
+    bool cancelled = false;
 
-    for (uint32_t i = 0; i < op->child_count; i++)
+    for (uint32_t i = 0; i < op->child_count; i++) {
         reads += op->children[i].name == PL_OP_GET;
+        cancelled = cancelled || op->children[i].reply.rc != 0;
+    }
     if (reads > 0 && reads < op->child_count)
-        return pl_dynamo_invalid(request, "Statements of a transaction must be all reads or all writes");
+        return pl_dynamo_invalid(request, "ExecuteTransaction API does not support both read and write "
+                                          "operations in the same request.");
     op->name = reads > 0 ? PL_OP_TRANSACT_GET : PL_OP_TRANSACT_WRITE;
-    return PL_DYNAMO_GO_ON;
+    if (!cancelled)
+        return PL_DYNAMO_GO_ON;
+    op->reply.rc = PL_ECANCELLED;
+    return pl_dynamo_cancelled(request);
 }
 
 static int begin(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *list = pl_dynamo_get(request->input, "TransactStatements");
     struct pl_operation *op = &request->op;
-    uint32_t i = 0;
     int rc = 0;
 
     pl_dynamo_operation(request, PL_OP_TRANSACT_WRITE);
@@ -99,8 +93,10 @@ static int begin(struct pl_dynamo_request *request)
     if (op->children == NULL)
         return PL_ENOMEM;
     for (const struct pl_dynamo_node *at = list->first; rc == 0 && at != NULL; at = at->next)
-        rc = make_child(request, at, i++);
-    return rc != 0 ? rc : choose_name(request);
+        rc = pl_dynamo_statement_check_parameters(request, at);
+    for (const struct pl_dynamo_node *at = list->first; rc == 0 && at != NULL; at = at->next)
+        rc = add_child(request, at);
+    return rc != 0 ? rc : run_or_cancel(request);
 }
 
 /* ---- answering -------------------------------------------------------------------------------------- */

@@ -24,6 +24,9 @@ static const struct pl_dynamo_shape replicas = { .kind = PL_DYNAMO_LIST, .elemen
 static const struct pl_dynamo_shape witness = { .kind = PL_DYNAMO_STRUCTURE,
                                                 .name = "GlobalTableWitnessGroupUpdate" };
 static const struct pl_dynamo_shape witnesses = { .kind = PL_DYNAMO_LIST, .element = &witness };
+static const struct pl_dynamo_shape vector_index = { .kind = PL_DYNAMO_STRUCTURE,
+                                                     .name = "VectorIndexUpdate" };
+static const struct pl_dynamo_shape vector_indexes = { .kind = PL_DYNAMO_LIST, .element = &vector_index };
 static const char *const consistencies[] = { "EVENTUAL", "STRONG", NULL };
 static const struct pl_dynamo_shape consistency = { .kind = PL_DYNAMO_STRING, .words = consistencies };
 
@@ -42,6 +45,11 @@ static const struct pl_dynamo_member members[] = {
     { "WarmThroughput", &pl_dynamo_warm_throughput, false },
     { "MultiRegionConsistency", &consistency, false },
     { "GlobalTableWitnessUpdates", &witnesses, false },
+    { "GlobalTableSettingsReplicationMode", &pl_dynamo_string, false },
+    { "DisassociationProtectionEnabled", &pl_dynamo_boolean, false },
+    { "MultiAccountReplicaReady", &pl_dynamo_boolean, false },
+    { "ReplicaTransitRoleArn", &pl_dynamo_string, false },
+    { "VectorIndexUpdates", &vector_indexes, false },
 };
 static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("UpdateTableInput", members);
 
@@ -157,6 +165,19 @@ static int check_alone(struct pl_dynamo_request *request)
     return rc != 0 ? rc : check_warm_alone(request);
 }
 
+/* Without this check the call would succeed and leave out a part of what it was asked. */
+static int check_supported(struct pl_dynamo_request *request)
+{
+    static const char *const unsupported[] = { "VectorIndexUpdates",
+                                               "GlobalTableSettingsReplicationMode",
+                                               "DisassociationProtectionEnabled",
+                                               "MultiAccountReplicaReady",
+                                               "ReplicaTransitRoleArn",
+                                               NULL };
+
+    return pl_dynamo_check_absent(request, unsupported);
+}
+
 static int check_here(struct pl_dynamo_request *request)
 {
     if (!has(request, "ReplicaUpdates") && !has(request, "MultiRegionConsistency") &&
@@ -234,6 +255,7 @@ static int check_request(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
         pl_dynamo_check_table_named,
+        check_supported,
         check_something_asked,
         check_alone,
         check_here,

@@ -200,27 +200,10 @@ static void write_difference(struct pl_buf *buf, struct pl_bytes a, struct pl_by
 
 /* ---- targets ---- */
 
-/* Levels of nesting: a scalar has one. */
-static uint32_t levels_of(struct pl_value value)
-{
-    struct pl_bytes rest = value.payload, name;
-    struct pl_value child;
-    uint32_t most = 0;
-
-    if (value.type != PL_TYPE_L && value.type != PL_TYPE_M)
-        return 1;
-    while (value.type == PL_TYPE_L ? pl_value_take(&rest, &child) : pl_attribute_take(&rest, &name, &child)) {
-        uint32_t levels = levels_of(child);
-
-        most = levels > most ? levels : most;
-    }
-    return 1 + most;
-}
-
 static int write_value(struct application *a, struct pl_value value, uint32_t depth)
 {
-    if (depth - 1 + levels_of(value) > PL_NESTING_MAX)
-        return pl_reason_set(a->why, PL_EINVALID, "Nesting Levels have exceeded supported limits");
+    if (depth - 1 + pl_value_levels(value) > PL_NESTING_MAX)
+        return pl_reason_set(a->why, PL_EINVALID, PL_NESTING_EXCEEDED);
     pl_buf_append_bytes(a->buf, value.whole);
     return 0;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/expr/internal.h"
 
+#include "model/base64.h"
+
 /*
  * Checks on a tree that has been read. DynamoDB checks one condition after the other. For each it asks in
  * this order: are its placeholders defined, do functions have enough operands, is the first operand distinct,
@@ -228,6 +230,18 @@ static int check_call(struct pl_expr_parser *p, struct pl_expr_node *node)
     }
 }
 
+/* Only PartiQL shows the bytes of a binary. */
+static void show_bound(const struct pl_expr_parser *p, struct pl_buf *out, struct pl_value value)
+{
+    if (p->kind != PL_EXPR_STATEMENT || value.type != PL_TYPE_B) {
+        pl_value_show(out, value);
+        return;
+    }
+    pl_buf_append_bytes(out, pl_str("AttributeValue: {B:["));
+    pl_base64_write(out, value.payload);
+    pl_buf_append_bytes(out, pl_str("]}"));
+}
+
 static int fail_bounds(struct pl_expr_parser *p, const char *sentence, struct pl_value low,
                        struct pl_value high)
 {
@@ -235,9 +249,9 @@ static int fail_bounds(struct pl_expr_parser *p, const char *sentence, struct pl
     int rc;
 
     pl_buf_append_format(&bounds, "lower bound operand: ");
-    pl_value_show(&bounds, low);
+    show_bound(p, &bounds, low);
     pl_buf_append_format(&bounds, ", upper bound operand: ");
-    pl_value_show(&bounds, high);
+    show_bound(p, &bounds, high);
     if (pl_buf_status(&bounds) != 0)
         rc = pl_expr_parser_fail_memory(p);
     else
@@ -284,8 +298,10 @@ static int check_type(struct pl_expr_parser *p, struct pl_expr_node *node)
 
 int pl_expr_check_operator(struct pl_expr_parser *p, struct pl_expr_node *node)
 {
-    int rc = check_distinct(p, node);
+    int rc = check_count(p, node);
 
+    if (rc == 0)
+        rc = check_distinct(p, node);
     return rc != 0 ? rc : check_type(p, node);
 }
 

@@ -120,6 +120,9 @@ int pl_key_condition_parse(struct pl_expr_params *params, struct pl_bytes text, 
                            struct pl_reason *why);
 int pl_key_condition_fit(const struct pl_key_parts *parts, const struct pl_key_schema *keys,
                          struct pl_key_condition *out, struct pl_reason *why);
+/** PL_EINVALID when there are more conditions than key attributes. */
+int pl_key_condition_check_count(const struct pl_key_parts *parts, const struct pl_key_schema *keys,
+                                 struct pl_reason *why);
 
 /**
  * The range of encoded sort keys that a condition comes to: from `low` on, and before `high` (empty: no end). Both

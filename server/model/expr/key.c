@@ -284,18 +284,25 @@ static int take_sort(struct dealing *d, struct pl_key_condition *out)
     return 0;
 }
 
+int pl_key_condition_check_count(const struct pl_key_parts *parts, const struct pl_key_schema *keys,
+                                 struct pl_reason *why)
+{
+    uint32_t most = (uint32_t)keys->partition_count + keys->sort_count;
+
+    if (parts->count <= most)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID,
+                         "The number of query conditions (%u) exceeds the number of key attributes defined "
+                         "in the schema (%u)",
+                         parts->count, most);
+}
+
 static int deal_out(struct dealing *d, struct pl_key_condition *out)
 {
-    uint32_t most = (uint32_t)d->keys->partition_count + d->keys->sort_count;
-    int rc;
+    int rc = d->from->count > 2 ? pl_key_condition_check_count(d->from, d->keys, d->why) : 0;
 
-    if (d->from->count > most && d->from->count > 2)
-        return pl_reason_set(
-            d->why, PL_EINVALID,
-            "The number of query conditions (%u) exceeds the number of key attributes defined "
-            "in the schema (%u)",
-            d->from->count, most);
-    rc = check_wide_key(d);
+    if (rc == 0)
+        rc = check_wide_key(d);
     if (rc == 0)
         rc = take_partition(d, out);
     return rc != 0 ? rc : take_sort(d, out);

@@ -509,10 +509,8 @@ static int skip_name(struct pl_json_reader *r, struct pl_reason *why)
 }
 
 /* Not recursive: the closing brackets that are still expected are the whole state. */
-int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why)
+static int skip_within(struct pl_json_reader *r, char *owed, size_t depth_max, struct pl_reason *why)
 {
-    enum { NESTING_MAX = 128 };
-    char owed[NESTING_MAX];
     size_t depth = 0;
     int rc;
 
@@ -524,9 +522,9 @@ int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why)
         if (rc != 0)
             return rc;
         if (more) {
-            if (depth == NESTING_MAX)
-                return pl_reason_set(why, PL_ESYNTAX, "more than %d levels of nesting at byte %zu",
-                                     NESTING_MAX, offset(r, r->at));
+            if (depth == depth_max)
+                return pl_reason_set(why, PL_ESYNTAX, "more than %zu levels of nesting at byte %zu",
+                                     depth_max, offset(r, r->at));
             owed[depth++] = close;
         }
         while (!more && depth > 0) {
@@ -544,4 +542,18 @@ int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why)
                 return rc;
         }
     }
+}
+
+int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why)
+{
+    char owed[128];
+
+    return skip_within(r, owed, sizeof owed, why);
+}
+
+int pl_json_skip_deep(struct pl_json_reader *r, struct pl_reason *why)
+{
+    char owed[2000];
+
+    return skip_within(r, owed, sizeof owed, why);
 }

@@ -83,6 +83,8 @@ int pl_json_take_name(struct pl_json_reader *r, struct pl_bytes *out, struct pl_
 int pl_json_next(struct pl_json_reader *r, char close, bool *more, struct pl_reason *why);
 /** Step over any value, with the same strict checks (nesting at most 128). */
 int pl_json_skip(struct pl_json_reader *r, struct pl_reason *why);
+/** The same with the 2,000 levels that DynamoDB reads of a request. */
+int pl_json_skip_deep(struct pl_json_reader *r, struct pl_reason *why);
 /** PL_ESYNTAX unless only white space is left. */
 int pl_json_take_end(struct pl_json_reader *r, struct pl_reason *why);
 

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-#include "model/partiql/internal.h"
+#include "model/numeral.h"
+#include "model/partiql/syntax.h"
 
-#include <ctype.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <strings.h>
 
-static bool is_word_byte(char c)
+/* Each `_len` function measures what `rest` begins with. 0: it begins with something else, or that is broken. */
+
+static char byte_at(struct pl_bytes rest, size_t at)
 {
-    return isalnum((unsigned char)c) || c == '_' || c == '$' || (unsigned char)c >= 0x80;
+    return at < rest.len ? rest.data[at] : '\0';
+}
+
+static bool is_among(char c, const char *set)
+{
+    return c != '\0' && strchr(set, c) != NULL;
 }
 
 static bool is_digit(char c)
@@ -16,264 +21,143 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-static char byte_at(const struct pl_partiql_lexer *lexer, size_t at)
+static bool is_word_byte(char c)
 {
-    return at < lexer->text.len ? lexer->text.data[at] : '\0';
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == '$';
 }
 
-/* Behind the comment that begins there, or `at`: there is none, or it never ends. */
-static size_t skip_comment(const struct pl_partiql_lexer *lexer, size_t at)
+static size_t skip_while(struct pl_bytes rest, size_t at, bool (*belongs)(char c))
 {
-    const char *from = lexer->text.data + at, *end;
-    size_t left = lexer->text.len - at;
-
-    if (left >= 2 && memcmp(from, "--", 2) == 0) {
-        end = memchr(from, '\n', left);
-        return end != NULL ? at + (size_t)(end - from) : lexer->text.len;
-    }
-    if (left < 4 || memcmp(from, "/*", 2) != 0)
-        return at;
-    end = memmem(from + 2, left - 2, "*/", 2);
-    return end != NULL ? at + (size_t)(end - from) + 2 : at;
-}
-
-static size_t skip_space(const struct pl_partiql_lexer *lexer, size_t at)
-{
-    size_t next = at;
-
-    do {
-        at = next;
-        while (at < lexer->text.len && strchr(" \t\r\n", lexer->text.data[at]) != NULL)
-            at++;
-        next = skip_comment(lexer, at);
-    } while (next > at);
+    while (belongs(byte_at(rest, at)))
+        at++;
     return at;
 }
 
-/* The quote that ends a text. Two quotes in a row stand for one and do not end it. */
-static size_t quoted_end(const struct pl_partiql_lexer *lexer, size_t at, char quote)
+static size_t space_len(struct pl_bytes rest)
 {
-    for (; at < lexer->text.len; at++) {
-        if (lexer->text.data[at] != quote)
-            continue;
-        if (byte_at(lexer, at + 1) != quote)
+    const char *end;
+
+    if (is_among(byte_at(rest, 0), " \t\r\n\f\v"))
+        return 1;
+    if (pl_bytes_has_prefix(rest, pl_str("--"))) {
+        end = memchr(rest.data, '\n', rest.len);
+        return end != NULL ? (size_t)(end - rest.data) : rest.len;
+    }
+    end = pl_bytes_has_prefix(rest, pl_str("/*")) ? memmem(rest.data + 2, rest.len - 2, "*/", 2) : NULL;
+    return end != NULL ? (size_t)(end - rest.data) + 2 : 0;
+}
+
+/* Two quotes in a row stand for one and do not end the text. */
+static size_t quoted_len(struct pl_bytes rest)
+{
+    for (size_t at = 1; at < rest.len; at++)
+        if (rest.data[at] == rest.data[0] && byte_at(rest, ++at) != rest.data[0])
             return at;
-        at++;
+    return 0;
+}
+
+static size_t number_len(struct pl_bytes rest)
+{
+    size_t at = skip_while(rest, 0, is_digit);
+
+    if (byte_at(rest, at) == '.') {
+        if (byte_at(rest, at + 1) == '.')
+            return 0;
+        at = skip_while(rest, at + 1, is_digit);
     }
-    return at;
+    if (!is_among(byte_at(rest, at), "eE"))
+        return at;
+    at += is_among(byte_at(rest, at + 1), "+-") ? 2 : 1;
+    if (!is_digit(byte_at(rest, at)))
+        return 0;
+    at = skip_while(rest, at, is_digit);
+    return pl_numeral_measure(pl_bytes(rest.data, at)).fits_32_bits ? at : 0;
 }
 
-/* 12, 1.5, .5 and 5. */
-static bool begins_number(const struct pl_partiql_lexer *lexer, size_t at)
+static size_t sign_len(struct pl_bytes rest)
 {
-    return is_digit(byte_at(lexer, at)) || (byte_at(lexer, at) == '.' && is_digit(byte_at(lexer, at + 1)));
-}
-
-static size_t number_end(const struct pl_partiql_lexer *lexer, size_t at)
-{
-    while (is_digit(byte_at(lexer, at)))
-        at++;
-    if (byte_at(lexer, at) == '.')
-        for (at++; is_digit(byte_at(lexer, at));)
-            at++;
-    if (byte_at(lexer, at) == 'e' || byte_at(lexer, at) == 'E') {
-        size_t digits = at + 1;
-
-        if (byte_at(lexer, digits) == '+' || byte_at(lexer, digits) == '-')
-            digits++;
-        if (is_digit(byte_at(lexer, digits)))
-            for (at = digits; is_digit(byte_at(lexer, at));)
-                at++;
-    }
-    return at;
-}
-
-static size_t sign_len(const struct pl_partiql_lexer *lexer, size_t at)
-{
-    static const char *const pairs[] = { "<<", ">>", "<>", "!=", "<=", ">=", NULL };
+    static const char *const pairs[] = { "<<", ">>", "<>", "!=", "<=", ">=", "||", NULL };
 
     for (int i = 0; pairs[i] != NULL; i++)
-        if (byte_at(lexer, at) == pairs[i][0] && byte_at(lexer, at + 1) == pairs[i][1])
+        if (pl_bytes_has_prefix(rest, pl_str(pairs[i])))
             return 2;
-    return strchr("?()[]{},.:;*=<>+-", lexer->text.data[at]) != NULL ? 1 : 0;
+    if (pl_bytes_has_prefix(rest, pl_str("/*")))
+        return 0; /* a comment without an end */
+    return is_among(rest.data[0], "?()[]{},.:;=<>+-*/%@");
 }
 
-static void set_token(struct pl_partiql_lexer *lexer, enum pl_partiql_token_kind kind, size_t from, size_t to,
-                      size_t at)
+static struct pl_partiql_token token_of(enum pl_partiql_token_kind kind, struct pl_bytes rest, size_t len)
 {
-    lexer->current =
-        (struct pl_partiql_token){ .kind = kind, .text = pl_bytes(lexer->text.data + from, to - from) };
-    lexer->at = at;
+    return (struct pl_partiql_token){ len > 0 ? kind : PL_PARTIQL_TOKEN_INVALID, pl_bytes(rest.data, len) };
 }
 
-static void advance_quoted(struct pl_partiql_lexer *lexer, size_t at, char quote)
+static struct pl_partiql_token first_token(struct pl_bytes rest)
 {
-    size_t end = quoted_end(lexer, at + 1, quote);
+    char c = rest.data[0];
+    size_t len;
 
-    if (end >= lexer->text.len)
-        set_token(lexer, PL_PARTIQL_OTHER, at, lexer->text.len, lexer->text.len);
-    else
-        set_token(lexer, quote == '"' ? PL_PARTIQL_QUOTED : PL_PARTIQL_STRING, at + 1, end, end + 1);
+    if (is_among(c, "\"'`"))
+        return token_of(c == '"'   ? PL_PARTIQL_TOKEN_NAME
+                        : c == '`' ? PL_PARTIQL_TOKEN_ION
+                                   : PL_PARTIQL_TOKEN_STRING,
+                        rest, quoted_len(rest));
+    if (is_digit(c) || (c == '.' && is_digit(byte_at(rest, 1))))
+        return token_of(PL_PARTIQL_TOKEN_NUMBER, rest, number_len(rest));
+    len = skip_while(rest, 0, is_word_byte);
+    if (len == 0)
+        return token_of(PL_PARTIQL_TOKEN_SIGN, rest, sign_len(rest));
+    return token_of(pl_partiql_is_reserved(pl_bytes(rest.data, len)) ? PL_PARTIQL_TOKEN_KEYWORD
+                                                                     : PL_PARTIQL_TOKEN_NAME,
+                    rest, len);
 }
 
-void pl_partiql_lexer_advance(struct pl_partiql_lexer *lexer)
+struct pl_partiql_token pl_partiql_token_after(struct pl_bytes text, struct pl_partiql_token token)
 {
-    size_t at = skip_space(lexer, lexer->at), end = at;
+    size_t len = (size_t)(token.text.data - text.data) + token.text.len;
 
-    if (at >= lexer->text.len) {
-        set_token(lexer, PL_PARTIQL_END, lexer->text.len, lexer->text.len, lexer->text.len);
-    } else if (lexer->text.data[at] == '"' || lexer->text.data[at] == '\'') {
-        advance_quoted(lexer, at, lexer->text.data[at]);
-    } else if (begins_number(lexer, at)) {
-        end = number_end(lexer, at);
-        set_token(lexer, PL_PARTIQL_NUMBER, at, end, end);
-    } else if (is_word_byte(lexer->text.data[at])) {
-        while (end < lexer->text.len && is_word_byte(lexer->text.data[end]))
-            end++;
-        set_token(lexer, PL_PARTIQL_WORD, at, end, end);
-    } else {
-        end = at + sign_len(lexer, at);
-        if (end > at)
-            set_token(lexer, PL_PARTIQL_SIGN, at, end, end);
-        else
-            set_token(lexer, PL_PARTIQL_OTHER, at, at + 1, at + 1);
-    }
-}
-
-void pl_partiql_lexer_init(struct pl_partiql_lexer *lexer, struct pl_bytes text)
-{
-    *lexer = (struct pl_partiql_lexer){ .text = text };
-    pl_partiql_lexer_advance(lexer);
+    do {
+        text = pl_bytes(text.data + len, text.len - len);
+        len = space_len(text);
+    } while (len > 0);
+    return text.len > 0 ? first_token(text) : (struct pl_partiql_token){ PL_PARTIQL_TOKEN_END, text };
 }
 
 /* ---- the next token --------------------------------------------------------------------------------- */
 
-bool pl_partiql_at_word(const struct pl_partiql_parser *p, const char *word)
-{
-    struct pl_partiql_token token = p->lexer.current;
-
-    return p->rc == 0 && token.kind == PL_PARTIQL_WORD && token.text.len == strlen(word) &&
-           strncasecmp(token.text.data, word, token.text.len) == 0;
-}
-
-bool pl_partiql_at_sign(const struct pl_partiql_parser *p, const char *sign)
-{
-    return p->rc == 0 && p->lexer.current.kind == PL_PARTIQL_SIGN &&
-           pl_bytes_equal(p->lexer.current.text, pl_str(sign));
-}
-
-bool pl_partiql_skip_word(struct pl_partiql_parser *p, const char *word)
-{
-    if (!pl_partiql_at_word(p, word))
-        return false;
-    pl_partiql_lexer_advance(&p->lexer);
-    return true;
-}
-
-bool pl_partiql_skip_sign(struct pl_partiql_parser *p, const char *sign)
-{
-    if (!pl_partiql_at_sign(p, sign))
-        return false;
-    pl_partiql_lexer_advance(&p->lexer);
-    return true;
-}
-
-int pl_partiql_expect_word(struct pl_partiql_parser *p, const char *word)
-{
-    return pl_partiql_skip_word(p, word) ? 0 : pl_partiql_fail_syntax(p, word);
-}
-
-int pl_partiql_expect_sign(struct pl_partiql_parser *p, const char *sign)
-{
-    return pl_partiql_skip_sign(p, sign) ? 0 : pl_partiql_fail_syntax(p, sign);
-}
-
-/* Make two quotes in a row one. `text` never ends with half of such a pair. */
-static size_t undouble(char *text, size_t len, char quote)
-{
-    size_t to = 0;
-
-    for (size_t from = 0; from < len; from++) {
-        text[to++] = text[from];
-        if (text[from] == quote)
-            from++;
-    }
-    return to;
-}
-
-int pl_partiql_take_text(struct pl_partiql_parser *p, struct pl_bytes *out)
-{
-    struct pl_partiql_token token = p->lexer.current;
-    char quote = token.kind == PL_PARTIQL_QUOTED ? '"' : '\'';
-    char *copy;
-
-    if (p->rc != 0)
-        return p->rc;
-    *out = token.text;
-    if (token.kind != PL_PARTIQL_WORD && token.text.len > 0 &&
-        memchr(token.text.data, quote, token.text.len) != NULL) {
-        copy = pl_arena_alloc(p->arena, token.text.len);
-        if (copy == NULL)
-            return pl_partiql_fail_memory(p);
-        memcpy(copy, token.text.data, token.text.len);
-        *out = pl_bytes(copy, undouble(copy, token.text.len, quote));
-    }
-    pl_partiql_lexer_advance(&p->lexer);
-    return 0;
-}
-
-int pl_partiql_identifier(struct pl_partiql_parser *p, const char *expected, struct pl_bytes *out)
-{
-    struct pl_partiql_token token = p->lexer.current;
-
-    if (token.kind != PL_PARTIQL_QUOTED &&
-        (token.kind != PL_PARTIQL_WORD || pl_partiql_is_reserved(token.text)))
-        return pl_partiql_fail_syntax(p, expected);
-    if (pl_partiql_take_text(p, out) == 0 && out->len == 0)
-        pl_partiql_fail(p, "Path component cannot be an empty string");
-    return p->rc;
-}
-
-/* ---- failures --------------------------------------------------------------------------------------- */
-
-int pl_partiql_fail(struct pl_partiql_parser *p, const char *format, ...)
-{
-    va_list args;
-
-    if (p->rc != 0)
-        return p->rc;
-    va_start(args, format);
-    p->rc = pl_reason_vset(p->why, PL_EINVALID, format, args);
-    va_end(args);
-    return p->rc;
-}
-
-int pl_partiql_fail_syntax(struct pl_partiql_parser *p, const char *expected)
-{
-    struct pl_partiql_token token = p->lexer.current;
-    struct pl_bytes shown = pl_bytes_shortened(token.text, PL_PARTIQL_SHOWN_MAX);
-    size_t column = (size_t)(token.text.data - p->lexer.text.data) + 1;
-
-    if (token.kind == PL_PARTIQL_END)
-        return pl_partiql_fail(
-            p, "Statement wasn't well formed, can't be processed: expected %s, found the end", expected);
-    return pl_partiql_fail(
-        p, "Statement wasn't well formed, can't be processed: expected %s at column %zu, found %.*s",
-        expected, column, (int)shown.len, shown.data);
-}
-
-int pl_partiql_fail_memory(struct pl_partiql_parser *p)
+void pl_partiql_advance(struct pl_partiql_parser *p)
 {
     if (p->rc == 0)
-        p->rc = PL_ENOMEM;
-    return p->rc;
+        p->current = pl_partiql_token_after(p->source->text, p->current);
 }
 
-int pl_partiql_enter(struct pl_partiql_parser *p)
+bool pl_partiql_is(struct pl_bytes text, const char *word)
 {
-    if (p->rc == 0 && ++p->depth > PL_PARTIQL_DEPTH_MAX)
-        return pl_partiql_fail(
-            p, "Statement wasn't well formed, can't be processed: it is nested more than %d deep",
-            PL_PARTIQL_DEPTH_MAX);
-    return p->rc;
+    return text.len == strlen(word) && strncasecmp(text.data, word, text.len) == 0;
+}
+
+bool pl_partiql_at(const struct pl_partiql_parser *p, const char *word)
+{
+    return (p->current.kind == PL_PARTIQL_TOKEN_KEYWORD || p->current.kind == PL_PARTIQL_TOKEN_SIGN) &&
+           pl_partiql_is(p->current.text, word);
+}
+
+bool pl_partiql_at_any(const struct pl_partiql_parser *p, const char *const *words)
+{
+    while (*words != NULL && !pl_partiql_at(p, *words))
+        words++;
+    return *words != NULL;
+}
+
+bool pl_partiql_skip(struct pl_partiql_parser *p, const char *word)
+{
+    if (!pl_partiql_at(p, word))
+        return false;
+    pl_partiql_advance(p);
+    return true;
+}
+
+void pl_partiql_expect(struct pl_partiql_parser *p, const char *word, const char *error)
+{
+    if (!pl_partiql_skip(p, word))
+        pl_partiql_fail_syntax(p, error);
 }

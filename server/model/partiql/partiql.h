@@ -2,14 +2,15 @@
 #ifndef PL_MODEL_PARTIQL_PARTIQL_H
 #define PL_MODEL_PARTIQL_PARTIQL_H
 
-#include "model/expr/expr.h"
 #include "model/legacy.h"
+#include "model/operation.h"
 
 /**
  * The part of PartiQL that DynamoDB supports. A statement becomes the same trees as expressions, so the code
  * that uses them sees no difference.
  *
- *     text ─▸ lexer ─▸ parser ─▸ statement ─▸ (the table's keys) ─▸ plan: a key, ranges of it, and what remains
+ *     text ─▸ syntax tree ─▸ statement ─▸ (the table's keys) ─▸ key reads or a scan (plan.c)
+ *             syntax.h       translate.h                     └▸ one item (target.c)
  *
  *     SELECT * | path, ... FROM "Table"[."Index"] [WHERE condition] [ORDER BY key [ASC|DESC], ...]
  *     INSERT INTO "Table" VALUE {'name': value, ...}
@@ -18,7 +19,8 @@
  *     DELETE FROM "Table" WHERE condition [RETURNING ALL OLD *]
  *     EXISTS (SELECT ...)
  *
- * Everything lives in the arena that the caller gives, and may point into the text and the parameters.
+ * Everything lives in the arena that the caller gives, and may point into the text and the parameters. Each
+ * function returns 0, PL_ENOMEM, or PL_EINVALID with DynamoDB's sentence. `why` may be NULL.
  */
 enum pl_partiql_verb {
     PL_PARTIQL_SELECT,
@@ -28,94 +30,78 @@ enum pl_partiql_verb {
     PL_PARTIQL_EXISTS,
 };
 
-enum pl_partiql_returning {
-    PL_PARTIQL_RETURNING_NONE,
-    PL_PARTIQL_RETURNING_ALL_OLD,
-    PL_PARTIQL_RETURNING_ALL_NEW,
-    PL_PARTIQL_RETURNING_MODIFIED_OLD,
-    PL_PARTIQL_RETURNING_MODIFIED_NEW,
+enum {
+    PL_PARTIQL_TEXT_MAX = 8192, /* characters */
+    PL_PARTIQL_PARTITIONS_MAX = 50,
+    PL_PARTIQL_READS_MAX = 5000, /* a full IN list of sort keys in each partition */
 };
 
-enum {
-    PL_PARTIQL_TEXT_MAX = 8192,
-    PL_PARTIQL_PARTITIONS_MAX = 50,
-    PL_PARTIQL_READS_MAX = 1000, /* one for each key that a WHERE lists; more of them are a filter */
-    PL_PARTIQL_ORDER_MAX = 2 * PL_KEY_COMPONENTS_MAX,
+/** The call that a statement is part of. Each has rules of its own. */
+enum pl_partiql_call { PL_PARTIQL_ALONE, PL_PARTIQL_IN_BATCH, PL_PARTIQL_IN_TRANSACTION };
+
+struct pl_partiql_source {
+    struct pl_bytes text;
+    const struct pl_value *parameters; /* one for each question mark; they may nest one level too deep */
+    uint32_t parameter_count;
+    enum pl_partiql_call call;
 };
 
 struct pl_expr_node;
-
-struct pl_partiql_order {
-    struct pl_bytes attribute;
-    bool descending;
-};
+struct pl_partiql_term;
 
 struct pl_partiql {
+    struct pl_partiql_source source;
     enum pl_partiql_verb verb;
     struct pl_bytes table;
-    struct pl_bytes index;            /* empty: none */
-    struct pl_projection *projection; /* SELECT; NULL: all of it */
-    struct pl_item item;              /* INSERT */
-    struct pl_update *update;         /* UPDATE */
-    struct pl_expr_node *where;       /* NULL: none */
-    struct pl_partiql_order order[PL_PARTIQL_ORDER_MAX];
-    uint32_t order_count;
-    enum pl_partiql_returning returning;
+    struct pl_bytes index;               /* empty: none */
+    struct pl_projection *projection;    /* SELECT; NULL: all of it */
+    struct pl_item item;                 /* INSERT */
+    struct pl_update *update;            /* UPDATE */
+    struct pl_expr_node *where;          /* NULL: none */
+    const struct pl_partiql_term *order; /* the first term of ORDER BY; NULL: none */
+    enum pl_return_values returns;
 };
 
 /**
- * Read one statement. `parameters` are the values of its question marks, in their order; there must be one
- * for each. PL_EINVALID with a sentence; PL_ENOMEM.
+ * Read one statement, and check all that does not depend on its table. After a mistake in its columns, changes or
+ * condition that is not in a literal, `out` still has the names of the table and the index.
  */
-int pl_partiql_parse(struct pl_bytes text, const struct pl_value *parameters, uint32_t parameter_count,
-                     struct pl_arena *arena, struct pl_partiql *out, struct pl_reason *why);
+int pl_partiql_parse(const struct pl_partiql_source *source, struct pl_arena *arena, struct pl_partiql *out,
+                     struct pl_reason *why);
 
-/**
- * The plan for a SELECT's WHERE on a table or index: a scan, or reads of a partition or a part of it, in the order in
- * which they are to be made. No row is found by two of them.
- */
+/** A key read: one partition, or a range of it. */
 struct pl_partiql_read {
-    struct pl_legacy_condition *conditions; /* equal to the partition key, and on sort keys */
+    struct pl_legacy_condition conditions[2]; /* on the partition key, and the first one on the sort key */
     uint32_t condition_count;
-    struct pl_condition *filter; /* what is left to be judged item by item; NULL: all are wanted */
-    bool whole_key;              /* every key attribute is given */
+    uint32_t partition_rank;   /* of its partition among those that the statement lists, from 0 */
+    struct pl_bytes low, high; /* encoded sort keys, by all conditions: see pl_key_condition_range() */
 };
+
+/** What a SELECT reads: a scan, or key reads in the order in which they are made. No two of them share a row. */
 struct pl_partiql_walk {
     struct pl_partiql_read *reads;
     uint32_t read_count;         /* 0: a scan */
-    struct pl_condition *filter; /* of the scan */
-    bool descending;             /* rows within a partition */
+    struct pl_condition *filter; /* of the scan, or of every read; NULL: all rows are wanted */
+    bool
+        filter_beside_key; /* the partition key stands outside every OR: an index must hold what is filtered */
+    bool descending;       /* rows within a partition */
 };
+
+/** `keys` are those of the table or index that is read: one partition key attribute, at most one sort key. */
 int pl_partiql_walk(const struct pl_partiql *statement, const struct pl_key_schema *keys,
                     struct pl_arena *arena, struct pl_partiql_walk *out, struct pl_reason *why);
 
-/** May the statement have its ORDER BY, if any? `fixed`: its WHERE gives the partition key. PL_EINVALID: no. */
-int pl_partiql_check_order(const struct pl_partiql *statement, const struct pl_key_schema *keys, bool fixed,
-                           struct pl_reason *why);
+/** The one item of a write, or of a SELECT in a batch or a transaction. */
+struct pl_partiql_target {
+    struct pl_item item;            /* INSERT: the item; else its key */
+    struct pl_condition *condition; /* of the write; NULL: none */
+};
 
 /**
- * The one item that a WHERE names, and its other conditions. PL_EINVALID when it does not give every key
- * attribute of the table by equality.
+ * `keys` are the table's. In a transaction the key may be incomplete or of another key type: that cancels the
+ * transaction when it runs.
  */
-struct pl_partiql_target {
-    struct pl_item key;
-    struct pl_expr_node *rest; /* NULL: nothing else */
-};
 int pl_partiql_target(const struct pl_partiql *statement, const struct pl_key_schema *keys,
                       struct pl_arena *arena, struct pl_partiql_target *out, struct pl_reason *why);
-
-/** When the write may happen. `rest` may be NULL. */
-enum pl_partiql_rule {
-    PL_PARTIQL_REST,           /* SELECT */
-    PL_PARTIQL_NO_SUCH_ITEM,   /* INSERT */
-    PL_PARTIQL_ITEM_AND_REST,  /* UPDATE, EXISTS */
-    PL_PARTIQL_NO_ITEM_OR_REST /* DELETE: also allowed for a missing item */
-};
-/**
- * The condition of the write; `out` is NULL when it is always allowed. `key` names an attribute that every
- * item has.
- */
-int pl_partiql_condition(enum pl_partiql_rule rule, struct pl_bytes key, struct pl_expr_node *rest,
-                         struct pl_arena *arena, struct pl_condition **out);
 
 #endif

@@ -46,8 +46,8 @@ describe("batches and transactions", () => {
       assert.deepEqual(await ask(client, "GetItem", { TableName: "One", Key: key("half") }), {});
     });
     for (const [what, call, RequestItems, sentence, name] of [
-      ["nothing to get", "BatchGetItem", {}, "The requestItems parameter is required for BatchGetItem"],
-      ["nothing to write", "BatchWriteItem", {}, "The requestItems parameter is required for BatchWriteItem"],
+      ["nothing to get", "BatchGetItem", {}, "1 validation error detected: Value at 'RequestItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
+      ["nothing to write", "BatchWriteItem", {}, "1 validation error detected: Value at 'RequestItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
       ["a key twice", "BatchGetItem", { One: { Keys: [key("a"), key("a")] } }, "Provided list of item keys contains duplicates"],
       ["put and delete of one item", "BatchWriteItem", { One: [put("a"), { DeleteRequest: { Key: key("a") } }] }, "Provided list of item keys contains duplicates"],
       ["101 keys", "BatchGetItem", { One: { Keys: Array.from({ length: 101 }, (_, i) => key(`${i}`)) } }, "1 validation error detected: Value at 'RequestItems.One.member.Keys' failed to satisfy constraint: Member must have length less than or equal to 100"],
@@ -100,9 +100,9 @@ describe("batches and transactions", () => {
     it("refuse two actions in one", () =>
       refuses(client, "TransactWriteItems", { TransactItems: [{ ...Put("x"), ...Delete("x") }] }, "ValidationException", "TransactItems can only contain one of Check, Put, Update or Delete"));
     it("refuse nothing at all", () =>
-      refuses(client, "TransactWriteItems", { TransactItems: [] }, "ValidationException", "1 validation error detected: Value '[]' at 'transactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"));
+      refuses(client, "TransactWriteItems", { TransactItems: [] }, "ValidationException", "1 validation error detected: Value at 'TransactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"));
     it("refuse 101 actions", () =>
-      refuses(client, "TransactWriteItems", { TransactItems: Array.from({ length: 101 }, (_, i) => Put(`${i}`)) }, "ValidationException", /at 'transactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/));
+      refuses(client, "TransactWriteItems", { TransactItems: Array.from({ length: 101 }, (_, i) => Put(`${i}`)) }, "ValidationException", /at 'TransactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/));
     it("take 100 actions", () => transact(...Array.from({ length: 100 }, (_, i) => Put(`h${i}`))));
   });
 });

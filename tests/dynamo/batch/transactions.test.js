@@ -74,8 +74,8 @@ describe("TransactWriteItems", () => {
 
   describe("is refused as a request for", () => {
     for (const [what, items, sentence, more] of [
-      ["nothing to do", [], "1 validation error detected: Value '[]' at 'transactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
-      ["101 things", Array.from({ length: 101 }, (_, i) => Put(`${i}`)), /at 'transactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/],
+      ["nothing to do", [], "1 validation error detected: Value at 'TransactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
+      ["101 things", Array.from({ length: 101 }, (_, i) => Put(`${i}`)), /at 'TransactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/],
       ["one item twice", [Put("a"), Delete("a")], "Transaction request cannot include multiple operations on one item"],
       ["one item put and checked", [Put("a"), Check("a", "attribute_exists(p)")], "Transaction request cannot include multiple operations on one item"],
       ["two things in one", [{ ...Put("a"), ...Delete("b") }], "TransactItems can only contain one of Check, Put, Update or Delete"],
@@ -89,7 +89,7 @@ describe("TransactWriteItems", () => {
       ["a number that is none", [Put("a", { v: N("x") })], "The parameter cannot be converted to a numeric value: x"],
       ["a check without a condition", [{ ConditionCheck: { ...T, Key: key("a") } }], /^1 validation error detected: Value null at 'transactItems.1.member.conditionCheck.conditionExpression' failed to satisfy constraint: Member must not be null$/],
       ["a bad word for what a condition returns", [Put("a", {}, { ConditionExpression: "attribute_exists(p)", ReturnValuesOnConditionCheckFailure: "SOME" })], /failed to satisfy constraint: Member must satisfy enum value set: \[/],
-      ["a token of 37 characters", [Put("a")], /at 'clientRequestToken' failed to satisfy constraint: Member must have length less than or equal to 36$/, { ClientRequestToken: "x".repeat(37) }],
+      ["a token of 37 characters", [Put("a")], /at 'ClientRequestToken' failed to satisfy constraint: Member must have length less than or equal to 36$/, { ClientRequestToken: "x".repeat(37) }],
     ])
       it(what, () => refused(items, sentence, more));
     it("a table that is not there", () =>
@@ -151,8 +151,8 @@ describe("TransactGetItems", () => {
   it("costs twice", async () =>
     assert.deepEqual((await get([Get("a"), Get("b"), Get("none")], { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity, [{ TableName: "Things", CapacityUnits: 8, ReadCapacityUnits: 8 }]));
   for (const [what, items, sentence] of [
-    ["nothing", [], "1 validation error detected: Value '[]' at 'transactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
-    ["101 things", Array.from({ length: 101 }, (_, i) => Get(`${i}`)), /at 'transactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/],
+    ["nothing", [], "1 validation error detected: Value at 'TransactItems' failed to satisfy constraint: Member must have length greater than or equal to 1"],
+    ["101 things", Array.from({ length: 101 }, (_, i) => Get(`${i}`)), /at 'TransactItems' failed to satisfy constraint: Member must have length less than or equal to 100$/],
     ["one item twice", [Get("a"), Get("a")], "Transaction request cannot include multiple operations on one item"],
     ["a wrong projection", [Get("a", { ProjectionExpression: "," })], "Invalid ProjectionExpression: Syntax error; token: \",\", near: \",\""],
     ["an unused name", [Get("a", { ExpressionAttributeNames: { "#v": "v" } })], "ExpressionAttributeNames can only be specified when using expressions"],

@@ -3,7 +3,7 @@
 import { describe } from "node:test";
 import { areEquivalent } from "./pairs.js";
 import { Placeholders } from "./placeholders.js";
-import { Statement } from "./statement.js";
+import { Statement, TYPE_NAMES } from "./statement.js";
 import { any, anySet, ATTRIBUTES, consistently, impossible, indexOf, itemOf, keyOf, keysIn, like, list, namesIn, scalar, TABLES, wrongKey } from "./values.js";
 
 // What is made here is a function that writes itself: as an expression with Placeholders, or as a part of a Statement. Both
@@ -53,7 +53,10 @@ function simple(c, table, names) {
       return (p) => p.among(steps, values, is);
     },
     () => (p) => p.missing(steps, is),
-    () => (p) => p.isNull(steps, is),
+    () => {
+      const type = c.oneOf(Object.keys(TYPE_NAMES));
+      return (p) => p.hasType(steps, type, is);
+    },
     () => {
       const value = c.percent(96) ? c.oneOf([{ S: "a" }, { S: "" }, { B: "AA==" }]) : { N: "1" };
       return (p) => `begins_with(${p.path(steps)}, ${p.value(value)})`;
@@ -76,7 +79,7 @@ function simple(c, table, names) {
 function condition(c, table, names, depth = 2) {
   if (depth === 0 || c.percent(60)) return simple(c, table, names);
   const [one, other] = [condition(c, table, names, depth - 1), condition(c, table, names, depth - 1)];
-  if (c.percent(20)) return (p) => `NOT (${one(p)})`;
+  if (c.percent(20)) return (p) => p.not(one(p));
   const word = c.oneOf(["AND", "OR"]);
   return (p) => `(${one(p)}) ${word} (${other(p)})`;
 }
@@ -122,7 +125,7 @@ function assigned(c, table, steps) {
   return c.made(
     () => (p) => p.value(value),
     () => (p) => p.value(value),
-    ...(c.percent(30) ? [() => (p) => p.path(other)] : []),
+    ...(c.percent(30) ? [() => (p) => p.path(other), () => (p) => `if_not_exists(${p.path(own)}, ${p.value(value)})`] : []),
     ...(steps[0] === "n" || c.percent(10) ? counted : []),
     ...(steps[0] === "l" || c.percent(10) ? appended : []),
   );
@@ -155,8 +158,9 @@ function update(c, table) {
     ConditionExpression: `attribute_exists(${p.name("p")})${rest ? ` AND (${rest(p)})` : ""}`,
   };
   const found = where(c, Key, rest);
+  const changes = (q) => actions.map((one) => one.said(q)).join(" ");
   return {
-    text: (name, q) => `UPDATE "${name}" ${actions.map((one) => one.said(q)).join(" ")}${found(q)}`,
+    text: (name, q) => (c.percent(25) ? `FROM "${name}"${found(q)} ${changes(q)}` : `UPDATE "${name}" ${changes(q)}${found(q)}`),
     call: "UpdateItem", input: { Key, ...input, ...p.input }, returns: Object.keys(RETURNS),
   };
 }
@@ -183,8 +187,16 @@ function single(c, table, make = write) {
   };
 }
 
+/** The first of each kind, by the values that `valuesOf` gives. Numbers are compared by value. */
+function distinct(list, valuesOf = (value) => [value]) {
+  const kinds = list.map((one) => JSON.stringify(valuesOf(one).map((value) => (value.N !== undefined ? Number(value.N) : value))));
+  return list.filter((_, at) => kinds.indexOf(kinds[at]) === at);
+}
+
+const keyValues = (table, { input }) => TABLES[table].keys.map((name) => (input.Key ?? input.Item)[name]);
+
 function batch(c, table) {
-  const all = Array.from({ length: 1 + c.below(4) }, () => write(c, table));
+  const all = distinct(Array.from({ length: 1 + c.below(4) }, () => write(c, table)), (one) => keyValues(table, one));
   const statements = all.map(({ text }) => later(c, text));
   return {
     table, regardless: true, settle: (answers) => answers.flat(),
@@ -194,7 +206,8 @@ function batch(c, table) {
 }
 
 function transaction(c, table) {
-  const all = Array.from({ length: 1 + c.below(3) }, () => write(c, table));
+  // A key that is a boolean refuses statements, and cancels actions.
+  const all = Array.from({ length: 1 + c.below(3) }, () => write(c, table)).filter((one) => keyValues(table, one).every((value) => !value.BOOL));
   const statements = all.map(({ text }) => later(c, text));
   const entry = { PutItem: "Put", UpdateItem: "Update", DeleteItem: "Delete" };
   return {
@@ -222,6 +235,11 @@ function range(c, table, name) {
   );
 }
 
+/** A Query may end with a page on which it read nothing. A statement does not. */
+function withoutEmptyEnd(pages) {
+  return pages.length > 1 && pages.at(-1).scanned === 0 ? [...pages.slice(0, -2), { ...pages.at(-2), more: false, last: undefined }] : pages;
+}
+
 function select(c, table) {
   const index = indexOf(c, table);
   const keys = keysIn(table, index);
@@ -230,7 +248,9 @@ function select(c, table) {
   if (paths.length > 0 && c.percent(4)) paths.push(paths[0]);
   const queries = c.percent(65);
   const filtered = names.filter((name) => !keys.includes(name));
-  const filter = filtered.length > 0 && c.percent(50) ? condition(c, table, queries ? filtered : names.filter((name) => name !== keys[0])) : undefined;
+  // The filter of a Scan sees what a local index fetches from the table; that of a statement does not.
+  const mayFetch = !queries && index && !TABLES[table].indexes[index]?.global && paths.length > 0;
+  const filter = filtered.length > 0 && !mayFetch && c.percent(50) ? condition(c, table, queries ? filtered : names.filter((name) => name !== keys[0])) : undefined;
   const partition = c.percent(98) ? like(c, table, keys[0]) : scalar(c);
   const sort = queries && keys[1] && c.percent(60) ? range(c, table, keys[1]) : undefined;
   const order = queries && c.percent(40) ? c.oneOf(["", " ASC", " DESC"]) : undefined;
@@ -244,13 +264,14 @@ function select(c, table) {
   const p = new Placeholders();
   const input = {
     ...(index ? { IndexName: index } : {}),
-    ...(queries ? { KeyConditionExpression: key(p), ScanIndexForward: order !== " DESC" } : {}),
+    ...(queries ? { KeyConditionExpression: key(p), ScanIndexForward: order === undefined || (order !== " DESC" && keys.length > 1) } : {}),
     ...(filter ? { FilterExpression: filter(p) } : {}),
     ...(paths.length > 0 ? { ProjectionExpression: paths.map((steps) => p.path(steps)).join(", ") } : {}),
     ...shared, ...p.input,
   };
   return {
     table: c.percent(1) ? "Nowhere" : table,
+    settle: (pages) => (queries ? withoutEmptyEnd(pages) : pages).map(({ scanned, ...page }) => page),
     left: (name) => [["ExecuteStatement", { ...made(name), ...shared }, byToken]],
     right: (TableName) => [[queries ? "Query" : "Scan", { TableName, ...input }, byKey]],
   };
@@ -259,8 +280,7 @@ function select(c, table) {
 /** Several values of the partition key are several queries, however long the pages. */
 function selectOfSeveral(c, table) {
   const [name] = TABLES[table].keys;
-  const values = c.some([...new Set(Array.from({ length: 3 }, () => JSON.stringify(like(c, table, name))))].map((text) => JSON.parse(text)), 3)
-    .filter((one, at, all) => one.N === undefined || all.findIndex((other) => Number(other.N) === Number(one.N)) === at);
+  const values = distinct(Array.from({ length: 3 }, () => like(c, table, name)));
   const listed = c.percent(50);
   const page = c.percent(60) ? { Limit: 1 + c.below(4) } : {};
   const made = later(c, (open, q) => {
@@ -277,10 +297,44 @@ function selectOfSeveral(c, table) {
   };
 }
 
+/** Conditions on the sort key whose alternatives share no key. */
+function disjointRanges(c, table) {
+  const values = distinct(Array.from({ length: 3 }, () => like(c, table, "s")));
+  const [one, other, filter] = [values[0], values.at(-1), condition(c, table, ATTRIBUTES, 1)];
+  const [above, below] = [c.oneOf([">", ">="]), c.oneOf(["<", "<="])];
+  return c.oneOf([
+    (p) => p.among(["s"], values),
+    (p) => values.map((value) => `${p.value(value)} = s`).join(" OR "),
+    (p) => `s ${above} ${p.value(one)} AND s ${below} ${p.value(other)}`,
+    (p) => `s > ${p.value(one)} OR s ${below} ${p.value(one)} AND (${filter(p)})`,
+    (p) => `s <> ${p.value(one)}`,
+  ]);
+}
+
+/** Whatever the planner makes of a WHERE, it finds the rows that a Scan with this filter finds. */
+function selectOfAlternatives(c) {
+  const table = c.oneOf(["Pairs", "Words"]);
+  const partitions = distinct(Array.from({ length: 3 }, () => like(c, table, "p")));
+  const ranges = partitions.map(() => disjointRanges(c, table));
+  const wanted = c.oneOf([
+    (p) => `(${ranges[0](p)}) AND ${p.among(["p"], partitions)}`,
+    (p) => partitions.map((value, at) => `p = ${p.value(value)} AND (${ranges[at](p)})`).join(" OR "),
+  ]);
+  const page = c.percent(60) ? { Limit: 1 + c.below(3) } : {};
+  const made = later(c, (name, q) => `SELECT * FROM "${name}" WHERE ${wanted(q)};`);
+  const p = new Placeholders();
+  const input = { FilterExpression: wanted(p), ...p.input };
+  return {
+    table, settle: (answers) => answers.flatMap(({ items, refused }) => refused ?? items.map((item) => JSON.stringify(item))).sort(),
+    left: (name) => [["ExecuteStatement", { ...made(name), ...page }, byToken]],
+    right: (TableName) => [["Scan", { TableName, ...input }]],
+  };
+}
+
 function operation(c, fills) {
   const table = c.oneOf(["Pairs", "Pairs", "Singles", "Words"]);
   if (fills) return single(c, table, insert);
-  return c.oneOf([single, single, single, single, single, single, select, select, select, select, selectOfSeveral, batch, transaction])(c, table);
+  return c.oneOf([single, single, single, single, single, single, select, select, select, select, selectOfSeveral, selectOfAlternatives, batch, transaction])(c, table);
 }
 
 // ---- answers -----------------------------------------------------------------------------------------------
@@ -290,11 +344,12 @@ const named = (code) => REFUSED[code] ?? (code.endsWith("Exception") ? code : `$
 
 /** What both say of an answer. */
 function answer(call, reply) {
-  if (reply.refused) return { refused: named(reply.refused), item: reply.said.Item, reasons: reply.said.CancellationReasons?.map(({ Code }) => Code) };
+  if (reply.refused) return { refused: named(reply.refused), item: reply.said.Item, reasons: reply.said.CancellationReasons?.map(({ Code }) => named(Code)) };
   if (call === "BatchExecuteStatement") return reply.Responses.map(({ Error, Item }) => (Error ? { refused: named(Error.Code) } : { items: Item ? [Item] : [], more: false }));
   return {
     items: reply.Items ?? (reply.Attributes ? [reply.Attributes] : []),
     more: (reply.NextToken ?? reply.LastEvaluatedKey) !== undefined,
+    scanned: reply.ScannedCount,
     last: reply.LastEvaluatedKey,
     units: reply.ConsumedCapacity?.CapacityUnits,
   };

@@ -31,8 +31,11 @@ export class Placeholders {
   missing(steps, is = true) {
     return `attribute_${is ? "not_" : ""}exists(${this.path(steps)})`;
   }
-  isNull(steps, is = true) {
-    return `${is ? "" : "NOT "}attribute_type(${this.path(steps)}, ${this.value({ S: "NULL" })})`;
+  not(condition) {
+    return `NOT (${condition})`;
+  }
+  hasType(steps, type, is = true) {
+    return `${is ? "" : "NOT "}attribute_type(${this.path(steps)}, ${this.value({ S: type })})`;
   }
   get input() {
     return {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ask, makeTable, refuses } from "../lib/check.js";
+import { ask, counted, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
 
 const N = (n) => ({ N: `${n}` });
@@ -91,18 +91,18 @@ describe("updates", () => {
     ["ADD a number to a string", { a: S("x") }, "ADD a :v", { ":v": N(1) }, TYPE],
     ["ADD strings to numbers", { a: NS(1) }, "ADD a :v", { ":v": SS("x") }, TYPE],
     ["DELETE strings from a list", { a: L() }, "DELETE a :v", { ":v": SS("x") }, TYPE],
-    ["ADD a list", {}, "ADD a :v", { ":v": L() }, "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: LIST"],
-    ["DELETE a number", {}, "DELETE a :v", { ":v": N(1) }, "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: DELETE, operand type: NUMBER"],
-    ["ADD a boolean", {}, "ADD a :v", { ":v": { BOOL: true } }, "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: BOOLEAN"],
+    ["ADD a list", {}, "ADD a :v", { ":v": L() }, counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: LIST")],
+    ["DELETE a number", {}, "DELETE a :v", { ":v": N(1) }, counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: DELETE, operand type: NUMBER")],
+    ["ADD a boolean", {}, "ADD a :v", { ":v": { BOOL: true } }, counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: BOOLEAN")],
     ["too large a sum", { a: N("9.9e125") }, "SET a = a + :v", { ":v": N("9.9e125") }, "Number overflow. Attempting to store a number with magnitude larger than supported range"],
-    ["a path twice", {}, "SET a = :v, a = :v", { ":v": N(1) }, "Invalid UpdateExpression: Two document paths overlap with each other; must remove or rewrite one of these paths; path one: [a], path two: [a]"],
+    ["a path twice", {}, "SET a = :v, a = :v", { ":v": N(1) }, counted("Invalid UpdateExpression: Two document paths overlap with each other; must remove or rewrite one of these paths; path one: [a], path two: [a]")],
     ["a path twice by alias", {}, "SET a = :v REMOVE #a", { ":v": N(1) }, /Two document paths overlap with each other/],
-    ["attribute_exists as a value", {}, "SET a = attribute_exists(b)", undefined, /^Invalid UpdateExpression: /],
-    ["a sum of three", { a: N(1) }, "SET a = a + :v + :v", { ":v": N(1) }, /^Invalid UpdateExpression: Syntax error; token: "\+"/],
-    ["a comma too many", {}, "SET a = :v,", { ":v": N(1) }, /^Invalid UpdateExpression: Syntax error; token: "<EOF>"/],
-    ["a list_append in a list_append", { a: L() }, "SET a = list_append(list_append(a, :v), :v)", { ":v": L() }, "Invalid UpdateExpression: The function is not allowed to be used this way in an expression; function: list_append"],
-    ["one operand", {}, "SET a = if_not_exists(a)", undefined, "Invalid UpdateExpression: Incorrect number of operands for operator or function; operator or function: if_not_exists, number of operands: 1"],
-    ["if_not_exists of a value", {}, "SET a = if_not_exists(:v, :v)", { ":v": N(1) }, "Invalid UpdateExpression: Operator or function requires a document path; operator or function: if_not_exists"],
+    ["attribute_exists as a value", {}, "SET a = attribute_exists(b)", undefined, counted(/^Invalid UpdateExpression: /)],
+    ["a sum of three", { a: N(1) }, "SET a = a + :v + :v", { ":v": N(1) }, counted(/^Invalid UpdateExpression: Syntax error; token: "\+"/)],
+    ["a comma too many", {}, "SET a = :v,", { ":v": N(1) }, counted(/^Invalid UpdateExpression: Syntax error; token: "<EOF>"/)],
+    ["a list_append in a list_append", { a: L() }, "SET a = list_append(list_append(a, :v), :v)", { ":v": L() }, counted("Invalid UpdateExpression: The function is not allowed to be used this way in an expression; function: list_append")],
+    ["one operand", {}, "SET a = if_not_exists(a)", undefined, counted("Invalid UpdateExpression: Incorrect number of operands for operator or function; operator or function: if_not_exists, number of operands: 1")],
+    ["if_not_exists of a value", {}, "SET a = if_not_exists(:v, :v)", { ":v": N(1) }, counted("Invalid UpdateExpression: Operator or function requires a document path; operator or function: if_not_exists")],
   ])
     it(`refuses ${what}`, async () => {
       const more = expression.includes("#a") ? { ExpressionAttributeNames: { "#a": "a" } } : {};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { P, useThings } from "../lib/suite.js";
 import { N, S } from "../lib/values.js";
 
@@ -38,7 +39,7 @@ describe("DeleteItem", () => {
     assert.equal(await db.get("d"), undefined);
   });
   for (const ReturnValues of ["ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"])
-    it(`cannot return ${ReturnValues}`, () => fails("a", { ReturnValues }, "ReturnValues can only be ALL_OLD or NONE"));
+    it(`cannot return ${ReturnValues}`, () => fails("a", { ReturnValues }, counted("ReturnValues can only be ALL_OLD or NONE")));
   it("wants the whole key and nothing else", () => fails("a", { Key: { p: S("a"), q: S("b") } }, "The provided key element does not match the schema"));
   it("refuses an empty key", () => fails("", {}, "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty string value. Key: p"));
   it("refuses a key that is too long", () => fails("x".repeat(2049), {}, `${P}Size of hashkey has exceeded the maximum size limit of2048 bytes`));

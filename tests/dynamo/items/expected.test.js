@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 import { after, before, describe, it } from "node:test";
-import { ask, makeTable, refuses } from "../lib/check.js";
+import { ask, counted, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
 
 const P = "One or more parameter values were invalid: ";
@@ -58,6 +58,6 @@ describe("Expected", () => {
     [is("BETWEEN", N(2), N(1)), "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound"],
     [is("EQ", { N: "x" }), "The parameter cannot be converted to a numeric value: x"],
   ])
-    it(`refuses ${JSON.stringify(condition)}`, () => refuses(client, "PutItem", input({ x: condition }), "ValidationException", sentence));
+    it(`refuses ${JSON.stringify(condition)}`, () => refuses(client, "PutItem", input({ x: condition }), "ValidationException", counted(sentence)));
   it("refuses an operator for nothing", () => refuses(client, "PutItem", { TableName: "Things", Item: ITEM, ConditionalOperator: "AND" }, "ValidationException", /^ConditionalOperator /));
 });

@@ -2,6 +2,7 @@
 // Expected, AttributeUpdates and what belongs to them: how requests were written before there were expressions.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { P, useThings } from "../lib/suite.js";
 import { B, BOOL, L, M, N, NS, NULL, S, SS } from "../lib/values.js";
 
@@ -104,7 +105,7 @@ describe("Expected", () => {
     ["a condition of the new kind beside it", { a: op("NULL") }, "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {Expected} Expression parameters: {ConditionExpression}", { ConditionExpression: "attribute_exists(a)" }],
     ["an update of the new kind beside it", { a: op("NULL") }, "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {Expected} Expression parameters: {UpdateExpression}", { UpdateExpression: "SET a = b" }],
   ])
-    it(`is refused for ${what}`, () => db.invalid("UpdateItem", db.things("all", { Expected, ...more }), sentence));
+    it(`is refused for ${what}`, () => db.invalid("UpdateItem", db.things("all", { Expected, ...more }), String(sentence).startsWith("ConditionalOperator") ? sentence : counted(sentence)));
 });
 
 describe("AttributeUpdates", () => {
@@ -157,7 +158,7 @@ describe("AttributeUpdates", () => {
     ["ADD of a boolean", { a: { Action: "ADD", Value: BOOL(true) } }, `${P}ADD action is not supported for the type BOOL`],
     ["ADD of a map", { a: { Action: "ADD", Value: M({}) } }, `${P}ADD action is not supported for the type M`],
     ["an action that is none", { a: { Action: "SWAP", Value: S("x") } }, /failed to satisfy constraint: Member must satisfy enum value set: \[/],
-    ["an empty set", { a: { Value: SS() } }, `${P}An string set  may not be empty`],
+    ["an empty set", { a: { Value: SS() } }, counted(`${P}An string set  may not be empty`)],
     ["a part of the key", { p: { Action: "DELETE" } }, `${P}Cannot update attribute p. This attribute is part of the key`],
   ])
     it(`refuses ${what}`, () => db.invalid("UpdateItem", db.things("x", { AttributeUpdates: updates }), sentence));

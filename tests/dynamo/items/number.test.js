@@ -2,6 +2,7 @@
 // Numbers: how they are written, compared and added, wherever they stand.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { useThings } from "../lib/suite.js";
 import { L, M, N, NS, S } from "../lib/values.js";
 
@@ -26,10 +27,10 @@ describe("a number", () => {
 
   for (const given of ["1e", "e1", ".", "-", "+", "--1", "1.2.3", "1,5", "0x1", "Infinity", "-Infinity", "nan", " 1", "1 ", "1_000", "１", "1e1.5", "1e+", "true", "null"])
     it(`"${given}" is none`, () =>
-      db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: N(given) } }, `The parameter cannot be converted to a numeric value: ${given}`));
+      db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: N(given) } }, counted(`The parameter cannot be converted to a numeric value: ${given}`)));
 
   for (const [what, value] of [["in a list", L(N("x"))], ["in a map", M({ a: N("x") })], ["in a set", NS("x")], ["deep down", L(M({ a: L(NS("x")) }))]])
-    it(`is one ${what} too`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: value } }, "The parameter cannot be converted to a numeric value: x"));
+    it(`is one ${what} too`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: value } }, counted("The parameter cannot be converted to a numeric value: x")));
 
   for (const [given, sentence] of [
     ["1e126", /^Number overflow/], ["-1e126", /^Number overflow/], ["10e125", /^Number overflow/], ["1e999999999999", /^Number overflow/],
@@ -39,7 +40,7 @@ describe("a number", () => {
     [`1${zeros(37)}1`, /^Attempting to store more than 38 significant digits in a Number$/],
     [`0.${"1".repeat(39)}`, /^Attempting to store more than 38 significant digits in a Number$/],
   ])
-    it(`${given.length > 30 ? `${given.slice(0, 12)}...` : given} is refused`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: N(given) } }, sentence));
+    it(`${given.length > 30 ? `${given.slice(0, 12)}...` : given} is refused`, () => db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: N(given) } }, counted(sentence)));
 
   for (const [a, sign, b, sum] of [
     ["0.1", "+", "0.2", "0.3"], ["1", "-", "1", "0"], ["-5", "+", "3", "-2"], ["1e20", "+", "1", "100000000000000000001"],
@@ -55,7 +56,7 @@ describe("a number", () => {
     });
 
   it("twice in a set is refused, however it is written", () =>
-    db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: NS("1000", "1e3") } }, "Input collection contains duplicates"));
+    db.invalid("PutItem", { TableName: "Things", Item: { p: S("n"), v: NS("1000", "1e3") } }, counted("One or more parameter values were invalid: Input collection contains duplicates.")));
   it("sorts by its value", async () => {
     await db.makeTable("Sorted", "N");
     const order = ["-1E125", "-10", "-9.5", "-1", "-0.1", "-1e-130", "0", "1e-130", "0.09", "0.1", "1", "1.5", "2", "10", "99", "100", "1e38", "1E125"];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ask, makeTable, refuses } from "../lib/check.js";
+import { ask, counted, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
 
 const P = "One or more parameter values were invalid: ";
@@ -63,7 +63,7 @@ describe("PutItem", () => {
 
   for (const [given, sentence] of [
     ["x", "The parameter cannot be converted to a numeric value: x"],
-    ["", "The parameter cannot be converted to a numeric value"],
+    ["", "The parameter cannot be converted to a numeric value: "],
     ["1 ", "The parameter cannot be converted to a numeric value: 1 "],
     ["NaN", "The parameter cannot be converted to a numeric value: NaN"],
     ["0x10", "The parameter cannot be converted to a numeric value: 0x10"],
@@ -71,23 +71,23 @@ describe("PutItem", () => {
     ["1e-131", "Number underflow. Attempting to store a number with magnitude smaller than supported range"],
     ["123456789012345678901234567890123456789", "Attempting to store more than 38 significant digits in a Number"],
   ])
-    it(`refuses the number "${given}"`, () => putFails({ p: { S: "n" }, v: { N: given } }, sentence));
+    it(`refuses the number "${given}"`, () => putFails({ p: { S: "n" }, v: { N: given } }, counted(sentence)));
 
   for (const [what, value, sentence] of [
     ["NULL that is false", { NULL: false }, `${P}Null attribute value types must have the value of true`],
     ["an empty string set", { SS: [] }, `${P}An string set  may not be empty`],
     ["an empty number set", { NS: [] }, `${P}An number set  may not be empty`],
     ["an empty binary set", { BS: [] }, `${P}Binary sets should not be empty`],
-    ["a string twice", { SS: ["a", "a"] }, `${P}Input collection [a, a] contains duplicates.`],
-    ["a number twice, in two spellings", { NS: ["1", "1.0"] }, "Input collection contains duplicates"],
+    ["a string twice", { SS: ["a", "a"] }, `${P}Input collection ["a", "a"] contains duplicates.`],
+    ["a number twice, in two spellings", { NS: ["1", "1.0"] }, `${P}Input collection contains duplicates.`],
     ["a set inside a map that is empty", { M: { a: { SS: [] } } }, `${P}An string set  may not be empty`],
   ])
-    it(`refuses ${what}`, () => putFails({ p: { S: "a" }, v: value }, sentence));
+    it(`refuses ${what}`, () => putFails({ p: { S: "a" }, v: value }, counted(sentence)));
 
   it("refuses what is nested too deeply", () => {
     let value = { S: "x" };
     for (let i = 0; i < 32; i++) value = { L: [value] };
-    return putFails({ p: { S: "a" }, v: value }, "Nesting Levels have exceeded supported limits");
+    return putFails({ p: { S: "a" }, v: value }, "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit");
   });
 
   it("takes 32 levels", async () => {
@@ -132,7 +132,7 @@ describe("PutItem", () => {
     assert.deepEqual(await put({ p: { S: "fresh" } }, { ReturnValues: "ALL_OLD" }), {}));
   for (const returns of ["ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"])
     it(`cannot return ${returns}`, () =>
-      putFails({ p: { S: "a" } }, "ReturnValues can only be ALL_OLD or NONE", { ReturnValues: returns }));
+      putFails({ p: { S: "a" } }, counted("ReturnValues can only be ALL_OLD or NONE"), { ReturnValues: returns }));
 
   it("keeps to a condition", async () => {
     await put({ p: { S: "once" } });
@@ -155,7 +155,7 @@ describe("PutItem", () => {
     refuses(client, "PutItem", { TableName: "None", Item: { p: { S: "a" } } }, "ResourceNotFoundException", "Requested resource not found"));
   it("refuses expressions and old parameters together", () =>
     putFails({ p: { S: "a" } },
-      "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {Expected} Expression parameters: {ConditionExpression}",
+      counted("Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {Expected} Expression parameters: {ConditionExpression}"),
       { ConditionExpression: "attribute_not_exists(p)", Expected: { p: { Exists: false } } }));
   it("lists what is wrong with words", () =>
     putFails({ p: { S: "a" } },

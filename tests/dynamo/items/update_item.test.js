@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ask, makeTable, refuses } from "../lib/check.js";
+import { ask, counted, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
 
 const P = "One or more parameter values were invalid: ";
@@ -64,19 +64,19 @@ describe("UpdateItem", () => {
     ["below the key", "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed: Key: p", "SET p.x = :a", { ":a": { S: "x" } }],
     ["a path that leads nowhere", "The document path provided in the update expression is invalid for update", "SET x.y = :a", { ":a": { S: "x" } }],
     ["from an attribute that is not there", "The provided expression refers to an attribute that does not exist in the item", "SET a = zz", undefined],
-    ["a constant that cannot be added", "Invalid UpdateExpression: Incorrect operand type for operator or function; operator or function: +, operand type: S", "SET a = n + :a", { ":a": { S: "x" } }],
+    ["a constant that cannot be added", counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator or function: +, operand type: S"), "SET a = n + :a", { ":a": { S: "x" } }],
     ["an attribute that cannot be added to", "An operand in the update expression has an incorrect data type", "SET a = p + :a", { ":a": { N: "1" } }],
-    ["an overlap", "Invalid UpdateExpression: Two document paths overlap with each other; must remove or rewrite one of these paths; path one: [a], path two: [a, b]", "SET a = :a, a.b = :a", { ":a": { S: "x" } }],
-    ["a conflict", "Invalid UpdateExpression: Two document paths conflict with each other; must remove or rewrite one of these paths; path one: [a, b], path two: [a, [1]]", "SET a.b = :a, a[1] = :a", { ":a": { S: "x" } }],
-    ["twice the same section", "Invalid UpdateExpression: The \"SET\" section can only be used once in an update expression;", "SET a = :a SET b = :a", { ":a": { S: "x" } }],
-    ["a reserved word", "Invalid UpdateExpression: Attribute name is a reserved keyword; reserved keyword: size", "SET size = :a", { ":a": { S: "x" } }],
-    ["an unknown value", "Invalid UpdateExpression: An expression attribute value used in expression is not defined; attribute value: :b", "SET a = :b", { ":a": { S: "x" } }],
-    ["an unknown name", "Invalid UpdateExpression: An expression attribute name used in the document path is not defined; attribute name: #a", "SET #a = :a", { ":a": { S: "x" } }],
-    ["a string added", "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING", "ADD a :a", { ":a": { S: "x" } }],
-    ["an unused value", "Value provided in ExpressionAttributeValues unused in expressions: keys: {:b}", "SET a = :a", { ":a": { S: "x" }, ":b": { S: "x" } }],
-    ["nothing at all", "Invalid UpdateExpression: The expression can not be empty;", "", undefined],
-    ["an unknown function", "Invalid UpdateExpression: Invalid function name; function: moon", "SET a = moon(:a)", { ":a": { S: "x" } }],
-    ["an unknown section", "Invalid UpdateExpression: Syntax error; token: \"INVALID\", near: \"INVALID SYNTAX\"", "INVALID SYNTAX", undefined],
+    ["an overlap", counted("Invalid UpdateExpression: Two document paths overlap with each other; must remove or rewrite one of these paths; path one: [a], path two: [a, b]"), "SET a = :a, a.b = :a", { ":a": { S: "x" } }],
+    ["a conflict", counted("Invalid UpdateExpression: Two document paths conflict with each other; must remove or rewrite one of these paths; path one: [a, b], path two: [a, [1]]"), "SET a.b = :a, a[1] = :a", { ":a": { S: "x" } }],
+    ["twice the same section", counted("Invalid UpdateExpression: The \"SET\" section can only be used once in an update expression;"), "SET a = :a SET b = :a", { ":a": { S: "x" } }],
+    ["a reserved word", counted("Invalid UpdateExpression: Attribute name is a reserved keyword; reserved keyword: size"), "SET size = :a", { ":a": { S: "x" } }],
+    ["an unknown value", counted("Invalid UpdateExpression: An expression attribute value used in expression is not defined; attribute value: :b"), "SET a = :b", { ":a": { S: "x" } }],
+    ["an unknown name", counted("Invalid UpdateExpression: An expression attribute name used in the document path is not defined; attribute name: #a"), "SET #a = :a", { ":a": { S: "x" } }],
+    ["a string added", counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING"), "ADD a :a", { ":a": { S: "x" } }],
+    ["an unused value", counted("Value provided in ExpressionAttributeValues unused in expressions: keys: {:b}"), "SET a = :a", { ":a": { S: "x" }, ":b": { S: "x" } }],
+    ["nothing at all", counted("Invalid UpdateExpression: The expression can not be empty;"), "", undefined],
+    ["an unknown function", counted("Invalid UpdateExpression: Invalid function name; function: moon"), "SET a = moon(:a)", { ":a": { S: "x" } }],
+    ["an unknown section", counted("Invalid UpdateExpression: Syntax error; token: \"INVALID\", near: \"INVALID SYNTAX\""), "INVALID SYNTAX", undefined],
   ])
     it(`refuses ${what}`, async () => {
       await put({ p: { S: "bad" }, n: { N: "1" } });
@@ -103,6 +103,6 @@ describe("UpdateItem", () => {
       refuses(client, "UpdateItem", old({ v: { Action: "ADD", Value: { N: "1" } } }), "ValidationException", "Type mismatch for attribute to update"));
     it("refuses an expression beside it", () =>
       refuses(client, "UpdateItem", old({}, { UpdateExpression: "SET a = b" }), "ValidationException",
-        "Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {AttributeUpdates} Expression parameters: {UpdateExpression}"));
+        counted("Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {AttributeUpdates} Expression parameters: {UpdateExpression}")));
   });
 });

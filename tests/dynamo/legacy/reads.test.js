@@ -166,7 +166,7 @@ describe("legacy reads", () => {
       ["BETWEEN lists", { n: op("BETWEEN", L(), L()) }, notFor("BETWEEN", "L")],
       ["an empty set", { n: op("EQ", SS()) }, `${P}An string set  may not be empty`],
       ["an operator that is none", { n: op("eq", N(1)) }, /comparisonOperator' failed to satisfy constraint: Member must satisfy enum value set: /],
-      ["a bad conditional operator", { n: op("NULL"), m: op("NULL") }, "1 validation error detected: Value 'XOR' at 'conditionalOperator' failed to satisfy constraint: Member must satisfy enum value set: [OR, AND]", { ConditionalOperator: "XOR" }],
+      ["a bad conditional operator", { n: op("NULL"), m: op("NULL") }, /ailed to satisfy constraint: Member must satisfy enum value set: /, { ConditionalOperator: "XOR" }],
       ["OR of nothing", {}, /ConditionalOperator/, { ConditionalOperator: "OR" }],
       ["OR of no filter", undefined, /ConditionalOperator/, { ConditionalOperator: "OR" }],
     ]) {

@@ -24,6 +24,16 @@ export async function refuses(client, call, input, name, sentence) {
   return error;
 }
 
+/**
+ * A sentence as PutItem, UpdateItem and DeleteItem say it of a mistake in a value or an expression.
+ * @param {string | RegExp} sentence
+ * @returns {string | RegExp}
+ */
+export function counted(sentence) {
+  const prefix = "1 validation error detected: ";
+  return typeof sentence === "string" ? prefix + sentence : new RegExp(sentence.source.replace(/(^|\|)\^/g, `$1^${prefix}`));
+}
+
 /** A request with a body of one's own: what no SDK would send. */
 export async function post(endpoint, target, body, headers = {}) {
   const response = await fetch(endpoint, {

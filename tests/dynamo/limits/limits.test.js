@@ -8,7 +8,7 @@ import { B, L, M, N, NS, S, SS, nested } from "../lib/values.js";
 const MAX = 409600;
 const TOO_LARGE = "Item size has exceeded the maximum allowed size";
 const TOO_LARGE_UPDATE = "Item size to update has exceeded the maximum allowed size";
-const TOO_DEEP = "Nesting Levels have exceeded supported limits";
+const TOO_DEEP = "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit";
 const text = (bytes) => S("x".repeat(bytes));
 const bytes = (count) => B(new Uint8Array(count));
 
@@ -126,7 +126,7 @@ describe("nesting", () => {
     it(`${what} of 33 levels are not for BatchWriteItem`, () => db.invalid("BatchWriteItem", { RequestItems: { Things: [{ PutRequest: { Item: { p: S(what), v: make(33) } } }] } }, TOO_DEEP));
     it(`${what} of 33 levels are no value of an expression`, () =>
       db.invalid("UpdateItem", { TableName: "Things", Key: { p: S("u") }, UpdateExpression: "SET v = :v", ExpressionAttributeValues: { ":v": make(33) } },
-        `ExpressionAttributeValues contains invalid value: ${TOO_DEEP} for key :v`));
+        TOO_DEEP));
   }
   it("is counted from where an update puts it", async () => {
     await db.ask("PutItem", { TableName: "Things", Item: { p: S("grow"), m: M({}) } });
@@ -159,7 +159,7 @@ describe("names", () => {
     it(`that are ${what} have no placeholder`, async () => {
       const Key = { p: S(`new ${what}`) };
       await db.invalid("UpdateItem", { TableName: "Things", Key, UpdateExpression: "SET #a = :v", ExpressionAttributeNames: { "#a": name }, ExpressionAttributeValues: { ":v": N(1) } },
-        /^ExpressionAttributeNames contains invalid value: (Empty attribute name|Attribute name is too large) for key #a$|^1 validation error detected: .*less than or equal to 65535$/);
+        /^1 validation error detected: ExpressionAttributeNames contains invalid value: (Empty attribute name|Attribute name is too large) for key #a$|^1 validation error detected: .*less than or equal to 65535$/);
       assert.deepEqual(await db.ask("GetItem", { TableName: "Things", Key }), {});
     });
   }
@@ -188,9 +188,9 @@ describe("requests", () => {
     db.invalid("BatchGetItem", { RequestItems: { Things: { Keys: ids(100) }, Pairs: { Keys: [{ p: S("a"), s: N(1) }] } } }, "Too many items requested for the BatchGetItem call"));
   it("get something", () => db.invalid("BatchGetItem", { RequestItems: { Things: { Keys: [] } } }, /greater than or equal to 1/));
   it("transact 100 gets", async () => assert.equal((await db.ask("TransactGetItems", { TransactItems: ids(100).map((Key) => ({ Get: { TableName: "Things", Key } })) })).Responses.length, 100));
-  it("transact no 101 gets", () => db.invalid("TransactGetItems", { TransactItems: ids(101).map((Key) => ({ Get: { TableName: "Things", Key } })) }, CONSTRAINT("transactItems", "less", 100)));
+  it("transact no 101 gets", () => db.invalid("TransactGetItems", { TransactItems: ids(101).map((Key) => ({ Get: { TableName: "Things", Key } })) }, CONSTRAINT("TransactItems", "less", 100)));
   it("transact 100 writes", () => db.ask("TransactWriteItems", { TransactItems: ids(100).map((Item) => ({ Put: { TableName: "Things", Item } })) }));
-  it("transact no 101 writes", () => db.invalid("TransactWriteItems", { TransactItems: ids(101).map((Item) => ({ Put: { TableName: "Things", Item } })) }, CONSTRAINT("transactItems", "less", 100)));
+  it("transact no 101 writes", () => db.invalid("TransactWriteItems", { TransactItems: ids(101).map((Item) => ({ Put: { TableName: "Things", Item } })) }, CONSTRAINT("TransactItems", "less", 100)));
   const large = (count, size) => ids(count, 1000).map((Key) => ({ Put: { TableName: "Things", Item: { ...Key, v: text(size) } } }));
   it("transact some 4 MB of writes", () => db.ask("TransactWriteItems", { TransactItems: large(10, 400000) }));
   it("transact no more than 4 MB of writes", () => db.invalid("TransactWriteItems", { TransactItems: large(11, 400000) }, /Transaction payload size cannot exceed 4MB/));

@@ -2,6 +2,7 @@
 // A number is its value, wherever it stands: in keys, sets, conditions, sums, indexes, streams and statements.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { attribute, index, useServer } from "../lib/suite.js";
 import { L, M, N, NS, S } from "../lib/values.js";
 
@@ -149,5 +150,5 @@ describe("sums", () => {
         await db.invalid(call, input, sentence);
       });
   }
-  it("are refused for a number too small that they are given", () => db.invalid("UpdateItem", WAYS[0][1]("1e-131")[1], `ExpressionAttributeValues contains invalid value: ${UNDERFLOW} for key :v`));
+  it("are refused for a number too small that they are given", () => db.invalid("UpdateItem", WAYS[0][1]("1e-131")[1], counted(UNDERFLOW)));
 });

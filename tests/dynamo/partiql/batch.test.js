@@ -29,13 +29,10 @@ describe("BatchExecuteStatement", () => {
       { TableName: "Things", Item: { p: S("b"), v: N(1) } }, { TableName: "Pairs", Item: { s: N(2) } }, { TableName: "Things", Item: { p: S("a"), v: N(1) } },
     ]));
   it("has no item where nothing is", async () => assert.deepEqual(await responses([read("none")]), [{ TableName: "Things" }]));
-  it("has no item where a condition does not hold", async () => assert.deepEqual(await responses([`${read("a")} AND v = 2`]), [{ TableName: "Things" }]));
-  it("has the item where a condition holds", async () => assert.deepEqual((await responses([`${read("a")} AND v = 1`]))[0].Item, { p: S("a"), v: N(1) }));
   it("takes values for each", async () =>
     assert.deepEqual((await responses([{ Statement: "SELECT v FROM Things WHERE p = ?", Parameters: [S("a")] }, { Statement: "SELECT v FROM Things WHERE p = ?", Parameters: [S("x")] }])), [
       { TableName: "Things", Item: { v: N(1) } }, { TableName: "Things" },
     ]));
-  it("reads one item twice", async () => assert.equal((await responses([read("a"), read("a")])).filter((one) => one.Item).length, 2));
   it("reads strongly", async () => assert.deepEqual((await responses([{ Statement: read("a"), ConsistentRead: true }]))[0].Item, { p: S("a"), v: N(1) }));
 
   it("writes", async () => {
@@ -64,8 +61,8 @@ describe("BatchExecuteStatement", () => {
       ["that is no statement", "DROP TABLE Things", "ValidationError", /^Statement wasn't well formed, can't be processed: /],
       ["without its key", "DELETE FROM Things WHERE v = 1", "ValidationError", "Where clause does not contain a mandatory equality on all key attributes"],
       ["that writes its key", "UPDATE Things SET p = 'x' WHERE p = 'a'", "ValidationError", /^One or more parameter values were invalid: Cannot update attribute p/],
-      ["with a key of another type", "DELETE FROM Things WHERE p = 1", "ValidationError", "The provided key element does not match the schema"],
-      ["with a key that is missing", "INSERT INTO Things VALUE {'v': 1}", "ValidationError", "One or more parameter values were invalid: Missing the key p in the item"],
+      ["with a key of another type", "DELETE FROM Things WHERE p = 1", "ValidationError", "Key attribute's data type should match its data type in table's schema: Key p"],
+      ["with a key that is missing", "INSERT INTO Things VALUE {'v': 1}", "ValidationError", "Key attribute should be present in the item: Key p"],
       ["that counts with nothing", "UPDATE Things SET v = none + 1 WHERE p = 'a'", "ValidationError", "The provided expression refers to an attribute that does not exist in the item"],
       ["with values too few", "DELETE FROM Things WHERE p = ?", "ValidationError", "Number of parameters in request and statement don't match."],
       ["that returns what it cannot", "DELETE FROM Things WHERE p = 'a' RETURNING ALL NEW *", "ValidationError", /^Invalid returning clause: RETURNING ALL NEW \*\./],
@@ -81,6 +78,8 @@ describe("BatchExecuteStatement", () => {
     for (const [what, statement] of [
       ["that reads without a key", "SELECT * FROM Things"],
       ["that reads half a key", "SELECT * FROM Pairs WHERE p = 'a'"],
+      ["that reads under a further condition", "SELECT * FROM Things WHERE p = 'b' AND v = 1"],
+      ["that reads an index", "SELECT * FROM Pairs.ByG WHERE g = 'x'"],
       ["that reads a range", "SELECT * FROM Pairs WHERE p = 'a' AND s > 0"],
       ["that reads a list of keys", "SELECT * FROM Things WHERE p IN ['a', 'b']"],
     ])
@@ -95,7 +94,6 @@ describe("BatchExecuteStatement", () => {
       assert.deepEqual(one.Error, { Code: "ValidationError", Message: "Attribute v in ORDER BY clause must be part of the primary key" });
       assert.ok(other.Item);
     });
-    it("that reads an index", async () => assert.equal((await responses(["SELECT * FROM Pairs.ByG WHERE g = 'x'"]))[0].Error.Code, "ValidationError"));
     it("with the item that a condition met, when asked", async () => {
       const [{ Error }] = await responses([{ Statement: "UPDATE Things SET v = 2 WHERE p = 'a' AND v = 7", ReturnValuesOnConditionCheckFailure: "ALL_OLD" }]);
       assert.deepEqual(Error.Item, { p: S("a"), v: N(1) });
@@ -104,8 +102,9 @@ describe("BatchExecuteStatement", () => {
 
   describe("is refused:", () => {
     for (const [what, input, sentence] of [
-      ["reads and writes together", statements([read("a"), "DELETE FROM Things WHERE p = 'b'"]), undefined],
-      ["reads and writes together, of a missing table too", statements(["SELECT * FROM Absent WHERE p = 'a'", "DELETE FROM Things WHERE p = 'b'"]), undefined],
+      ["reads and writes together", statements([read("a"), "DELETE FROM Things WHERE p = 'b'"]), "Read and write requests together in the same batch is not supported."],
+      ["one item read twice", statements([read("a"), read("a")]), "Provided list of item keys contains duplicates"],
+      ["one item written twice", statements(["INSERT INTO Pairs VALUE {'p': 'z', 's': 1, 'v': 2}", "DELETE FROM Pairs WHERE s = 1.0 AND p = 'z'"]), "Provided list of item keys contains duplicates"],
       ["no statements", statements([]), /at 'statements' failed to satisfy constraint: Member must have length greater than or equal to 1$/],
       ["26 statements", statements(Array.from({ length: 26 }, () => read("a"))), /at 'statements' failed to satisfy constraint: Member must have length less than or equal to 25$/],
       ["an empty statement", statements([""]), /at 'statements\.1\.member\.statement' failed to satisfy constraint: Member must have length greater than or equal to 1$/],
@@ -118,7 +117,20 @@ describe("BatchExecuteStatement", () => {
     });
   });
 
-  it("takes 25 statements", async () => assert.equal((await responses(Array.from({ length: 25 }, () => read("a")))).length, 25));
+  it("takes a statement that cannot be planned for neither a read nor a duplicate", async () =>
+    assert.deepEqual((await responses([`${read("b")} AND v = 1`, "DELETE FROM Things WHERE p = 'b'"])).map(({ Error }) => Error?.Code), ["ValidationError", undefined]));
+  for (const [statement, named] of [
+    ["DELETE FROM Things WHERE p = 'a' AND v = 7", true], ["INSERT INTO Things VALUE {'p': 'a'}", true], ["UPDATE Things SET p = 'x' WHERE p = 'a'", true],
+    ["UPDATE Things SET x.y = 1 WHERE p = 'a'", true], ["DELETE FROM Things WHERE", false], ["DELETE FROM Things WHERE p = 1", false], ["DELETE FROM Absent WHERE p = 1", false],
+  ])
+    it(`names ${named ? "the" : "no"} table beside the error of ${statement}`, async () =>
+      assert.deepEqual(Object.keys((await responses([statement]))[0]).sort(), named ? ["Error", "TableName"] : ["Error"]));
+  it("counts a failed write, unless all have failed", async () => {
+    const consumed = async (...more) => (await run(["DELETE FROM Things WHERE p = 'a' AND v = 7", ...more], { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity;
+    assert.deepEqual(await consumed("DELETE FROM Things WHERE p = 'b'"), [{ TableName: "Things", CapacityUnits: 2 }]);
+    assert.equal(await consumed(), undefined);
+  });
+  it("takes 25 statements", async () => assert.equal((await responses(Array.from({ length: 25 }, (_, i) => read(i)))).length, 25));
   it("counts what was read, by table", async () =>
     assert.deepEqual((await run([read("a"), read("none"), "SELECT * FROM Pairs WHERE p='a' AND s=1"], { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity,
       [{ TableName: "Things", CapacityUnits: 1 }, { TableName: "Pairs", CapacityUnits: 0.5 }]));

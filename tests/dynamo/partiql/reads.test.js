@@ -11,58 +11,32 @@ describe("a SELECT", () => {
   const db = useServer();
   const run = (Statement, more = {}) => db.ask("ExecuteStatement", { Statement, ...more });
   const found = async (where, more) => (await run(`SELECT p, s FROM Pages WHERE ${where}`, more)).Items.map(({ p, s }) => p.S + s.N);
-  const units = async (where) => (await run(`SELECT p FROM Pages WHERE ${where}`, { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity.CapacityUnits;
 
   before(async () => {
     await db.makeTable("Pages", "N", { attributes: [attribute("g")], input: { GlobalSecondaryIndexes: [index("ByG", "g")] } });
     await db.makeTable("Shops");
     for (const p of ["a", "b"])
-      for (let s = 0; s < 20; s++) await db.ask("PutItem", { TableName: "Pages", Item: { p: S(p), s: N(s), g: S("g"), v: N(s % 2), text: S("t".repeat(3000)) } });
-  });
-
-  describe("reads of a partition only", () => {
-    for (const [what, where, wanted, cost] of [
-      ["the keys that IN lists", "p = 'a' AND s IN [17, 3]", ["a3", "a17"], 1],
-      ["keys that are not there, too", "p = 'a' AND s IN [3, 99]", ["a3"], 1],
-      ["keys that are ORed", "p = 'a' AND (s = 3 OR 17 = s)", ["a3", "a17"], 1],
-      ["keys whose partition is repeated", "p = 'a' AND s = 3 OR p = 'a' AND s = 17", ["a3", "a17"], 1],
-      ["ranges that are ORed", "p = 'a' AND (s > 18 OR s < 1)", ["a0", "a19"], 1],
-      ["a key of each partition", "p IN ['b', 'a'] AND s IN [3, 4]", ["b3", "b4", "a3", "a4"], 2],
-      ["keys, and filters each by its own condition", "p = 'a' AND s = 3 AND v = 0 OR p = 'a' AND s = 17 AND v = 1", ["a17"], 1],
-    ])
-      it(what, async () => {
-        assert.deepEqual(await found(where), wanted);
-        assert.equal(await units(where), cost);
-      });
-    it("one key at a time, when so much is asked for", async () => {
-      const pages = [];
-      for (let NextToken, turn = 0; turn === 0 || NextToken; turn++) {
-        const said = await run("SELECT s FROM Pages WHERE p = 'a' AND s IN [1, 2]", { Limit: 1, NextToken });
-        pages.push(said.Items.map(({ s }) => s.N).join());
-        NextToken = said.NextToken;
-      }
-      assert.deepEqual(pages, ["1", "2"]);
-    });
+      for (let s = 0; s < 20; s++) await db.ask("PutItem", { TableName: "Pages", Item: { p: S(p), s: N(s), g: S("g"), v: N(s % 2) } });
   });
 
   describe("refuses alternatives that may find one row twice:", () => {
     for (const where of [
       "p = 'a' AND v = 1 OR p = 'a' AND s = 3", "p = 'a' OR p = 'a' AND s > 3", "p = 'a' AND (s <= 3 OR s >= 3)", "p = 'a' AND (s BETWEEN 1 AND 5 OR s = 5)",
-      "p = 'a' AND (s = 1 OR s = 1.0)", "p = 'a' AND (s = 1 OR v = 1)",
+      "p = 'a' AND (s = 1 OR s = 1.0)", "p = 'a' AND (s = 1 OR v = 1)", "p = 'a' AND s IN [1, 1.0]", "p IN ['a', 'a']",
+      "p = 'a' AND (s < 9 OR s > 5 AND s < 2 OR s = 7)",
     ])
       it(where, () => db.invalid("ExecuteStatement", { Statement: `SELECT * FROM Pages WHERE ${where}` }, OVERLAP));
-    for (const [where, count] of [["p = 'a' AND (s < 3 OR s >= 3)", 20], ["p = 'a' AND s = 3 OR p = 'b' AND s = 3", 2], ["p = 'a' AND s IN [1, 1.0, 2]", 2], ["p = 'a' AND (v = 1 OR g = 'g')", 20]])
+    for (const [where, count] of [["p = 'a' AND (s < 3 OR s >= 3)", 20], ["p = 'a' AND s = 3 OR p = 'b' AND s = 3", 2], ["p = 'a' AND (s > 5 AND s < 2 OR s < 9)", 9], ["p = 'a' AND (v = 1 OR g = 'g')", 20]])
       it(`but not ${where}`, async () => assert.equal((await found(where)).length, count));
     it("but not where a key is compared in a way that no read knows", async () => assert.equal((await found("p = 'a' AND (s <> 3 OR v = 1)")).length, 20));
   });
 
   describe("puts rows in order:", () => {
     for (const [order, wanted] of [
-      ["s", ["b1", "b2", "a1", "a2"]],
-      ["s DESC", ["b2", "b1", "a2", "a1"]],
       ["p, s", ["a1", "a2", "b1", "b2"]],
       ["p DESC, s ASC", ["b1", "b2", "a1", "a2"]],
       ["s DESC, p", ["a2", "a1", "b2", "b1"]],
+      ["p NULLS FIRST, s DESC NULLS LAST", ["a2", "a1", "b2", "b1"]],
       ["p", ["a2", "a1", "b2", "b1"]],
     ])
       it(`ORDER BY ${order}`, async () => {

@@ -35,17 +35,27 @@ describe("a statement", () => {
 
   describe("asks whether", () => {
     for (const [name, ...types] of [
-      ["yes", "BOOL", "BOOLEAN"], ["none", "NULL"], ["b", "BLOB"], ["t", "STRING"], ["n", "numeric"], ["l", "LIST"], ["m", "STRUCT", "tuple"], ["nothing", "MISSING"],
+      ["yes", "BOOL", "BOOLEAN"], ["none", "NULL"], ["b", "BLOB"], ["t", "STRING"], ["n", "numeric"], ["l", "LIST"], ["m", "STRUCT", "tuple"], ["absent", "MISSING"],
     ])
       for (const type of types) {
         it(`${name} is ${type}`, async () => assert.ok((await holds(`${name} IS ${type}`)) && !(await holds(`${name} IS NOT ${type}`))));
-        if (name !== "nothing") it(`what is missing is ${type}`, async () => assert.ok(!(await holds(`nothing IS ${type}`)) && (await holds(`nothing IS NOT ${type}`))));
+        if (name !== "absent") it(`what is missing is ${type}`, async () => assert.ok(!(await holds(`absent IS ${type}`)) && (await holds(`absent IS NOT ${type}`))));
       }
     it("a set is none of them", async () => assert.ok(!(await holds("ss IS LIST OR ss IS STRING"))));
-    it("no other type", () => db.invalid("ExecuteStatement", { Statement: "SELECT * FROM Things WHERE n IS INTEGER" }, MALFORMED));
     it("an attribute exists", async () => assert.ok((await holds("attribute_exists(m.k) AND attribute_not_exists(m.x)")) && !(await holds("attribute_not_exists(t)"))));
     it("no value exists", () =>
       db.invalid("ExecuteStatement", { Statement: "SELECT * FROM Things WHERE attribute_exists('t')" }, "Operator or function requires a document path; operator or function: attribute_exists"));
+  });
+
+  describe("may say", () => {
+    for (const condition of [
+      "@n = .25", "n > - 1", "n > -(1)", "n = - -.25", "n > -0 AND n > +0.0", "m.k IN (2)", "l <> (1, 2)", "(m).k = 2", "BEGINS_WITH(t, 'x') AND Size(l) = 1", "1 IS NUMERIC",
+      "begins_with(t, 'x') = true", "false = contains(t, 'y')", "(n > 1) <> true", "n IS NUMERIC(5)", "$a_1 IS MISSING", "NOT t > 5",
+      ["name", "type", "status", "data", "year", "month", "hour", "item"].map((name) => `${name} IS MISSING`).join(" AND "),
+    ])
+      it(condition, async () => assert.ok((await holds(condition)) && !(await holds(`NOT (${condition})`))));
+    it("4,000 parentheses", async () => assert.ok(await holds(`${"(".repeat(4000)}t = 'x'${")".repeat(4000)}`)));
+    it("? in a literal of one level", async () => assert.equal((await run("SELECT p FROM Things WHERE p = 'a' AND l = [?]", [N(1)])).length, 1));
   });
 
   it("has steps in brackets too", async () => {

@@ -67,7 +67,8 @@ describe("ExecuteTransaction", () => {
     it("nothing else under a token that was used", async () => {
       const ClientRequestToken = "used";
       await run(["UPDATE Things SET v = v + 1 WHERE p = 'a'"], { ClientRequestToken });
-      await db.refuses("ExecuteTransaction", input(["UPDATE Things SET v = v + 2 WHERE p = 'a'"], { ClientRequestToken }), "IdempotentParameterMismatchException");
+      await db.refuses("ExecuteTransaction", input(["UPDATE Things SET v = v + 2 WHERE p = 'a'"], { ClientRequestToken }), "IdempotentParameterMismatchException",
+        "Specified idempotent token was used with different request parameters within the idempotency window");
     });
   });
 
@@ -76,8 +77,14 @@ describe("ExecuteTransaction", () => {
       ["when an item is not there", ["UPDATE Things SET v = 9 WHERE p = 'a'", "UPDATE Things SET v = 1 WHERE p = 'none'"], NONE, FAILED],
       ["when a condition fails", ["UPDATE Things SET v = 9 WHERE p = 'a' AND v = 2", "DELETE FROM Things WHERE p = 'b'"], FAILED, NONE],
       ["when two conditions fail", ["UPDATE Things SET v = 9 WHERE p = 'a' AND v = 2", "DELETE FROM Things WHERE p = 'b' AND v = 2"], FAILED, FAILED],
-      ["when what must be is not", ["EXISTS (SELECT * FROM Things WHERE p = 'none')", "UPDATE Things SET v = 9 WHERE p = 'b'"], FAILED, NONE],
+      ["when what must be is not", ["EXISTS (SELECT * FROM Things WHERE p = 'none' AND v IS MISSING)", "UPDATE Things SET v = 9 WHERE p = 'b'"], FAILED, NONE],
       ["when what must be is otherwise", ["EXISTS (SELECT * FROM Things WHERE p = 'a' AND v = 5)", "UPDATE Things SET v = 9 WHERE p = 'b'"], FAILED, NONE],
+      ["when an item is there already", ["UPDATE Things SET v = 9 WHERE p = 'a'", "INSERT INTO Things VALUE {'p': 'b'}"], NONE, { Code: "DuplicateItem", Message: "Duplicate primary key exists in table" }],
+      ["when a table is missing", ["DELETE FROM Things WHERE p = 'b'", "DELETE FROM Absent WHERE p = 'a'"], NONE, { Code: "ResourceNotFound", Message: "Requested resource not found" }],
+      ...["SELECT * FROM Pairs", "DELETE FROM Pairs", "UPDATE Pairs SET v = 1"].map((head) =>
+        [`when ${head} lacks the sort key`, [`${head} WHERE p = 'a'`], { Code: "ValidationError", Message: "The provided key element does not match the schema" }]),
+      ["when an item lacks its key", ["INSERT INTO Things VALUE {'v': 1}"], { Code: "ValidationError", Message: "One or more parameter values were invalid: Missing the key p in the item" }],
+      ["and shows no item for EXISTS", [{ Statement: "EXISTS (SELECT * FROM Things WHERE p = 'a' AND v = 5)", ReturnValuesOnConditionCheckFailure: "ALL_OLD" }], FAILED],
       ["when a path leads nowhere", ["UPDATE Things SET x.y = 9 WHERE p = 'a'", "DELETE FROM Things WHERE p = 'b'"],
         { Code: "ValidationError", Message: "The document path provided in the update expression is invalid for update" }, NONE],
       ["when a string is counted with", ["DELETE FROM Things WHERE p = 'b'", "UPDATE Things SET v = p + 1 WHERE p = 'a'"],
@@ -88,10 +95,6 @@ describe("ExecuteTransaction", () => {
         await cancelled(list, ...reasons);
         assert.deepEqual(await values(), { a: 1, b: 1 });
       });
-    it("when an item is there already", async () => {
-      await db.refuses("ExecuteTransaction", input(["UPDATE Things SET v = 9 WHERE p = 'a'", "INSERT INTO Things VALUE {'p': 'b'}"]), "TransactionCanceledException", /\[None, \w+\]$/);
-      assert.deepEqual(await values(), { a: 1, b: 1 });
-    });
     it("and shows the items that conditions met, when asked", async () => {
       const error = await db.refuses("ExecuteTransaction",
         input([{ Statement: "UPDATE Things SET v = 9 WHERE p = 'a' AND v = 2", ReturnValuesOnConditionCheckFailure: "ALL_OLD" }, "DELETE FROM Things WHERE p = 'b'"]), "TransactionCanceledException");
@@ -110,24 +113,27 @@ describe("ExecuteTransaction", () => {
     it("no index further down", () =>
       invalid(["SELECT * FROM Things WHERE p = 'a'", "SELECT * FROM Pairs.ByG WHERE g = 'x'"], "Validation failed in TransactStatements[1]: Reads on indices are not supported within transactions."));
     it("no whole table", () => invalid(["SELECT * FROM Things"]));
-    it("no part of a key", () => invalid(["SELECT * FROM Pairs WHERE p = 'a'"]));
   });
   it("counts twice what it wrote", async () =>
     assert.deepEqual((await run(["UPDATE Things SET v = 5 WHERE p = 'a'"], { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity, [{ TableName: "Things", CapacityUnits: 2, WriteCapacityUnits: 2 }]));
 
   describe("is refused:", () => {
     for (const [what, list, sentence] of [
-      ["reads and writes together", ["SELECT * FROM Things WHERE p = 'a'", "DELETE FROM Things WHERE p = 'b'"]],
+      ["reads and writes together", ["SELECT * FROM Things WHERE p = 'a'", "DELETE FROM Things WHERE p = 'b'"], "ExecuteTransaction API does not support both read and write operations in the same request."],
+      ["EXISTS without a condition", ["EXISTS (SELECT * FROM Things WHERE p = 'a')"], "Validation failed in TransactStatements[0]: EXISTS() must contain a single item read with additional condition"],
+      ["a read with a condition", ["SELECT * FROM Things WHERE p = 'a' AND v = 1"], "Validation failed in TransactStatements[0]: Select statements within ExecuteTransaction must specify the primary key in the where clause."],
+      ["a key that can be none, before a missing table", ["DELETE FROM Absent WHERE p = 'a'", "DELETE FROM Things WHERE p = true"], "Validation failed in TransactStatements[1]: Key value must be of type S, N, or B. Key name: p, Key type: BOOL"],
+      ["a wrong parameter, before any statement", ["NO SENSE", { Statement: "DELETE FROM Things WHERE p = ?", Parameters: [N("x")] }], "The parameter cannot be converted to a numeric value: x"],
       ["one item twice", ["UPDATE Things SET v = 2 WHERE p = 'a'", "DELETE FROM Things WHERE p = 'a'"], "Transaction request cannot include multiple operations on one item"],
-      ["one item checked and written", ["EXISTS (SELECT * FROM Things WHERE p = 'a')", "DELETE FROM Things WHERE p = 'a'"], "Transaction request cannot include multiple operations on one item"],
+      ["one item checked and written", ["EXISTS (SELECT * FROM Things WHERE p = 'a' AND v = 1)", "DELETE FROM Things WHERE p = 'a'"], "Transaction request cannot include multiple operations on one item"],
       ["one item read twice", ["SELECT * FROM Things WHERE p = 'a'", "SELECT v FROM Things WHERE p = 'a'"], "Transaction request cannot include multiple operations on one item"],
       ["RETURNING", ["UPDATE Things SET v = 2 WHERE p = 'a' RETURNING ALL OLD *"], "Validation failed in TransactStatements[0]: RETURNING clause is not supported in ExecuteTransaction."],
       ["RETURNING of a later one", ["UPDATE Things SET v = 2 WHERE p = 'a'", "DELETE FROM Things WHERE p = 'b' RETURNING ALL OLD *"], "Validation failed in TransactStatements[1]: RETURNING clause is not supported in ExecuteTransaction."],
-      ["what is no statement", ["DELETE FROM Things WHERE p = 'b'", "NONSENSE"], /Statement wasn't well formed, can't be processed: /],
+      ["what is no statement", ["DELETE FROM Things WHERE p = 'b'", "NO SENSE"], /^Validation failed in TransactStatements\[1\]: Statement wasn't well formed, can't be processed: /],
       ["a write without its key", ["DELETE FROM Things WHERE v = 1"], /Where clause does not contain a mandatory equality on all key attributes$/],
-      ["EXISTS in an index", ["DELETE FROM Things WHERE p = 'b'", "EXISTS (SELECT * FROM Pairs.ByG WHERE p = 'a' AND s = 1)"], "Validation failed in TransactStatements[1]: Reads on indices are not supported within transactions."],
+      ["EXISTS in an index", ["DELETE FROM Things WHERE p = 'b'", "EXISTS (SELECT * FROM Pairs.ByG WHERE p = 'a' AND s = 1)"], "Validation failed in TransactStatements[1]: Operations on indices are not supported in transactions"],
       ["a read sorted by what is no key", ["SELECT * FROM Things WHERE p = 'a' ORDER BY v"], /Attribute v in ORDER BY clause must be part of the primary key$/],
-      ["EXISTS sorted by what is no key", ["EXISTS (SELECT * FROM Things WHERE p = 'a' ORDER BY v)"], /Attribute v in ORDER BY clause must be part of the primary key$/],
+      ["EXISTS sorted by what is no key", ["EXISTS (SELECT * FROM Things WHERE p = 'a' AND v = 1 ORDER BY v)"], /Attribute v in ORDER BY clause must be part of the primary key$/],
       ["EXISTS without its key", ["EXISTS (SELECT * FROM Things)"]],
       ["EXISTS of nothing", ["EXISTS (1)"], /Statement wasn't well formed, can't be processed: /],
       ["no statements", [], /at 'transactStatements' failed to satisfy constraint: Member must have length greater than or equal to 1$/],
@@ -138,7 +144,6 @@ describe("ExecuteTransaction", () => {
         await invalid(list, sentence);
         assert.deepEqual(await values(), { a: 1, b: 1 });
       });
-    it("a missing table", () => db.refuses("ExecuteTransaction", input(["DELETE FROM Absent WHERE p = 'a'"]), "ResourceNotFoundException", "Requested resource not found"));
     it("a token of 37 characters", () => db.invalid("ExecuteTransaction", input(["DELETE FROM Things WHERE p = 'b'"], { ClientRequestToken: "x".repeat(37) }), /at 'clientRequestToken' failed to satisfy constraint: Member must have length less than or equal to 36$/));
   });
 });

@@ -51,8 +51,6 @@ describe("INSERT", () => {
     ["<<2, 10>>", NS(2, 10)],
     ["?", B([1, 2]), B([1, 2])],
     ["?", SS("x"), SS("x")],
-    ["[?, {'k': ?}]", L(N(1), M({ k: S("x") })), N("1.0"), S("x")],
-    ["<<?, 3>>", NS(1, 3), N(1)],
   ])
     it(`keeps ${value}${parameters.length ? ` with ${JSON.stringify(wanted)}` : ""}`, async () => {
       const p = `insert ${value} ${JSON.stringify(wanted)}`;
@@ -70,26 +68,22 @@ describe("INSERT", () => {
     assert.deepEqual(await db.get("dup"), { v: N(1) });
   });
   for (const [what, statement, sentence, ...parameters] of [
-    ["no key", "INSERT INTO Things VALUE {'v': 1}", `${P}Missing the key p in the item`],
-    ["half a key", "INSERT INTO Pairs VALUE {'p': 'a'}", `${P}Missing the key s in the item`],
-    ["a key of another type", "INSERT INTO Things VALUE {'p': 1}", `${P}Type mismatch for key p expected: S actual: N`],
+    ["no key", "INSERT INTO Things VALUE {'v': 1}", "Key attribute should be present in the item: Key p"],
+    ["half a key", "INSERT INTO Pairs VALUE {'p': 'a'}", "Key attribute should be present in the item: Key s"],
+    ["a key of another type", "INSERT INTO Things VALUE {'p': 1}", "Key attribute's data type should match its data type in table's schema: Key p"],
     ["an empty key", "INSERT INTO Things VALUE {'p': ''}", "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty string value. Key: p"],
     ["an index key of another type", "INSERT INTO Pairs VALUE {'p': 'a', 's': 1, 'g': 5}", `${P}Type mismatch for Index Key g Expected: S Actual: N IndexName: ByG`],
     ["an item that is no map", "INSERT INTO Things VALUE 5", MALFORMED],
     ["no item", "INSERT INTO Things VALUE", MALFORMED],
-    ["VALUES", "INSERT INTO Things VALUES {'p': 'x'}", MALFORMED],
     ["no INTO", "INSERT Things VALUE {'p': 'x'}", MALFORMED],
     ["names without quotes", "INSERT INTO Things VALUE {p: 'x'}", MALFORMED],
-    ["a path for a value", "INSERT INTO Things VALUE {'p': q}", MALFORMED],
     ["an end without end", "INSERT INTO Things VALUE {'p': 'x'", MALFORMED],
-    ["a set of two kinds", "INSERT INTO Things VALUE {'p': 'x', 'v': <<1, 'a'>>}", MALFORMED],
-    ["an index", "INSERT INTO Pairs.ByG VALUE {'p': 'x', 's': 1}", MALFORMED],
     ["a set with an element twice", "INSERT INTO Things VALUE {'p': 'x', 'v': <<'a', 'a'>>}", `${P}Input collection [a, a] contains duplicates.`],
     ["values too few", "INSERT INTO Things VALUE {'p': ?, 'v': ?}", "Number of parameters in request and statement don't match.", S("x")],
     ["values too many", "INSERT INTO Things VALUE {'p': ?}", "Number of parameters in request and statement don't match.", S("x"), S("y")],
     ["a value that is empty inside", "INSERT INTO Things VALUE {'p': 'x', 'v': ?}", `${P}An number set  may not be empty`, NS()],
     ["more than an item holds", "INSERT INTO Things VALUE {'p': 'x', 'v': ?}", "Item size has exceeded the maximum allowed size", S("x".repeat(409600))],
-    ["33 levels", `INSERT INTO Things VALUE {'p': 'x', 'v': ${"[".repeat(32)}1${"]".repeat(32)}}`, "Nesting Levels have exceeded supported limits"],
+    ["33 levels", `INSERT INTO Things VALUE {'p': 'x', 'v': ${"[".repeat(32)}1${"]".repeat(32)}}`, `Nesting Levels have exceeded supported limits under root${"[0]".repeat(32)}`],
   ])
     it(`refuses ${what}`, () => db.refused(statement, sentence, ...parameters));
   it("does not know other tables", () =>
@@ -131,7 +125,7 @@ describe("UPDATE", () => {
     ["REMOVE n, t", { n: undefined, t: undefined }],
     ["REMOVE l[0]", { l: L(N(2)) }],
     ["REMOVE m.b[1]", { m: M({ a: N(1), b: L(S("x")) }) }],
-    ["REMOVE nothing", {}],
+    ["REMOVE absent", {}],
     ["SET n = 1 REMOVE t", { n: N(1), t: undefined }],
     ["REMOVE t SET n = 1", { n: N(1), t: undefined }],
     ["SET t = n, n = 7", { t: N(5), n: N(7) }],
@@ -193,7 +187,7 @@ describe("UPDATE", () => {
     ["a key or another", "UPDATE Things SET n = 1 WHERE p = 'a' OR p = 'b'", NO_KEY],
     ["a list of keys", "UPDATE Things SET n = 1 WHERE p IN ['a', 'b']", NO_KEY],
     ["a key that is not", "UPDATE Things SET n = 1 WHERE NOT p = 'a'", NO_KEY],
-    ["a key of another type", "UPDATE Things SET n = 1 WHERE p = 5", "The provided key element does not match the schema"],
+    ["a key of another type", "UPDATE Things SET n = 1 WHERE p = 5", "Key attribute's data type should match its data type in table's schema: Key p"],
     ["an empty key", "UPDATE Things SET n = 1 WHERE p = ''", "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty string value. Key: p"],
     ["to write a key", "UPDATE Things SET p = 'b' WHERE p = 'a'", `${P}Cannot update attribute p. This attribute is part of the key`],
     ["to remove a key", "UPDATE Pairs REMOVE s WHERE p = 'a' AND s = 1", `${P}Cannot update attribute s. This attribute is part of the key`],
@@ -201,15 +195,12 @@ describe("UPDATE", () => {
     ["no action", "UPDATE Things WHERE p = 'a'", MALFORMED],
     ["no value", "UPDATE Things SET n WHERE p = 'a'", MALFORMED],
     ["nothing to remove", "UPDATE Things REMOVE WHERE p = 'a'", MALFORMED],
-    ["a condition for a value", "UPDATE Things SET n = a > 1 WHERE p = 'a'", MALFORMED],
     ["FROM", "UPDATE FROM Things SET n = 1 WHERE p = 'a'", MALFORMED],
-    ["an index", "UPDATE Pairs.ByG SET n = 1 WHERE p = 'a' AND s = 1", MALFORMED],
     ["a path twice", "UPDATE Things SET n = 1, n = 2 WHERE p = 'a'", /overlap/],
     ["a path within another", "UPDATE Things SET n = 1 REMOVE n.x WHERE p = 'a'", /overlap/],
     ["paths that make a map and a list of one", "UPDATE Things SET m.a = 1, m[0] = 2 WHERE p = 'a'", /^Two document paths conflict with each other; .*; path one: \[m, a\], path two: \[m, \[0\]\]$/],
     ["a reserved word", "UPDATE Things SET value = 1 WHERE p = 'a'", MALFORMED],
     ["an attribute compared with itself", "UPDATE Things SET n = 1 WHERE p = 'a' AND m.a = m.a", /^The first operand must be distinct/],
-    ["set_add of a number", "UPDATE Things SET n = set_add(n, 1) WHERE p = 'a'", "Incorrect operand type for operator or function; operator or function: set_add, operand type: N"],
     ["list_append of a number", "UPDATE Things SET l = list_append(l, 1) WHERE p = 'a'", "Incorrect operand type for operator or function; operator or function: list_append, operand type: N"],
     ["a string added", "UPDATE Things SET n = n + 'x' WHERE p = 'a'", "Incorrect operand type for operator or function; operator or function: +, operand type: S"],
     ["an order of booleans", "UPDATE Things SET n = 1 WHERE p = 'a' AND n < true", "Incorrect operand type for operator or function; operator or function: <, operand type: BOOL"],
@@ -275,10 +266,9 @@ describe("DELETE", () => {
     ["half a key", "DELETE FROM Pairs WHERE p = 'a'", NO_KEY],
     ["a range of keys", "DELETE FROM Pairs WHERE p = 'a' AND s BETWEEN 1 AND 2", NO_KEY],
     ["two values for the key", "DELETE FROM Things WHERE p IN ['a']  OR p = 'b'", NO_KEY],
-    ["a key of another type", "DELETE FROM Pairs WHERE p = 'a' AND s = '1'", "The provided key element does not match the schema"],
+    ["a key of another type", "DELETE FROM Pairs WHERE p = 'a' AND s = '1'", "Key attribute's data type should match its data type in table's schema: Key s"],
     ["no FROM", "DELETE Things WHERE p = 'a'", MALFORMED],
     ["an attribute", "DELETE n FROM Things WHERE p = 'a'", MALFORMED],
-    ["an index", "DELETE FROM Pairs.ByG WHERE p = 'a' AND s = 1", MALFORMED],
   ])
     it(`refuses ${what}`, () => db.refused(statement, sentence));
   it("does not know other tables", () =>

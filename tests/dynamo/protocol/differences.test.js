@@ -10,6 +10,7 @@ import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DescribeStreamCommand } from "@aws-sdk/client-dynamodb-streams";
 import { ask, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
+import { attribute, index } from "../lib/suite.js";
 
 const MODULE = `return {
   table = "Guarded",
@@ -116,27 +117,29 @@ describe("what differs", () => {
     const condition = { TableName: "Things", Key: { p: { S: "long" } }, UpdateExpression: "SET w = :w", ConditionExpression: "size(v) = :w" };
     await ask(client, "UpdateItem", { ...condition, ExpressionAttributeValues: { ":w": { N: "2" } } });
   });
-  it("some sentences are shorter", async () => {
+  it("a module's table has the sentences of the line protocol", async () => {
     let deep = { S: "x" };
     for (let i = 0; i < 33; i++) deep = { L: [deep] };
-    const query = (KeyConditionExpression) => ["Query", { TableName: "Things", KeyConditionExpression, ExpressionAttributeValues: { ":p": { S: "a" } } }];
+    const query = (KeyConditionExpression) => ["Query", { TableName: "Guarded", KeyConditionExpression, ExpressionAttributeValues: { ":p": { S: "a" } } }];
     for (const [[call, input], sentence] of [
-      [["PutItem", { TableName: "Things", Item: { p: { S: "a" }, v: { N: "two" } } }], "The parameter cannot be converted to a numeric value: two"],
-      [["PutItem", { TableName: "Things", Item: { p: { S: "a" }, v: deep } }], "Nesting Levels have exceeded supported limits"],
+      [["PutItem", { TableName: "Guarded", Item: { p: { S: "a" }, v: { N: "two" } } }], "The parameter cannot be converted to a numeric value: two"],
+      [["PutItem", { TableName: "Guarded", Item: { p: { S: "a" }, v: deep } }], "Nesting Levels have exceeded supported limits"],
       [query("p = :p AND p = :p"), "KeyConditionExpressions must only contain one condition per key"],
       [query("p = :p AND v = :p"), "Query key condition not supported"],
     ])
       await refuses(client, call, input, "ValidationException", sentence);
   });
-  it("a reserved word is a name in double quotes", async () => {
-    await refuses(client, "ExecuteStatement", { Statement: "SELECT date FROM Things" }, "ValidationException", /found date$/);
-    await ask(client, "ExecuteStatement", { Statement: 'SELECT "date" FROM Things' });
-  });
   it("rows of several partitions come in the order of the statement", async () => {
     await makeTable(client, "Pairs", "N");
     for (const [p, s] of [["a", 1], ["a", 2], ["b", 1], ["b", 2]]) await ask(client, "PutItem", { TableName: "Pairs", Item: { p: { S: p }, s: { N: String(s) } } });
-    const { Items } = await ask(client, "ExecuteStatement", { Statement: "SELECT * FROM Pairs WHERE p IN ['b', 'a'] ORDER BY s DESC" });
-    assert.deepEqual(Items.map(({ p, s }) => p.S + s.N), ["b2", "b1", "a2", "a1"]);
+    const { Items } = await ask(client, "ExecuteStatement", { Statement: "SELECT * FROM Pairs WHERE p IN ['b', 'a']" });
+    assert.deepEqual(Items.map(({ p, s }) => p.S + s.N), ["b1", "b2", "a1", "a2"]);
+  });
+  it("rows that share an index key come in the order of the table's keys", async () => {
+    await makeTable(client, "Shared", "S", { attributes: [attribute("g")], input: { LocalSecondaryIndexes: [index("ByG", "p", "g")] } });
+    for (const s of ["row-c", "row-b", "row-a"]) await ask(client, "PutItem", { TableName: "Shared", Item: { p: { S: "a" }, s: { S: s }, g: { S: "g" } } });
+    const { Items } = await ask(client, "ExecuteStatement", { Statement: "SELECT s FROM Shared.ByG WHERE p = 'a'" });
+    assert.deepEqual(Items.map(({ s }) => s.S), ["row-a", "row-b", "row-c"]);
   });
   it("shards have no parents and no children", async () => {
     await makeTable(client, "Streamed", undefined, { input: { StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } } });

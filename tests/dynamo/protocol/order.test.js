@@ -3,6 +3,7 @@
 // the table, its keys, and at last what depends on the item.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { P, attribute, index, useServer } from "../lib/suite.js";
 import { N, S } from "../lib/values.js";
 
@@ -25,14 +26,14 @@ describe("of two faults", () => {
     ["a bad table's name and a missing item", "PutItem", { TableName: "a!", Item: undefined }, /at 'tableName' failed to satisfy constraint/],
     ["a bad word and a bad number: the word", "PutItem", { Item: { p: N("x") }, ReturnValues: "x" }, /at 'returnValues' failed to satisfy constraint/],
     ["a bad word and a bad expression: the word", "PutItem", { Item: { p: S("a") }, ReturnValues: "x", ...BAD }, /at 'returnValues' failed to satisfy constraint/],
-    ["old and new parameters and a bad expression: both kinds", "PutItem", { Item: { p: S("a") }, Expected: {}, ...BAD }, /^Can not use both expression and non-expression parameters/],
-    ["a bad number and a bad expression: the number", "PutItem", { Item: { p: N("x") }, ...BAD }, NUMBER],
-    ["a bad number and a missing table: the number", "PutItem", { ...NOWHERE, Item: { p: N("x") } }, NUMBER],
-    ["ReturnValues that do not fit and a missing table: the words", "PutItem", { ...NOWHERE, Item: { p: S("a") }, ReturnValues: "ALL_NEW" }, "ReturnValues can only be ALL_OLD or NONE"],
-    ["a bad expression and a missing table: the expression", "PutItem", { ...NOWHERE, Item: { p: S("a") }, ...BAD }, EXPRESSION],
+    ["old and new parameters and a bad expression: both kinds", "PutItem", { Item: { p: S("a") }, Expected: {}, ...BAD }, counted(/^Can not use both expression and non-expression parameters/)],
+    ["a bad number and a bad expression: the number", "PutItem", { Item: { p: N("x") }, ...BAD }, counted(NUMBER)],
+    ["a bad number and a missing table: the number", "PutItem", { ...NOWHERE, Item: { p: N("x") } }, counted(NUMBER)],
+    ["ReturnValues that do not fit and a missing table: the words", "PutItem", { ...NOWHERE, Item: { p: S("a") }, ReturnValues: "ALL_NEW" }, counted("ReturnValues can only be ALL_OLD or NONE")],
+    ["a bad expression and a missing table: the expression", "PutItem", { ...NOWHERE, Item: { p: S("a") }, ...BAD }, counted(EXPRESSION)],
     ["an item that is too large and a missing table: the size", "PutItem", { ...NOWHERE, Item: { p: S("x".repeat(409_700)) } }, "Item size has exceeded the maximum allowed size"],
     ["a missing table and a wrong key: the table", "PutItem", { ...NOWHERE, Item: { p: N(1) } }, missing],
-    ["a bad expression and a wrong key: the expression", "PutItem", { Item: { p: N(1) }, ...BAD }, EXPRESSION],
+    ["a bad expression and a wrong key: the expression", "PutItem", { Item: { p: N(1) }, ...BAD }, counted(EXPRESSION)],
     ["an unused value and a wrong key: the value", "PutItem", { Item: { p: N(1) }, ConditionExpression: "attribute_exists(p)", ExpressionAttributeValues: { ":v": N(1) } }, /unused in expressions/],
     ["a wrong key and a wrong key of an index: the key", "PutItem", { Item: { p: N(1), g: N(1) } }, TYPE],
     ["a wrong key of an index and a condition that fails: the key", "PutItem", { Item: { p: S("there"), g: N(1) }, ConditionExpression: "attribute_not_exists(p)" }, /^One or more parameter values were invalid: Type mismatch for Index Key g/],
@@ -54,7 +55,7 @@ describe("of two faults", () => {
     ["a bad filter and a bad projection: the filter", "Query", { KeyConditionExpression: "p = :p", ProjectionExpression: "!", FilterExpression: "?", ExpressionAttributeValues: { ":p": S("a") } }, /^Invalid FilterExpression: /],
     ["a filter on a key and a key of a wrong type: the type", "Query", { KeyConditionExpression: "p = :p", FilterExpression: "p = :p", ExpressionAttributeValues: { ":p": N(1) } }, /Condition parameter type does not match schema type|Filter Expression can only contain/],
     ["a segment that is none and a missing table: the segment", "Scan", { ...NOWHERE, Segment: 5, TotalSegments: 2 }, /^The Segment parameter is zero-based/],
-    ["a limit of 0 and a bad filter: the limit", "Scan", { Limit: 0, FilterExpression: "!" }, /at 'limit' failed to satisfy constraint/],
+    ["a limit of 0 and a bad filter: the limit", "Scan", { Limit: 0, FilterExpression: "!" }, /at 'Limit' failed to satisfy constraint/],
   ])
     it(what, () => {
       const { name, sentence } = typeof wanted === "string" || wanted instanceof RegExp ? { name: "ValidationException", sentence: wanted } : wanted;

@@ -2,10 +2,12 @@
 // Attribute values as no SDK would write them, and tables by their ARN.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
+import { counted } from "../lib/check.js";
 import { arn, P, useServer } from "../lib/suite.js";
 
 const S = (text) => ({ S: text }), N = (number) => ({ N: String(number) });
 const EMPTY = "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes";
+const NO_NUMBER = "The parameter cannot be converted to a numeric value";
 const SEVERAL = "Supplied AttributeValue has more than one datatypes set, must contain exactly one of the supported datatypes";
 
 describe("a value", () => {
@@ -17,9 +19,15 @@ describe("a value", () => {
     [{ NULL: false }, `${P}Null attribute value types must have the value of true`], [{ NULL: "no" }, `${P}Null attribute value types must have the value of true`],
     [{ SS: [] }, `${P}An string set  may not be empty`], [{ NS: [] }, `${P}An number set  may not be empty`], [{ BS: [] }, `${P}Binary sets should not be empty`],
     [{ M: { a: { L: [{ NS: [] }] } } }, `${P}An number set  may not be empty`],
-    [{ SS: ["a", "b", "a"] }, `${P}Input collection [a, b, a] contains duplicates.`], [{ NS: ["1", "1"] }, "Input collection contains duplicates"],
-    [{ NS: ["10", "1e1"] }, "Input collection contains duplicates"], [{ BS: ["YQ==", "YQ=="] }, /^One or more parameter values were invalid: Input collection \[.*\]of type BS contains duplicates\.$/],
-    [{ N: "" }, "The parameter cannot be converted to a numeric value"], [{ N: "abc" }, "The parameter cannot be converted to a numeric value: abc"], [{ NS: ["1", ""] }, "The parameter cannot be converted to a numeric value"],
+    // The sentence of the older validator follows where it is another one.
+    [{ SS: ["b", "a", "b"] }, `${P}Input collection ["a", "b", "b"] contains duplicates.`, `${P}Input collection [b, a, b] contains duplicates.`],
+    [{ L: [{ SS: ["d", "c", "b", "c", "z", "a", "b"] }] }, `${P}Input collection ["b", "c", "d", "c", "z", "a", "b"] contains duplicates.`, `${P}Input collection [d, c, b, c, z, a, b] contains duplicates.`],
+    [{ BS: ["Ag==", "AQ==", "AQ=="] }, `${P}Input collection ["AQ==","Ag==","AQ=="]of type BS contains duplicates.`, `${P}Input collection [Ag==, AQ==, AQ==]of type BS contains duplicates.`],
+    [{ NS: ["10", "1e1"] }, `${P}Input collection contains duplicates.`, "Input collection contains duplicates"],
+    [{ N: "abc" }, `${NO_NUMBER}: abc`], [{ N: "" }, `${NO_NUMBER}: `, NO_NUMBER], [{ NS: ["1", ""] }, `${NO_NUMBER}: `, NO_NUMBER],
+    [{ N: "1e2147483646" }, /^Number overflow/], [{ N: "1e2147483647" }, /^Number overflow/, /^Number underflow/],
+    [{ N: "1e2147483648" }, /^Number overflow/, `${NO_NUMBER}: 1e2147483648`], [{ NS: ["1", "1e-2147483649"] }, /^Number underflow/, `${NO_NUMBER}: 1e-2147483649`],
+    [{ N: "1e9223372036854775807" }, /^Number overflow/, `${NO_NUMBER}: 1e9223372036854775807`], [{ N: "1e9223372036854775808" }, `${NO_NUMBER}: 1e9223372036854775808`],
   ];
   const told = async (call, body, sentence) => {
     const { status, json } = await db.post(call, body);
@@ -27,16 +35,20 @@ describe("a value", () => {
     if (typeof sentence === "string") assert.equal(json.message, sentence);
     else assert.match(json.message, sentence);
   };
-  for (const [value, sentence] of WRONG) {
+  for (const [value, sentence, older = sentence] of WRONG) {
+    const untyped = sentence === EMPTY || sentence === SEVERAL;
+    const ofWrite = untyped ? sentence : counted(sentence);
     const shown = JSON.stringify(value);
-    it(`${shown} is none in an item`, () => told("PutItem", { TableName: "Things", Item: { p: S("a"), v: value } }, sentence));
+    it(`${shown} is none in an item`, () => told("PutItem", { TableName: "Things", Item: { p: S("a"), v: value } }, ofWrite));
     it(`${shown} is none in a key`, () => told("GetItem", { TableName: "Things", Key: { p: value } }, sentence));
-    it(`${shown} is none in a batch`, () => told("BatchWriteItem", { RequestItems: { Things: [{ PutRequest: { Item: { p: S("a"), v: value } } }] } }, sentence));
+    it(`${shown} is none in a batch`, () => told("BatchWriteItem", { RequestItems: { Things: [{ PutRequest: { Item: { p: S("a"), v: value } } }] } }, older));
     it(`${shown} is none in an expression`, () =>
-      told("UpdateItem", { TableName: "Things", Key: { p: S("a") }, UpdateExpression: "SET v = :v", ExpressionAttributeValues: { ":v": value } },
-        typeof sentence === "string" ? `ExpressionAttributeValues contains invalid value: ${sentence} for key :v` : /^ExpressionAttributeValues contains invalid value: .* for key :v$/));
-    it(`${shown} is none in an old update`, () => told("UpdateItem", { TableName: "Things", Key: { p: S("a") }, AttributeUpdates: { v: { Value: value } } }, sentence));
-    it(`${shown} is none for a statement`, () => told("ExecuteStatement", { Statement: "SELECT * FROM Things WHERE v = ?", Parameters: [value] }, sentence));
+      told("UpdateItem", { TableName: "Things", Key: { p: S("a") }, UpdateExpression: "SET v = :v", ExpressionAttributeValues: { ":v": value } }, ofWrite));
+    it(`${shown} is none in a filter`, () => told("Scan", { TableName: "Things", FilterExpression: "v = :v", ExpressionAttributeValues: { ":v": value } }, sentence));
+    it(`${shown} is none in a transaction`, () => told("TransactWriteItems", { TransactItems: [{ Put: { TableName: "Things", Item: { p: S("a"), v: value } } }] }, sentence));
+    it(`${shown} is no start key`, () => told("Scan", { TableName: "Things", ExclusiveStartKey: { p: value } }, untyped ? `The provided starting key is invalid: ${sentence}` : sentence));
+    it(`${shown} is none in an old update`, () => told("UpdateItem", { TableName: "Things", Key: { p: S("a") }, AttributeUpdates: { v: { Value: value } } }, ofWrite));
+    it(`${shown} is none for a statement`, () => told("ExecuteStatement", { Statement: "SELECT * FROM Things WHERE v = ?", Parameters: [value] }, older));
   }
 
   for (const [what, given, kept] of [

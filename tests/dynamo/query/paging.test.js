@@ -180,13 +180,18 @@ describe("pages", () => {
     });
   });
 
-  it("give a key when the limit is just what is there, and then nothing", async () => {
-    const page = await db.ask("Query", { TableName: "OfSS", Limit: AMOUNT, KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": of.S(1) } });
-    assert.equal(page.Count, AMOUNT);
-    assert.ok(page.LastEvaluatedKey);
-    const rest = await db.ask("Query", { TableName: "OfSS", ExclusiveStartKey: page.LastEvaluatedKey, KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": of.S(1) } });
-    assert.deepEqual(rest, { Items: [], Count: 0, ScannedCount: 0 });
-  });
+  for (const [what, more, goesOn] of [
+    ["give no key when the last row fills the limit", {}, false],
+    ["give one when a row follows", { Limit: AMOUNT - 1 }, true],
+    ["give one after the last row when they descend", { ScanIndexForward: false }, true],
+    ["give one after the last row when they filter", { FilterExpression: "attribute_not_exists(unset)" }, true],
+  ])
+    it(what, async () => {
+      const input = { TableName: "OfSS", Limit: AMOUNT, KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": of.S(1) }, ...more };
+      const page = await db.ask("Query", input);
+      assert.deepEqual([page.ScannedCount, "LastEvaluatedKey" in page], [input.Limit, goesOn]);
+      if (goesOn) assert.equal((await db.ask("Query", { ...input, ExclusiveStartKey: page.LastEvaluatedKey })).Count, AMOUNT - input.Limit);
+    });
   it("are empty of a partition that is not there", async () =>
     assert.deepEqual(await db.ask("Query", { TableName: "OfSS", KeyConditionExpression: "p = :p", ExpressionAttributeValues: { ":p": S("none") } }), { Items: [], Count: 0, ScannedCount: 0 }));
 });

@@ -98,7 +98,7 @@ describe("Query and Scan", () => {
     ["no key condition", { KeyConditionExpression: undefined, ExpressionAttributeValues: undefined }, "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."],
     ["a partition key that is not equal", { KeyConditionExpression: "p > :p" }, "Query key condition not supported"],
     ["a missing partition key", { KeyConditionExpression: "s = :p" }, "Query condition missed key schema element: p"],
-    ["two conditions on one key", { KeyConditionExpression: "p = :p AND s > :n AND s < :n", ExpressionAttributeValues: { ":n": { N: "1" } } }, "KeyConditionExpressions must only contain one condition per key"],
+    ["two conditions on one key", { KeyConditionExpression: "p = :p AND s > :n AND s < :n", ExpressionAttributeValues: { ":n": { N: "1" } } }, "Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition per key"],
     ["OR", { KeyConditionExpression: "p = :p OR s = :n", ExpressionAttributeValues: { ":n": { N: "1" } } }, "Invalid operator used in KeyConditionExpression: OR"],
     ["<>", { KeyConditionExpression: "p = :p AND s <> :n", ExpressionAttributeValues: { ":n": { N: "1" } } }, "Invalid operator used in KeyConditionExpression: <>"],
     ["contains", { KeyConditionExpression: "p = :p AND contains(s, :n)", ExpressionAttributeValues: { ":n": { S: "1" } } }, "Invalid operator used in KeyConditionExpression: contains"],
