@@ -319,6 +319,7 @@ void pl_shard_tick(struct pl_shard *shard)
     if (pl_journal_failed(shard->files.journal))
         pl_shard_fail(shard, PL_EIO, NULL); /* it may fail while no write is under way */
     if (shard->member && shard->failed == 0) {
+        pl_shard_drop_view(shard); /* under load it would pin the store for a whole checkpoint */
         pl_group_set_applied(shard->group, shard->applied_entry);
         pl_group_tick(shard->group, now);
         pl_shard_heed_group(shard);

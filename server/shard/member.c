@@ -312,6 +312,15 @@ static int apply_entry(struct pl_shard *shard, uint64_t index, struct pl_reason 
     return 0;
 }
 
+/* Who has a long backlog fills its memory at once, whatever the bound is: more of it would only make checkpoints longer. */
+static uint64_t unflushed_bytes_max(const struct pl_shard *shard)
+{
+    uint64_t usual = shard->options.checkpoint_journal_bytes;
+    uint64_t backlog = pl_journal_end(shard->files.journal) - shard->applied_position;
+
+    return backlog > usual ? usual : CATCH_UP_FACTOR_MAX * usual;
+}
+
 /* A leader takes up no more than memory has room for. Who catches up leaves the rest in the journal until a checkpoint. */
 static bool has_more_to_apply(const struct pl_shard *shard)
 {
@@ -320,7 +329,7 @@ static bool has_more_to_apply(const struct pl_shard *shard)
     if (pl_shard_lacks_records(shard) || pl_group_applicable(shard->group) <= shard->applied_entry)
         return false;
     return shard->leads || shard->half_applied || shard->applied_changes == shard->checkpoint_changes ||
-           behind < CATCH_UP_FACTOR_MAX * shard->options.checkpoint_journal_bytes;
+           behind < unflushed_bytes_max(shard);
 }
 
 /* What it saw is applied, and either this node still leads for sure or a later entry has proved that it did. */

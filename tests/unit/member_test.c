@@ -864,7 +864,7 @@ static void a_long_log_is_applied_with_checkpoints_in_between(void)
     kill_after_large_puts(&r);
     r.options.checkpoint_journal_bytes = LARGE;
     CHECK(open_member(&r, 1) == 0);
-    CHECK(pl_shard_stats(r.shard).applied_entry == 4);
+    CHECK(pl_shard_stats(r.shard).applied_entry == 3);
     for (int i = 0; i < 100 && !pl_shard_stats(r.shard).leads; i++) {
         pass_ms(&r, 10);
         if (pl_shard_wants_checkpoint(r.shard))
