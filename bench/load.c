@@ -51,6 +51,7 @@ struct load {
     uint64_t made, answered, in_flight;
     uint64_t made_max; /* make no more than that */
     uint64_t random;
+    uint64_t first_sequence; /* another in each run: a put of the value that is there writes nothing */
     bool measuring;
     uint64_t measured; /* answered within the measured time */
     struct histogram latency;
@@ -145,7 +146,8 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
     } else {
         key = next_random(l) % l->options.keys;
     }
-    request_write(&l->request, key, sort, number, connection_add_request(c, l->request.len, made_ns));
+    request_write(&l->request, key, sort, l->first_sequence + number,
+                  connection_add_request(c, l->request.len, made_ns));
     l->in_flight++;
 }
 
@@ -476,6 +478,7 @@ int main(int argc, char **argv)
     const struct reply_totals *totals = &l.totals;
 
     l.options = parse_options(argc, argv);
+    l.first_sequence = now_ns();
     if (request_init(&l.request, l.options.protocol, l.options.operation, l.options.value_bytes) != 0)
         die("out of memory");
     open_connections(&l);
