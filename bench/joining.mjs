@@ -10,7 +10,7 @@ import { Writers } from "./writers.mjs";
 
 const ITEM_BYTES = 4000;
 const CALM_MS = 11000; // two checkpoints
-const KILLS_AT_PERCENT = [10, 24, 38, 52, 66];
+const KILLS_AT_PERCENT = [8, 20, 32, 44, 56];
 const COPY_MS_MAX = 1200000;
 /** Newcomers stand for other machines: they get the processors that the founder and its clients leave. */
 const ELSEWHERE = { before: ["nice", "-n", "19"] };
