@@ -107,11 +107,8 @@ mkdirSync(directory, { recursive: true });
 writeRows();
 await withServer(async (server) => (loadRate = await puts(server, "--load", "--pipeline", 64)));
 console.log(`\n${ITEMS} items of ${VALUE_BYTES} bytes; the load puts ${loadRate.toFixed(0)} a second`);
-await measure("import, directory at rest", "import", "--data", data, "--scripts", "bench/tables", "Bench", rows);
-remove(data);
 await withServer(async (server, connect) => {
   await measure("import", "import", connect, "Bench", rows);
-  remove(rows);
   for (const format of ["json", "s3", "csv"]) {
     remove(rows);
     await measure(`export, ${format}`, "export", connect, "--format", format, "Bench", rows);
@@ -121,4 +118,7 @@ await withServer(async (server, connect) => {
 });
 await withServer((_, connect) => measure("import of the export, csv", "import", connect, "--format", "csv", "Bench", rows));
 await measure("restore", "restore", backup, data);
+remove(data, backup, rows);
+writeRows();
+await measure("import, directory at rest", "import", "--data", data, "--scripts", "bench/tables", "Bench", rows);
 remove(directory);

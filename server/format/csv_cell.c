@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <strings.h>
 
+#define MINUS "\u2212"
+
 static bool is_word(struct pl_bytes text, const char *word)
 {
     return text.len == strlen(word) && strncasecmp(text.data, word, text.len) == 0;
@@ -43,6 +45,36 @@ static size_t whole_part_length(struct pl_bytes text, char separator)
     return at;
 }
 
+static bool skip(struct pl_bytes *text, const char *prefix)
+{
+    size_t len = strlen(prefix);
+
+    if (text->len < len || memcmp(text->data, prefix, len) != 0)
+        return false;
+    *text = pl_bytes(text->data + len, text->len - len);
+    return true;
+}
+
+/* Spreadsheets of some countries write a typographic minus, and group digits by no-break spaces or apostrophes. */
+static struct pl_bytes to_ascii(struct pl_bytes text, char separator, char *out)
+{
+    bool has_separator = memchr(text.data, separator, text.len) != NULL;
+    size_t len = 0;
+
+    if (skip(&text, MINUS))
+        out[len++] = '-';
+    while (text.len > 0) {
+        if (!has_separator &&
+            (skip(&text, "\u00A0") || skip(&text, "\u202F") || skip(&text, "\u2019") || skip(&text, "'"))) {
+            out[len++] = separator;
+        } else {
+            out[len++] = *text.data++;
+            text.len--;
+        }
+    }
+    return pl_bytes(out, len);
+}
+
 bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct pl_number *out)
 {
     char plain[PL_NUMBER_TEXT_MAX], separator = decimal == PL_DECIMAL_COMMA ? '.' : ',';
@@ -51,6 +83,7 @@ bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct p
     text = pl_bytes_trim(text);
     if (text.len > sizeof plain)
         return false;
+    text = to_ascii(text, separator, plain);
     whole = whole_part_length(text, separator);
     for (size_t i = 0; i < text.len; i++) {
         if (text.data[i] != separator)
@@ -133,7 +166,7 @@ enum pl_cell_kind pl_cell_kind(struct pl_bytes text)
     bool truth;
 
     text = pl_bytes_trim(text);
-    if (text.len == 0 || memchr("0123456789+-.,", text.data[0], 14) == NULL)
+    if (text.len == 0 || strchr("0123456789+-.," MINUS, text.data[0]) == NULL)
         return pl_cell_bool(text, &truth) ? PL_CELL_BOOL : PL_CELL_TEXT;
     sign = sign_length(text);
     digits = count_digits(text, sign);

@@ -25,7 +25,7 @@ enum { PL_CELL_DATE_BYTES = sizeof "2026-01-31" };
 /* All of these ignore spaces around the text. False: it is no such value. */
 enum pl_cell_kind pl_cell_kind(struct pl_bytes text);
 bool pl_cell_bool(struct pl_bytes text, bool *out);
-/** Digits may be grouped in threes by the other mark. */
+/** Digits may be grouped in threes by the other mark, no-break spaces or apostrophes. */
 bool pl_cell_number(struct pl_bytes text, enum pl_decimal_mark decimal, struct pl_number *out);
 /** Gives the date as ISO 8601 writes it. */
 bool pl_cell_date(struct pl_bytes text, enum pl_date_order order, char out[PL_CELL_DATE_BYTES]);

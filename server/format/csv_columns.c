@@ -130,7 +130,7 @@ static enum pl_decimal_mark proven_mark(const struct pl_column *columns, size_t 
     return point == comma ? PL_DECIMAL_UNKNOWN : point ? PL_DECIMAL_POINT : PL_DECIMAL_COMMA;
 }
 
-/* Between commas 1.234 has a decimal point, unless other columns prove decimal commas. */
+/* Between commas 1.234 has a decimal point, but is in doubt when other columns have decimal commas. */
 static enum pl_decimal_mark infer_mark(const struct pl_column *column, enum pl_decimal_mark of_file,
                                        char delimiter, struct pl_buf *problems)
 {
@@ -142,6 +142,8 @@ static enum pl_decimal_mark infer_mark(const struct pl_column *column, enum pl_d
         return own;
     if (count_of(column, KIND(POINT)) > 0)
         show_problem(problems, column, KIND(POINT), KIND(COMMA), advice);
+    else if (of_file == PL_DECIMAL_COMMA && delimiter == ',' && count_of(column, KIND(MAYBE_POINT)) > 0)
+        show_problem(problems, column, KIND(MAYBE_POINT), 0, advice);
     else if (of_file != PL_DECIMAL_UNKNOWN)
         return of_file;
     else if (count_of(column, doubtful) > 0)

@@ -35,12 +35,17 @@ static struct pl_bytes name_in(const struct pl_cell *cell, enum pl_column_type *
     return name;
 }
 
+static bool is_equal_but_for_case(struct pl_bytes a, struct pl_bytes b)
+{
+    return a.len == b.len && strncasecmp(a.data, b.data, a.len) == 0;
+}
+
 static bool names(const struct pl_csv_records *records, const struct pl_key_attribute *key)
 {
     enum pl_column_type declared;
 
     for (size_t i = 0; i < records->count; i++)
-        if (pl_bytes_equal(name_in(&records->cells[i], &declared), key->name))
+        if (is_equal_but_for_case(name_in(&records->cells[i], &declared), key->name))
             return true;
     return false;
 }
@@ -85,12 +90,11 @@ static int find_header(struct reader *reader)
         rc = try_delimiter(reader, *delimiter);
     if (rc != 0 || reader->column_count > 0)
         return rc;
-    return pl_reason_set(
-        reader->why, PL_EINVALID,
-        "%s has no header that names the table's key, %.*s%s%.*s: check the spelling and the case, "
-        "or add --delimiter or --encoding",
-        reader->records.input.name, (int)keys->partition->name.len, keys->partition->name.data,
-        sort.len > 0 ? " and " : "", (int)sort.len, sort.data);
+    return pl_reason_set(reader->why, PL_EINVALID,
+                         "%s has no header that names the table's key, %.*s%s%.*s: check the spelling, "
+                         "or add --delimiter or --encoding",
+                         reader->records.input.name, (int)keys->partition->name.len,
+                         keys->partition->name.data, sort.len > 0 ? " and " : "", (int)sort.len, sort.data);
 }
 
 static struct pl_column *find_column(const struct reader *reader, struct pl_bytes name)
@@ -158,8 +162,21 @@ static int read_header(struct reader *reader)
     return rc;
 }
 
+/* ID stands for the key Id, unless there is a column Id too. */
+static void respell(struct reader *reader, struct pl_bytes key)
+{
+    for (size_t i = 0; i < reader->column_count; i++)
+        if (is_equal_but_for_case(reader->columns[i].name, key) && find_column(reader, key) == NULL)
+            reader->columns[i].name = key;
+}
+
 static int declare_types(struct reader *reader)
 {
+    const struct pl_key_schema *keys = &reader->job->table->keys;
+
+    respell(reader, keys->partition->name);
+    if (keys->sort_count > 0)
+        respell(reader, keys->sort->name);
     for (size_t i = 0; i < reader->options.type_count; i++) {
         struct pl_bytes name = pl_str(reader->options.types[i]);
         enum pl_column_type type = pl_column_split_type(&name);

@@ -30,6 +30,7 @@ describe("perilune import", function()
       ["in UTF-16 without a mark"] = { PLAIN, "iconv -f UTF-8 -t UTF-16BE" },
       ["in UTF-32"] = { PLAIN, "iconv -f UTF-8 -t UTF-32" },
       ["in a named encoding"] = { PLAIN, "iconv -f UTF-8 -t CP1252", "--encoding windows-1252" },
+      ["with the key in capitals"] = { PLAIN, "sed s/Id/ID/" },
       ["in gzip"] = { PLAIN, "gzip" },
       ["with a title and empty rows"] = { 'Stock; "May",,\n\n' .. PLAIN:gsub("\n", "\n,,\n \n") },
       ["with semicolons and decimal commas"] = { 'sep=;\nId;Name;Price\n1;Zoë, "Z";1.234,50\n2;5" disk;\n' },
@@ -53,6 +54,7 @@ describe("perilune import", function()
     { "+4930123", "5", '"+4930123" "5"' },
     { ("1"):rep(39), "5", '"' .. ("1"):rep(39) .. '" "5"' },
     { "12345678901234567891", "-5e2", "12345678901234567891 -500" },
+    { "1\u{A0}234,567", "\u{2212}5'000", "1234.567 -5000" },
     { "TRUE", "false", "true false" },
     { " a ", '"b\r\nc"', '" a " "b\\r\\nc"' },
     { "1.234", "0,5", "1234 0.5" },
@@ -79,12 +81,13 @@ describe("perilune import", function()
 
   it("refuses a file that it cannot read as a whole, and imports nothing", function()
     for _, case in ipairs {
-      { CSV, "id,V\n1,2\n", "has no header that names the table's key, Id" },
+      { CSV, "No,V\n1,2\n", "has no header that names the table's key, Id" },
       { CSV, "Id,V,V\n1,2,3\n", "in:1: the header has the column V twice" },
       { CSV, 'Id,V\n1,a\n2,"b\n3,c\n', "in:3: a quote is opened and never closed" },
       { CSV, "Id,V\n1,a\n2,\xE9\n", "in:3: the text is not UTF-8: name its encoding" },
       { CSV, "Id;V\n1;1.5\n2;1,5\n", "which is the decimal mark?" },
       { CSV, "Id,V\n1,31.1.2026\n2,1.2.2026\n3,soon\n", "dates or text?" },
+      { CSV, 'Id,V,W\n1,1.234,"1,2"\n', "which is the decimal mark?" },
       { CSV, "PK\3\4", "save it as CSV" },
       { CSV, "\xFF\xFEI\0d", "is not valid UTF-16LE" },
       { CSV .. "--type W:N", "Id,V\n1,2\n", "--type W:N: expected a column of the file" },
