@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,8 +22,7 @@ struct pl_datadir {
     const struct pl_disk *disk;
     struct pl_datadir_facts facts;
     struct pl_file *lock;
-    uint64_t lock_inode;     /* 0: not known */
-    uint64_t verified_inode; /* of the lock where the directory was made, or last verified as a copy */
+    bool is_copy;
     char *path;
     char *parent_path;
     char *format_path;
@@ -350,7 +350,8 @@ static int refuse_strangers(const struct pl_datadir *dir, const struct pl_names 
         if (strcmp(name, "journal") == 0 || strcmp(name, "data") == 0)
             return pl_reason_set(why, PL_ECORRUPT, "%s holds data, but its file `format` is missing",
                                  dir->path);
-        if (strcmp(name, "lock") != 0 && strcmp(name, "format.new") != 0 && strcmp(name, "lost+found") != 0)
+        if (strcmp(name, "lock") != 0 && strcmp(name, "inode") != 0 && strcmp(name, "format.new") != 0 &&
+            strcmp(name, "lost+found") != 0)
             return pl_reason_set(why, PL_EFORMAT, "%s is no data directory: it holds `%s`", dir->path, name);
     }
     if (must_exist)
@@ -396,34 +397,11 @@ static int say_who_has_it(struct pl_datadir *dir, struct pl_reason *why)
     return pl_reason_set(why, PL_ELOCKED, "the data directory %s is in use by process %s", dir->path, holder);
 }
 
-static int read_inodes(struct pl_datadir *dir, struct pl_reason *why)
-{
-    char text[64] = "";
-    struct stat file;
-    size_t got;
-    int rc = pl_disk_read(dir->disk, dir->lock, text, sizeof text - 1, 0, &got, why);
-
-    dir->lock_inode = stat(dir->lock_path, &file) == 0 ? file.st_ino : 0;
-    if (sscanf(text, "%*d inode %" SCNu64, &dir->verified_inode) != 1)
-        dir->verified_inode = dir->lock_inode;
-    return rc;
-}
-
-static int write_lock(const struct pl_datadir *dir, uint64_t inode, struct pl_reason *why)
-{
-    char text[64];
-    int len = snprintf(text, sizeof text, "%ld\ninode %" PRIu64 "\n", (long)getpid(), inode);
-    int rc = pl_disk_write(dir->disk, dir->lock, text, (size_t)len, 0, why);
-
-    if (rc == 0)
-        rc = pl_disk_truncate(dir->disk, dir->lock, (uint64_t)len, why);
-    return rc == PL_EFULL ? 0 : rc; /* on a full disk the lock still works, but without its text */
-}
-
 static int lock(struct pl_datadir *dir, struct pl_reason *why)
 {
     const struct pl_disk *disk = dir->disk;
-    int rc;
+    char holder[32];
+    int len, rc;
 
     rc = pl_disk_open(disk, dir->lock_path, PL_DISK_WRITE | PL_DISK_CREATE, &dir->lock, why);
     if (rc == PL_ENOTFOUND)
@@ -435,18 +413,55 @@ static int lock(struct pl_datadir *dir, struct pl_reason *why)
         return say_who_has_it(dir, why);
     if (rc != 0)
         return rc;
-    rc = read_inodes(dir, why);
-    return rc != 0 ? rc : write_lock(dir, dir->verified_inode, why);
+    len = snprintf(holder, sizeof holder, "%ld\n", (long)getpid());
+    rc = pl_disk_truncate(disk, dir->lock, 0, why);
+    if (rc == 0)
+        rc = pl_disk_write(disk, dir->lock, holder, (size_t)len, 0, why);
+    return rc == PL_EFULL ? 0 : rc; /* on a full disk the lock still works, but without the process id */
+}
+
+/*
+ * The file `inode` holds its own inode number, which a copy does not keep. Only a real file system has those, so
+ * this does not go through the disk's functions. A directory must open without the file, so failures are ignored.
+ */
+static FILE *open_inode_file(const struct pl_datadir *dir, const char *mode, uint64_t *inode)
+{
+    char path[PATH_MAX];
+    struct stat facts;
+    FILE *file = snprintf(path, sizeof path, "%s/inode", dir->path) < PATH_MAX ? fopen(path, mode) : NULL;
+
+    *inode = file != NULL && fstat(fileno(file), &facts) == 0 ? facts.st_ino : 0;
+    return file;
+}
+
+void pl_datadir_mark_verified(const struct pl_datadir *dir)
+{
+    uint64_t inode;
+    FILE *file = open_inode_file(dir, "we", &inode);
+
+    if (file == NULL)
+        return;
+    fchmod(fileno(file), 0600);
+    fprintf(file, "%" PRIu64 "\n", inode);
+    fclose(file);
+}
+
+static void detect_copy(struct pl_datadir *dir)
+{
+    uint64_t inode, marked;
+    FILE *file = open_inode_file(dir, "re", &inode);
+
+    if (file != NULL && fscanf(file, "%" SCNu64, &marked) == 1)
+        dir->is_copy = marked != inode;
+    else
+        pl_datadir_mark_verified(dir);
+    if (file != NULL)
+        fclose(file);
 }
 
 bool pl_datadir_is_copy(const struct pl_datadir *dir)
 {
-    return dir->lock_inode != dir->verified_inode;
-}
-
-int pl_datadir_accept_copy(const struct pl_datadir *dir, struct pl_reason *why)
-{
-    return write_lock(dir, dir->lock_inode, why);
+    return dir->is_copy;
 }
 
 static void draw_id(const struct pl_random *random, uint8_t id[PL_DATADIR_ID_BYTES])
@@ -585,6 +600,8 @@ static int open_steps(struct pl_datadir *dir, const struct pl_datadir_options *o
         rc = PL_ENOMEM;
     if (rc == 0)
         rc = make_folders(dir, why);
+    if (rc == 0)
+        detect_copy(dir);
     return rc;
 }
 

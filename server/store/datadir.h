@@ -11,7 +11,8 @@
  * A data directory: which process has it open, what its files are called, and in which format.
  *
  *     DIR/format        one small checksummed text: format number, shards, partitions, id; of which cluster
- *     DIR/lock          locked while somebody has it open; holds that process's id, and its own inode
+ *     DIR/lock          locked while somebody has it open; holds that process's id
+ *     DIR/inode         tells a copy from the original
  *     DIR/journal/N/    the journal of shard N
  *     DIR/data/N.mdb    the store of shard N, and N.mdb-lock beside it
  *     DIR/neighbours    of a member of a cluster: where it has met others
@@ -83,10 +84,10 @@ int pl_datadir_sync(const struct pl_datadir *dir, struct pl_reason *why);
 
 /**
  * True when its files were copied here, perhaps while a server wrote them, and are not verified yet. After
- * pl_datadir_accept_copy() it is false from the next opening on.
+ * pl_datadir_mark_verified() it is false from the next opening on.
  */
 bool pl_datadir_is_copy(const struct pl_datadir *dir);
-int pl_datadir_accept_copy(const struct pl_datadir *dir, struct pl_reason *why);
+void pl_datadir_mark_verified(const struct pl_datadir *dir);
 
 /** Unlocks. NULL is allowed. */
 void pl_datadir_close(struct pl_datadir *dir);

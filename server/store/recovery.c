@@ -428,8 +428,10 @@ static int conclude_copy(struct recovery *r, int rc)
 {
     struct pl_reason found;
 
+    if (rc == 0)
+        pl_datadir_mark_verified(r->dir);
     if (rc != PL_ECORRUPT)
-        return rc != 0 ? rc : pl_datadir_accept_copy(r->dir, r->why);
+        return rc;
     pl_reason_set(&found, rc, "%s", pl_reason_text(r->why, rc));
     return pl_reason_set(
         r->why, rc,

@@ -203,6 +203,10 @@ describe("a plain copy of a live directory", function()
     end)
   end
 
+  it("is recognized without the lock, which holds the server's process id alone", function()
+    assert.are.equal(at.server.pid .. "\n", at:read "data/lock")
+  end)
+
   it("has all of its pages verified, however large it is", function()
     fill(20000, ("v"):rep(1000))
     at:stop()
