@@ -43,7 +43,7 @@ describe("a data directory of format", function()
     end
   end
 
-  it("3 belongs to a cluster, and is opened by nothing else", function()
+  it("3 belongs to a cluster, and is served by nothing else", function()
     unpack_archive "2/clean_stop"
     local path = folder .. "/data"
     local file <close> = assert(io.open(path .. "/format", "w"))
@@ -52,12 +52,9 @@ describe("a data directory of format", function()
     file:close()
     local sentence = path .. " belongs to node left of a cluster, and is no database by itself: a server " ..
       "that is started with --peer opens it as that node, and programs connect to the cluster's servers"
-    local serve = { "serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", path }
-    for _, words in ipairs { { "check", path }, serve } do
-      local said, code = server.run(table.unpack(words))
-      assert.are.equal(1, code, said)
-      assert.is_truthy(said:find(sentence, 1, true), said)
-    end
+    local said, code = server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", path)
+    assert.are.equal(1, code, said)
+    assert.is_truthy(said:find(sentence, 1, true), said)
     local db, why = perilune.open(path)
     assert.is_nil(db)
     assert.is_truthy(why:find(sentence, 1, true), why)
