@@ -72,6 +72,7 @@ struct pl_copy {
     uint64_t whole_at;    /* the newest entry that any page may show */
     struct pl_buf after;  /* the last key that was copied; empty: none */
     uint64_t taken_bytes; /* since this process began with it; not kept */
+    uint64_t asked_term;  /* of the leader that was asked last; not kept */
 };
 
 /**

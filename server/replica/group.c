@@ -603,6 +603,11 @@ uint16_t pl_group_copy_from(const struct pl_group *group)
     return pl_group_lacks_state(group) && group->lead_term == 0 ? group->source : 0;
 }
 
+uint64_t pl_group_source_term(const struct pl_group *group)
+{
+    return group->source_term;
+}
+
 void pl_group_drop_state(struct pl_group *group)
 {
     group->lacks = true;

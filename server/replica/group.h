@@ -136,6 +136,8 @@ const struct pl_consensus *pl_group_consensus(const struct pl_group *group);
 bool pl_group_lacks_state(const struct pl_group *group);
 /** From which node; 0: it need not be, or nobody is known who leads. */
 uint16_t pl_group_copy_from(const struct pl_group *group);
+/** The term of the newest leader that was heard. */
+uint64_t pl_group_source_term(const struct pl_group *group);
 
 /** What the state has is of no use any more. */
 void pl_group_drop_state(struct pl_group *group);

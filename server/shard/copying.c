@@ -82,6 +82,13 @@ static bool has_room(const struct pl_shard *shard)
                                                      bytes < pl_copy_checkpoint_bytes(&shard->copy)));
 }
 
+/* A new leader is asked at once: if it needs this node for its majority, it steps down sooner than a request counts as lost. */
+static bool awaits_answer(const struct pl_shard *shard, uint64_t now)
+{
+    return shard->copy_asked_ns != 0 && shard->copy.asked_term == pl_group_source_term(shard->group) &&
+           !pl_shard_passed_ms(now, shard->copy_asked_ns, ANSWER_MS);
+}
+
 uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
 {
     struct pl_copy_request ask = { .kind = PL_COPY_HEADS,
@@ -90,8 +97,7 @@ uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
     uint64_t now = pl_shard_now_ns(shard);
     uint16_t from;
 
-    if (!shard->member || shard->failed != 0 || now < shard->copy_due_ns ||
-        (shard->copy_asked_ns != 0 && !pl_shard_passed_ms(now, shard->copy_asked_ns, ANSWER_MS)))
+    if (!shard->member || shard->failed != 0 || now < shard->copy_due_ns || awaits_answer(shard, now))
         return 0;
     from = pl_group_copy_from(shard->group);
     if (from == 0 && shard->copy.has_heads && pl_shard_lacks_records(shard) && has_room(shard)) {
@@ -103,6 +109,7 @@ uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
         return 0;
     pl_copy_write_request(request, &ask);
     shard->copy_asked_ns = now;
+    shard->copy.asked_term = pl_group_source_term(shard->group);
     return from;
 }
 

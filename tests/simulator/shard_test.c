@@ -17,7 +17,8 @@
  */
 enum { COUNT = 200, RUN_MS = 6000 };
 
-static const uint64_t failed_once[] = { 1, 90168, 1798146224119968266, 1798146224119968604 };
+static const uint64_t failed_once[] = { 1, 90168, 1798146224119968266, 1798146224119968604,
+                                        1798162736345161 };
 
 /* The sum over all seeds. */
 static const struct sum {
