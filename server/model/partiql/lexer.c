@@ -33,16 +33,23 @@ static size_t skip_while(struct pl_bytes rest, size_t at, bool (*belongs)(char c
     return at;
 }
 
+static size_t line_len(struct pl_bytes rest)
+{
+    size_t len = 0;
+
+    while (len < rest.len && !is_among(rest.data[len], "\r\n"))
+        len++;
+    return len;
+}
+
 static size_t space_len(struct pl_bytes rest)
 {
     const char *end;
 
     if (is_among(byte_at(rest, 0), " \t\r\n\f\v"))
         return 1;
-    if (pl_bytes_has_prefix(rest, pl_str("--"))) {
-        end = memchr(rest.data, '\n', rest.len);
-        return end != NULL ? (size_t)(end - rest.data) : rest.len;
-    }
+    if (pl_bytes_has_prefix(rest, pl_str("--")))
+        return line_len(rest);
     end = pl_bytes_has_prefix(rest, pl_str("/*")) ? memmem(rest.data + 2, rest.len - 2, "*/", 2) : NULL;
     return end != NULL ? (size_t)(end - rest.data) + 2 : 0;
 }

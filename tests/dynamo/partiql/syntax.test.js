@@ -22,6 +22,7 @@ describe("a statement", () => {
       ["one after which it ends", "SELECT t FROM Things WHERE p = 'a';  "],
     ])
       it(what, async () => assert.deepEqual(await run(text), [{ t: S("x") }]));
+    it("no condition after a comment and a carriage return", async () => assert.deepEqual(await run("SELECT t FROM Things -- none\rWHERE p = 'b'"), []));
     it("no string", async () => assert.ok(await holds("p2 = '-- no comment'")));
     it("no comment that never ends", () => db.invalid("ExecuteStatement", { Statement: "SELECT t FROM Things /* WHERE p = 'a'" }, MALFORMED));
     it("no second statement", () => db.invalid("ExecuteStatement", { Statement: "SELECT t FROM Things; SELECT p FROM Things" }, MALFORMED));
