@@ -130,17 +130,31 @@ static bool restrict_to(struct alternative *a, bool on_partition_key, struct bou
 
 /* ---- one key read ----------------------------------------------------------------------------------- */
 
-static int check_types(const struct pl_partiql_planner *planner, const struct alternative *a)
+static bool can_be_key(const struct pl_value *value, const struct pl_key_attribute *key, size_t bytes_max)
+{
+    return value->type == key->type &&
+           (value->type == PL_TYPE_N || (value->payload.len > 0 && value->payload.len <= bytes_max));
+}
+
+/* With two conditions on the sort key DynamoDB refuses no value: it scans. */
+static int check_two_bounds(const struct pl_key_schema *keys, const struct alternative *a)
+{
+    bool is_key_read = can_be_key(a->partition.low, keys->partition, PL_PARTITION_KEY_MAX) &&
+                       can_be_key(a->sort.low, keys->sort, PL_SORT_KEY_MAX) &&
+                       can_be_key(a->other_end.low, keys->sort, PL_SORT_KEY_MAX);
+
+    return is_key_read ? 0 : SCAN;
+}
+
+static int check_values(const struct pl_partiql_planner *planner, const struct alternative *a)
 {
     const struct pl_key_schema *keys = planner->keys;
-    int rc = a->sort.rule != NULL ? pl_partiql_check_key_type(planner, keys->sort, a->sort.low->type) : 0;
+    int rc;
 
-    if (rc == 0)
-        rc = pl_partiql_check_key_type(planner, keys->partition, a->partition.low->type);
-    if (a->other_end.rule == NULL)
-        return rc;
-    /* With two conditions on the sort key DynamoDB refuses no type: it scans, and finds nothing. */
-    return rc != 0 || a->other_end.low->type != keys->sort->type ? SCAN : 0;
+    if (a->other_end.rule != NULL)
+        return check_two_bounds(keys, a);
+    rc = a->sort.rule != NULL ? pl_partiql_check_key_type(planner, keys->sort, a->sort.low->type) : 0;
+    return rc != 0 ? rc : pl_partiql_check_key_type(planner, keys->partition, a->partition.low->type);
 }
 
 static int add_condition(struct pl_partiql_read *read, const struct pl_key_attribute *key, struct bound bound,
@@ -206,7 +220,7 @@ static int make_room(struct plan *plan)
 
 static int add_read(struct plan *plan, const struct alternative *a)
 {
-    int rc = a->partition.rule != NULL ? check_types(&plan->planner, a) : SCAN;
+    int rc = a->partition.rule != NULL ? check_values(&plan->planner, a) : SCAN;
 
     if (rc == 0)
         rc = make_room(plan);

@@ -31,6 +31,15 @@ describe("a SELECT", () => {
     it("but not where a key is compared in a way that no read knows", async () => assert.equal((await found("p = 'a' AND (s <> 3 OR v = 1)")).length, 20));
   });
 
+  it("with two bounds refuses no value that is empty or too long for a key", async () => {
+    const long = "z".repeat(3000);
+    await db.makeTable("Words", "S");
+    await run("INSERT INTO Words VALUE {'p': 'a', 's': 'm'}");
+    for (const [p, count] of [["a", 1], ["", 0], [long, 0]])
+      for (const bounds of ["s > 'a' AND s < 'n'", "s >= '' AND s < 'n'", "s < 'n' AND s >= ''", `s < '${long}' AND s > 'a'`])
+        assert.equal((await run(`SELECT s FROM Words WHERE p = '${p}' AND ${bounds}`)).Items.length, count);
+  });
+
   describe("puts rows in order:", () => {
     for (const [order, wanted] of [
       ["p, s", ["a1", "a2", "b1", "b2"]],
