@@ -51,7 +51,8 @@ describe("what differs", () => {
     const units = (count) => ({ ReadCapacityUnits: count, WriteCapacityUnits: count });
     await makeTable(client, "Lowered", undefined, { input: { BillingMode: "PROVISIONED", ProvisionedThroughput: units(20) } });
     for (let count = 19; count > 9; count--) await ask(client, "UpdateTable", { TableName: "Lowered", ProvisionedThroughput: units(count) });
-    assert.equal((await ask(client, "DescribeTable", { TableName: "Lowered" })).Table.ProvisionedThroughput.ReadCapacityUnits, 10);
+    const { ReadCapacityUnits, NumberOfDecreasesToday } = (await ask(client, "DescribeTable", { TableName: "Lowered" })).Table.ProvisionedThroughput;
+    assert.deepEqual([ReadCapacityUnits, NumberOfDecreasesToday], [10, 0]);
   });
   it("counts of items are of now", async () => {
     await makeTable(client, "Counted");
