@@ -5,6 +5,7 @@ add_library(pl_format STATIC
   csv_records.c
   csv_write.c
   file.c
+  gunzip.c
   input.c
   json_lines.c
   output.c

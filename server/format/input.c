@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "format/input.h"
 
+#include "format/gunzip.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
-#include <zlib.h>
 
 enum { CHUNK_BYTES = 64 << 10, UTF8_BYTES_MAX = 4 };
 
@@ -12,20 +13,11 @@ enum { CHUNK_BYTES = 64 << 10, UTF8_BYTES_MAX = 4 };
 
 static int read_chunk(struct pl_input *input, struct pl_buf *to, struct pl_reason *why)
 {
-    char *room = pl_buf_reserve(to, CHUNK_BYTES);
-    int len, error;
+    size_t before = to->len;
+    int rc = pl_gunzip_read(input->file, CHUNK_BYTES, to, why);
 
-    if (room == NULL)
-        return PL_ENOMEM;
-    len = gzread(input->file, room, CHUNK_BYTES);
-    gzerror(input->file, &error);
-    if (error == Z_ERRNO)
-        return pl_file_failed("read", input->name, why);
-    if (error != Z_OK)
-        return pl_reason_set(why, PL_ECORRUPT, "%s is a gzip file that is damaged or cut short", input->name);
-    to->len += (size_t)len;
-    input->ended = len < CHUNK_BYTES;
-    return 0;
+    input->ended = rc == 0 && to->len - before < CHUNK_BYTES;
+    return rc;
 }
 
 /* An incomplete character stays in `raw` for the next chunk. */
@@ -168,7 +160,7 @@ int pl_input_open(struct pl_input *input, const char *path, const char *encoding
     if (rewinds && lseek(fd, 0, SEEK_CUR) < 0)
         rc = spool(input, fd, why);
     if (rc == 0)
-        input->file = gzdopen(fd, "r");
+        input->file = pl_gunzip_open(fd, input->name);
     if (input->file != NULL)
         return begin(input, why);
     close(fd);
@@ -177,16 +169,18 @@ int pl_input_open(struct pl_input *input, const char *path, const char *encoding
 
 int pl_input_rewind(struct pl_input *input, struct pl_reason *why)
 {
+    int rc = pl_gunzip_rewind(input->file, why);
+
     close_converter(input);
     pl_buf_clear(&input->raw);
     pl_buf_clear(&input->text);
-    return gzrewind(input->file) == 0 ? begin(input, why) : pl_file_failed("read", input->name, why);
+    return rc != 0 ? rc : begin(input, why);
 }
 
 void pl_input_close(struct pl_input *input)
 {
     if (input->file != NULL)
-        gzclose(input->file);
+        pl_gunzip_close(input->file);
     close_converter(input);
     pl_buf_deinit(&input->raw);
     pl_buf_deinit(&input->text);

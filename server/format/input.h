@@ -17,7 +17,7 @@ struct pl_input {
     const char *name; /* for sentences */
     uint64_t line;    /* the number of the last one that was given */
 
-    struct gzFile_s *file;
+    struct pl_gunzip *file;
     const char *encoding; /* NULL: UTF-8 */
     iconv_t converter;    /* NULL: none */
     struct pl_buf raw, text;

@@ -32,6 +32,7 @@ describe("perilune import", function()
       ["in a named encoding"] = { PLAIN, "iconv -f UTF-8 -t CP1252", "--encoding windows-1252" },
       ["with the key in capitals"] = { PLAIN, "sed s/Id/ID/" },
       ["in gzip"] = { PLAIN, "gzip" },
+      ["in two members of gzip, and zeros"] = { PLAIN, "(head -1 in | gzip; sed 1d in | gzip; head -c 9 /dev/zero)" },
       ["with a title and empty rows"] = { 'Stock; "May",,\n\n' .. PLAIN:gsub("\n", "\n,,\n \n") },
       ["with semicolons and decimal commas"] = { 'sep=;\nId;Name;Price\n1;Zoë, "Z";1.234,50\n2;5" disk;\n' },
       ["with tabs, also at the ends"] = { 'Id\tName\tPrice\t\n1\tZoë, "Z"\t1,234.5\t\n2\t5" disk\t\t\n' },
@@ -101,6 +102,7 @@ describe("perilune import", function()
       { IMPORT .. "--progress in", '{"Id":1}', "in is not the progress of an import" },
       { IMPORT .. "--rejected /dev/full", "{}", "cannot write rejected rows to /dev/full" },
       { "gzip <in | head -c -3 | perilune import $AT Things", '{"Id":1}', "damaged or cut short" },
+      { "gzip <in | cat - in | perilune import $AT Things", '{"Id":1}', "damaged or cut short" },
       { "perilune import $AT Things none", "", "cannot read none: No such file" },
       { "perilune import $AT Nothing in", "", "there is no table Nothing: make it first" },
     } do
