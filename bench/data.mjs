@@ -51,7 +51,12 @@ async function measure(label, ...words) {
     peakKb = Math.max(peakKb, Number(readFileSync(`/proc/${child.pid}/status`, "latin1").match(/RssAnon:\s*(\d+)/)?.[1] ?? 0));
   }, 20);
   child.stderr.on("data", (text) => (said += text));
-  child.on("exit", () => clearInterval(sampler));
+  const end = () => child.kill("SIGKILL");
+  process.on("exit", end);
+  child.on("exit", () => {
+    clearInterval(sampler);
+    process.off("exit", end);
+  });
   if ((await once(child, "close"))[0] !== 0) throw new Error(said);
   const rate = ITEMS / (performance.now() - begun) * 1000;
   console.log(`${label.padEnd(28)}${rate.toFixed(0).padStart(10)} items/s${(peakKb / 1000).toFixed(0).padStart(6)} MB` +
