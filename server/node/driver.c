@@ -13,6 +13,7 @@ enum {
     TICK_MS = 50,        /* while anything happens */
     REST_TICK_MS = 250,  /* while nothing does */
     MEMBER_TICK_MS = 10, /* in a cluster, where others wait for signs of life */
+    HEARD_TICK_MS = 30,  /* an idle member that has just heard another has no timer about to run out */
     STUCK_MS_MAX = 5000, /* a durable write waits so long for memory */
     SYNC_MS_MAX = 1500,  /* a member whose disk takes longer does not lead: others may be faster */
     INLINE_STUCK_TURNS_MAX = 3,
@@ -43,6 +44,7 @@ struct pl_driver {
     bool threads;
     bool member; /* of a cluster */
     bool told_failed;
+    bool has_heard;        /* another member, in the last round */
     uint64_t stuck_ms;     /* since when a durable batch finds no memory to be applied; 0: none does */
     bool hands_over;       /* others may still take the lead: see pl_shard_leave() */
     struct pl_buf request; /* scratch */
@@ -247,7 +249,8 @@ static bool work_waits(const struct pl_driver *driver)
 static uint32_t tick_ms(const struct pl_driver *driver)
 {
     if (driver->member)
-        return MEMBER_TICK_MS;
+        return driver->has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) ? HEARD_TICK_MS
+                                                                                           : MEMBER_TICK_MS;
     return pl_shard_is_idle(driver->shard) ? REST_TICK_MS : TICK_MS;
 }
 
@@ -305,6 +308,7 @@ static void receive(struct pl_driver *driver, const struct inbox *inbox)
     struct pl_group_message *message = inbox->messages;
     bool listens = !inbox->stop || pl_shard_stats(driver->shard).leads;
 
+    driver->has_heard = message != NULL;
     while (message != NULL) {
         struct pl_group_message *next = message->next;
 
