@@ -100,6 +100,7 @@ struct pl_asked {
     struct pl_value *condition_args; /* its arguments; NULL: none */
     enum pl_return_values returns;
     bool return_old_on_failure; /* ReturnValuesOnConditionCheckFailure: ALL_OLD */
+    bool failure_costs_old;     /* PartiQL: a failed write is charged by the stored item alone */
     enum pl_actor actor;
     uint8_t cascade_depth; /* PL_ACTOR_TRIGGER: one more than that of the record it handles */
 
@@ -124,7 +125,8 @@ struct pl_asked {
         bool has_start_key;
         struct pl_item start_key;
         uint32_t segment, segment_count;
-        uint32_t limit; /* 0: none */
+        uint32_t page_bytes; /* that earlier reads have put on the same page */
+        uint32_t limit;      /* 0: none */
         enum pl_select select;
     } walk;
 
@@ -203,6 +205,7 @@ struct pl_reply {
     uint64_t count;   /* QUERY, SCAN: rows given, or that would have been (COUNT) */
     uint64_t scanned; /* evaluated, before the filter */
     bool has_last_key;
+    uint32_t page_bytes;     /* QUERY, SCAN: what the page has now, as its limit counts */
     struct pl_item last_key; /* where the next page starts */
     uint32_t unprocessed; /* BATCH_*: children that were left out, with rc PL_ETHROUGHPUT: to be sent again */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */

@@ -419,7 +419,8 @@ static int tell_cost(const struct write *w, int rc)
     }
     if (w->op->name == PL_OP_PUT && !w->has_new)
         after = w->op->asked.item.size_bytes;
-    capacity->table_halves = pl_capacity_write(before, w->has_old ? after : 0);
+    capacity->table_halves =
+        pl_capacity_write(before, w->has_old && !w->op->asked.failure_costs_old ? after : 0);
     return rc;
 }
 

@@ -436,7 +436,9 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
         walk.space.kind = op->plan.index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX;
         walk.space.id = op->plan.index->id;
     }
+    walk.page_bytes = op->asked.walk.page_bytes;
     rc = op->name == PL_OP_QUERY ? query(&walk) : scan(&walk);
+    op->reply.page_bytes = (uint32_t)walk.page_bytes;
     return rc != 0 ? rc : charge(&walk);
 }
 

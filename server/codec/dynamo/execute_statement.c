@@ -37,6 +37,7 @@ struct execution {
     struct pl_partiql_walk walk;
     uint32_t at;              /* which of the walk's reads */
     uint32_t left;            /* items that may still be looked at; 0: as many as there are */
+    uint32_t page_bytes;      /* read so far */
     struct pl_item start_key; /* of the first query; no bytes: none */
     struct pl_capacity capacity;
     struct pl_index_capacity indexes[PL_CAPACITY_INDEXES_MAX];
@@ -147,6 +148,7 @@ static int look(struct pl_dynamo_request *request)
     op->asked.walk.of_statement = true;
     op->asked.walk.filters_entries = !e->walk.filter_beside_key;
     op->asked.walk.limit = e->left;
+    op->asked.walk.page_bytes = e->page_bytes;
     op->asked.report = pl_dynamo_report_asked(request->input);
     if (read != NULL)
         take_read(op, read);
@@ -218,7 +220,8 @@ static int finish_select(struct pl_dynamo_request *request, struct execution *e)
     bool full;
 
     pl_capacity_add(&e->capacity, &reply->capacity);
-    full = request->body.len >= PAGE_BYTES_MAX || (e->left > 0 && reply->scanned >= e->left);
+    e->page_bytes = reply->page_bytes;
+    full = e->page_bytes >= PAGE_BYTES_MAX || (e->left > 0 && reply->scanned >= e->left);
     if (reply->has_last_key || !more || full)
         return end_page(request, e, more);
     e->left -= e->left > 0 ? (uint32_t)reply->scanned : 0;

@@ -127,6 +127,7 @@ void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
     struct pl_bytes on_failure = pl_dynamo_get_text(s->structure, "ReturnValuesOnConditionCheckFailure");
 
     op->name = names[s->partiql.verb];
+    op->asked.failure_costs_old = true;
     op->asked.table_name = s->partiql.table;
     op->asked.item = s->target.item;
     op->asked.returns = s->partiql.returns;

@@ -149,8 +149,9 @@ int pl_dynamo_find_resource(struct pl_dynamo_request *request, const struct pl_t
     *out = pl_tables_find(request->context->tables, name);
     if (*out != NULL)
         return 0;
+    /* The spelling is DynamoDB's. */
     return pl_dynamo_error(request, "ResourceNotFoundException",
-                           "Requested resource not found: ResourceArn: %.*s not found", NAME(arn));
+                           "Requested resource not found: ResourcArn: %.*s not found", NAME(arn));
 }
 
 /* ---- changing --------------------------------------------------------------------------------------- */

@@ -136,21 +136,6 @@ describe("what differs", () => {
     const { Items } = await ask(client, "ExecuteStatement", { Statement: "SELECT * FROM Pairs WHERE p IN ['b', 'a']" });
     assert.deepEqual(Items.map(({ p, s }) => p.S + s.N), ["b1", "b2", "a1", "a2"]);
   });
-  it("a page of several keys counts what is returned", async () => {
-    await makeTable(client, "Large");
-    for (const p of "abcde") await ask(client, "PutItem", { TableName: "Large", Item: { p: { S: p }, v: { S: "x".repeat(400000) } } });
-    for (const [columns, count] of [["p", 5], ["*", 3]])
-      assert.equal((await ask(client, "ExecuteStatement", { Statement: `SELECT ${columns} FROM Large WHERE p IN ['a', 'b', 'c', 'd', 'e']` })).Items.length, count);
-  });
-  it("a duplicate INSERT in a batch costs by the larger item", async () => {
-    await makeTable(client, "Twice");
-    await ask(client, "PutItem", { TableName: "Twice", Item: { p: { S: "a" } } });
-    const Statements = [`{'p': 'a', 'v': '${"x".repeat(3000)}'}`, "{'p': 'b'}"].map((item) => ({ Statement: `INSERT INTO Twice VALUE ${item}` }));
-    const { ConsumedCapacity } = await ask(client, "BatchExecuteStatement", { Statements, ReturnConsumedCapacity: "TOTAL" });
-    assert.equal(ConsumedCapacity[0].CapacityUnits, 3 + 1);
-  });
-  it("a Scan with values and no expression names its filter alone", () =>
-    refuses(client, "Scan", { TableName: "Things", ExpressionAttributeValues: { ":v": { S: "a" } } }, "ValidationException", /: FilterExpression is null$/));
   it("rows that share an index key come in the order of the table's keys", async () => {
     await makeTable(client, "Shared", "S", { attributes: [attribute("g")], input: { LocalSecondaryIndexes: [index("ByG", "p", "g")] } });
     for (const s of ["row-c", "row-b", "row-a"]) await ask(client, "PutItem", { TableName: "Shared", Item: { p: { S: "a" }, s: { S: s }, g: { S: "g" } } });
