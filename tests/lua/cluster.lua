@@ -55,14 +55,15 @@ function cluster.logs()
   return (server.execute(("tail -n 40 %s/*.log"):format(folder)))
 end
 
---- Ask until a node does it: its name, and its answer.
+--- Ask until a node does it: its name, and its answer. A failover may leave a PUT unknown, which does no harm twice.
 function cluster.must(command)
   for _ = 1, 400 do
     for name, node in pairs(nodes) do
       if not node.down then
         local said, code = node:shell("-c", command)
         if code == 0 then return name, said end
-        assert(said:find("NotLeaderException", 1, true), said)
+        local repeats = said:find "NotLeaderException" or (command:find "^PUT " and said:find "may or may not have")
+        if not repeats then error(("%s: %s%s"):format(command, said, cluster.logs()), 2) end
       end
     end
     server.execute "sleep 0.05"
@@ -169,6 +170,8 @@ function cluster.replace(name, other)
   server.remove(folder .. "/" .. name)
   nodes[name] = nil
   cluster.start(name, { "--join", nodes[other].peer, "--name", name })
+  -- For a moment the others may still list the old node of that name.
+  cluster.wait_until(name .. " votes", function() return cluster.ask(name, "NODES")[1].votes end)
   cluster.wait_for_list(cluster.ALL_VOTE)
 end
 

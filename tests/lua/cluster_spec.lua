@@ -109,23 +109,9 @@ describe("a cluster", function()
     must 'CREATE Things {"partition_key":"P:S"}'
     must 'PUT Things {"P":"1"}'
     for _, name in ipairs { "n2", "n3" } do start(name, { "--join", nodes.n1.peer }) end
-    local function wait_for_votes(names)
-      local said
-      for _ = 1, 200 do
-        said = server.run("node", "list", "--json", "--connect", nodes.n1.address)
-        local voters = {}
-        for name in said:gmatch '"node":"([^"]+)"[^}]-"votes":true,"state":"up"' do voters[#voters + 1] = name end
-        if table.concat(voters, " ") == names then return end
-        server.execute "sleep 0.1"
-      end
-      error(names .. " do not vote: " .. said .. cluster.logs())
-    end
-    wait_for_votes "n1 n2 n3"
+    wait_for_list(ALL_VOTE)
     kill "n2"
-    server.remove(folder .. "/n2")
-    nodes.n2 = nil
-    start("n2", { "--join", nodes.n1.peer, "--name", "n2" })
-    wait_for_votes "n1 n2 n3"
+    cluster.replace("n2", "n1")
     wait_for_items("n2", 1)
     kill "n3" -- now a write needs the new one
     must 'PUT Things {"P":"2"}'
