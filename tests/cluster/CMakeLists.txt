@@ -22,7 +22,7 @@ target_link_libraries(histories_test PRIVATE trio bank recorded)
 # The server with a planted fault, which tests/cluster/run lets these tests find (see tests/mutants.md).
 get_target_property(server_sources perilune SOURCES)
 list(TRANSFORM server_sources PREPEND ${CMAKE_SOURCE_DIR}/server/)
-foreach(name stored_is_committed read_without_lease write_repeated last_sent_first own_write_unseen)
+foreach(name stored_is_committed consistent_ignored write_repeated last_sent_first own_write_unseen)
   add_executable(perilune_${name} ${server_sources} $<TARGET_OBJECTS:planted_${name}>)
   target_link_libraries(perilune_${name} PRIVATE $<TARGET_PROPERTY:perilune,LINK_LIBRARIES>)
 endforeach()
