@@ -177,26 +177,27 @@ static struct pl_expr_node *make_comparison(struct pl_arena *arena, const struct
     return make_not_contains(arena, node, path);
 }
 
+/* A request may have any number of conditions. The tree is balanced, because its evaluation recurses. */
+static struct pl_expr_node *make_joined(struct pl_arena *arena, enum pl_expr_node_kind kind,
+                                        const struct pl_legacy_condition *conditions, uint32_t count)
+{
+    uint32_t half = count / 2;
+    struct pl_path *path;
+
+    if (count > 1)
+        return pl_tree_pair(arena, kind, make_joined(arena, kind, conditions, half),
+                            make_joined(arena, kind, conditions + half, count - half));
+    path = pl_tree_attribute(arena, conditions->attribute);
+    return path != NULL ? make_comparison(arena, conditions, path) : NULL;
+}
+
 int pl_legacy_condition_make(struct pl_arena *arena, const struct pl_legacy_condition *conditions,
                              uint32_t count, bool any, struct pl_condition **out)
 {
-    const struct pl_path **paths = pl_arena_zalloc(arena, count, sizeof *paths);
-    struct pl_expr_node *root = NULL;
+    struct pl_expr_node *root =
+        make_joined(arena, any ? PL_EXPR_NODE_OR : PL_EXPR_NODE_AND, conditions, count);
 
-    if (paths == NULL)
-        return PL_ENOMEM;
-    for (uint32_t i = 0; i < count; i++) {
-        struct pl_path *path = pl_tree_attribute(arena, conditions[i].attribute);
-        struct pl_expr_node *node = path != NULL ? make_comparison(arena, &conditions[i], path) : NULL;
-
-        if (node != NULL && root != NULL)
-            node = pl_tree_pair(arena, any ? PL_EXPR_NODE_OR : PL_EXPR_NODE_AND, root, node);
-        if (node == NULL)
-            return PL_ENOMEM;
-        paths[i] = path;
-        root = node;
-    }
-    return pl_condition_from_tree(arena, root, paths, count, out);
+    return root != NULL ? pl_tree_condition(arena, root, out) : PL_ENOMEM;
 }
 
 /* ---- key conditions --------------------------------------------------------------------------------- */

@@ -54,7 +54,8 @@ static int check_held(struct pl_operation *op, struct pl_path_list paths, const 
     struct pl_buf missing = { 0 };
     int rc;
 
-    for (uint32_t i = 0; i < paths.count; i++) {
+    /* More names would not fit into the message, and each is compared with all before it. */
+    for (uint32_t i = 0; i < paths.count && missing.len < sizeof(struct pl_reason); i++) {
         struct pl_bytes name = paths.paths[i]->steps[0].name;
 
         if (index_holds(op, name) || named_before(&paths, i))

@@ -97,8 +97,8 @@ static const struct shape *shape_of(const struct pl_expr_node *node)
 }
 
 /*
- * Legacy parameters make a chain of any number of ANDs or ORs, which leans to the left. It travels as the list of its
- * operands, the last one first, and is read into a balanced tree. So neither side recurses along it.
+ * Legacy parameters join any number of conditions with AND or OR. Such a chain travels as the list of its operands, the
+ * last one first, and is read into a balanced tree.
  */
 static bool is_chain(enum pl_expr_node_kind kind)
 {
