@@ -1,3 +1,3 @@
 add_library(pl_shell STATIC admin.c client.c connector.c statement.c source.c pages.c grid.c pager.c json_member.c lookup.c syntax.c
-    completion.c reply.c tail.c interrupt.c session.c nodes.c prompt.c ring.c secret.c shell.c)
+    completion.c flag.c reply.c tail.c interrupt.c session.c nodes.c prompt.c ring.c secret.c shell.c)
 target_link_libraries(pl_shell PUBLIC pl_codec pl_net PkgConfig::EDIT)

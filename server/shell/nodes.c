@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "shell/admin.h"
+#include "shell/flag.h"
 #include "shell/shell.h"
 
 #include <cjson/cJSON.h>
@@ -400,23 +401,24 @@ static int read_arguments(struct nodes *nodes, int count, char **args)
     if (read_action(nodes, count, args) != 0)
         return EXIT_USAGE;
     for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
-        bool connect = strcmp(args[i], "--connect") == 0;
-        bool timeout = nodes->waits && strcmp(args[i], "--timeout") == 0;
+        bool connect = pl_flag_is(args[i], "--connect");
+        bool timeout = nodes->waits && pl_flag_is(args[i], "--timeout");
+        const char *value;
 
         if (strcmp(args[i], "--json") == 0 && nodes->verb == NULL && !nodes->waits)
             nodes->json = true;
-        else if (!connect && !timeout && strcmp(args[i], "--user") != 0)
+        else if (!connect && !timeout && !pl_flag_is(args[i], "--user"))
             return wrong_arguments(nodes->waits ? "expected --connect, --user or --timeout, found "
                                                 : "expected --connect, --user, or --json after list, found ",
                                    args[i]);
-        else if (i + 1 == count)
+        else if ((value = pl_flag_take_value(count, args, &i)) == NULL)
             return wrong_arguments("a value is missing after ", args[i]);
         else if (connect)
-            nodes->admin.addresses = args[++i];
+            nodes->admin.addresses = value;
         else if (!timeout)
-            nodes->admin.user = args[++i];
-        else if (!read_seconds(args[++i], &nodes->timeout_s))
-            return wrong_arguments("expected a number of seconds after --timeout, found ", args[i]);
+            nodes->admin.user = value;
+        else if (!read_seconds(value, &nodes->timeout_s))
+            return wrong_arguments("expected a number of seconds after --timeout, found ", value);
     }
     return 0;
 }

@@ -3,6 +3,7 @@
 
 #include "base/experimental.h"
 #include "shell/admin.h"
+#include "shell/flag.h"
 
 #include <cjson/cJSON.h>
 
@@ -23,17 +24,18 @@ static int read_arguments(struct command *command, int count, char **args, struc
 {
     command->turns_on = count > 0 && strcmp(args[0], "on") == 0;
     for (int i = command->turns_on; i < count; i++) {
-        bool is_connect = strcmp(args[i], "--connect") == 0;
+        bool is_connect = pl_flag_is(args[i], "--connect");
+        const char *value;
 
         if (strcmp(args[i], "--json") == 0)
             command->json = true;
-        else if (!is_connect && strcmp(args[i], "--user") != 0)
+        else if (!is_connect && !pl_flag_is(args[i], "--user"))
             return pl_reason_set(why, PL_EINVALID, "expected %s--connect, --user or --json, found %s",
                                  i == 0 ? "on, " : "", args[i]);
-        else if (i + 1 == count)
+        else if ((value = pl_flag_take_value(count, args, &i)) == NULL)
             return pl_reason_set(why, PL_EINVALID, "a value is missing after %s", args[i]);
         else
-            *(is_connect ? &command->admin.addresses : &command->admin.user) = args[++i];
+            *(is_connect ? &command->admin.addresses : &command->admin.user) = value;
     }
     return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shell/shell.h"
 
+#include "shell/flag.h"
 #include "shell/prompt.h"
 #include "shell/secret.h"
 #include "shell/session.h"
@@ -138,10 +139,10 @@ void pl_shell_print_flags(FILE *out)
 
 static const struct flag *find_flag(const char *text)
 {
-    if (strcmp(text, "-f") == 0)
+    if (pl_flag_is(text, "-f"))
         text = "--file";
     for (size_t i = 0; i < FLAG_COUNT; i++)
-        if (strcmp(text, flags[i].name) == 0)
+        if (flags[i].value != NULL ? pl_flag_is(text, flags[i].name) : strcmp(text, flags[i].name) == 0)
             return &flags[i];
     return NULL;
 }
@@ -179,12 +180,13 @@ static int read_arguments(struct shell *shell, int count, char **args)
 
     for (int i = 0; i < count && rc == 0; i++) {
         const struct flag *flag = find_flag(args[i]);
+        const char *value = NULL;
 
         if (flag == NULL)
             return wrong_arguments("expected --connect, -c or --file, found ", args[i]);
-        if (flag->value != NULL && ++i == count)
-            return wrong_arguments("a value is missing after ", args[i - 1]);
-        rc = take_flag(shell, flag->name, flag->value == NULL ? NULL : args[i]);
+        if (flag->value != NULL && (value = pl_flag_take_value(count, args, &i)) == NULL)
+            return wrong_arguments("a value is missing after ", args[i]);
+        rc = take_flag(shell, flag->name, value);
     }
     return rc;
 }
