@@ -66,6 +66,9 @@ static int read_error(struct pl_bytes text, struct pl_reason *why)
     /* A cluster that cannot enable a feature refuses every row, so the command must stop. */
     if (rc == PL_EINVALID && pl_bytes_has_prefix(sentence, pl_str("the feature ")))
         rc = PL_ECONFIG;
+    /* The dash takes the place of the leader's address, and means nothing to a person. */
+    if (rc == PL_ENOTLEADER && pl_bytes_has_prefix(sentence, pl_str("- ")))
+        sentence = pl_bytes(sentence.data + 2, sentence.len - 2);
     if (rc == PL_ENEEDAUTH)
         return pl_reason_set(why, rc, "the server asks for an access key: add --user ID");
     return pl_reason_set(why, rc, "%.*s", (int)sentence.len, sentence.data);
