@@ -475,6 +475,12 @@ static void ticked(uv_timer_t *timer)
     struct pl_client *c, *next;
 
     loop->touched = true;
+    /* Forwarded writes fail with their link. Their clients get that reply before the next tick cuts them off. */
+    if (overdue && !loop->gave_up_forwarded && loop->rpc_client.queues != NULL) {
+        loop->gave_up_forwarded = true;
+        pl_rpc_client_close_links(&loop->rpc_client);
+        return;
+    }
     for (c = loop->clients; c != NULL; c = next) {
         next = c->links.next;
         if (overdue)

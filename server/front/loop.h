@@ -152,6 +152,7 @@ struct pl_loop {
     bool touched; /* something happened since the last end_turn() */
     bool stopping;
     uint64_t stop_deadline_ms;
+    bool gave_up_forwarded;
 
     uv_mutex_t mailbox_lock;
     struct pl_loop_arrival *mailbox;
