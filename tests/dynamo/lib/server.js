@@ -12,6 +12,9 @@ const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "build/sani
 
 const CREDENTIALS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" };
 const TABLES_SPREAD_MS = 300;
+// Each thread of a spare dials the leader for its first request. That waits for about two election timeouts, and then fails with
+// "X leads: send it there". A busy machine can take longer than the default, and a spare has no other use for this setting.
+const PATIENT = ["--election-timeout-ms", "60000"];
 
 // A test that is ended from outside takes its servers with it.
 const running = new Set();
@@ -29,40 +32,55 @@ export function startServer(...flags) {
 }
 
 /**
- * Only the first node votes, so it stays the leader however slow the machine is.
+ * Only the first node votes, so it stays the leader however slow the machine is. Resolves to the last node, whose `stop()` ends all.
  * @param {string[]} flags for all nodes
- * @param {string[]} zones one for each node
+ * @param {string[]} zones one for each node that holds data
+ * @param {string} [spareZone]
  */
-async function startCluster(flags, zones) {
+async function startCluster(flags, zones, spareZone) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
   const secret = join(folder, "secret");
   execFileSync(BINARY, ["secret", secret]);
   const member = ["--peer", "127.0.0.1:0", "--cluster-secret", secret, "--voters", "1", ...flags];
   const nodes = [];
-  for (const [i, zone] of zones.entries()) {
-    const joining = i === 0 ? ["--bootstrap-expect", "1"] : ["--join", nodes[0].peer];
-    nodes.push(await startNode("--name", `n${i + 1}`, "--zone", zone, ...joining, ...member));
+  const add = async (zone, ...more) => {
+    const joining = nodes.length === 0 ? ["--bootstrap-expect", "1"] : ["--join", nodes[0].peer];
+    nodes.push(await startNode("--name", `n${nodes.length + 1}`, "--zone", zone, ...joining, ...more, ...member));
+  };
+  for (const zone of zones) await add(zone);
+  if (spareZone) {
+    await waitForHolders(nodes[0], flags); // so no replica is left for the last node
+    await add(spareZone, ...PATIENT);
+    await waitForHolders(nodes.at(-1), flags);
   }
   rmSync(folder, { recursive: true });
   for (const node of nodes) while (!(await fetch(node.endpoint, { method: "HEAD" })).ok) await setTimeout(50);
   const stop = () => nodes.reduceRight((stopped, node) => stopped.finally(() => node.stop()), Promise.resolve());
-  return nodes.map((node) => ({ ...node, stop }));
+  return { ...nodes.at(-1), stop };
+}
+
+/**
+ * Wait until a node knows that the ring has placed three replicas.
+ * @param {{ line: string }} node
+ * @param {string[]} flags that it was started with
+ */
+async function waitForHolders({ line }, flags) {
+  const keys = flags.includes("--access-keys") ? flags[flags.indexOf("--access-keys") + 1] : undefined;
+  const words = ["ring", "--json", "--connect", line, ...(keys ? ["--user", keys.split(":")[0]] : [])];
+  const options = { env: { ...process.env, PERILUNE_ACCESS_KEYS: keys } };
+  while (JSON.parse(execFileSync(BINARY, words, options).toString()).holders?.length !== 3) await setTimeout(100);
 }
 
 /** @param {string[]} flags */
-const startFollower = async (flags) => (await startCluster(flags, ["a", "b"]))[1];
+const startFollower = (flags) => startCluster(flags, ["a", "b"]);
 
 /**
- * Either node of zone b may get the replica. It then answers the eventual reads of the other.
+ * The other node of zone b answers its eventual reads.
  * @param {string[]} flags
  */
 async function startSpare(flags) {
   process.env.PL_EXPERIMENTAL_RING = "1";
-  const patient = ["--election-timeout-ms", "5000"]; // on a busy machine, the link to the leader can take seconds
-  const [, ...others] = await startCluster(["--ring", ...patient, ...flags], ["a", "b", "c", "b"]);
-  const whose = (part) => others.filter((node) => node.said.join("").split("part in its cluster: ").at(-1).startsWith(part));
-  while (whose("follows").length !== 2 || whose("holds no replica").length !== 1) await setTimeout(50);
-  const [spare] = whose("holds no replica");
+  const spare = await startCluster(["--ring", ...flags], ["a", "b", "c"], "b");
   // Until the spare has heard of a schema change it forwards the client's bytes, which is not what these tests are for.
   spare.client.middlewareStack.add((next, { commandName }) => async (args) => {
     const result = await next(args);
