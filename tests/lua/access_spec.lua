@@ -14,13 +14,6 @@ local function write(name, text)
   return path
 end
 
-local function read(path)
-  local file = assert(io.open(path, "rb"))
-  local text = file:read("a")
-  file:close()
-  return text
-end
-
 -- The shell in the scratch folder, without a terminal to ask at; `environment` goes before its name.
 local function shell(environment, ...)
   local words = {}
@@ -103,7 +96,7 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
     local said, code = shell("PERILUNE_ACCESS_KEYS=app:wrong", "--user", "app", "-c", "PING")
     assert.is_truthy(said:find("^ERR UnrecognizedClientException [^\n]*\n$"), said)
     assert.are.equal(1, code)
-    assert.is_truthy(read(folder .. "/log"):find("refused an access key: id=app address=127.0.0.1", 1, true))
+    assert.is_truthy(running:read_log():find("refused an access key: id=app address=127.0.0.1", 1, true))
   end)
 
   it("authenticates again after the server was restarted", function()

@@ -45,6 +45,7 @@ describe("a backup", function()
       at.server:wait_for_triggers "Messages"
       assert.are.same(before, everything())
       at:ask 'PUT Messages {"ChatID":"chat#lunch","MsgID":"9","UserID":"u_ada","Text":"more"}'
+      at.server:wait_for_triggers "Messages" -- in a cluster, only a later entry proves that this one is committed
       at:kill()
       at:run(("perilune check %s.data"):format(name), '"stream_records":5')
     end
@@ -78,13 +79,13 @@ describe("a backup", function()
     -- The pipe delivers the blocks once, for the verification. The restore then waits for its items for ever.
     at:run [[perilune restore $AT --table Things --as Again slow &
       exec 3>slow/blocks && cat b/blocks >&3
-      until perilune shell ${AT/=/ } -c TABLES | grep Again || ((SECONDS > 120)); do sleep 0.05; done
+      until perilune shell $AT -c TABLES | grep Again || ((SECONDS > 120)); do sleep 0.05; done
       kill -KILL $!]]
     local left = assert(at:ask "TABLES":match '"(Again%.incomplete%-restore%-%x+)"')
     assert.is_nil(at:ask "TABLES":find '"Again"')
-    at:fails(([[perilune shell ${AT/=/ } -c 'ALTER %s {"table":"Things"}']]):format(left), "ResourceInUseException")
+    at:fails(([[perilune shell $AT -c 'ALTER %s {"table":"Things"}']]):format(left), "ResourceInUseException")
     at:run("perilune restore $AT --table Things --as Again b", "dropped the incomplete table " .. left)
-    at:fails([[perilune shell ${AT/=/ } -c 'ALTER Again {"table":"Other"}']], "a table cannot be renamed")
+    at:fails([[perilune shell $AT -c 'ALTER Again {"table":"Other"}']], "a table cannot be renamed")
     at:run("perilune restore $AT --table Users b --as " .. ("n"):rep(255))
     at:kill()
     at:serve "data"
@@ -100,11 +101,12 @@ describe("a backup", function()
     at:run "! ls new"
     at:fails([[perilune restore $AT --table Things --as Again slow &
       exec 3>slow/blocks && cat b/blocks >&3
-      until perilune shell ${AT/=/ } -c TABLES | grep Again; do sleep 0.05; done; ]] .. stop, "nterrupted")
+      until perilune shell $AT -c TABLES | grep Again; do sleep 0.05; done; ]] .. stop, "nterrupted")
     assert.is_nil(at:ask "TABLES":find "Again")
   end)
 
-  it("includes the modules that the server has loaded, or those of --scripts", function()
+  -- Unlike that of a single server, the directory of a cluster's node has the modules.
+  it("includes the modules that the server has loaded, or those of --scripts #direct", function()
     at:run(("mkdir mine && cp '%s'/*.lua mine"):format(CHAT))
     at:serve("data", "--scripts", at.folder .. "/mine")
     at:run "echo '-- reloaded' >>mine/users.lua && cp -r mine loaded"
@@ -185,7 +187,8 @@ describe("a backup", function()
     at:run(there 'perilune restore $B/small new && mount -o remount,ro "$PWD" && perilune backup --data new $B/again')
   end)
 
-  it("gives up a snapshot that fills the server's disk, and can be made when that is full #long", function()
+  -- It starts one process on a small disk.
+  it("gives up a snapshot that fills the server's disk, and can be made when that is full #long #direct", function()
     local disk, why = mount.new("tmpfs", 400)
     if not disk then return pending(why) end
     finally(function() disk:remove() end)
@@ -239,7 +242,8 @@ describe("a backup", function()
   end)
 end)
 
-describe("a plain copy of a live directory", function()
+-- These copy the files of one process.
+describe("a plain copy of a live directory #direct", function()
   before_each(open)
   after_each(function() at:close() end)
 
@@ -285,7 +289,7 @@ describe("a plain copy of a live directory", function()
   end)
 end)
 
-describe("a cluster", function()
+describe("a cluster #direct", function()
   local folder, nodes
   before_each(function()
     folder, nodes = cluster.open()

@@ -140,8 +140,8 @@ describe("a client of a server that restarts", function()
   it("writes and tails on, without a failure", function()
     local folder, address = server.new_folder(), cluster.free_address()
     local function start()
-      local line = "echo $$; exec %s serve --listen %s --http off --data %s/data --scripts %s 2>>%s/log"
-      return assert(server.start_by(line:format(server.program, address, folder, rig.TABLES, folder)))
+      return assert(server.start(folder .. "/log", "--listen", address, "--data", folder .. "/data",
+        "--scripts", rig.TABLES))
     end
     local running = start()
     finally(function()
@@ -159,7 +159,7 @@ describe("a client of a server that restarts", function()
   end)
 end)
 
-describe("a client of a cluster #long", function()
+describe("a client of a cluster #long #direct", function()
   local NAMES = { "n1", "n2", "n3" }
 
   it("applies nothing twice, and tails each record once, through ten failovers", function()

@@ -90,6 +90,25 @@ for request in requests:
     end)
   end
 
+  it("says in a plain sentence that nobody leads", function()
+    local address, pipe = stand_in [[
+listening.close()
+for request in requests:
+    replies.write(b"OK {}\n" if request.startswith(b"HELLO") else b"ERR NotLeaderException - nobody leads\n")]]
+    assert.are.equal("perilune backup: nobody leads\n", at:expect(1, "perilune backup saved --connect " .. address))
+    pipe:close()
+  end)
+
+  it("takes a flag's value after an equals sign", function()
+    at:run("perilune shell $AT --file=<(echo TABLES) -c 'SCAN Notes FILTER Id=1'", '"table":"Notes"')
+    at:fails("perilune node lead nobody $AT", "ERR ")
+    at:run("perilune ring $AT --json", '"partitions"')
+    at:expect(2, "perilune node wait $AT --timeout=soon", "seconds after --timeout, found soon")
+    at:expect(2, "perilune shell $AT --stop-on-error=no", "found --stop-on-error=no")
+    at:expect(2, "perilune shell --connected=yes", "found --connected=yes")
+    at:expect(2, "perilune shell --connect", "a value is missing after --connect")
+  end)
+
   it("gives up on a paused server, ends on a signal, and keeps waiting for a live one #long", function()
     other = workbench.open()
     other:ask(CREATE)
@@ -127,7 +146,7 @@ for request in requests:
   end)
 end)
 
-describe("a client of a cluster #long", function()
+describe("a client of a cluster #long #direct", function()
   local nodes
 
   before_each(function()
@@ -229,7 +248,7 @@ describe("a client of a cluster #long", function()
   end)
 end)
 
-describe("a cluster that is partly upgraded #long", function()
+describe("a cluster that is partly upgraded #long #direct", function()
   local previous = os.getenv "PL_PREVIOUS"
   if not previous then return pending "needs the previous release in PL_PREVIOUS" end
   local nodes

@@ -135,8 +135,7 @@ describe("concurrent procedures are serializable and applied once, with seed " .
       running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts))
     end
     local function kill()
-      server.execute("kill -KILL " .. running.pid)
-      running.pipe:close()
+      running:kill()
       start()
     end
     start()
@@ -148,7 +147,7 @@ describe("concurrent procedures are serializable and applied once, with seed " .
     assert.are.equal(0, running:stop())
   end)
 
-  it("through failovers, with clients on every node", function()
+  it("through failovers, with clients on every node #direct", function()
     finally(cluster.close)
     local nodes = trio.open { data = MODULE }
     run(function(i) return nodes[trio.names[i % 3 + 1]].address end, function(number)

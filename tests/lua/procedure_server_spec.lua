@@ -47,7 +47,8 @@ local function wait_for_pause(count)
 end
 
 local function metric(stats, name)
-  return tonumber(client:ask(stats):match('"' .. name .. '":(%d+)')) or 0
+  local leader <close> = line_client.connect(running:leader().address)
+  return tonumber(leader:ask(stats):match('"' .. name .. '":(%d+)')) or 0
 end
 
 local function tick()
@@ -174,6 +175,7 @@ describe("a function transaction on a server #threads", function()
     wait_for_pause()
     assert.are.equal('[1,"a"]\n', (running:shell("-c", 'CALL echo {"v":[1,"a"]}')))
     assert.are.equal(0, running:stop())
-    assert.matches("^ERR ServiceUnavailable", (caller:reply()))
+    -- A spare cannot end what runs on its leader.
+    assert.matches(running.holders and "^ERR .* may or may not" or "^ERR ServiceUnavailable", (caller:reply()))
   end)
 end)

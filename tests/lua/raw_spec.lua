@@ -18,7 +18,7 @@ return {
 describe("a raw write", function()
   local at
 
-  local function refused(request, code) at:fails(("perilune shell ${AT/=/ } -c '%s'"):format(request), code) end
+  local function refused(request, code) at:fails(("perilune shell $AT -c '%s'"):format(request), code) end
 
   before_each(function()
     at = workbench.open()
@@ -34,7 +34,7 @@ describe("a raw write", function()
     at:ask 'PUT Orders {"Id":1,"Shop":"a"} RAW\nPUT Orders {"Id":2,"Shop":"a"} RAW\nDEL Orders {"Id":2} RAW'
     at:ask 'PUT Orders {"Id":3,"Valid":true}'
     at:kill()
-    at:run("perilune check data", '"format":4,"features":["raw-writes"]')
+    at:run("perilune check data", '"format":4,"features":["raw-writes"')
     at:serve("data", "--scripts", at.folder .. "/scripts")
     at.server:wait_for_triggers "Orders"
     assert.are.equal('{"Id":3}', at:items "Seen")
@@ -75,8 +75,8 @@ describe("a raw write", function()
     end
     at:ask 'UPDATE Seen {"Id":1} SET RAW = RAW + 1'
     assert.matches('{"RAW":2}', at:ask 'GET Seen {"Id":1} SELECT RAW')
-    assert.matches("\nformat 2\n", at:read "data/format")
+    assert.does_not.match("\nfeature raw%-writes\n", at:read "data/format")
     at:ask 'DEL Seen {"Id":1} IF Id < RAW RAW'
-    assert.matches("\nformat 4\n", at:read "data/format")
+    assert.matches("\nformat 4\n.*\nfeature raw%-writes\n", at:read "data/format")
   end)
 end)

@@ -27,8 +27,8 @@ describe("a node without data #long", function()
     local folder = scratch.directory()
     local scripts = scratch.scripts { ["things.lua"] = MODULE:format "first",
       ["copies.lua"] = 'return { table = "Copies", partition_key = "P:S" }' }
-    local spare = assert(server.start_spare(folder .. "/log", "--data", folder .. "/data", "--scripts", scripts,
-      "--io-threads", "1"))
+    local spare = assert(server.start_spare(folder .. "/log", "b", "--data", folder .. "/data", "--scripts", scripts,
+      "--io-threads", "1", "--election-timeout-ms", "1000")) -- a read that needs the paused leader must end
     local restored
     finally(function()
       if not spare.stopped then spare:stop() end

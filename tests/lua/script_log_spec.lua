@@ -167,7 +167,8 @@ describe("the functions of tables", function()
     assert.are.equal(1, logged "Poems/ByYear has no entry for 9 of 9 items: see STATS Poems")
   end)
 
-  it("are missed on the first screen when their module is not loaded", function()
+  -- A node of a cluster has the modules in its directory, so they are never missing at its start.
+  it("are missed on the first screen when their module is not loaded #direct", function()
     write("ledger.lua", [[ return { table = "Ledger", partition_key = "id:S",
       before_write = function(_, new) return new end } ]])
     write("orders.lua", [[ return { table = "Orders", partition_key = "id:S", stream = "new_image",

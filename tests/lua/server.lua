@@ -73,7 +73,11 @@ end
 ---@param ... string
 local function start(prefix, log_path, ...)
   local words = command_line { program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ... }
-  return server.start_by(("%s sh -c 'echo $$; exec \"$@\"' sh %s 2>>%s"):format(prefix, words, server.quote(log_path)))
+  local self, code =
+    server.start_by(("%s sh -c 'echo $$; exec \"$@\"' sh %s 2>>%s"):format(prefix, words, server.quote(log_path)))
+  if not self then return nil, code end
+  self.log_path = log_path
+  return self
 end
 
 ---@param words string[]
@@ -93,20 +97,29 @@ local function take_flag(words, flag)
   return at and table.remove(words, at) and table.remove(words, at)
 end
 
---- The logs tell, also of nodes that would ask a client for its key.
----@param logs string[] of all nodes but the leader
----@return integer index
-local function find_spare(logs)
+--- Ask a node that was started with `words`, with its access key if it has one.
+---@param node table
+---@param words string[]
+---@param request string
+---@return string
+local function ask(node, words, request)
+  local at = index_of(words, "--access-keys")
+  if not at then return (node:shell("-c", request)) end
+  return (server.execute(command_line { "env", "PERILUNE_ACCESS_KEYS=" .. words[at + 1], program, "shell",
+    "--connect", node.address, "--user", words[at + 1]:match "[^:]*", "-c", request }))
+end
+
+--- Wait until a node knows that n1 leads, and that the other replicas are on n2 and n3.
+---@param node table
+---@param words string[]
+local function wait_for_holders(node, words)
+  local said
   for _ in polling() do
-    local followers, spare = 0, nil
-    for i, path in ipairs(logs) do
-      local file <close> = assert(io.open(path))
-      local part = file:read "a":match ".*part in its cluster: (%a+)"
-      if part == "follows" then followers = followers + 1 elseif part == "holds" then spare = i end
-    end
-    if followers == 2 and spare then return spare end
+    said = ask(node, words, "RING")
+    local holders = said:match '"holders":(%b[])' or ""
+    if said:find '"leader":"n1"' and holders:find "n2" and holders:find "n3" and not holders:find "n4" then return end
   end
-  error("no node became a spare:\n" .. server.execute("cat " .. command_line(logs)))
+  error("the replicas were never placed: " .. said)
 end
 
 ---@param nodes table[] is emptied
@@ -122,16 +135,20 @@ end
 
 local holders_of = {} -- by the leader's directory: they outlive a spare that a spec kills
 
+-- A request waits for its link to the leader for about two election timeouts, and a busy machine can take longer than
+-- the default. A spare has no other use for this setting.
+local PATIENT = { "--election-timeout-ms", "60000" }
+
 --- Start a ring of four nodes, and return the one that holds no data. Its `holders` are the others, and end with it.
 -- The first has the directory of `--data`, the log and the only vote, so it leads however slow the machine is.
--- Another is in the spare's zone, and answers its eventual reads.
 ---@param log_path string
----@param ... string words for each node
+---@param zone "a"|"b" of the spare. In "a" the leader answers its eventual reads, and in "b" a follower does
+---@param ... string words for each node, but `--listen` is only for the spare
 ---@return table? spare
 ---@return integer? code
-function server.start_spare(log_path, ...)
-  local words, nodes, logs = { ... }, {}, {}
-  local data = take_flag(words, "--data")
+function server.start_spare(log_path, zone, ...)
+  local words, nodes = { ... }, {}
+  local data, listen = take_flag(words, "--data"), take_flag(words, "--listen") or "127.0.0.1:0"
   take_flag(words, "--sync") -- a cluster always syncs
   if index_of(words, "--access-keys") then
     server.run("secret", data .. ".secret")
@@ -139,24 +156,30 @@ function server.start_spare(log_path, ...)
   end
   local must_reload = holders_of[data] and index_of(words, "--scripts") -- a restart leaves a cluster's modules alone
   stop_all(holders_of[data] or {})
-  for i, zone in ipairs { "a", "b", "c", "b" } do
-    local path = i == 1 and data or ("%s.n%d"):format(data, i)
-    local log = i == 1 and log_path or path .. ".log"
-    if i > 1 then os.remove(log) end
-    local node, code = start("exec env PL_EXPERIMENTAL_RING=1", log, "--data", path, "--name", "n" .. i, "--zone", zone,
-      "--ring", "--voters", "1", "--peer", "127.0.0.1:0", i == 1 and "--bootstrap-expect" or "--join",
-      i == 1 and "1" or table.concat(nodes[1].lines, "\n"):match "other nodes%s+(%S+)", table.unpack(words))
-    if not node then
-      stop_all(nodes)
-      return nil, code
-    end
-    nodes[i] = node
-    if i > 1 then logs[i - 1] = log end
+  holders_of[data] = setmetatable(nodes, { __gc = stop_all })
+
+  local function add(its_zone, ...)
+    local name = "n" .. #nodes + 1
+    local path, log = data .. "." .. name, ("%s.%s.log"):format(data, name)
+    local all = { "--name", name, "--zone", its_zone, "--ring", "--voters", "1", "--peer", "127.0.0.1:0", ... }
+    if #nodes == 0 then path, log = data, log_path else os.remove(log) end
+    table.move(words, 1, #words, #all + 1, all)
+    local node, code = start("exec env PL_EXPERIMENTAL_RING=1", log, "--data", path, table.unpack(all))
+    if node then nodes[#nodes + 1] = node else stop_all(nodes) end
+    return node, code
   end
-  local spare = table.remove(nodes, find_spare(logs) + 1)
-  spare.holders = setmetatable(nodes, { __gc = stop_all })
-  holders_of[data] = nodes
-  if must_reload then spare:shell("-c", "RELOAD") end
+
+  local was_alone = server.execute("grep -L '^cluster ' " .. server.quote(data .. "/format")) == data .. "/format\n"
+  local leader, code = add("a", table.unpack(was_alone and { "--found" } or { "--bootstrap-expect", "1" }))
+  if not leader then return nil, code end
+  local peer = table.concat(leader.lines, "\n"):match "other nodes%s+(%S+)"
+  assert(add("b", "--join", peer))
+  assert(add("c", "--join", peer))
+  if zone == "b" then wait_for_holders(leader, words) end -- or the last node could get that zone's replica
+  wait_for_holders(assert(add(zone, "--join", peer, "--listen", listen, table.unpack(PATIENT))), words)
+  local spare = table.remove(nodes)
+  spare.holders = nodes
+  if must_reload then ask(spare, words, "RELOAD") end
   return spare
 end
 
@@ -164,9 +187,22 @@ end
 -- With PL_SPARE, a server that would be alone is the spare of a ring.
 function server.start(log_path, ...)
   if os.getenv "PL_SPARE" and index_of({ ... }, "--data") and not index_of({ ... }, "--peer") then
-    return server.start_spare(log_path, ...)
+    return server.start_spare(log_path, "a", ...) -- specs expect to read at once what triggers and expiry have done
   end
   return start("", log_path, ...)
+end
+
+--- The process that has the directory of `--data`, runs the scripts and counts the writes: this one, or its leader.
+---@return table
+function server:leader()
+  return self.holders and self.holders[1] or self
+end
+
+--- The log of this process. The path given to server.start() has that of its leader().
+---@return string
+function server:read_log()
+  local file <close> = assert(io.open(self.log_path, "rb"))
+  return file:read "a"
 end
 
 --- `perilune shell WORD...`, connected to this server.
@@ -210,6 +246,14 @@ function server:stop()
   self.stopped = true
   local of_holders = stop_all(self.holders or {})
   return code == 0 and of_holders or how == "exit" and code or -code
+end
+
+--- `kill -9`, also of a spare's holders, and wait for the end.
+function server:kill()
+  local pids = { self.pid }
+  for i, node in ipairs(self.holders or {}) do pids[i + 1] = node.pid end
+  server.execute("kill -KILL " .. table.concat(pids, " "))
+  self:stop()
 end
 
 return server

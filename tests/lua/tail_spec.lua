@@ -11,13 +11,6 @@ local function start(...)
   return running
 end
 
-local function kill(running)
-  server.execute("kill -KILL " .. running.pid)
-  running.pipe:read("a")
-  running.pipe:close()
-  running.stopped = true
-end
-
 local function ask(running, ...)
   local words = {}
   for _, command in ipairs { ... } do
@@ -89,7 +82,7 @@ describe("TAIL", function()
     end
     at.position = position_in(pipe:read "l")
     ask(running, 'PUT Things {"P":"p1","n":4}')
-    kill(running)
+    running:kill()
     pipe:read "a"
     pipe:close()
     running = start()

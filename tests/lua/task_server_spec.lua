@@ -16,10 +16,14 @@ local function write_module(fields)
     return { table = "Things", partition_key = "Id:N", stream = "new_image", %s }]]):format(web.url, fields))
 end
 
-local function start(environment)
+local function start()
+  running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder,
+    "--script-hosts", web.host, "--trigger-threads", "1", "--task-threads", "2"))
+end
+
+local function start_with(environment)
   running = assert(server.start_by(([[echo $$; cd %s; exec env %s %s serve --listen 127.0.0.1:0 --http off --scripts . \
-    --script-hosts %s --trigger-threads 1 --task-threads 2 2>>log]])
-    :format(folder, environment or "", server.program, web.host)))
+    --script-hosts %s 2>>log]]):format(folder, environment, server.program, web.host)))
 end
 
 --- Send a request. Returns a function that waits for the reply.
@@ -76,7 +80,7 @@ describe("tasks on a server #threads", function()
     await_trigger("plain", "records", 20)
     must "JOB fine"
     assert.equal(2, #web:requests "/hold/a", "--task-threads")
-    assert.is_true(must("STATS").jobs.stuck.running)
+    assert.is_true(json.decode((running:leader():shell("-c", "STATS"))).jobs.stuck.running)
 
     assert.equal(0, running:stop())
     web:release "a"
@@ -136,18 +140,19 @@ describe("tasks on a server #threads", function()
     web:await("/ok", 1)
   end)
 
-  it("ignore the environment's proxy", function()
+  -- The last two are about the environment of one process.
+  it("ignore the environment's proxy #direct", function()
     local proxy <close> = receiver.start "http"
     write_module [[jobs = { j = { cron = "@yearly", run = job "/ok" } }]]
-    start("no_proxy= NO_PROXY= http_proxy=" .. proxy.url)
+    start_with("no_proxy= NO_PROXY= http_proxy=" .. proxy.url)
     must "JOB j"
     assert.same({ 1, 0 }, { web:connection_count(), proxy:connection_count() })
   end)
 
-  it("name the package if libcurl cannot be loaded, and report a failed job", function()
+  it("name the package if libcurl cannot be loaded, and report a failed job #direct", function()
     write_module [[jobs = { j = { cron = "@yearly", run = job "/ok" } }]]
     io.open(folder .. "/libcurl.so.4", "w"):close()
-    start("LD_LIBRARY_PATH=" .. folder)
+    start_with("LD_LIBRARY_PATH=" .. folder)
     assert.matches("^ERR ScriptErrorException things.lua:1: .*libcurl4", send "JOB j"())
     assert.matches("libcurl4", must("STATS").jobs.j.last_error)
     assert.matches("a job failed.*jobs.j", (server.execute("cat " .. folder .. "/log")))

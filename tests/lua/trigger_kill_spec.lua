@@ -75,9 +75,7 @@ local function load(path)
 end
 
 local function kill()
-  server.execute("kill -9 " .. running.pid)
-  running.pipe:read("a")
-  running.pipe:close()
+  running:kill()
   running = nil
 end
 

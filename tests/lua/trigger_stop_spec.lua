@@ -49,7 +49,8 @@ describe("a server that ends", function()
     server.remove(folder)
   end)
 
-  it("does not wait for all the letters that are being replayed", function()
+  -- It stops the process that replays them.
+  it("does not wait for all the letters that are being replayed #direct", function()
     start()
     for i = 1, LETTERS do ask(('PUT Things {"id":"%d"}'):format(i)) end
     repeat local count = letters() until count == LETTERS

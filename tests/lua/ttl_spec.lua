@@ -146,7 +146,8 @@ describe("a server", function()
   end)
 
   local function shell(command)
-    local text, code = running:shell("-c", command)
+    local asked = command == "STATS" and running:leader() or running
+    local text, code = asked:shell("-c", command)
     assert.are.equal(0, code, text)
     return text
   end

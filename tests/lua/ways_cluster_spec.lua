@@ -69,7 +69,7 @@ describe("the nodes of a cluster", function()
 
   it("answer random operations as one node does: a node of a ring that holds no data #long", function()
     local ways = world.open(function(folder, name)
-      return assert(server.start_spare(folder .. "/log", "--data", folder .. "/" .. name, "--io-threads", "1"))
+      return assert(server.start_spare(folder .. "/log", "b", "--data", folder .. "/" .. name, "--io-threads", "1"))
     end)
     finally(function() assert.are.same({ 0, 0 }, ways:close()) end)
     server.execute "sleep 1" -- until it has the new tables, it forwards the client's bytes instead of operations

@@ -30,10 +30,7 @@ function workbench:stop()
   if self.server and not self.server.stopped then assert.are.equal(0, self.server:stop(), self:read "log") end
 end
 
-function workbench:kill()
-  server.execute("kill -KILL " .. self.server.pid)
-  self.server:stop()
-end
+function workbench:kill() self.server:kill() end
 
 function workbench:close()
   self:stop()
