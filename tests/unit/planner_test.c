@@ -1,87 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* The planner against a group that does at once what it is asked. Node N is called "nN". */
-#include "ring/planner.h"
+/* The planner of a ring with one group. */
+#include "ring_model.h"
 
-#include "test.h"
+static const struct pl_ring_group *const meta = &ring.groups[0];
 
-enum { REPLACE_AFTER_MS = 60000, STEPS_MAX = 1000 };
-
-static struct pl_ring ring;
-static struct pl_planner_view view;
-static struct pl_planner_step step;
-static struct pl_members members;
-static bool is_copying; /* new replicas do not become whole */
-
-static struct pl_planner_node *node(uint16_t id)
-{
-    return &view.nodes[id - 1];
-}
-
-static uint16_t add_node(char zone)
-{
-    uint16_t id = (uint16_t)++view.node_count;
-
-    *node(id) = (struct pl_planner_node){ .identity = { .id = id, .zone = { zone == '-' ? '\0' : zone } },
-                                          .is_up = true,
-                                          .is_fit = true,
-                                          .can_lead = true,
-                                          .disk_free_bytes = UINT64_C(1) << 40,
-                                          .wants_to_join = true };
-    snprintf(node(id)->identity.name, sizeof node(id)->identity.name, "n%u", id);
-    return id;
-}
-
-static void show_members(void)
-{
-    for (uint16_t id = 1; id <= (uint16_t)view.node_count; id++) {
-        const struct pl_ring_replica *replica = pl_ring_replica_on(&ring, id);
-        struct pl_planner_node *at = node(id);
-
-        at->wants_to_join = at->wants_to_join && pl_ring_find_node(&ring, id) == NULL;
-        at->is_voter = replica != NULL && pl_members_has_voter(&members, replica->id);
-        at->is_learner = replica != NULL && !at->is_voter && pl_members_has(&members, replica->id);
-        at->is_whole = at->is_voter || (at->is_learner && !is_copying);
-    }
-}
-
-/* Takes steps until the planner rests or waits. */
-static void settle(void)
-{
-    for (int i = 0; i < STEPS_MAX; i++) {
-        show_members();
-        pl_planner_next(&ring, &view, &step);
-        if (step.action == PL_PLAN_NOTHING || step.action == PL_PLAN_WAIT)
-            return;
-        if (step.action == PL_PLAN_MEMBERS)
-            members = step.members;
-        if (step.action == PL_PLAN_TRANSFER)
-            view.leader = pl_ring_find_replica(&ring, step.heir)->node;
-        for (int j = 0; j < members.learner_count; j++)
-            CHECK(pl_ring_find_replica(&ring, members.learners[j]) != NULL);
-        CHECK(pl_members_has_voter(&members, pl_ring_replica_on(&ring, view.leader)->id));
-    }
-    CHECK_MSG(false, "it does not rest: %s", step.text.text);
-}
-
-/* A node for each letter, in that zone; `-` is none. The first founds the ring. */
 static void begin(const char *zones)
 {
-    view = (struct pl_planner_view){
-        .leader = 1, .voters = 3, .data_bytes = 1 << 30, .replace_after_ms = REPLACE_AFTER_MS
-    };
-    members = (struct pl_members){ .voters = { 1 }, .voter_count = 1 };
-    is_copying = false;
-    while (*zones != '\0')
-        add_node(*zones++);
-    CHECK(pl_planner_found(&ring, &members, &view, NULL) == 0);
-    settle();
-}
-
-static void lose(uint16_t id, uint64_t missing_ms)
-{
-    node(id)->is_up = false;
-    node(id)->missing_ms = missing_ms;
-    settle();
+    begin_with(zones, 0, 3);
 }
 
 static const char *voters(void)
@@ -89,35 +14,30 @@ static const char *voters(void)
     static char text[64];
 
     text[0] = '\0';
-    for (uint16_t id = 1; id <= (uint16_t)view.node_count; id++)
-        if (node(id)->is_voter)
+    for (uint16_t id = 1; id <= (uint16_t)view.node_count; id++) {
+        const struct pl_ring_replica *replica = pl_ring_replica_on(meta, id);
+
+        if (replica != NULL && pl_members_has_voter(&groups[0].truth.members, replica->id))
             snprintf(text + strlen(text), sizeof text - strlen(text), "%s%u", text[0] == '\0' ? "" : " ", id);
+    }
     return text;
 }
 
 #define CHECK_VOTERS(wanted) CHECK_MSG(strcmp(voters(), wanted) == 0, "%s (%s)", voters(), step.text.text)
-#define CHECK_WAITS(part)                                                                                    \
-    CHECK_MSG(step.action == PL_PLAN_WAIT && strstr(step.text.text, part) != NULL, "%s", step.text.text)
-
-static void drain(uint16_t id)
-{
-    CHECK(pl_planner_check_drain(&ring, &view, id, NULL) == 0);
-    pl_planner_drain(&ring, id);
-    settle();
-}
 
 static bool drain_is_refused(uint16_t id, const char *part)
 {
     struct pl_reason why;
 
-    return pl_planner_check_drain(&ring, &view, id, &why) == PL_EINVALID && strstr(why.text, part) != NULL;
+    return obey((struct pl_planner_order){ .kind = PL_PLANNER_DRAIN, .node = id }, &why) == PL_EINVALID &&
+           strstr(why.text, part) != NULL;
 }
 
 static void three_replicas_are_spread_over_the_zones(void)
 {
     begin("aabbcc");
     CHECK_VOTERS("1 3 5");
-    CHECK(step.action == PL_PLAN_NOTHING && ring.node_count == 6 && ring.replica_count == 3);
+    CHECK(step.action == PL_PLAN_NOTHING && ring.node_count == 6 && meta->replica_count == 3);
 }
 
 static void a_replica_moves_to_a_zone_that_joins_later(void)
@@ -130,14 +50,14 @@ static void a_replica_moves_to_a_zone_that_joins_later(void)
     add_node('c');
     settle();
     CHECK_VOTERS("1 3 5");
-    CHECK(ring.replica_count == 3);
+    CHECK(meta->replica_count == 3);
 }
 
 static void two_nodes_have_one_vote(void)
 {
     begin("ab");
     CHECK_VOTERS("1");
-    CHECK(node(2)->is_learner && step.action == PL_PLAN_NOTHING);
+    CHECK(groups[0].truth.members.learner_count == 1 && step.action == PL_PLAN_NOTHING);
 }
 
 static void a_lost_replica_is_rebuilt_in_its_zone_after_the_delay(void)
@@ -169,7 +89,7 @@ static void a_copy_whose_node_is_lost_goes_elsewhere(void)
     lose(2, REPLACE_AFTER_MS);
     lose(4, 10000);
     CHECK_WAITS("n5 is copying the data");
-    CHECK(pl_ring_replica_on(&ring, 4) == NULL);
+    CHECK(pl_ring_replica_on(meta, 4) == NULL);
 }
 
 static void seven_nodes_shrink_to_three_one_at_a_time(void)
@@ -196,21 +116,21 @@ static void a_node_that_returns_gets_a_replica_with_a_new_id(void)
     uint16_t old;
 
     begin("abca");
-    old = pl_ring_replica_on(&ring, 2)->id;
+    old = pl_ring_replica_on(meta, 2)->id;
     lose(2, REPLACE_AFTER_MS);
     node(2)->is_up = true;
     settle();
     CHECK_VOTERS("1 2 3");
-    CHECK(pl_ring_replica_on(&ring, 2)->id > old);
+    CHECK(pl_ring_replica_on(meta, 2)->id > old);
 }
 
 static void a_node_without_room_gets_no_replica(void)
 {
     begin("----");
-    node(4)->disk_free_bytes = view.data_bytes;
+    node(4)->disk_free_bytes = PARTITIONS * PARTITION_BYTES;
     lose(2, REPLACE_AFTER_MS);
     CHECK_WAITS("no node that is up has room for its replica");
-    CHECK(pl_ring_replica_on(&ring, 4) == NULL);
+    CHECK(pl_ring_replica_on(meta, 4) == NULL);
 }
 
 static void a_node_that_takes_a_name_replaces_its_owner_at_once(void)
@@ -226,13 +146,13 @@ static void a_node_that_takes_a_name_replaces_its_owner_at_once(void)
 static void a_leader_that_drains_hands_over_only_to_a_fit_node(void)
 {
     begin("abca");
-    node(2)->can_lead = node(3)->can_lead = false;
+    lacks_modules[2] = lacks_modules[3] = true;
     drain(1);
     CHECK_WAITS("n1 must hand over the lead, and no other voter can take it");
-    node(3)->can_lead = true;
+    lacks_modules[3] = false;
     settle();
     CHECK_VOTERS("2 3 4");
-    CHECK(view.leader == 3 && pl_ring_find_node(&ring, 1) == NULL);
+    CHECK(groups[0].leader == 3 && pl_ring_find_node(&ring, 1) == NULL);
 }
 
 static void a_drain_that_cannot_finish_is_refused_with_the_remedy(void)
@@ -256,6 +176,7 @@ static void a_drain_that_cannot_finish_is_refused_with_the_remedy(void)
 
 static void a_cluster_of_five_becomes_a_ring_with_three_replicas(void)
 {
+    struct pl_members members;
     struct pl_reason why;
 
     begin("aabbc");
@@ -263,12 +184,13 @@ static void a_cluster_of_five_becomes_a_ring_with_three_replicas(void)
         .voters = { 1, 2, 3 }, .voter_count = 3, .learners = { 4, 5 }, .learner_count = 2
     };
     node(4)->is_up = false;
-    CHECK(pl_planner_found(&ring, &members, &view, &why) == PL_EINVALID);
+    CHECK(pl_planner_found(&ring, &members, PARTITIONS, &view, &why) == PL_EINVALID);
     node(4)->is_up = true;
-    CHECK(pl_planner_found(&ring, &members, &view, &why) == 0 && ring.replica_count == 5);
+    found(members);
+    CHECK(meta->replica_count == 5);
     settle();
     CHECK_VOTERS("1 3 5");
-    CHECK(ring.replica_count == 3);
+    CHECK(meta->replica_count == 3);
 }
 
 static void a_ring_has_up_to_128_nodes_and_can_still_replace_one(void)
