@@ -54,6 +54,8 @@
     CLUSTER(ring, CHOICE, "ring", "no", 0, 0, "no|yes", "create the cluster with the ring on; experimental") \
     CLUSTER(replace_after_ms, SECONDS, "replace-after-s", "600", 1, 31536000, "S",                           \
             "seconds before a ring rebuilds a missing node's replica elsewhere")                             \
+    CLUSTER(groups, TEXT, "groups", "", 0, 0, "N",                                                           \
+            "groups that this node leads in a ring, from 0 to 16 (default: one for each 8 cores)")           \
     CLUSTER(copy_bytes_per_second, NUMBER, "copy-bytes-per-second", "67108864", 65536, UINT64_C(1) << 40,    \
             "N", "rate limit for copying the data when this node joins")                                     \
     ENGINE(election_timeout_ms, NUMBER, "election-timeout-ms", "300", 300, 60000, "MS",                      \

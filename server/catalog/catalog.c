@@ -34,9 +34,17 @@ struct pl_bytes pl_catalog_bookmark_key(void)
     return pl_bytes(key, sizeof key);
 }
 
+struct pl_bytes pl_catalog_version_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 2 };
+
+    return pl_bytes(key, sizeof key);
+}
+
 bool pl_catalog_is_of_cluster(struct pl_bytes key)
 {
-    return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key());
+    return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key()) ||
+           pl_bytes_equal(key, pl_catalog_version_key());
 }
 
 int pl_catalog_init(struct pl_catalog *catalog)
@@ -137,6 +145,35 @@ void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, u
         pl_table_provision(catalog->tables->tables[i], all_enforced, now_ns);
 }
 
+static const char *find_obstacle(const struct pl_table *table, bool all_enforced)
+{
+    const struct pl_throughput *throughput = &table->throughput;
+
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].global)
+            return "a global index";
+    if (table->trigger_count > 0)
+        return "a trigger";
+    if ((all_enforced || !throughput->described) &&
+        (throughput->read_units != 0 || throughput->write_units != 0))
+        return "enforced throughput";
+    return NULL;
+}
+
+bool pl_catalog_needs_one_group(const struct pl_catalog *catalog, bool all_enforced, struct pl_reason *why)
+{
+    for (uint32_t i = 0; i < catalog->tables->count; i++) {
+        const struct pl_table *table = catalog->tables->tables[i];
+        const char *obstacle = find_obstacle(table, all_enforced);
+
+        if (obstacle == NULL)
+            continue;
+        pl_reason_set(why, 0, "table %.*s has %s", (int)table->name.len, table->name.data, obstacle);
+        return true;
+    }
+    return false;
+}
+
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id)
 {
     for (uint32_t i = 0; i < catalog->code_count; i++)
@@ -226,23 +263,44 @@ static int load_modules_hash(struct pl_catalog *catalog, struct pl_bytes value, 
     return 0;
 }
 
+static int remember_version(struct pl_catalog *catalog, uint64_t version)
+{
+    int rc = replace_tables(catalog, 0, NULL);
+
+    if (rc == 0)
+        catalog->tables->catalog_version = version;
+    return rc;
+}
+
+int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
+                           struct pl_reason *why)
+{
+    int rc;
+
+    if (pl_bytes_equal(key, pl_catalog_modules_key()))
+        return load_modules_hash(catalog, value, why);
+    if (pl_bytes_equal(key, pl_catalog_version_key()))
+        return value.len == 8 ? remember_version(catalog, pl_get_le64(value.data))
+                              : pl_reason_set(why, PL_ECORRUPT, "the catalog's version cannot be read");
+    if (key.len != KEY_BYTES)
+        return 0;
+    rc = load_record(catalog, pl_get_be32(key.data + 3), value);
+    if (rc == PL_ECORRUPT)
+        pl_reason_set(why, rc, "the catalog's record %u cannot be read", pl_get_be32(key.data + 3));
+    return rc;
+}
+
 int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, struct pl_reason *why)
 {
     struct pl_bytes key, value;
     uint8_t first[KEY_BYTES];
     int rc = pl_snapshot_seek(snapshot, catalog_key(first, 0), &key, &value);
 
-    while (rc == 0 && key.len == KEY_BYTES && memcmp(key.data, first, 3) == 0) {
-        uint32_t id = pl_get_be32(key.data + 3);
-
-        rc = load_record(catalog, id, value);
-        if (rc == PL_ECORRUPT)
-            rc = pl_reason_set(why, rc, "the catalog's record %u cannot be read", id);
+    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(first, 3))) {
+        rc = pl_catalog_load_record(catalog, key, value, why);
         if (rc == 0)
             rc = pl_snapshot_next(snapshot, &key, &value);
     }
-    if (rc == 0 && pl_bytes_equal(key, pl_catalog_modules_key()))
-        return load_modules_hash(catalog, value, why);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
@@ -303,6 +361,15 @@ int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, s
     pl_buf_append_bytes(change, packed);
     pl_change_end_put(change, begun);
     return pl_buf_status(change);
+}
+
+int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change)
+{
+    uint8_t value[8];
+
+    pl_put_le64(value, version);
+    pl_change_put(change, pl_catalog_version_key(), pl_bytes(value, sizeof value));
+    return pl_buf_status(change) != 0 ? PL_ENOMEM : remember_version(catalog, version);
 }
 
 int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *change)

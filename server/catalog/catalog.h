@@ -22,7 +22,8 @@
  *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 00
  *     value   hash u64 ▸ the packed set (script/pack.h)
  *
- * Behind it, with 01 in place of 00, lies the bookmark of a backfill.
+ * Behind it, with 01 in place of 00, lies the bookmark of a backfill. With 02 follows the catalog's version as a u64, once
+ * a ring has had several groups (sync.h).
  *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
@@ -64,6 +65,13 @@ int pl_catalog_copy(const struct pl_catalog *catalog, struct pl_catalog *out);
 /** Read all of what is applied. PL_ECORRUPT with a sentence when a record is none; PL_EFORMAT for an unknown feature. */
 int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, struct pl_reason *why);
 
+/** Add one of those records, or ignore it if it is the bookmark. Fails as pl_catalog_load(). */
+int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
+                           struct pl_reason *why);
+
+/** False if its data may spread over several groups. Otherwise `why` gets the reason, as in "table T has a trigger". */
+bool pl_catalog_needs_one_group(const struct pl_catalog *catalog, bool all_enforced, struct pl_reason *why);
+
 /** Call pl_table_provision() for every table. Do this when the catalog becomes the present one. */
 void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, uint64_t now_ns);
 
@@ -81,6 +89,8 @@ struct pl_bytes pl_catalog_modules_key(void);
 /** See maintenance/bookmark.h. */
 struct pl_bytes pl_catalog_bookmark_key(void);
 
+struct pl_bytes pl_catalog_version_key(void);
+
 /** The packed set, as a view into the snapshot. PL_ENOTFOUND: there is none. PL_ECORRUPT: it has another hash than it says. */
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out);
 
@@ -94,6 +104,8 @@ int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_
                            struct pl_buf *change);
 void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change);
 int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change);
+
+int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change);
 
 /** Append the effect that stores the catalog's `features`. PL_ENOMEM. */
 int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *change);

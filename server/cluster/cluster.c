@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/utsname.h>
 
+enum { GROUPS_MAX = 16, CORES_FOR_A_GROUP = 8 };
 enum { QUIET_WAIT_MS = 5000 }; /* a shorter wait for the voters is not reported */
 
 struct pl_cluster {
@@ -24,7 +25,6 @@ struct pl_cluster {
     _Atomic(struct pl_peers *) peers;
     struct pl_neighbours neighbours;
     pthread_mutex_t wake_lock; /* of `options.wake` */
-    uint64_t beat_term;        /* the shard's thread's */
 };
 
 /* Nodes without a replica learn of a leader only from its status, and their requests wait for that. */
@@ -73,17 +73,17 @@ static void take_back(void *state, struct pl_group_message *message)
     pl_peers_take_back(peers_of(state), message);
 }
 
-static void beat(void *state, uint64_t lead_term)
+static void beat(void *state, uint16_t member, uint64_t lead_term)
 {
-    struct pl_cluster *cluster = state;
     struct pl_peers *peers = peers_of(state);
 
-    if (peers == NULL)
-        return;
-    pl_peers_beat(peers, lead_term);
-    if (lead_term != cluster->beat_term && pl_role_is_ring(pl_node_role(cluster->node)))
-        tick_soon(cluster);
-    cluster->beat_term = lead_term;
+    if (peers != NULL)
+        pl_peers_beat(peers, member, lead_term);
+}
+
+static void announce(void *state)
+{
+    tick_soon(state);
 }
 
 static void address(void *state, uint16_t node, struct pl_buf *out)
@@ -95,22 +95,27 @@ static void address(void *state, uint16_t node, struct pl_buf *out)
 }
 
 /* What finds no memory is asked for again. */
-static void post(void *state, uint16_t node, enum pl_frame_kind kind, struct pl_bytes bytes)
+static void post(void *state, uint16_t node, enum pl_frame_kind kind, uint16_t group, struct pl_bytes bytes)
 {
     struct pl_peers *peers = peers_of(state);
 
     if (peers != NULL)
-        (void)pl_peers_post(peers, node, kind, bytes);
+        (void)pl_peers_post(peers, node, kind, group, bytes);
 }
 
-static void ask_copy(void *state, uint16_t from, struct pl_bytes request)
+static void ask_copy(void *state, uint16_t from, uint16_t group, struct pl_bytes request)
 {
-    post(state, from, PL_FRAME_COPY_REQUEST, request);
+    post(state, from, PL_FRAME_COPY_REQUEST, group, request);
 }
 
-static void send_copy(void *state, uint16_t to, struct pl_bytes answer)
+static void send_copy(void *state, uint16_t to, uint16_t group, struct pl_bytes answer)
 {
-    post(state, to, PL_FRAME_COPY_ANSWER, answer);
+    post(state, to, PL_FRAME_COPY_ANSWER, group, answer);
+}
+
+static void send_rpc(void *state, uint16_t to, uint16_t group, struct pl_bytes rpc)
+{
+    post(state, to, PL_FRAME_GROUP_RPC, group, rpc);
 }
 
 static int check_features(void *state, const struct pl_members *members, uint32_t features,
@@ -156,18 +161,20 @@ static void received(void *state, struct pl_group_message *message)
     pl_node_receive(((struct pl_cluster *)state)->node, message);
 }
 
-static void posted(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload)
+static void posted(void *state, uint16_t from, const struct pl_frame *frame)
 {
     struct pl_cluster *cluster = state;
 
-    if (kind == PL_FRAME_COPY_REQUEST) {
-        pl_node_answer_copy(cluster->node, from, payload);
-    } else if (kind == PL_FRAME_COPY_ANSWER) {
-        pl_node_take_copy(cluster->node, from, payload);
-    } else if (kind != PL_FRAME_STATUS) {
-        pl_gossip_hear(&cluster->neighbours.gossip, kind, payload);
+    if (frame->kind == PL_FRAME_COPY_REQUEST) {
+        pl_node_answer_copy(cluster->node, from, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_COPY_ANSWER) {
+        pl_node_take_copy(cluster->node, from, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_GROUP_RPC) {
+        pl_node_receive_rpc(cluster->node, frame->group, frame->payload);
+    } else if (frame->kind != PL_FRAME_STATUS) {
+        pl_gossip_hear(&cluster->neighbours.gossip, frame->kind, frame->payload);
         tick_soon(cluster);
-    } else if (pl_neighbours_hear(&cluster->neighbours, from, payload)) {
+    } else if (pl_neighbours_hear(&cluster->neighbours, from, frame->payload)) {
         tick_soon(cluster);
     }
 }
@@ -192,6 +199,17 @@ static bool cannot_be_dialled(const struct pl_address *address)
            (address->port == 0 || strcmp(address->host, "0.0.0.0") == 0 || strcmp(address->host, "::") == 0);
 }
 
+int pl_cluster_count_groups(const struct pl_cluster_settings *settings)
+{
+    char *end;
+    long count = settings->groups == NULL ? (long)uv_available_parallelism() / CORES_FOR_A_GROUP
+                                          : strtol(settings->groups, &end, 10);
+
+    if (settings->groups == NULL)
+        return count < 1 ? 1 : count > GROUPS_MAX ? GROUPS_MAX : (int)count;
+    return end == settings->groups || *end != '\0' || count < 0 || count > GROUPS_MAX ? -1 : (int)count;
+}
+
 int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason *why)
 {
     const struct pl_cluster_settings *settings = &options->settings;
@@ -204,6 +222,7 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
                          : is_given(&settings->advertise)      ? "advertise"
                          : is_given(&settings->advertise_peer) ? "advertise-peer"
                          : settings->zone != NULL              ? "zone"
+                         : settings->groups != NULL            ? "groups"
                                                                : NULL;
 
     if (!is_given(&settings->peer))
@@ -250,6 +269,8 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
         return pl_reason_set(why, PL_ECONFIG,
                              "access-keys: who joins copies all data without one, so the nodes need a "
                              "--cluster-secret: perilune secret makes one");
+    if (pl_cluster_count_groups(settings) < 0)
+        return pl_reason_set(why, PL_ECONFIG, "groups: expected a number from 0 to %d", GROUPS_MAX);
     if (settings->zone != NULL && strlen(settings->zone) >= PL_HELLO_TEXT_MAX)
         return pl_reason_set(why, PL_ECONFIG, "zone: a name has up to %d bytes", PL_HELLO_TEXT_MAX - 1);
     return pl_shard_check_member_settings(&options->engine, why);
@@ -384,6 +405,8 @@ int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster 
                                                                .beat = beat,
                                                                .ask_copy = ask_copy,
                                                                .send_copy = send_copy,
+                                                               .send_rpc = send_rpc,
+                                                               .announce = announce,
                                                                .state = cluster },
                                                 .address = address };
     cluster->member.feature_check = (struct pl_feature_check){ .run = check_features, .state = cluster };

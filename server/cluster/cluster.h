@@ -45,6 +45,9 @@ struct pl_cluster_options {
     void *state;
 };
 
+/** How many groups this node should lead in a ring. Negative: --groups is not valid. */
+int pl_cluster_count_groups(const struct pl_cluster_settings *settings);
+
 /** PL_ECONFIG, with a sentence: flags of a cluster that do not go together, or go without --peer. */
 int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason *why);
 

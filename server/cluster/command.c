@@ -213,14 +213,16 @@ static int report_drain(struct command *command, uint16_t number)
 
 static int drain(struct command *command, uint16_t number)
 {
-    struct pl_ring_request request = { .kind = PL_RING_DRAIN, .node = number };
+    struct pl_ring_request request = { .kind = PL_RING_ORDER,
+                                       .order = { .kind = PL_PLANNER_DRAIN, .node = number } };
     const struct pl_roster *roster = &command->roster;
     int rc;
 
     if (number == roster->each[0].node) {
         pl_ring_view_plan(roster, &request.view);
-        rc = pl_planner_check_drain(&roster->ring, &request.view, number, command->why);
-        return rc != 0 ? rc : remove_self(command);
+        request.ring = roster->ring;
+        rc = pl_planner_obey(&request.ring, &request.order, &request.view, command->why);
+        return rc < 0 ? rc : remove_self(command);
     }
     rc = ask_planner(command, &request);
     while (rc == 0 && pl_ring_find_node(&roster->ring, number) != NULL) {

@@ -58,12 +58,16 @@ static void take_tables(struct pl_gossip *gossip, struct pl_node *node)
     struct pl_buf bytes = take_received(gossip, &gossip->tables);
     struct pl_reason why = { { 0 } };
     struct pl_tables *tables = NULL;
-    int rc = bytes.len == 0 ? 0 : pl_wire_read_tables(pl_buf_view(&bytes), &tables, &why);
+    struct pl_fields in = { .rest = pl_buf_view(&bytes) };
+    uint64_t version = pl_fields_take_u64(&in);
+    int rc = in.failed ? 0 : pl_wire_read_tables(in.rest, &tables, &why);
 
-    if (rc != 0)
+    if (rc != 0) {
         log_failure(gossip, rc, &why);
-    else if (tables != NULL)
+    } else if (tables != NULL) {
+        tables->catalog_version = version;
         pl_node_copy_tables(node, tables);
+    }
     pl_buf_deinit(&bytes);
 }
 
@@ -118,29 +122,38 @@ static void spread_ring(struct pl_peers *peers, const struct pl_roster *roster)
         if (bytes.len == 0)
             pl_ring_encode(&roster->ring, &bytes);
         if (pl_buf_status(&bytes) == 0)
-            (void)pl_peers_post(peers, to->node, PL_FRAME_RING, pl_buf_view(&bytes));
+            (void)pl_peers_post(peers, to->node, PL_FRAME_RING, 0, pl_buf_view(&bytes));
     }
     pl_buf_deinit(&bytes);
+}
+
+/* A catalog has a version once the ring has had several groups. Before that, only nodes without a replica need tables. */
+static bool lacks_tables(const struct pl_ring_status *status, const struct pl_tables *tables)
+{
+    if (tables->catalog_version != 0)
+        return status->catalog_version < tables->catalog_version;
+    return !status->has_replica && status->tables_digest != pl_wire_tables_digest(tables);
 }
 
 /* A catalog may be large, so the same one is not sent with every tick. */
 static void spread_tables(struct pl_gossip *gossip, struct pl_node *node, struct pl_peers *peers,
                           const struct pl_roster *roster, bool may_repeat)
 {
-    struct pl_tables *tables = pl_node_tables(node);
-    uint64_t digest = pl_wire_tables_digest(tables);
+    struct pl_tables *tables =
+        pl_node_catalog_version(node) != 0 ? pl_node_copied_tables(node) : pl_node_tables(node);
+    uint64_t digest = pl_wire_tables_digest(tables) + tables->catalog_version;
     struct pl_buf bytes = { 0 };
 
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
-        const struct pl_ring_status *status = &to->status.ring;
-
-        if (status->version == 0 || status->has_replica || status->tables_digest == digest ||
+        if (to->status.ring.version == 0 || !lacks_tables(&to->status.ring, tables) ||
             (digest == gossip->sent_digest && !may_repeat))
             continue;
-        if (bytes.len == 0)
+        if (bytes.len == 0) {
+            pl_fields_put(&bytes, tables->catalog_version, 8);
             pl_wire_write_tables(tables, &bytes);
+        }
         if (pl_buf_status(&bytes) == 0)
-            (void)pl_peers_post(peers, to->node, PL_FRAME_TABLES, pl_buf_view(&bytes));
+            (void)pl_peers_post(peers, to->node, PL_FRAME_TABLES, 0, pl_buf_view(&bytes));
     }
     gossip->sent_digest = digest;
     pl_buf_deinit(&bytes);
@@ -157,6 +170,6 @@ void pl_gossip_spread(struct pl_gossip *gossip, struct pl_node *node, struct pl_
         gossip->sent_ms = roster->now_ms;
     if (standing->leads || (may_repeat && (standing->replica != 0 || standing->leader == 0)))
         spread_ring(peers, roster);
-    if (standing->leads)
+    if (standing->leads || (may_repeat && standing->leader == 0 && pl_node_catalog_version(node) != 0))
         spread_tables(gossip, node, peers, roster, may_repeat);
 }

@@ -15,6 +15,9 @@ void pl_health_track(struct pl_roster *roster, uint64_t now_ms)
     for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
         if (node->status_ms != 0 || node->heard_ms == 0)
             node->heard_ms = node->status_ms != 0 ? node->status_ms : now_ms;
+    for (struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
+        if (node->up_ms == 0 || !pl_health_is_heard(roster, node))
+            node->up_ms = pl_health_is_heard(roster, node) ? now_ms : 0;
     if (leader == NULL || leader->status_ms == 0)
         return;
     for (struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {

@@ -207,6 +207,9 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     roster->each[0].replica = self->node;
     pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
     pl_roster_set_ring(roster, &ring);
+    pl_board_follow(&roster->board, &ring, now_ms(neighbours));
+    roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
+    roster->own.has_set_groups = settings->groups != NULL;
     return pl_exclusion_explain(roster->exclusion, self->name, why);
 }
 
@@ -363,14 +366,33 @@ void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl
     pthread_mutex_unlock(&neighbours->lock);
 }
 
+/* Under the lock. True if the news should not wait for the next regular tick. */
+static bool hear_reports(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes reports)
+{
+    struct pl_roster *roster = &neighbours->roster;
+    enum pl_board_news urgent = roster->standing.leads ? PL_BOARD_FOR_PLANNER : PL_BOARD_FOR_ALL;
+    struct pl_fields in = { .rest = reports };
+    bool has_news = false;
+
+    while (in.rest.len > 0 && !in.failed) {
+        struct pl_replica_report report;
+
+        pl_replica_report_decode(&in, &report);
+        if (!in.failed && pl_board_hear(&roster->board, from, &report, now_ms(neighbours)) >= urgent)
+            has_news = true;
+    }
+    return has_news;
+}
+
 bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload)
 {
     struct pl_roster_node *node;
     struct pl_status status;
     struct pl_marks marks;
-    bool has_new_leader = false;
+    struct pl_bytes reports;
+    bool has_news = false;
 
-    if (!pl_status_decode(payload, &status, &marks)) {
+    if (!pl_status_decode(payload, &status, &marks, &reports)) {
         pl_log(neighbours->options->logger, PL_LOG_WARN, "left out a message",
                "the status of node %u cannot be read", from);
         return false;
@@ -378,7 +400,8 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
     pthread_mutex_lock(&neighbours->lock);
     node = pl_roster_find_or_add(&neighbours->roster, from);
     if (node != NULL) {
-        has_new_leader = status.ring.lead_term != node->status.ring.lead_term;
+        has_news =
+            hear_reports(neighbours, from, reports) || status.ring.lead_term != node->status.ring.lead_term;
         node->status = status;
         node->status_ms = now_ms(neighbours);
         pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
@@ -387,7 +410,7 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
             pl_roster_raise_marks(&neighbours->roster, &marks);
     }
     pthread_mutex_unlock(&neighbours->lock);
-    return has_new_leader;
+    return has_news;
 }
 
 /* ---- the tick: what has changed, under the lock ----------------------------------------------------- */
@@ -436,6 +459,17 @@ static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_st
         }
 }
 
+static void note_own(struct pl_neighbours *neighbours, const struct pl_replica_report *reports,
+                     uint32_t count)
+{
+    struct pl_roster *roster = &neighbours->roster;
+
+    roster->own.catalog_version = pl_node_catalog_version(neighbours->node);
+    roster->own.cannot_place = pl_node_cannot_place(neighbours->node);
+    for (uint32_t i = 0; i < count; i++)
+        pl_board_hear(&roster->board, roster->each[0].node, &reports[i], now_ms(neighbours));
+}
+
 /* ---- the tick: what follows from it ----------------------------------------------------------------- */
 
 static void describe_role(struct pl_neighbours *neighbours, struct pl_ring_status *status)
@@ -447,7 +481,8 @@ static void describe_role(struct pl_neighbours *neighbours, struct pl_ring_statu
 }
 
 /* What finds no memory is said with the next tick. */
-static void send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+static void send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                        const struct pl_replica_report *reports, uint32_t report_count)
 {
     struct pl_status status = roster->each[0].status;
     struct pl_buf payload = { 0 };
@@ -459,9 +494,11 @@ static void send_status(struct pl_neighbours *neighbours, const struct pl_roster
         describe_role(neighbours, &status.ring);
     pl_roster_marks(roster, &marks);
     pl_status_encode(&status, &marks, &payload);
+    for (uint32_t i = 0; i < report_count; i++)
+        pl_replica_report_encode(&reports[i], &payload);
     for (uint32_t i = 1; i < roster->count && pl_buf_status(&payload) == 0; i++)
         if (roster->each[i].connected)
-            (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS,
+            (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS, 0,
                                 pl_buf_view(&payload));
     pl_buf_deinit(&payload);
 }
@@ -561,6 +598,8 @@ static void log_clock(struct pl_neighbours *neighbours, const struct pl_roster *
 
 static void take_ring(struct pl_neighbours *neighbours)
 {
+    uint64_t meta_version = neighbours->roster.ring.groups[0].version;
+    uint32_t node_count = neighbours->roster.ring.node_count;
     struct pl_ring ring;
     /* Only this thread changes the version. */
     int rc = pl_gossip_take(&neighbours->gossip, neighbours->node, neighbours->roster.ring.version, &ring);
@@ -568,25 +607,50 @@ static void take_ring(struct pl_neighbours *neighbours)
     if (rc == 0)
         return;
     pthread_mutex_lock(&neighbours->lock);
-    if (rc == 1)
+    if (rc == 1) {
         pl_roster_set_ring(&neighbours->roster, &ring);
-    else
+        pl_board_follow(&neighbours->roster.board, &ring, now_ms(neighbours));
+    } else {
         neighbours->roster.exclusion = PL_EXCLUDED_REMOVED;
+    }
     pthread_mutex_unlock(&neighbours->lock);
-    neighbours->must_keep = true;
+    /* Most versions only move partitions, and the file has nothing about those. */
+    neighbours->must_keep = neighbours->must_keep || rc != 1 || ring.node_count != node_count ||
+                            ring.groups[0].version != meta_version;
 }
 
-/* The leader also asks the planner. */
+/* Leaders also ask the planner. */
 static void visit_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster, bool founds)
 {
-    struct pl_ring_request *request =
-        roster->standing.leads && (founds || pl_roster_is_ring(roster)) ? malloc(sizeof *request) : NULL;
+    struct pl_ring_request request;
+    bool asks = founds || pl_roster_is_ring(roster);
 
-    if (request != NULL) {
-        request->kind = founds ? PL_RING_FOUND : PL_RING_NEXT_STEP;
-        pl_ring_view_plan(roster, &request->view);
+    if (asks) {
+        request.kind = founds ? PL_RING_FOUND : PL_RING_NEXT_STEP;
+        request.ring = roster->ring;
+        pl_ring_view_plan(roster, &request.view);
     }
-    pl_node_visit_ring(neighbours->node, roster->ring.version, request);
+    pl_node_visit_ring(neighbours->node, roster->ring.version, asks ? &request : NULL);
+}
+
+static bool has_connected(const struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    return roster->now_ms - neighbours->clocks.began_ms >= CONNECTING_MS;
+}
+
+static void route_to_groups(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    for (uint32_t i = 1; i < roster->ring.group_count; i++) {
+        struct pl_role *role = pl_node_role_in(neighbours->node, roster->ring.groups[i].id);
+        bool is_isolated;
+        struct pl_role_news news = pl_ring_view_routes_to(roster, &roster->ring.groups[i], &is_isolated);
+
+        if (role == NULL)
+            continue;
+        pl_role_hear(role, &news);
+        pl_role_set_isolated(role, is_isolated && has_connected(neighbours, roster));
+    }
+    pl_node_dissolve_roles(neighbours->node, &roster->ring);
 }
 
 static void run_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster)
@@ -596,7 +660,8 @@ static void run_ring(struct pl_neighbours *neighbours, const struct pl_roster *r
 
     pl_role_hear(role, &news);
     pl_role_set_isolated(role, news.leader.node == 0 && pl_ring_view_is_isolated(roster) &&
-                                   roster->now_ms - neighbours->clocks.began_ms >= CONNECTING_MS);
+                                   has_connected(neighbours, roster));
+    route_to_groups(neighbours, roster);
     pl_node_follow_ring(neighbours->node);
     pl_gossip_spread(&neighbours->gossip, neighbours->node, neighbours->peers, roster);
     visit_ring(neighbours, roster, false);
@@ -635,11 +700,15 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     uint32_t count = pl_peers_list(neighbours->peers, links);
     struct pl_node_standing standing;
     enum pl_clock_verdict verdict;
+    struct pl_replica_report reports[PL_RING_HELD_MAX];
+    uint32_t report_count;
     struct pl_roster roster;
 
     take_ring(neighbours);
     standing = pl_node_standing(neighbours->node);
+    report_count = pl_roster_is_ring(&neighbours->roster) ? pl_node_reports(neighbours->node, reports) : 0;
     pthread_mutex_lock(&neighbours->lock);
+    note_own(neighbours, reports, report_count);
     note_links(neighbours, links, count);
     pl_roster_set_standing(&neighbours->roster, &standing);
     pl_health_track(&neighbours->roster, now_ms(neighbours));
@@ -647,7 +716,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     roster = neighbours->roster;
     pthread_mutex_unlock(&neighbours->lock);
 
-    send_status(neighbours, &roster);
+    send_status(neighbours, &roster, reports, report_count);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);
     else

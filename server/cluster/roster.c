@@ -62,7 +62,7 @@ void pl_roster_set_ring(struct pl_roster *roster, const struct pl_ring *ring)
     for (uint32_t i = 0; i < ring->node_count; i++)
         follow_ring(roster, &ring->nodes[i]);
     for (struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
-        const struct pl_ring_replica *replica = pl_ring_replica_on(ring, node->node);
+        const struct pl_ring_replica *replica = pl_ring_replica_on(ring->groups, node->node);
         uint16_t id = replica == NULL ? 0 : replica->id;
 
         if (node->replica != id)
@@ -111,7 +111,10 @@ void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_stand
                                        .copying = standing->copying,
                                        .has_ring = (standing->features & PL_FEATURE_RING) != 0,
                                        .ring = { .version = roster->ring.version,
-                                                 .store_bytes = standing->store_bytes,
+                                                 .catalog_version = roster->own.catalog_version,
+                                                 .cannot_place = roster->own.cannot_place,
+                                                 .groups = roster->own.groups,
+                                                 .has_set_groups = roster->own.has_set_groups,
                                                  .has_replica = standing->replica != 0,
                                                  .wants_to_join = pl_roster_is_ring(roster) &&
                                                                   !pl_roster_is_member(roster, self),
@@ -252,7 +255,7 @@ void pl_roster_marks(const struct pl_roster *roster, struct pl_marks *out)
 /* NULL: it is this node, or the replica is retired or not known yet. */
 static struct pl_roster_node *find_holder(struct pl_roster *roster, uint16_t id)
 {
-    const struct pl_ring_replica *replica = pl_ring_find_replica(&roster->ring, id);
+    const struct pl_ring_replica *replica = pl_ring_find_replica(roster->ring.groups, id);
 
     if (pl_roster_is_ring(roster))
         return replica == NULL ? NULL : pl_roster_find_or_add(roster, replica->node);

@@ -19,7 +19,7 @@ struct pl_roster_node {
     uint16_t node;
     char name[PL_HELLO_TEXT_MAX];
     char address[PL_HELLO_ADDRESS_MAX]; /* where other nodes reach it; empty: not known */
-    uint16_t replica;    /* that it should hold; 0: none. While the ring is off, it is `node` */
+    uint16_t replica;    /* of group 0, that it should hold; 0: none. While the ring is off, it is `node` */
     struct pl_mark mark; /* of that replica */
 
     /* Only since the start. From its HELLO: */
@@ -37,6 +37,7 @@ struct pl_roster_node {
 
     /* Kept by health.c. Times are monotonic. */
     uint64_t heard_ms;     /* its last status, or else when it became known; kept while it is missing */
+    uint64_t up_ms;        /* since then it has been heard without a break; 0: it is not heard */
     uint64_t caught_up_ms; /* it has applied all that the leader had at this time */
     uint64_t target_entry, target_ms; /* the position of the leader that it must reach next */
 };
@@ -47,6 +48,8 @@ struct pl_roster {
     uint32_t count;
     struct pl_node_standing standing;
     struct pl_ring ring;
+    struct pl_board board;
+    struct pl_ring_status own; /* the fields of this node's status that the engine's standing does not give */
     uint64_t replace_after_ms;
     enum pl_exclusion exclusion; /* of this node */
     uint32_t voters_wanted, partitions;

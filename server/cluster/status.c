@@ -5,7 +5,7 @@
 
 #include <ctype.h>
 
-enum { HEAD_BYTES = 51, MARK_BYTES = 19, VIEW_BYTES = 3, HEARD_BYTES = 4, RING_BYTES = 34 };
+enum { HEAD_BYTES = 51, MARK_BYTES = 19, VIEW_BYTES = 3, HEARD_BYTES = 4, RING_BYTES = 35 };
 enum {
     WHOLE = 1,
     FULL = 2,
@@ -15,7 +15,7 @@ enum {
     HAS_VIEW = 32,
     HAS_RING = 64
 };
-enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2 };
+enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2, CANNOT_PLACE = 4, HAS_SET_GROUPS = 8 };
 
 static void add_mark(const struct pl_named_mark *of, struct pl_buf *out)
 {
@@ -46,14 +46,16 @@ static void add_ring(const struct pl_ring_status *ring, struct pl_buf *out)
 {
     uint8_t bytes[RING_BYTES + PL_MEMBERS_BYTES_MAX];
 
-    bytes[0] = (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0);
+    bytes[0] = (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0) |
+               (ring->cannot_place ? CANNOT_PLACE : 0) | (ring->has_set_groups ? HAS_SET_GROUPS : 0);
     pl_put_le64(bytes + 1, ring->version);
     pl_put_le64(bytes + 9, ring->tables_digest);
     pl_put_le64(bytes + 17, ring->lead_term);
-    pl_put_le64(bytes + 25, ring->store_bytes);
-    bytes[33] =
+    pl_put_le64(bytes + 25, ring->catalog_version);
+    bytes[33] = ring->groups;
+    bytes[34] =
         ring->members.voter_count == 0 ? 0 : (uint8_t)pl_members_encode(&ring->members, bytes + RING_BYTES);
-    pl_buf_append(out, bytes, RING_BYTES + bytes[33]);
+    pl_buf_append(out, bytes, RING_BYTES + bytes[34]);
 }
 
 void pl_status_encode(const struct pl_status *status, const struct pl_marks *marks, struct pl_buf *out)
@@ -117,9 +119,9 @@ static bool take_view(struct pl_bytes *rest, struct pl_status *status)
     return true;
 }
 
-static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring)
+static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring, struct pl_bytes *reports)
 {
-    size_t len = rest.len < RING_BYTES ? 0 : (uint8_t)rest.data[33];
+    size_t len = rest.len < RING_BYTES ? 0 : (uint8_t)rest.data[34];
 
     if (rest.len < RING_BYTES + len)
         return false;
@@ -128,14 +130,20 @@ static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring)
                                      .version = pl_get_le64(rest.data + 1),
                                      .tables_digest = pl_get_le64(rest.data + 9),
                                      .lead_term = pl_get_le64(rest.data + 17),
-                                     .store_bytes = pl_get_le64(rest.data + 25) };
+                                     .catalog_version = pl_get_le64(rest.data + 25),
+                                     .groups = (uint8_t)rest.data[33],
+                                     .cannot_place = (rest.data[0] & CANNOT_PLACE) != 0,
+                                     .has_set_groups = (rest.data[0] & HAS_SET_GROUPS) != 0 };
+    *reports = pl_bytes(rest.data + RING_BYTES + len, rest.len - RING_BYTES - len);
     return len == 0 || pl_members_decode(pl_bytes(rest.data + RING_BYTES, len), &ring->members);
 }
 
-bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct pl_marks *marks)
+bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct pl_marks *marks,
+                      struct pl_bytes *reports)
 {
     const char *head = payload.data;
 
+    *reports = pl_bytes(NULL, 0);
     if (payload.len < HEAD_BYTES || (uint8_t)head[2] > PL_CONSENSUS_PEERS_MAX)
         return false;
     *status = (struct pl_status){ .whole = (head[0] & WHOLE) != 0,
@@ -158,5 +166,5 @@ bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct 
         if (!take_mark(&payload, &marks->each[i]))
             return false;
     return (!status->has_view || take_view(&payload, status)) &&
-           (!status->has_ring || take_ring(payload, &status->ring));
+           (!status->has_ring || take_ring(payload, &status->ring, reports));
 }

@@ -14,7 +14,8 @@
  *
  *     mark   0 node u16   2 run u64   10 entry u64   18 length u8   19 name
  *     view   0 leader u16   2 number of voters heard u8   3 for each: node u16, age_ms u16
- *     ring   0 flags u8   1 version   9 tables_digest   17 lead_term   25 store_bytes, all u64   33 length u8   34 members
+ *     ring   0 flags u8   1 version   9 tables_digest   17 lead_term   25 catalog_version, all u64   33 groups u8   34 length u8
+ *            35 members, and then the reports of its replicas up to the end (ring/board.h)
  */
 struct pl_status {
     int64_t wall_ms; /* the machine's own clock */
@@ -33,10 +34,13 @@ struct pl_status {
 
     bool has_ring; /* its directory has the ring's feature, and the fields below are set */
     struct pl_ring_status {
-        uint64_t version; /* of its metadata; 0: `ring on` has not come that far */
-        uint64_t tables_digest, store_bytes;
-        uint64_t lead_term; /* in which it is elected; 0: it is not */
-        bool has_replica, wants_to_join;
+        uint64_t version;                        /* of its metadata; 0: `ring on` has not come that far */
+        uint64_t tables_digest, catalog_version; /* of the tables that it was sent */
+        uint64_t lead_term;                      /* in which it is elected; 0: it is not */
+        bool has_replica; /* of the meta group, which `lead_term` and `members` are about too */
+        bool wants_to_join, cannot_place;
+        uint8_t groups; /* as in struct pl_ring_node */
+        bool has_set_groups;
         struct pl_members members; /* nodes, as its replica knows them */
     } ring;
 };
@@ -56,10 +60,11 @@ struct pl_marks {
     uint8_t count;
 };
 
-/** Append the payload. Failures show in pl_buf_status(). */
+/** Append the payload. With `has_ring`, reports may be appended after it. Failures show in pl_buf_status(). */
 void pl_status_encode(const struct pl_status *status, const struct pl_marks *marks, struct pl_buf *out);
 
-/** False: it is none, and both may be written in part. */
-bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct pl_marks *marks);
+/** `reports` gets a view of them. False: it is none, and all three may be written in part. */
+bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct pl_marks *marks,
+                      struct pl_bytes *reports);
 
 #endif

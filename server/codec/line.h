@@ -35,6 +35,7 @@ struct pl_line {
         word; /* of STATS, HELLO, HELP, AUTH, RING: the word after the verb; of TAIL: after FROM; or empty */
     struct pl_bytes proof; /* of AUTH; or empty */
     bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
+    bool orders_by_key;    /* of ORDER: KEY, and not ALL */
 };
 
 enum { PL_LINE_TAG_MAX = 64, PL_LINE_BATCH_GET_MAX = 100, PL_LINE_BATCH_WRITE_MAX = 25 };

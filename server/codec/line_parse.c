@@ -399,6 +399,12 @@ static int take_node(struct pl_line_parser *p)
     return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a node's name");
 }
 
+static int take_order(struct pl_line_parser *p)
+{
+    p->line->orders_by_key = take_this(p, "KEY");
+    return p->line->orders_by_key || take_this(p, "ALL") ? 0 : pl_line_expected(p, "KEY or ALL");
+}
+
 static int take_ring(struct pl_line_parser *p)
 {
     if (!take_this(p, "ON"))
@@ -444,6 +450,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         p->op->asked.job = pl_line_word_at(p->at, p->end);
         p->at += p->op->asked.job.len;
         return p->op->asked.job.len > 0 ? 0 : pl_line_expected(p, "a job's name");
+    case PL_ARGUMENT_ORDER:
+        return take_order(p);
     case PL_ARGUMENT_RING:
         return take_ring(p);
     case PL_ARGUMENT_NODE:

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "codec/rpc_frames.h"
 
-enum { OPEN_BYTES = 12, REQUEST_HEAD_BYTES = 5, ROUTE_BYTES = 16 };
+#include "base/fields.h"
+
+enum { OPEN_BYTES = 12, GROUP_BYTES = 2, REQUEST_HEAD_BYTES = 5, ROUTE_BYTES = 16 };
 
 enum pl_outcome pl_outcome_of(const struct pl_operation *op)
 {
@@ -24,13 +26,19 @@ void pl_rpc_write_open(struct pl_buf *out, const struct pl_rpc_open *open)
     pl_put_le64(bytes, open->term);
     pl_put_le32(bytes + 8, open->origin);
     pl_buf_append(out, bytes, sizeof bytes);
+    if (open->group != 0)
+        pl_fields_put(out, open->group, GROUP_BYTES);
 }
 
 int pl_rpc_read_open(struct pl_bytes payload, struct pl_rpc_open *out, struct pl_reason *why)
 {
-    if (payload.len != OPEN_BYTES || pl_get_le64(payload.data) == 0)
+    uint16_t group = payload.len == OPEN_BYTES + GROUP_BYTES ? pl_get_le16(payload.data + OPEN_BYTES) : 0;
+
+    if ((payload.len != OPEN_BYTES && group == 0) || pl_get_le64(payload.data) == 0)
         return pl_reason_set(why, PL_ESYNTAX, "it opens the link without naming a term");
-    *out = (struct pl_rpc_open){ .term = pl_get_le64(payload.data), .origin = pl_get_le32(payload.data + 8) };
+    *out = (struct pl_rpc_open){ .term = pl_get_le64(payload.data),
+                                 .origin = pl_get_le32(payload.data + 8),
+                                 .group = group };
     return 0;
 }
 

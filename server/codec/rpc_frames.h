@@ -8,7 +8,7 @@
  * What two nodes say on a link for requests: the payloads of its frames (net/frame.h). A request is either a client's own
  * bytes, which the leader reads with the parsers that it has for its own clients, or an RPC. Only a ring uses RPCs.
  *
- *     OPEN     term u64, origin u32. The node repeats it until the leader, who judges in that term, sends it back
+ *     OPEN     term u64, origin u32, and group u16 unless it is 0. The node repeats it until the leader, who judges in that term, sends it back
  *     REQUEST  protocol u8, table delay u32, then head, body, host, region and account, each behind its length as a varint.
  *              An operation ends with watermark u64 and tables digest u64
  *     REPLY    outcome u8, status u16, term u64, entry u64, then the reply's bytes. The frame has its request's number
@@ -19,7 +19,8 @@
  */
 struct pl_rpc_open {
     uint64_t term;
-    uint32_t origin; /* the I/O thread that forwards: each has one link at a time */
+    uint32_t origin; /* the I/O thread that forwards: each has one link to a group at a time */
+    uint16_t group;
 };
 
 /** The term of a link to a replica that need not lead. It carries only eventual reads. */

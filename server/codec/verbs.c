@@ -238,6 +238,12 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "list all verbs, or show the syntax of one with an example",
         .example = "HELP PUT",
     },
+    [PL_VERB_ORDER] = {
+        .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER },
+        .grammar = "ORDER KEY | ALL",
+        .summary = "in a ring, keep this connection's requests in order for each partition key, or all of them",
+        .example = "ORDER KEY",
+    },
     [PL_VERB_QUIT] = {
         .word = "QUIT", .kind = PL_VERB_CONTROL, .open = true,
         .grammar = "QUIT",

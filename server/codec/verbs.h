@@ -38,6 +38,7 @@ enum pl_verb_name {
     PL_VERB_HELLO,
     PL_VERB_AUTH,
     PL_VERB_HELP,
+    PL_VERB_ORDER,
     PL_VERB_QUIT,
     PL_VERB_TOTAL
 };
@@ -59,6 +60,7 @@ enum pl_argument {
     PL_ARGUMENT_DEAD_LETTERS, /* FROM id, REPLAY id or PURGE id; may be left out */
     PL_ARGUMENT_JOB,          /* a job's name */
     PL_ARGUMENT_NODE,         /* LEAD or REMOVE, and a node's name */
+    PL_ARGUMENT_ORDER,        /* KEY or ALL */
     PL_ARGUMENT_RING,         /* ON EXPERIMENTAL; may be left out */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */

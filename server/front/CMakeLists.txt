@@ -14,7 +14,11 @@ add_library(pl_front STATIC
   remote_tail.c
   retry_queue.c
   rpc_client.c
+  leg.c
   link_pool.c
+  order.c
+  port.c
+  scatter.c
   http_connection.c
   http_shared.c
   node_link.c

@@ -2,11 +2,12 @@
 #include "front/api_call.h"
 
 #include "front/remote_operation.h"
+#include "front/scatter.h"
 
 static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
 {
     return (struct pl_dynamo_context){
-        .tables = pl_router_tables(call->loop->router),
+        .tables = pl_loop_tables(call->loop),
         .region = call->asked.region,
         .account = call->asked.account,
         .endpoint = endpoint,
@@ -93,7 +94,12 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
 
     for (; step == PL_DYNAMO_RUN; step = advance(call)) {
         op->asked.deferrable = call->deferrable;
-        if (!pl_rpc_client_takes(call->loop->role, op)) {
+        if (pl_scatter_takes(call->loop, op)) {
+            call->was_sent =
+                call->was_sent || op->name != PL_OP_DESCRIBE || is_named_as_read(call->asked.head);
+            if (!pl_scatter_run(call->loop, op, call->client, true))
+                return;
+        } else if (!pl_rpc_client_takes(call->loop->role, op)) {
             if (!pl_router_run(call->loop->router, op))
                 return;
         } else if (may_send(call)) {
@@ -114,7 +120,7 @@ void pl_api_call_resume(struct pl_api_call *call)
     enum pl_dynamo_step step = advance(call);
 
     if (step == PL_DYNAMO_RUN || call->outcome == PL_OUTCOME_REFUSED)
-        pl_rpc_client_hurry(&call->loop->rpc_client);
+        pl_rpc_client_hurry(&call->loop->meta.rpc_client);
     go_on(call, step);
 }
 
@@ -123,7 +129,10 @@ static void done(struct pl_operation *op)
     struct pl_api_call *call = op->owner;
 
     call->loop->touched = true;
-    go_on(call, advance(call));
+    if (call->loop->is_spread)
+        pl_api_call_resume(call);
+    else
+        go_on(call, advance(call));
 }
 
 void pl_api_call_run(struct pl_api_call *call)

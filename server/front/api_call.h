@@ -10,6 +10,7 @@ struct pl_api_call {
     /* The owner sets these. Views are lent until `done`; outside a cluster `head` and `host` only while the call begins. */
     struct pl_loop *loop;
     struct pl_rpc_request asked;
+    const struct pl_link *client; /* as in struct pl_forward */
     struct pl_clock clock;
     bool deferrable; /* a GetItem may wait for the end of the turn */
     /** `dynamo` has status and body, unless `outcome` is PL_OUTCOME_REFUSED: then the call is the leader's to answer. */

@@ -27,5 +27,5 @@ void pl_barrier_begin(struct pl_barrier *barrier, struct pl_client *client)
         .reply = &barrier->reply,
         .done = answered,
     };
-    pl_rpc_client_add(&client->loop->rpc_client, NULL, &barrier->forward);
+    pl_rpc_client_add(&client->loop->meta.rpc_client, NULL, &barrier->forward);
 }

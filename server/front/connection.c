@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/connection.h"
 
+#include "front/order.h"
+
 static struct pl_connection *of_client(struct pl_client *client)
 {
     return pl_container_of(client, struct pl_connection, client);
@@ -78,6 +80,19 @@ static void reconsider(struct pl_connection *c)
         pl_client_defer(&c->client);
 }
 
+static void let_held_leave(struct pl_connection *c)
+{
+    struct pl_request *held = c->held;
+
+    if (held == NULL || !pl_order_may_leave(c->first, held))
+        return;
+    c->held = NULL;
+    if (c->client.blocked)
+        pl_client_defer(&c->client);
+    pl_rpc_client_hurry(&loop_of(c)->meta.rpc_client);
+    pl_request_leave(held);
+}
+
 /* The reply of a request that did not end at once has come. */
 static void came_back(struct pl_request *request)
 {
@@ -97,6 +112,7 @@ static void came_back(struct pl_request *request)
         release(c, request);
     }
     mark_dirty(c);
+    let_held_leave(c);
     reconsider(c);
     pl_client_release(&c->client);
 }
@@ -111,7 +127,9 @@ enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
 
 static size_t weight_of(const struct pl_request *request)
 {
-    bool has_rows = request->forward.kind == PL_FORWARD_READ && request->op.name != PL_OP_GET;
+    bool is_read = request->is_scattered ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
+                                         : request->forward.kind == PL_FORWARD_READ;
+    bool has_rows = is_read && request->op.name != PL_OP_GET;
 
     return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
 }
@@ -148,7 +166,8 @@ static void forward(struct pl_connection *c, struct pl_request *request)
     request->op.reply.rc = 0;
     request->forward.done = forwarded;
     c->forwarded_bytes += weight_of(request);
-    pl_rpc_client_add(&loop_of(c)->rpc_client, request->in_order ? &c->forwarded : NULL, &request->forward);
+    pl_rpc_client_add(&loop_of(c)->meta.rpc_client, request->in_order ? &c->forwarded : NULL,
+                      &request->forward);
 }
 
 /* A lost lead gives requests back in any order. One without a tag is forwarded only when none is under way here any more. */
@@ -214,6 +233,12 @@ static void done(struct pl_request *request)
 {
     struct pl_connection *c = request->owner;
 
+    if (request->is_scattered) {
+        c->scattered--;
+        c->forwarded_bytes -= weight_of(request);
+        came_back(request);
+        return;
+    }
     c->running -= request->in_order;
     if (request->in_order && loop_of(c)->role != NULL)
         came_back_in_order(c, request);
@@ -257,6 +282,18 @@ static void wait_for_reply(struct pl_connection *c, struct pl_request *request)
     c->pipeline = pipeline_of(request->line.verb, request->op.name);
 }
 
+static bool may_leave(struct pl_request *request)
+{
+    struct pl_connection *c = request->owner;
+
+    if (!request->in_order)
+        return true;
+    pl_order_classify(request, c->orders_by_key);
+    if (!pl_order_may_leave(c->first, request))
+        c->held = request;
+    return c->held == NULL;
+}
+
 static void run(struct pl_connection *c, const struct pl_line *line)
 {
     struct pl_request *request = pl_request_take(loop_of(c));
@@ -269,6 +306,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->link = &c->client.link;
     request->rows = out(c);
     request->deferrable = true;
+    request->may_leave = may_leave;
     request->done = done;
     request->owner = c;
     request->in_order = line->tag.len == 0;
@@ -276,7 +314,9 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     pl_client_hold(&c->client);
     if (!pl_request_run(request)) {
         wait_for_reply(c, request);
-        c->running += request->in_order;
+        c->running += request->in_order && !request->is_scattered;
+        c->scattered += request->is_scattered;
+        c->forwarded_bytes += request->is_scattered ? weight_of(request) : 0;
     } else if (is_refused(request)) {
         wait_for_reply(c, request);
         forward_in_turn(c, request);
@@ -343,6 +383,10 @@ static void control(struct pl_connection *c, struct pl_line *line)
     case PL_VERB_QUIT:
         quit(c, line->tag);
         break;
+    case PL_VERB_ORDER:
+        c->orders_by_key = line->orders_by_key;
+        pl_line_write_ok(out(c), line->tag, pl_str(""));
+        break;
     case PL_VERB_NODES:
         write_nodes(c, line->tag);
         break;
@@ -387,7 +431,9 @@ static enum pl_operation_name operation_of(const struct pl_line *line)
  */
 static bool may_follow_in_cluster(const struct pl_connection *c, enum pl_pipeline next)
 {
-    return next == c->pipeline && !c->has_refused &&
+    if (loop_of(c)->is_spread)
+        return true; /* see order.h */
+    return next == c->pipeline && !c->has_refused && c->scattered == 0 &&
            (c->forwarded.first == NULL || pl_role_lead_term(loop_of(c)->role) == 0);
 }
 
@@ -409,7 +455,7 @@ static bool may_follow(struct pl_connection *c, const struct pl_line *line)
 
 static bool must_wait(struct pl_connection *c, const struct pl_line *line)
 {
-    c->client.in_order = c->backup != NULL || (line->tag.len == 0 && !may_follow(c, line));
+    c->client.in_order = c->backup != NULL || c->held != NULL || (line->tag.len == 0 && !may_follow(c, line));
     return c->client.in_order;
 }
 
@@ -566,7 +612,7 @@ static bool is_quiet(const struct pl_client *client)
 {
     const struct pl_connection *c = pl_container_of(client, const struct pl_connection, client);
 
-    return c->first == NULL && c->tail == NULL && !c->skipping && c->auth.due_ms == 0;
+    return c->first == NULL && c->scattered == 0 && c->tail == NULL && !c->skipping && c->auth.due_ms == 0;
 }
 
 static void notified(struct pl_client *client)

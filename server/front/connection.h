@@ -36,6 +36,12 @@ struct pl_connection {
     size_t scanned_bytes; /* how much of the input's last, unfinished line was searched for its end */
     bool skipping;        /* the line was too long: drop bytes up to its end */
     struct pl_request *first, *last; /* those without tags, in order */
+    /* With several groups (order.h). */
+    struct pl_request
+        *held; /* the last request without a tag, while it may not leave. No other begins meanwhile */
+    uint32_t scattered; /* requests under way */
+    bool orders_by_key; /* after ORDER KEY */
+
     struct pl_tail *tail;            /* under way; NULL: none */
     enum pl_pipeline pipeline;       /* of the last of them */
     uint32_t running;                /* of them, those that are under way on this node */

@@ -154,7 +154,7 @@ static void done(struct pl_api_call *call)
                                       .client = &x->connection->client.link,
                                       .reply = &call->dynamo.body,
                                       .done = forwarded };
-    pl_rpc_client_add(&call->loop->rpc_client, NULL, &x->forward);
+    pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
 }
 
 /* If the other node has other tables, the call goes to the leader whole, which parses it again. */
@@ -183,13 +183,13 @@ static void send_operation(struct pl_api_call *call)
     x->forward = (struct pl_forward){ .client = &x->connection->client.link,
                                       .reply = &x->rpc_reply,
                                       .done = operation_returned };
-    if (pl_remote_operation_prepare(&x->forward, call->loop, &call->dynamo.op, tables, &x->rpc_request) !=
-        0) {
+    if (pl_remote_operation_prepare(&x->forward, call->loop->role, &call->dynamo.op, tables,
+                                    &x->rpc_request) != 0) {
         fail(x, PL_ENOMEM, NULL);
         return;
     }
     x->rpc_tables = pl_tables_ref(tables);
-    pl_rpc_client_add(&call->loop->rpc_client, NULL, &x->forward);
+    pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
 }
 
 /* In a cluster any call may be forwarded later, when the head is gone. */
@@ -217,6 +217,7 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
     call->deferrable = true;
     call->done = done;
     call->send = send_operation;
+    call->client = &x->connection->client.link;
     if (call->loop->role == NULL || keep_head(call))
         pl_api_call_run(call);
     else

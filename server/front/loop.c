@@ -72,6 +72,8 @@ static void free_loop(struct pl_loop *loop)
     PL_ASSERT(uv_loop_close(&loop->uv) == 0);
     pl_request_free_spares(loop);
     pl_buf_deinit(&loop->words);
+    pl_buf_deinit(&loop->key_parts[0]);
+    pl_buf_deinit(&loop->key_parts[1]);
     uv_sem_destroy(&loop->started);
     uv_mutex_destroy(&loop->mailbox_lock);
     free(loop->mailbox);
@@ -148,7 +150,22 @@ static void join_cluster(struct pl_loop *loop)
 {
     loop->role = pl_link_pool_options(loop->options.link_pool)->role;
     loop->origin = pl_link_pool_join(loop->options.link_pool, loop);
-    pl_rpc_client_open(&loop->rpc_client, loop);
+    loop->routing = pl_node_routing(loop->options.node);
+    loop->is_spread = atomic_load(&loop->routing->is_spread);
+    loop->meta.role = loop->role;
+    pl_rpc_client_open(&loop->meta.rpc_client, &loop->meta);
+}
+
+const struct pl_tables *pl_loop_tables(struct pl_loop *loop)
+{
+    if (!loop->is_spread)
+        return pl_router_tables(loop->router);
+    if (loop->tables == NULL || loop->tables->catalog_version == 0 ||
+        loop->tables->catalog_version != pl_node_catalog_version(loop->options.node)) {
+        pl_tables_unref(loop->tables);
+        loop->tables = pl_node_copied_tables(loop->options.node);
+    }
+    return loop->tables;
 }
 
 static void thread_main(void *arg)
@@ -162,6 +179,7 @@ static void thread_main(void *arg)
         return;
     }
     loop->router = pl_attachment_router(loop->attachment);
+    loop->meta = (struct pl_port){ .loop = loop, .attachment = loop->attachment, .router = loop->router };
     if (loop->options.link_pool != NULL)
         join_cluster(loop);
     uv_check_start(&loop->check, checked);
@@ -279,7 +297,7 @@ static void adopt_links(struct pl_loop *loop)
 
     while (pl_link_pool_take_link(loop->options.link_pool, loop->origin, &link))
         if (link.dialled)
-            pl_rpc_client_adopt(&loop->rpc_client, link.node, link.socket);
+            pl_ports_adopt(loop, link.node, link.socket);
         else if (loop->stopping)
             pl_peer_socket_close(link.socket);
         else
@@ -332,6 +350,7 @@ static void woken(uv_async_t *async)
     if (loop->role != NULL)
         adopt_links(loop);
     pl_attachment_deliver(loop->attachment);
+    pl_ports_deliver(loop);
     if (stop && !loop->stopping)
         begin_stop(loop);
 }
@@ -401,15 +420,23 @@ static void send_replies(struct pl_loop *loop)
 /* True when a node that forwards to this one has more to be read. */
 static bool serve_cluster(struct pl_loop *loop)
 {
-    pl_rpc_client_end_turn(&loop->rpc_client);
-    return pl_rpc_servers_flush(loop);
+    bool more;
+
+    pl_ports_flush(loop);
+    pl_rpc_client_end_turn(&loop->meta.rpc_client);
+    pl_ports_end_turn(loop);
+    more = pl_rpc_servers_flush(loop);
+    pl_ports_release_snapshots(loop);
+    return more;
 }
 
 /* False: links to other nodes are still closing. */
 static bool leave_cluster(struct pl_loop *loop)
 {
-    if (!pl_rpc_client_close(&loop->rpc_client) || loop->rpc_servers != NULL)
+    if (loop->scatters > 0 || !pl_rpc_client_close(&loop->meta.rpc_client) || loop->rpc_servers != NULL ||
+        loop->meta.next != NULL)
         return false;
+    pl_tables_unref(loop->tables);
     pl_link_pool_leave(loop->options.link_pool, loop->origin);
     return true;
 }
@@ -453,7 +480,11 @@ static void end_turn(struct pl_loop *loop)
 
 static void checked(uv_check_t *check)
 {
-    end_turn(pl_container_of(check, struct pl_loop, check));
+    struct pl_loop *loop = pl_container_of(check, struct pl_loop, check);
+
+    end_turn(loop);
+    if (loop->routing != NULL)
+        loop->is_spread = atomic_load(&loop->routing->is_spread);
 }
 
 /* Timers and close callbacks run outside the poll, so end the turn that they began before the loop sleeps. */
@@ -489,6 +520,8 @@ static void ticked(uv_timer_t *timer)
             pl_client_tick(c, now);
     }
     pl_rpc_servers_tick(loop, overdue);
-    if (overdue)
-        pl_rpc_client_close_links(&loop->rpc_client);
+    if (!overdue)
+        return;
+    pl_rpc_client_close_links(&loop->meta.rpc_client);
+    pl_ports_close_links(loop);
 }

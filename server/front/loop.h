@@ -7,7 +7,7 @@
 #include "base/settings.h"
 #include "codec/access_key.h"
 #include "front/auth_delay.h"
-#include "front/rpc_client.h"
+#include "front/port.h"
 #include "net/link.h"
 #include "node/node.h"
 
@@ -107,6 +107,9 @@ int pl_loop_take_over(struct pl_loop *loop, struct pl_client *client, int fd);
 struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
                                                       const struct pl_peer_link_events *events);
 
+/** The tables with which requests are parsed. With several groups they are the node's newest. Good until the next call. */
+const struct pl_tables *pl_loop_tables(struct pl_loop *loop);
+
 /** Where connections move to. */
 struct pl_loop_migration {
     struct pl_loop *to; /* NULL: back to where each was opened */
@@ -141,8 +144,13 @@ struct pl_loop {
 
     /* In a cluster; else `role` is NULL. */
     struct pl_role *role;
-    uint32_t origin; /* this loop's number, for other nodes */
-    struct pl_rpc_client rpc_client;
+    uint32_t origin;     /* this loop's number, for other nodes */
+    struct pl_port meta; /* of group 0, with this loop's role and attachment. The other ports follow it */
+    bool is_spread;      /* the ring has several groups. It changes only between two turns */
+    struct pl_routing_table *routing;
+    struct pl_tables *tables;          /* see pl_loop_tables() */
+    struct pl_buf key_parts[2];        /* scratch of leg.c */
+    uint32_t scatters;                 /* under way (scatter.h) */
     uint64_t remote_backups;           /* how many it has begun */
     struct pl_rpc_server *rpc_servers; /* of nodes that forward to this one, newest first */
 

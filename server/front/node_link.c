@@ -118,9 +118,11 @@ static void closed(struct pl_peer_link *peer)
 
     free(link->slots);
     pl_buf_deinit(&link->frames);
-    *link = (struct pl_node_link){
-        .loop = link->loop, .is_nearby = link->is_nearby, .leader = link->leader, .due_ms = link->due_ms
-    };
+    *link = (struct pl_node_link){ .loop = link->loop,
+                                   .port = link->port,
+                                   .is_nearby = link->is_nearby,
+                                   .leader = link->leader,
+                                   .due_ms = link->due_ms };
     link->loop->touched = true;
 }
 
@@ -128,7 +130,7 @@ static void closed(struct pl_peer_link *peer)
 
 bool pl_node_link_awaits(const struct pl_node_link *link, uint16_t node)
 {
-    return link->state == PL_NODE_LINK_NONE && node == link->leader.node;
+    return link->state == PL_NODE_LINK_NONE && link->is_dialling && node == link->leader.node;
 }
 
 void pl_node_link_adopt(struct pl_node_link *link, uint16_t node, struct pl_peer_socket socket)
@@ -140,6 +142,7 @@ void pl_node_link_adopt(struct pl_node_link *link, uint16_t node, struct pl_peer
         return;
     }
     link->state = PL_NODE_LINK_OPENING;
+    link->is_dialling = false;
     link->due_ms = 0;
     if (pl_peer_link_adopt(&link->link, &options, socket) != 0)
         pl_node_link_close(link);
@@ -151,6 +154,7 @@ static void dial(struct pl_node_link *link)
     int ends[2];
 
     link->due_ms = now_ms(link) + DIAL_PAUSE_MS;
+    link->is_dialling = true;
     if (link->leader.node != options->self) {
         options->dial(options->state, link->leader.node, link->loop->origin);
     } else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0) {
@@ -161,7 +165,9 @@ static void dial(struct pl_node_link *link)
 
 static void ask_to_open(struct pl_node_link *link)
 {
-    struct pl_rpc_open open = { .term = link->leader.term, .origin = link->loop->origin };
+    struct pl_rpc_open open = { .term = link->leader.term,
+                                .origin = link->loop->origin,
+                                .group = link->port->group };
     size_t begun = pl_frame_begin(&link->frames);
 
     link->due_ms = now_ms(link) + OPEN_PAUSE_MS;
@@ -193,11 +199,19 @@ static void close_when_outdated(struct pl_node_link *link, struct pl_leader lead
         break_off(link, "it is silent");
 }
 
+uint16_t pl_node_link_nearby(const struct pl_node_link *link, bool *is_current)
+{
+    if (!link->loop->is_spread || !pl_role_is_whole(link->port->role))
+        return pl_role_nearby(link->port->role, is_current);
+    *is_current = pl_role_serves_reads(link->port->role);
+    return options_of(link)->self;
+}
+
 static struct pl_leader target_of(const struct pl_node_link *link)
 {
-    struct pl_leader leader = pl_role_leader(link->loop->role);
+    struct pl_leader leader = pl_role_leader(link->port->role);
     bool is_current;
-    uint16_t nearby = link->is_nearby ? pl_role_nearby(link->loop->role, &is_current) : 0;
+    uint16_t nearby = link->is_nearby ? pl_node_link_nearby(link, &is_current) : 0;
 
     if (!link->is_nearby)
         return leader;
@@ -254,8 +268,9 @@ void pl_node_link_flush(struct pl_node_link *link)
 
     if (rc != 0)
         break_off(link, pl_error_sentence(rc));
-    if (link->commit_entry > pl_role_applied(link->loop->role))
-        pl_node_learn_commit(link->loop->options.node, link->commit_term, link->commit_entry);
+    if (link->commit_entry > pl_role_applied(link->port->role))
+        pl_node_learn_commit(link->loop->options.node, link->port->group, link->commit_term,
+                             link->commit_entry);
     link->commit_entry = 0;
 }
 
@@ -278,7 +293,7 @@ static int hear_reply(struct pl_node_link *link, const struct pl_frame *frame, s
         pl_forward_refused(forward, now_ms(link));
     else
         pl_forward_replied(forward, &reply, now_ms(link));
-    if (forward->entry > link->commit_entry) {
+    if (forward->entry > link->commit_entry && !forward->is_routed) {
         link->commit_term = reply.term;
         link->commit_entry = reply.entry;
     }

@@ -5,6 +5,8 @@
 #include "front/link_pool.h"
 #include "front/retry_queue.h"
 
+struct pl_port;
+
 /**
  * One loop's link to the leader of one term. There is one at a time, so nothing reaches a new leader while anything is open at
  * the old one.
@@ -14,10 +16,12 @@
  * When this node has become the leader itself, the link leads to its own loop: requests that waited have no other way to go.
  * In a ring a second link leads to a replica in this node's zone, for eventual reads.
  *
- * Replies are always read, whatever clients do, and go into their forwards. Zeroes with a `loop` are a link that is not there.
+ * Replies are always read, whatever clients do, and go into their forwards. Zeroes with a `loop` and a `port` are a link that is not there.
  */
 struct pl_node_link {
     struct pl_loop *loop;
+    struct pl_port *port;
+    bool is_dialling;
     bool is_nearby; /* it is that second link, whose `leader` has PL_RPC_ANY_TERM */
     enum { PL_NODE_LINK_NONE, PL_NODE_LINK_OPENING, PL_NODE_LINK_READY, PL_NODE_LINK_CLOSING } state;
     struct pl_leader leader; /* who is dialled, or at the other end */
@@ -34,6 +38,9 @@ struct pl_node_link {
 
 /** Close a link that is outdated or silent, and if one is `wanted`, make it. Returns whether requests may be sent now. */
 bool pl_node_link_update(struct pl_node_link *link, bool wanted);
+
+/** The node that the second link should lead to, as pl_role_nearby(). With several groups that may be this node. */
+uint16_t pl_node_link_nearby(const struct pl_node_link *link, bool *is_current);
 
 /** True if it has dialled `node`, and waits for the socket. */
 bool pl_node_link_awaits(const struct pl_node_link *link, uint16_t node);

@@ -83,8 +83,8 @@ static void ask(struct pl_remote_backup *backup, uint64_t row,
         .reply = &backup->row.json,
         .done = done,
     };
-    pl_rpc_client_add(&backup->loop->rpc_client, NULL, &backup->forward);
-    pl_rpc_client_hurry(&backup->loop->rpc_client);
+    pl_rpc_client_add(&backup->loop->meta.rpc_client, NULL, &backup->forward);
+    pl_rpc_client_hurry(&backup->loop->meta.rpc_client);
 }
 
 void pl_remote_backup_read(struct pl_remote_backup *backup)

@@ -13,7 +13,7 @@ bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_opera
     return pl_role_is_ring(loop->role) && pl_wire_carries(op);
 }
 
-int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_loop *loop,
+int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
                                 const struct pl_operation *op, const struct pl_tables *tables,
                                 struct pl_buf *bytes)
 {
@@ -24,7 +24,7 @@ int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_loop
     forward->request =
         (struct pl_rpc_request){ .protocol = PL_RPC_OPERATION,
                                  .body = pl_buf_view(bytes),
-                                 .watermark = forward->is_eventual ? pl_role_watermark(loop->role) : 0,
+                                 .watermark = forward->is_eventual ? pl_role_watermark(role) : 0,
                                  .tables_digest = tables == NULL ? 0 : pl_wire_tables_digest(tables) };
     return tables != NULL && forward->request.tables_digest == 0 ? PL_ENOMEM : pl_buf_status(bytes);
 }
@@ -110,7 +110,7 @@ static void run(struct pl_request *request)
         op->children[i].owner = request;
         op->children[i].row = write_row;
     }
-    if (pl_router_run(request->loop->router, op)) {
+    if (pl_router_run(pl_rpc_server_port(request->owner)->router, op)) {
         answer(request, begun);
     } else {
         pl_frame_cancel(request->rows, begun);
@@ -132,34 +132,34 @@ static int read_operation(struct pl_request *request, const struct pl_rpc_reques
 }
 
 /* The router may have kept its tables since before the watermark's entry was applied. */
-static bool has_tables(struct pl_loop *loop, const struct pl_rpc_request *asked)
+static bool has_tables(struct pl_router *router, const struct pl_rpc_request *asked)
 {
     if (asked->watermark != 0)
-        pl_router_renew_tables(loop->router);
+        pl_router_renew_tables(router);
     return asked->tables_digest == 0 ||
-           asked->tables_digest == pl_wire_tables_digest(pl_router_tables(loop->router));
+           asked->tables_digest == pl_wire_tables_digest(pl_router_tables(router));
 }
 
 void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
                                const struct pl_rpc_request *asked, bool only_eventual)
 {
-    struct pl_loop *loop = pl_rpc_server_loop(server);
+    struct pl_port *port = pl_rpc_server_port(server);
     struct pl_request *request;
     struct pl_reason why;
     int rc;
 
     why.text[0] = '\0';
-    if (!pl_role_serves_others(loop->role, asked->watermark)) {
+    if (!pl_role_serves_others(port->role, asked->watermark)) {
         pl_rpc_server_fail(server, number, PL_ENOTLEADER, NULL);
         return;
     }
-    if (!has_tables(loop, asked)) {
+    if (!has_tables(port->router, asked)) {
         pl_rpc_server_end_reply(
             server, pl_rpc_server_begin_reply(server), number,
             (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED, .status = PL_RPC_STALE });
         return;
     }
-    request = pl_request_take(loop);
+    request = pl_request_take(port->loop);
     rc = request == NULL ? PL_ENOMEM : read_operation(request, asked, only_eventual, &why);
     if (rc != 0) {
         pl_rpc_server_fail(server, number, rc, &why);

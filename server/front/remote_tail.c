@@ -86,7 +86,7 @@ static void send_poll(struct pl_remote_tail *tail, bool may_wait, bool is_last)
         .reply = &tail->reply,
         .done = answered,
     };
-    pl_rpc_client_add(&tail->loop->rpc_client, NULL, &tail->forward);
+    pl_rpc_client_add(&tail->loop->meta.rpc_client, NULL, &tail->forward);
 }
 
 static struct pl_bytes after(struct pl_bytes bytes, size_t len)

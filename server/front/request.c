@@ -2,6 +2,7 @@
 #include "front/request.h"
 
 #include "front/remote_operation.h"
+#include "front/scatter.h"
 
 #include <stdlib.h>
 
@@ -110,6 +111,8 @@ static bool ends_at_once(const struct pl_request *request)
 {
     const struct pl_verb *verb = request->line.verb;
 
+    if (request->loop->is_spread)
+        return false;
     if (is_verb(request, PL_VERB_GET))
         return !request->deferrable;
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
@@ -182,11 +185,34 @@ static bool goes_on_counting(struct pl_request *request)
     return true;
 }
 
+static void altered_table_described(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    if (op->reply.rc != 0)
+        op->reply = (struct pl_reply){ 0 }; /* the table was altered all the same */
+    op->name = PL_OP_ALTER;
+    request->done(request);
+}
+
+/* The reply describes the table, and the router here has only its own group's counts. */
+static void describe_altered_table(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    op->name = PL_OP_DESCRIBE;
+    op->done = altered_table_described;
+    if (pl_scatter_run(request->loop, op, request->link, false))
+        altered_table_described(op);
+}
+
 static void operation_done(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
-    if (!goes_on_counting(request))
+    if (op->name == PL_OP_ALTER && op->reply.rc == 0 && request->loop->is_spread)
+        describe_altered_table(request);
+    else if (!goes_on_counting(request))
         request->done(request);
 }
 
@@ -217,10 +243,36 @@ static void own_operation(struct pl_request *request)
     }
 }
 
+static bool scatter(struct pl_request *request)
+{
+    return pl_scatter_run(request->loop, &request->op, request->link, false) && !goes_on_counting(request);
+}
+
+void pl_request_leave(struct pl_request *request)
+{
+    if (scatter(request))
+        request->done(request);
+}
+
+/* A COUNT goes on as it has begun. */
+static bool is_for_groups(const struct pl_request *request)
+{
+    return pl_scatter_takes(request->loop, &request->op) && request->pages.scanned == 0 &&
+           !(request->is_forwarded && pl_operation_kind(request->op.name) != PL_OPERATION_READ);
+}
+
 static bool run_operation(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
 
+    if (request->is_scattered || is_for_groups(request)) {
+        bool is_held = !request->is_scattered && request->may_leave != NULL && !request->may_leave(request);
+
+        request->is_scattered = true;
+        request->rows = &request->answer;
+        own_operation(request);
+        return !is_held && scatter(request);
+    }
     if (is_for_leader(request))
         return leave_to_others(request);
     own_operation(request);
@@ -311,7 +363,7 @@ static bool run_stats(struct pl_request *request)
     if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
         !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
         return end_with(request, PL_ENOTLEADER);
-    if (table.len > 0 && pl_tables_find(pl_router_tables(request->loop->router), table) == NULL)
+    if (table.len > 0 && pl_tables_find(pl_loop_tables(request->loop), table) == NULL)
         return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
                                                      "Requested resource not found: Table: %.*s not found",
                                                      (int)pl_bytes_shortened(table, 256).len, table.data));
@@ -392,6 +444,8 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
 {
     const struct pl_reply *reply = &request->op.reply;
 
+    if (request->is_scattered && reply->rc == 0 && !is_verb(request, PL_VERB_COUNT))
+        pl_buf_append_bytes(out, pl_buf_view(&request->answer));
     if (request->line.verb->kind == PL_VERB_OPERATION)
         pl_line_write_reply(out, request->line.tag, &request->op);
     else if (reply->rc != 0 || pl_buf_status(&request->answer) != 0)
@@ -442,8 +496,8 @@ void pl_request_prepare_forward(struct pl_request *request)
     };
     if (is_verb(request, PL_VERB_RELOAD))
         request->forward.request.body = pl_buf_view(&request->answer);
-    if (!request->is_rpc || pl_remote_operation_prepare(&request->forward, request->loop, &request->op, NULL,
-                                                        &request->answer) == 0)
+    if (!request->is_rpc || pl_remote_operation_prepare(&request->forward, request->loop->role, &request->op,
+                                                        NULL, &request->answer) == 0)
         return;
     /* The line needs no more memory. */
     request->is_rpc = false;

@@ -22,6 +22,9 @@ struct pl_request {
     struct pl_buf *rows;        /* they are appended within pl_request_run() */
     bool deferrable;            /* a GET may wait for the end of the turn */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
+    bool is_forwarded;     /* another node has sent it, in order with others: a write is never scattered */
+    /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
+    bool (*may_leave)(struct pl_request *request);
     void (*done)(struct pl_request *request);
     void *owner;
 
@@ -33,8 +36,14 @@ struct pl_request {
     bool complete;           /* its reply is known and waits for its turn */
     bool written;            /* that reply is the bytes of `reply` */
 
-    bool is_rpc; /* it is refused before any router has seen it, and travels as an operation */
-    bool kept;   /* the line is a copy */
+    struct pl_request_order {
+        uint64_t key; /* the hash of its partition key */
+        bool has_key, is_eventual;
+    } order; /* see order.h */
+
+    bool is_scattered; /* see scatter.h. Its rows wait in `answer` */
+    bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
+    bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
     struct pl_buf text;               /* COUNT: the line, which is read again for each page */
     /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES:
@@ -64,6 +73,9 @@ static inline bool pl_request_takes(const struct pl_verb *verb)
 
 /** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */
 bool pl_request_run(struct pl_request *request);
+
+/** Scatter a request that `may_leave` has held back. `done` is called exactly once: now, or later. */
+void pl_request_leave(struct pl_request *request);
 
 /** Read the next page of a COUNT. */
 void pl_request_count_on(struct pl_request *request);

@@ -38,28 +38,34 @@ static void ticked(uv_timer_t *timer)
     pl_container_of(timer, struct pl_rpc_client, timer)->loop->touched = true;
 }
 
+/* Routed requests wait for no entry here, so each one that is applied need not wake the loop. */
 static void watch(struct pl_rpc_client *rpc_client, bool wanted)
 {
-    if (wanted == (rpc_client->watcher.watches != NULL))
-        return;
-    if (wanted) {
+    bool needs_role = wanted && (!rpc_client->loop->is_spread || !rpc_client->ready);
+
+    if (needs_role && rpc_client->watcher.watches == NULL)
         pl_watcher_add(&rpc_client->watcher, &rpc_client->watch);
-        uv_timer_start(&rpc_client->timer, ticked, TICK_MS, TICK_MS);
-    } else {
+    else if (!needs_role && rpc_client->watcher.watches != NULL)
         pl_watcher_remove(&rpc_client->watcher, &rpc_client->watch);
+    if (wanted == rpc_client->is_ticking)
+        return;
+    rpc_client->is_ticking = wanted;
+    if (wanted)
+        uv_timer_start(&rpc_client->timer, ticked, TICK_MS, TICK_MS);
+    else
         uv_timer_stop(&rpc_client->timer);
-    }
 }
 
-void pl_rpc_client_open(struct pl_rpc_client *rpc_client, struct pl_loop *loop)
+void pl_rpc_client_open(struct pl_rpc_client *rpc_client, struct pl_port *port)
 {
-    *rpc_client = (struct pl_rpc_client){ .loop = loop,
-                                          .link.loop = loop,
-                                          .nearby = { .loop = loop, .is_nearby = true },
+    *rpc_client = (struct pl_rpc_client){ .loop = port->loop,
+                                          .role = port->role,
+                                          .link = { .loop = port->loop, .port = port },
+                                          .nearby = { .loop = port->loop, .port = port, .is_nearby = true },
                                           .queues_end = &rpc_client->queues,
                                           .watch.notified = notified };
-    pl_watcher_init(&rpc_client->watcher, &loop->role->watchers, wake, loop);
-    uv_timer_init(&loop->uv, &rpc_client->timer);
+    pl_watcher_init(&rpc_client->watcher, &port->role->watchers, wake, port->loop);
+    uv_timer_init(&port->loop->uv, &rpc_client->timer);
 }
 
 void pl_rpc_client_hurry(struct pl_rpc_client *rpc_client)
@@ -67,10 +73,22 @@ void pl_rpc_client_hurry(struct pl_rpc_client *rpc_client)
     wake(rpc_client->loop);
 }
 
-void pl_rpc_client_adopt(struct pl_rpc_client *rpc_client, uint16_t node, struct pl_peer_socket socket)
+bool pl_rpc_client_adopt(struct pl_rpc_client *rpc_client, uint16_t node, struct pl_peer_socket socket)
 {
-    pl_node_link_adopt(pl_node_link_awaits(&rpc_client->link, node) ? &rpc_client->link : &rpc_client->nearby,
-                       node, socket);
+    struct pl_node_link *link =
+        pl_node_link_awaits(&rpc_client->link, node) ? &rpc_client->link : &rpc_client->nearby;
+
+    if (!pl_node_link_awaits(link, node))
+        return false;
+    pl_node_link_adopt(link, node, socket);
+    return true;
+}
+
+static void closed(uv_handle_t *timer)
+{
+    struct pl_rpc_client *rpc_client = pl_container_of((uv_timer_t *)timer, struct pl_rpc_client, timer);
+
+    rpc_client->is_closed = rpc_client->loop->touched = true;
 }
 
 void pl_rpc_client_close_links(struct pl_rpc_client *rpc_client)
@@ -84,8 +102,9 @@ bool pl_rpc_client_close(struct pl_rpc_client *rpc_client)
     pl_rpc_client_close_links(rpc_client);
     if (rpc_client->queues != NULL)
         return false; /* abandoned ones, which end in the next turn */
+    watch(rpc_client, false);
     if (!uv_is_closing((uv_handle_t *)&rpc_client->timer))
-        uv_close((uv_handle_t *)&rpc_client->timer, NULL);
+        uv_close((uv_handle_t *)&rpc_client->timer, closed);
     return rpc_client->link.state == PL_NODE_LINK_NONE && rpc_client->nearby.state == PL_NODE_LINK_NONE;
 }
 
@@ -116,7 +135,7 @@ static void end_wait(struct pl_rpc_client *rpc_client, struct pl_forward *forwar
 /* A link to a leader that is known is made within moments: until then the bounds of each client are enough. */
 static bool expects_link(const struct pl_rpc_client *rpc_client)
 {
-    return pl_role_leader(rpc_client->loop->role).node != 0 &&
+    return pl_role_leader(rpc_client->role).node != 0 &&
            now_ms(rpc_client) - rpc_client->served_ms < LINKING_MS;
 }
 
@@ -151,7 +170,7 @@ void pl_rpc_client_add(struct pl_rpc_client *rpc_client, struct pl_retry_queue *
     if (queue->first == NULL)
         enlist(rpc_client, queue);
     pl_retry_queue_add(queue, forward, now_ms(rpc_client));
-    if (!rpc_client->ready || pl_role_leader(rpc_client->loop->role).node == 0)
+    if (!rpc_client->ready || pl_role_leader(rpc_client->role).node == 0)
         begin_wait(rpc_client, forward);
     watch(rpc_client, true);
 }
@@ -194,7 +213,7 @@ static void send_queue(struct pl_rpc_client *rpc_client, struct pl_retry_queue *
 
 static bool waits_in_vain(const struct pl_rpc_client *rpc_client, const struct pl_forward *forward)
 {
-    return is_abandoned(forward) || (!rpc_client->ready && pl_role_is_isolated(rpc_client->loop->role)) ||
+    return is_abandoned(forward) || (!rpc_client->ready && pl_role_is_isolated(rpc_client->role)) ||
            has_waited(rpc_client, forward, pl_link_pool_options(shared(rpc_client))->wait_ms);
 }
 
@@ -204,9 +223,9 @@ static bool waits_for_entry(const struct pl_rpc_client *rpc_client, const struct
     uint32_t ms =
         forward->outcome == PL_OUTCOME_ALTERED ? pl_link_pool_options(shared(rpc_client))->wait_ms : APPLY_MS;
 
-    if (pl_role_is_ring(rpc_client->loop->role) && !pl_role_is_whole(rpc_client->loop->role))
+    if (forward->is_routed || (pl_role_is_ring(rpc_client->role) && !pl_role_is_whole(rpc_client->role)))
         return false;
-    return forward->entry > pl_role_applied(rpc_client->loop->role) && !has_waited(rpc_client, forward, ms);
+    return forward->entry > pl_role_applied(rpc_client->role) && !has_waited(rpc_client, forward, ms);
 }
 
 static bool is_over(const struct pl_rpc_client *rpc_client, const struct pl_forward *forward)
@@ -230,9 +249,9 @@ static void finish(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
         pl_node_tell_leader(rpc_client->loop->options.node, &who_leads);
         pl_forward_fail(forward, PL_ENOTLEADER, &who_leads);
     }
-    pl_role_acknowledge(rpc_client->loop->role, forward->entry);
+    pl_role_acknowledge(rpc_client->role, forward->entry);
     if (forward->outcome == PL_OUTCOME_ALTERED)
-        pl_role_acknowledge_tables(rpc_client->loop->role, forward->entry);
+        pl_role_acknowledge_tables(rpc_client->role, forward->entry);
     forward->done(forward, forward->rc, forward->why);
 }
 
@@ -254,7 +273,7 @@ static void update_nearby(struct pl_rpc_client *rpc_client)
 {
     bool is_current;
 
-    pl_role_nearby(rpc_client->loop->role, &is_current);
+    pl_node_link_nearby(&rpc_client->nearby, &is_current);
     rpc_client->nearby_ready =
         pl_node_link_update(&rpc_client->nearby, rpc_client->has_nearby_reads) && is_current;
     rpc_client->has_nearby_reads = false;
@@ -263,10 +282,11 @@ static void update_nearby(struct pl_rpc_client *rpc_client)
 void pl_rpc_client_end_turn(struct pl_rpc_client *rpc_client)
 {
     struct pl_retry_queue *queue = rpc_client->queues, *next;
-    bool is_ring = pl_role_is_ring(rpc_client->loop->role);
+    bool is_ring = pl_role_is_ring(rpc_client->role);
 
     pl_watcher_deliver(&rpc_client->watcher);
-    rpc_client->ready = pl_node_link_update(&rpc_client->link, queue != NULL);
+    rpc_client->ready = pl_node_link_update(&rpc_client->link, queue != NULL || rpc_client->is_expected);
+    rpc_client->is_expected = false;
     if (is_ring)
         update_nearby(rpc_client);
     rpc_client->queues = NULL;

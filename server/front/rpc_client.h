@@ -5,11 +5,15 @@
 #include "front/node_link.h"
 
 /**
- * The requests that one loop forwards (link_pool.h). At the end of each turn it sends what may be sent, and finishes what is
+ * The requests that one loop forwards to one group (link_pool.h). At the end of each turn it sends what may be sent, and finishes what is
  * over. Requests wait while nobody leads. A write's reply waits until this node has applied it, so that its client reads it here.
  */
 struct pl_rpc_client {
     struct pl_loop *loop;
+    struct pl_role *role; /* in its group */
+    bool is_expected;     /* requests may come soon, so the link is made now */
+    bool is_ticking;
+    bool is_closed; /* and its memory may be freed */
     struct pl_node_link link, nearby;
     bool has_nearby_reads;         /* since the last turn */
     bool nearby_ready;             /* like `ready`, and its replica has reached the watermark */
@@ -23,7 +27,7 @@ struct pl_rpc_client {
 };
 
 /** On the loop's thread, as all below. */
-void pl_rpc_client_open(struct pl_rpc_client *rpc_client, struct pl_loop *loop);
+void pl_rpc_client_open(struct pl_rpc_client *rpc_client, struct pl_port *port);
 
 /** When the loop has no clients any more. Call it in each turn until it returns true. */
 bool pl_rpc_client_close(struct pl_rpc_client *rpc_client);
@@ -48,8 +52,8 @@ void pl_rpc_client_add(struct pl_rpc_client *rpc_client, struct pl_retry_queue *
 /** Call this after adding a request late in a turn, so that it does not wait for a timer. */
 void pl_rpc_client_hurry(struct pl_rpc_client *rpc_client);
 
-/** A socket that was dialled. Takes it. */
-void pl_rpc_client_adopt(struct pl_rpc_client *rpc_client, uint16_t node, struct pl_peer_socket socket);
+/** Takes a socket that was dialled. False: it waits for none from this node. */
+bool pl_rpc_client_adopt(struct pl_rpc_client *rpc_client, uint16_t node, struct pl_peer_socket socket);
 
 /** Open requests are lost. */
 void pl_rpc_client_close_links(struct pl_rpc_client *rpc_client);

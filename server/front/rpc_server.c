@@ -25,6 +25,7 @@ struct pl_rpc_server {
     struct pl_rpc_server *next; /* among the loop's */
     uint16_t node;
     struct pl_rpc_open open; /* no term: not yet */
+    struct pl_port *port;    /* of the group that it was opened for; before that, of group 0 */
     struct pl_buf frames;    /* of this turn */
     uint32_t in_flight;
     size_t in_flight_bytes;
@@ -75,6 +76,8 @@ void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_sock
         return;
     }
     c->loop = loop;
+    c->port = &loop->meta;
+    c->port->users++;
     c->node = node;
     c->next = loop->rpc_servers;
     loop->rpc_servers = c;
@@ -121,6 +124,8 @@ static void free_connection(struct pl_rpc_server *c)
         c->spare = served->next;
         free_call(served);
     }
+    c->port->users--;
+    c->loop->touched = true;
     pl_buf_deinit(&c->frames);
     free(c);
 }
@@ -156,8 +161,8 @@ static bool end_reply(struct pl_rpc_server *c, size_t begun, uint32_t number, st
 {
     int rc = pl_frame_finish(&c->frames, begun, PL_FRAME_REPLY, number);
 
-    reply.entry = pl_role_applied(c->loop->role);
-    reply.term = pl_role_leader(c->loop->role).term;
+    reply.entry = pl_role_applied(c->port->role);
+    reply.term = pl_role_leader(c->port->role).term;
     if (rc == 0)
         pl_rpc_write_reply_head(c->frames.data + begun + PL_FRAME_HEADER_BYTES, &reply);
     else if (rc == PL_ENOMEM)
@@ -188,6 +193,11 @@ void pl_rpc_server_release(struct pl_rpc_server *c, size_t bytes)
 struct pl_loop *pl_rpc_server_loop(const struct pl_rpc_server *c)
 {
     return c->loop;
+}
+
+struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *c)
+{
+    return c->port;
 }
 
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *c)
@@ -298,6 +308,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->link = &c->link.link;
     request->rows = &c->frames;
     request->done = line_done;
+    request->is_forwarded = true;
     request->owner = c;
     request->number = number;
     begun = pl_rpc_server_begin_reply(c);
@@ -415,7 +426,7 @@ static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
 static void close_replaced(struct pl_rpc_server *c)
 {
     for (struct pl_rpc_server *older = c->next; older != NULL; older = older->next)
-        if (older->node == c->node && older->open.origin == c->open.origin &&
+        if (older->node == c->node && older->open.origin == c->open.origin && older->port == c->port &&
             (older->open.term == PL_RPC_ANY_TERM) == (c->open.term == PL_RPC_ANY_TERM))
             pl_peer_link_close(&older->link);
 }
@@ -425,10 +436,14 @@ static int hear_open(struct pl_rpc_server *c, struct pl_bytes payload, struct pl
 {
     struct pl_rpc_open open;
     int rc = pl_rpc_read_open(payload, &open, why);
+    struct pl_port *port = rc != 0 || c->open.term != 0 ? NULL : pl_port_of(c->loop, open.group);
 
-    if (rc != 0 || c->open.term != 0 ||
-        (open.term != PL_RPC_ANY_TERM && open.term != pl_role_lead_term(c->loop->role)))
+    if (port == NULL || (open.term != PL_RPC_ANY_TERM && open.term != pl_role_lead_term(port->role)) ||
+        pl_port_attach(port) != 0)
         return rc;
+    c->port->users--;
+    c->port = port;
+    c->port->users++;
     c->open = open;
     close_replaced(c);
     say(c, PL_FRAME_OPEN, payload);
@@ -446,7 +461,7 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
         pl_remote_operation_serve(c, frame->request, &asked, true);
         return 0;
     }
-    if (c->open.term != pl_role_lead_term(c->loop->role))
+    if (c->open.term != pl_role_lead_term(c->port->role))
         refuse(c, frame->request);
     else if (asked.protocol == PL_RPC_OPERATION)
         pl_remote_operation_serve(c, frame->request, &asked, false);
@@ -454,6 +469,8 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
         pl_remote_tail_serve(c, frame->request, &asked);
     else if (asked.protocol == PL_RPC_BACKUP)
         pl_remote_backup_serve(c, frame->request, &asked);
+    else if (c->port->group != PL_META_GROUP)
+        rc = pl_reason_set(why, PL_ESYNTAX, "it sends a client's own request to g%u", c->port->group);
     else if (asked.protocol == PL_RPC_HTTP)
         serve_call(c, frame);
     else if (pl_bytes_equal(asked.head, pl_str(PL_BARRIER_REQUEST)))
@@ -530,7 +547,7 @@ bool pl_rpc_servers_flush(struct pl_loop *loop)
 
     for (struct pl_rpc_server **at = &loop->rpc_servers, *c; (c = *at) != NULL;) {
         if (c->sessions != NULL &&
-            (c->link.link.closing || c->loop->stopping || c->open.term != pl_role_lead_term(c->loop->role)))
+            (c->link.link.closing || c->loop->stopping || c->open.term != pl_role_lead_term(c->port->role)))
             look_at_sessions(c, true);
         if (c->gone && c->in_flight == 0 && c->sessions == NULL) {
             *at = c->next;

@@ -17,6 +17,7 @@
  */
 struct pl_rpc_server;
 struct pl_loop;
+struct pl_port;
 
 /** Take over `socket`, which leads to `node`. The connection frees itself when it is closed. */
 void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket);
@@ -33,6 +34,8 @@ void pl_rpc_servers_tick(struct pl_loop *loop, bool cut_all);
 /* --- for the files that serve RPCs --- */
 
 struct pl_loop *pl_rpc_server_loop(const struct pl_rpc_server *server);
+/** Of the group that the link is for. It has an attachment. */
+struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *server);
 
 /** Between the next two calls, append the reply's bytes here. */
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *server);

@@ -4,7 +4,7 @@ add_library(pl_maintenance STATIC
   cleanup.c
   expiry.c
   expiry_cursors.c
-  scheduler.c
+  finished.c scheduler.c
   tokens.c
   trim.c
   verify.c

@@ -33,21 +33,23 @@ static bool can_fill(const struct pl_table *table, const struct pl_index *index,
 }
 
 /* The id of the table's first index that can be filled, else that of its expiries if they need it, else 0. */
-static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script)
+static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script,
+                             const struct pl_finished *finished)
 {
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].state == PL_INDEX_BACKFILLING && can_fill(table, &table->indexes[i], script))
+        if (table->indexes[i].state == PL_INDEX_BACKFILLING && can_fill(table, &table->indexes[i], script) &&
+            !pl_finished_has(finished, table->indexes[i].id, true))
             return table->indexes[i].id;
-    return table->expiry_filling ? table->expiry_id : 0;
+    return table->expiry_filling && !pl_finished_has(finished, table->expiry_id, true) ? table->expiry_id : 0;
 }
 
 bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options *options,
-                       const struct pl_writer *writer)
+                       const struct pl_finished *finished, const struct pl_writer *writer)
 {
     const struct pl_tables *tables = writer->catalog->tables;
 
     for (uint32_t i = 0; i < tables->count; i++) {
-        job->fill_id = find_fill_id(tables->tables[i], writer->script);
+        job->fill_id = find_fill_id(tables->tables[i], writer->script, finished);
         if (job->fill_id == 0)
             continue;
         job->options = *options;
@@ -241,6 +243,8 @@ static int fill_records(struct pl_backfill *job, struct pl_index_work *work, con
     size_t size_bytes = 0;
     int rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key, &record), i;
 
+    if (!pl_writer_owns(writer, job->walk.partition))
+        return next_partition(job);
     for (i = 0; rc == 0 && pl_walk_is_in_partition(&job->walk, key) && i < STEP_RECORDS &&
                 size_bytes < STEP_BYTES && may_fill(index, writer);
          i++) {
@@ -370,5 +374,5 @@ int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
         job->failed = job->failed_before;
         pl_left_out_shorten(job->options.left_out, job->fill_id, job->failed);
     }
-    return rc == 1 ? activate(job, writer) : rc;
+    return rc == 1 && !writer->shares_catalog ? activate(job, writer) : rc;
 }

@@ -3,6 +3,7 @@
 #define PL_MAINTENANCE_BACKFILL_H
 
 #include "base/logger.h"
+#include "maintenance/finished.h"
 #include "maintenance/walk.h"
 #include "partition/collection.h"
 #include "partition/left_out.h"
@@ -33,16 +34,16 @@ struct pl_backfill {
 
 /**
  * Start the first backfill that the catalog asks for. False: there is none. An index whose function is not loaded is
- * skipped. `job` must be zeroes, as pl_backfill_deinit() leaves it.
+ * skipped, and so is what is `finished`. `job` must be zeroes, as pl_backfill_deinit() leaves it.
  */
 bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options *options,
-                       const struct pl_writer *writer);
+                       const struct pl_finished *finished, const struct pl_writer *writer);
 
 void pl_backfill_deinit(struct pl_backfill *job);
 
 /**
  * Handle a few hundred items at most. The view must be renewed. Returns 0 if there are more, and 1 when the backfill
- * is over. After an error the step may be repeated. PL_ETHROUGHPUT: the index has no capacity left for now.
+ * is over, or this group's part of it. After an error the step may be repeated. PL_ETHROUGHPUT: the index has no capacity left for now.
  * PL_ESCRIPT: its function is no longer loaded.
  */
 int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer);

@@ -8,15 +8,18 @@
 
 enum { STEP_RECORDS = 256, STEP_ITEM_BYTES = 8 << 20 };
 
-bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_writer *writer)
+bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
+                      const struct pl_writer *writer)
 {
-    const struct pl_catalog *catalog = writer->catalog;
+    for (uint32_t i = 0; i < writer->catalog->garbage_count; i++) {
+        const struct pl_garbage *garbage = &writer->catalog->garbage[i];
 
-    if (catalog->garbage_count == 0)
-        return false;
-    walk->space =
-        (struct pl_keyspace){ catalog->garbage[0].kind, catalog->garbage[0].id, writer->partition_count };
-    return true;
+        if (pl_finished_has(finished, garbage->id, false))
+            continue;
+        walk->space = (struct pl_keyspace){ garbage->kind, garbage->id, writer->partition_count };
+        return true;
+    }
+    return false;
 }
 
 /* Other kinds are not counted. */
@@ -113,11 +116,16 @@ static int remove_garbage(uint32_t id, struct pl_writer *writer)
 
 int pl_cleanup_step(struct pl_walk *walk, struct pl_writer *writer)
 {
-    int rc = pl_walk_is_over(walk) ? 0 : sweep(walk, writer);
+    int rc;
 
+    while (!pl_walk_is_over(walk) && !pl_writer_owns(writer, walk->partition))
+        next_partition(walk);
+    rc = pl_walk_is_over(walk) ? 0 : sweep(walk, writer);
     if (rc != 0) {
         pl_walk_restart_partition(walk); /* the position may have passed records that were not deleted */
         return rc;
     }
-    return pl_walk_is_over(walk) ? remove_garbage(walk->space.id, writer) : 0;
+    if (!pl_walk_is_over(walk))
+        return 0;
+    return writer->shares_catalog ? 1 : remove_garbage(walk->space.id, writer);
 }

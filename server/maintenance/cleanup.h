@@ -2,6 +2,7 @@
 #ifndef PL_MAINTENANCE_CLEANUP_H
 #define PL_MAINTENANCE_CLEANUP_H
 
+#include "maintenance/finished.h"
 #include "maintenance/walk.h"
 #include "partition/writer.h"
 
@@ -11,7 +12,8 @@
  */
 
 /** Point an empty `walk` at the catalog's first garbage. False: there is none. */
-bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_writer *writer);
+bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
+                      const struct pl_writer *writer);
 
 /**
  * Delete a few hundred records at most. The view must be renewed. Returns 0 if there are more, and 1 when the garbage

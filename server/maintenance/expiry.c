@@ -230,6 +230,10 @@ static int visit(struct step *step)
     struct pl_reaper *reaper = step->reaper;
     int rc = 0;
 
+    if (!pl_writer_owns(step->writer, reaper->partition)) {
+        reaper->partition++;
+        return 1;
+    }
     if (step->cursors == NULL)
         step->cursors = pl_expiry_cursors_of(&reaper->cursors, reaper->expiry_id);
     if (step->cursors == NULL)

@@ -34,7 +34,9 @@ struct pl_maintenance {
     enum pl_background_work background;
     struct pl_backfill backfill;
     struct pl_walk cleanup;
-    bool is_pending;           /* the catalog may ask for background work */
+    bool is_pending; /* the catalog may ask for background work */
+    struct pl_finished finished;
+    bool has_finished;         /* all that the catalog asks for */
     uint64_t background_batch; /* the next step waits until this batch is applied */
     int background_failure;    /* of the last step */
     uint64_t failed_ns;        /* when that step failed; 0: no retry is waiting */
@@ -79,6 +81,7 @@ void pl_maintenance_free(struct pl_maintenance *m)
     if (m == NULL)
         return;
     end_background_work(m);
+    pl_finished_deinit(&m->finished);
     pl_expiry_cursors_deinit(&m->reaper.cursors);
     free(m);
 }
@@ -95,12 +98,16 @@ static bool choose_background_work(struct pl_maintenance *m, const struct pl_wri
         return !conditions->is_full || m->background == PL_BACKGROUND_SWEEPING;
     if (!m->is_pending)
         return false;
-    if (!conditions->is_full && pl_backfill_begin(&m->backfill, &m->options.backfill, writer)) {
+    if (!writer->shares_catalog ||
+        pl_finished_count_missing(&(struct pl_finished){ 0 }, writer->catalog) == 0)
+        pl_finished_deinit(&m->finished);
+    if (!conditions->is_full && pl_backfill_begin(&m->backfill, &m->options.backfill, &m->finished, writer)) {
         m->background = PL_BACKGROUND_FILLING;
-    } else if (pl_cleanup_begin(&m->cleanup, writer)) {
+    } else if (pl_cleanup_begin(&m->cleanup, &m->finished, writer)) {
         m->background = PL_BACKGROUND_SWEEPING;
     } else {
         m->is_pending = conditions->is_full;
+        m->has_finished = pl_finished_count_missing(&m->finished, writer->catalog) == 0;
         return false;
     }
     /* The catalog that asked for the work may still be in flight, and so may writes from before it. */
@@ -120,6 +127,16 @@ static void fail_background_work(struct pl_maintenance *m, int rc, uint64_t now_
     m->failed_ns = now_ns;
 }
 
+/* Returns 1, or PL_ENOMEM. */
+static int note_finished(struct pl_maintenance *m)
+{
+    bool is_backfill = m->background == PL_BACKGROUND_FILLING;
+    int rc =
+        pl_finished_add(&m->finished, is_backfill ? m->backfill.fill_id : m->cleanup.space.id, is_backfill);
+
+    return rc != 0 ? rc : 1;
+}
+
 static bool step_background_work(struct pl_maintenance *m, struct pl_writer *writer,
                                  const struct pl_maintenance_conditions *conditions)
 {
@@ -136,6 +153,8 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
         m->background_batch = writer->last_batch;
     else if (rc == 1)
         m->background_batch = conditions->newest_batch;
+    if (rc == 1 && writer->shares_catalog)
+        rc = note_finished(m);
     /* An index whose module was removed waits for it, but must not hold up the others. */
     if (rc == 1 || rc == PL_ESCRIPT) {
         end_background_work(m);
@@ -242,6 +261,24 @@ bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
 void pl_maintenance_wake(struct pl_maintenance *m)
 {
     m->is_pending = true;
+    m->has_finished = false;
+}
+
+bool pl_maintenance_has_finished(const struct pl_maintenance *m, uint64_t applied_batch)
+{
+    return m->has_finished && m->background_batch <= applied_batch;
+}
+
+int pl_maintenance_conclude(struct pl_maintenance *m, struct pl_writer *writer)
+{
+    struct pl_catalog next;
+    struct pl_buf change = { 0 };
+    int rc = pl_catalog_copy(writer->catalog, &next);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_finished_conclude(&m->finished, &next, &change);
+    return writer->change_catalog(writer, rc, &next, &change);
 }
 
 bool pl_maintenance_is_pending(const struct pl_maintenance *m)
@@ -258,6 +295,9 @@ void pl_maintenance_reset(struct pl_maintenance *m)
 {
     end_background_work(m);
     pl_expiry_cursors_reset(&m->reaper.cursors);
+    pl_finished_deinit(&m->finished);
+    m->has_finished = false;
+    m->tokens = (struct pl_token_sweeper){ 0 };
     m->background_batch = m->timed_batch = 0;
 }
 

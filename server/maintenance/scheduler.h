@@ -64,10 +64,17 @@ void pl_maintenance_wake(struct pl_maintenance *m);
 /** True if background work may be waiting, and has not failed just now. */
 bool pl_maintenance_is_pending(const struct pl_maintenance *m);
 
+/** With several groups: true if this one has done and applied its part of all background work that the catalog asks for. */
+bool pl_maintenance_has_finished(const struct pl_maintenance *m, uint64_t applied_batch);
+
+/** The meta group calls this when all groups have finished: it activates the indexes, and forgets the garbage. */
+int pl_maintenance_conclude(struct pl_maintenance *m, struct pl_writer *writer);
+
 /** Run no more steps. The next start continues the work. */
 void pl_maintenance_stop(struct pl_maintenance *m);
 
-/** Forget all progress, because it may rest on changes that were lost, or on a state that was replaced. */
+/** Forget all progress, because it may rest on changes that were lost, on a state that was replaced, or on other
+ * partitions. */
 void pl_maintenance_reset(struct pl_maintenance *m);
 
 /** The collection that a backfill is counting, which must hear of each appended effect. Usually NULL. */

@@ -47,7 +47,7 @@ int pl_token_sweeper_step(struct pl_token_sweeper *sweeper, struct pl_writer *wr
         sweeper->oldest_ms = wall_ms(writer);
     for (int i = 0; i < SWEEP_PARTITIONS && rc == 0; i++) {
         pl_buf_clear(&change);
-        rc = forget_in(sweeper, writer, &change);
+        rc = pl_writer_owns(writer, sweeper->partition) ? forget_in(sweeper, writer, &change) : 0;
         if (rc == PL_ECORRUPT) {
             damage = rc;
             rc = 0;

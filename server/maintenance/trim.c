@@ -138,7 +138,7 @@ static int forget_when_old(const struct pl_trim *trim, struct pl_writer *writer)
     struct pl_buf change = { 0 };
     int rc;
 
-    if (closed == NULL || age_ms <= trim->retention_ms)
+    if (closed == NULL || age_ms <= trim->retention_ms || writer->copies_catalog)
         return 0;
     rc = pl_catalog_copy(writer->catalog, &next);
     if (rc != 0)
@@ -179,7 +179,9 @@ int pl_trim_step(struct pl_trim *trim, struct pl_writer *writer)
             return rc;
         walk.stream_id = trim->stream_id;
         walk.partition = (uint16_t)trim->partition;
-        rc = trim_partition(trim, writer, &walk, left, &count);
+        count = 0;
+        if (pl_writer_owns(writer, walk.partition))
+            rc = trim_partition(trim, writer, &walk, left, &count);
         if (rc == 0 && count == left)
             return 1;
         if (rc != 0 && rc != PL_ECORRUPT)

@@ -36,6 +36,7 @@ enum pl_key_kind {
     PL_KIND_HEAD = 2,    /* a partition's applied index and its counters */
     PL_KIND_GROUP = 3,   /* how much of its cluster's log is applied */
     PL_KIND_RING = 4,    /* the ring metadata, in partition 0 */
+    PL_KIND_OWNER = 5,   /* which partitions a group of a ring owns, and its last move, in partition 0 */
     PL_KIND_ITEM = 16,
     PL_KIND_LOCAL_INDEX = 17,
     PL_KIND_GLOBAL_INDEX = 18,

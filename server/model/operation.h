@@ -84,6 +84,8 @@ enum pl_select {
 
 struct pl_operation;
 
+enum { PL_RUN_EPOCH_BYTES = 4 };
+
 /**
  * Where RECORDS begins. All but AFTER give no record: they only return a position. LAST is the partition's
  * last record, even if it was trimmed, and 0 when it never had one. NEWEST is behind the records of all
@@ -129,6 +131,16 @@ struct pl_asked {
 
     enum pl_capacity_report report;
 
+    /*
+     * In a ring with several groups: the partitions that a read is sent for, from `first` on. A SCAN or DESCRIBE covers only
+     * these. `epochs` has a little-endian u32 for each, and a replica that owns one in an older epoch refuses the read.
+     */
+    struct pl_asked_run {
+        struct pl_bytes
+            epochs; /* empty: the operation is not routed, and the group must own all that it needs */
+        uint16_t first;
+    } run;
+
     /* Operations with pages: QUERY, SCAN, DEAD_LETTERS, RECORDS. */
     struct pl_asked_walk {
         struct pl_bytes index_name; /* empty: the table itself. DEAD_LETTERS: the trigger's name */
@@ -145,7 +157,9 @@ struct pl_asked {
         struct pl_item start_key;
         uint32_t segment, segment_count;
         uint32_t page_bytes; /* that earlier reads have put on the same page */
-        uint32_t limit;      /* 0: none */
+        uint32_t
+            read_bytes; /* 1 + what other groups have read for the same SCAN, and charged; 0: it begins here */
+        uint32_t limit; /* 0: none */
         enum pl_select select;
     } walk;
 
@@ -241,6 +255,8 @@ struct pl_reply {
     uint64_t scanned; /* evaluated, before the filter */
     bool has_last_key;
     uint32_t page_bytes;     /* QUERY, SCAN: what the page has now, as its limit counts */
+    uint32_t read_bytes;     /* SCAN: the `read_bytes` to ask the next group with */
+    uint32_t epoch;          /* in a ring: in which the group owns the operation's first partition */
     struct pl_item last_key; /* where the next page starts */
     uint32_t unprocessed; /* BATCH_*: children that were left out, with rc PL_ETHROUGHPUT: to be sent again */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
@@ -248,6 +264,7 @@ struct pl_reply {
     uint64_t position;             /* RECORDS: of the last record given, or the one that was asked for */
     struct pl_keyspace_size
         *keyspace_sizes; /* DESCRIBE: of the operation's table and then of its indexes, in their order */
+    uint32_t keyspace_count;
     struct pl_capacity capacity;
     bool has_collection; /* a write to a table with local indexes: what shares the item's partition key */
     uint64_t collection_bytes;

@@ -42,6 +42,7 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
 
     if (copy == NULL)
         return NULL;
+    copy->catalog_version = tables->catalog_version;
     copy->tables = calloc(tables->count + 1, sizeof *copy->tables);
     copy->closed_streams = calloc(tables->closed_stream_count + 1, sizeof *copy->closed_streams);
     if (copy->tables == NULL || copy->closed_streams == NULL) {

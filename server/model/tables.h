@@ -11,6 +11,7 @@
 struct pl_tables {
     atomic_uint references;
     uint64_t version;         /* grows with every change */
+    uint64_t catalog_version; /* the same on all nodes of a ring; 0 until that has had several groups */
     struct pl_table **tables; /* sorted by name; one reference each */
     uint32_t count;
     /**

@@ -23,7 +23,8 @@
  * wire_format.h describes the parts. Enums travel as their numbers, so new members go at their end.
  */
 
-/** True for reads and writes of items, their batches and transactions, and RECORDS, except in a function transaction. */
+/** True for reads and writes of items, their batches and transactions, and RECORDS, except in a function transaction. A
+ * DESCRIBE travels only for a run of partitions, and then gives only their sizes. */
 bool pl_wire_carries(const struct pl_operation *op);
 
 /** `op` is as a codec has left it: no router has seen it. */

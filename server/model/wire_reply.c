@@ -174,6 +174,29 @@ static void take_indexes(struct pl_wire_reader *r, void *field)
     }
 }
 
+static void put_sizes(struct pl_buf *out, const void *field)
+{
+    const struct pl_reply *reply = pl_container_of(field, const struct pl_reply, keyspace_sizes);
+
+    pl_wire_put_number(out, reply->keyspace_count);
+    for (uint32_t i = 0; i < reply->keyspace_count; i++) {
+        pl_wire_put_number(out, (uint64_t)reply->keyspace_sizes[i].items);
+        pl_wire_put_number(out, (uint64_t)reply->keyspace_sizes[i].size_bytes);
+    }
+}
+
+static void take_sizes(struct pl_wire_reader *r, void *field)
+{
+    struct pl_reply *reply = pl_container_of(field, struct pl_reply, keyspace_sizes);
+    uint32_t count = pl_wire_take_count(r);
+
+    reply->keyspace_sizes = pl_wire_alloc(r, count, sizeof *reply->keyspace_sizes);
+    for (; reply->keyspace_sizes != NULL && reply->keyspace_count < count; reply->keyspace_count++) {
+        reply->keyspace_sizes[reply->keyspace_count].items = (int64_t)pl_wire_take_number(r, UINT64_MAX);
+        reply->keyspace_sizes[reply->keyspace_count].size_bytes = (int64_t)pl_wire_take_number(r, UINT64_MAX);
+    }
+}
+
 struct result {
     struct pl_reply reply;
     uint32_t error;            /* -rc */
@@ -190,6 +213,7 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.item), PL_WIRE_ITEM },
     { MEMBER(reply.capacity.table_halves), .max = UINT64_MAX },
     { MEMBER(reply.capacity.writes), .max = 1 },
+    { MEMBER(reply.epoch), .max = UINT32_MAX },
     { MEMBER(reply.count), .max = UINT64_MAX },
     { MEMBER(reply.scanned), .max = UINT64_MAX },
     { MEMBER(reply.page_bytes), .max = UINT32_MAX },
@@ -200,6 +224,9 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.collection_bytes), .max = UINT64_MAX },
     { MEMBER(reply.unprocessed), .max = UINT32_MAX, .operations = OP(BATCH_GET) | OP(BATCH_WRITE) },
     { MEMBER(reply.position), .max = UINT64_MAX, .operations = OP(RECORDS) },
+    { MEMBER(reply.read_bytes), .max = UINT32_MAX, .operations = OP(SCAN) },
+    { MEMBERS(reply.keyspace_sizes, reply.keyspace_count), .put = put_sizes, .take = take_sizes,
+      .operations = OP(DESCRIBE) },
 };
 static const struct pl_wire_layout result_layout = { result_fields,
                                                      sizeof result_fields / sizeof result_fields[0] };

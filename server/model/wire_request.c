@@ -197,11 +197,14 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.cascade_depth), .max = UINT8_MAX },
     { MEMBER(asked.unvalidated), .max = 1 },
     { MEMBER(features), .max = UINT32_MAX },
+    { MEMBER(asked.run.epochs), PL_WIRE_BYTES },
+    { MEMBER(asked.run.first), .max = UINT16_MAX },
 
     { MEMBER(asked.walk.index_name), PL_WIRE_TEXT },
     { MEMBER(asked.walk.select), .max = PL_SELECT_COUNT },
     { MEMBER(asked.walk.limit), .max = UINT32_MAX },
     { MEMBER(asked.walk.page_bytes), .max = UINT32_MAX },
+    { MEMBER(asked.walk.read_bytes), .max = UINT32_MAX },
     { MEMBER(asked.walk.descending), .max = 1 },
     { MEMBER(asked.walk.has_start_key), .max = 1 },
     { MEMBER(asked.walk.start_key), PL_WIRE_ITEM },
@@ -256,6 +259,7 @@ static const struct kind {
       PL_TRANSACTION_CHILDREN_MAX },
     { PL_OP_CONDITION_CHECK },
     { PL_OP_RECORDS },
+    { PL_OP_DESCRIBE },
 };
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
 
@@ -271,6 +275,8 @@ static uint32_t kind_number(enum pl_operation_name name)
 
 bool pl_wire_carries(const struct pl_operation *op)
 {
+    if (op->name == PL_OP_DESCRIBE)
+        return op->asked.run.epochs.len > 0;
     return kind_number(op->name) < KIND_COUNT && op->name != PL_OP_CONDITION_CHECK &&
            op->plan.read_set == NULL && !op->plan.is_final;
 }
@@ -311,6 +317,8 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint32_t allo
                     "it needs a feature that this release does not have");
     pl_wire_require(r, op->asked.actor != PL_ACTOR_RAW || (op->features & PL_FEATURE_RAW_WRITES) != 0,
                     "a raw write does not name its feature");
+    pl_wire_require(r, op->asked.run.epochs.len % PL_RUN_EPOCH_BYTES == 0, "its partitions are malformed");
+    pl_wire_require(r, op->name != PL_OP_DESCRIBE || op->asked.run.epochs.len > 0, "it names no partitions");
     return kind;
 }
 

@@ -11,6 +11,7 @@ struct replica {
     bool threads;
     struct pl_shard *shard; /* NULL once the driver owns it, or it is closed */
     bool is_running;
+    uint16_t asked; /* the member that was asked last for a state transfer. The shard's thread's */
     atomic_int failed;
     pthread_mutex_t lock; /* of `tables` */
     struct pl_tables *tables;
@@ -106,15 +107,17 @@ static void beat(void *state, uint64_t lead_term)
 {
     struct replica *r = state;
 
-    r->transport.beat(r->transport.state, lead_term);
+    r->transport.beat(r->transport.state, r->shared.member_id, lead_term);
 }
 
 static void ask_copy(void *state, uint16_t from, struct pl_bytes request)
 {
     struct replica *r = state;
 
+    r->asked = from;
     if (r->transport.ask_copy != NULL)
-        r->transport.ask_copy(r->transport.state, pl_routing_table_node_of(r->shared.routing, from), request);
+        r->transport.ask_copy(r->transport.state, pl_routing_table_node_of(r->shared.routing, from),
+                              r->shared.group, request);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------------------ */
@@ -138,6 +141,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .lease = pl_shard_lease(shard),
                                        .role = options->role,
                                        .routing = options->routing,
+                                       .dir = options->shard.dir,
                                        .owner = options->callbacks.state,
                                        .group = (uint16_t)options->shard.number,
                                        .member_id = options->shard.member_id,
@@ -176,6 +180,8 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
     struct pl_state_sender_options sender = { .state = replica->state,
                                               .transport = &r->transport,
                                               .routing = replica->routing,
+                                              .asked = &r->asked,
+                                              .group = replica->group,
                                               .clock = replica->clock,
                                               .logger = r->logger };
     int rc = pl_driver_start(r->shard, r->threads, &callbacks, &replica->driver, why);

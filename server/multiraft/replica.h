@@ -45,6 +45,7 @@ struct pl_replica {
     const struct pl_lease *lease; /* NULL on a single server */
     struct pl_role *role;
     const struct pl_routing_table *routing;
+    const struct pl_datadir *dir;
     void *owner; /* the callbacks' state */
     uint16_t group;
     uint16_t member_id; /* in the group; 0 on a single server */

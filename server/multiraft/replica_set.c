@@ -42,17 +42,41 @@ void pl_replica_set_remove(struct pl_replica_set *set, struct pl_replica *replic
     pthread_mutex_unlock(&set->lock);
 }
 
-struct pl_replica *pl_replica_set_get(struct pl_replica_set *set, uint16_t group)
+static struct pl_replica *get(struct pl_replica_set *set, bool by_group, uint16_t id)
 {
     struct pl_replica *replica;
 
     pthread_mutex_lock(&set->lock);
-    for (replica = set->first; replica != NULL && replica->group != group;)
+    for (replica = set->first; replica != NULL && (by_group ? replica->group : replica->member_id) != id;)
         replica = replica->next;
     if (replica != NULL)
         replica->references++;
     pthread_mutex_unlock(&set->lock);
     return replica;
+}
+
+struct pl_replica *pl_replica_set_get(struct pl_replica_set *set, uint16_t group)
+{
+    return get(set, true, group);
+}
+
+struct pl_replica *pl_replica_set_get_member(struct pl_replica_set *set, uint16_t member_id)
+{
+    return get(set, false, member_id);
+}
+
+uint32_t pl_replica_set_get_all(struct pl_replica_set *set, struct pl_replica *out[PL_RING_HELD_MAX])
+{
+    uint32_t count = 0;
+
+    pthread_mutex_lock(&set->lock);
+    for (struct pl_replica *replica = set->first; replica != NULL && count < PL_RING_HELD_MAX;
+         replica = replica->next) {
+        replica->references++;
+        out[count++] = replica;
+    }
+    pthread_mutex_unlock(&set->lock);
+    return count;
 }
 
 void pl_replica_set_put(struct pl_replica_set *set, struct pl_replica *replica)

@@ -34,6 +34,12 @@ void pl_replica_set_remove(struct pl_replica_set *set, struct pl_replica *replic
 /** A new reference, or NULL if the set has no replica of the group. */
 struct pl_replica *pl_replica_set_get(struct pl_replica_set *set, uint16_t group);
 
+/** The same, by the replica's id. */
+struct pl_replica *pl_replica_set_get_member(struct pl_replica_set *set, uint16_t member_id);
+
+/** A new reference to each. Returns how many. */
+uint32_t pl_replica_set_get_all(struct pl_replica_set *set, struct pl_replica *out[PL_RING_HELD_MAX]);
+
 /** NULL is allowed. */
 void pl_replica_set_put(struct pl_replica_set *set, struct pl_replica *replica);
 

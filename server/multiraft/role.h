@@ -20,6 +20,7 @@ struct pl_role {
     atomic_bool whole, lags, corrupt, isolated;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
+    atomic_bool is_dissolved;          /* the group has left the ring */
     atomic_uint_fast64_t heard_leader; /* like `leader` */
     atomic_uint_fast64_t nearby;       /* the entry that it has applied, and in the lowest 16 bits the node */
     struct pl_watchers watchers;       /* notified when the leader or the applied entry changes */

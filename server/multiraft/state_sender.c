@@ -83,7 +83,8 @@ static void complete(struct pl_shard *shard, struct pl_driver_job *job)
     const struct pl_transport *transport = part->sender->options.transport;
 
     if (pl_shard_complete_copy(shard, &part->answer) == 0 && pl_buf_status(&part->answer) == 0)
-        transport->send_copy(transport->state, part->other, pl_buf_view(&part->answer));
+        transport->send_copy(transport->state, part->other, part->sender->options.group,
+                             pl_buf_view(&part->answer));
     free_part(part);
 }
 
@@ -179,7 +180,9 @@ static void take(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct part *part = pl_container_of(job, struct part, job);
     struct pl_reason why = { 0 };
-    uint16_t from = pl_routing_table_replica_on(part->sender->options.routing, part->other);
+    const struct pl_state_sender_options *options = &part->sender->options;
+    uint16_t from =
+        pl_routing_table_node_of(options->routing, *options->asked) == part->other ? *options->asked : 0;
     int rc = from == 0 ? 0 : pl_shard_take_copy(shard, from, pl_buf_view(&part->bytes), &why);
 
     if (rc != 0)

@@ -23,6 +23,8 @@ struct pl_state_sender_options {
     struct pl_state *state;
     const struct pl_transport *transport;
     const struct pl_routing_table *routing;
+    const uint16_t *asked; /* the member that this replica has asked last. Read on the shard's thread */
+    uint16_t group;
     struct pl_clock clock;
     const struct pl_logger *logger;
 };

@@ -31,8 +31,9 @@ enum pl_frame_kind {
     /* From protocol 3 on. */
     PL_FRAME_REPLICA_MESSAGE = 13, /* like MESSAGE, between replicas whose ids are not their nodes' numbers */
     PL_FRAME_RING = 14,            /* committed metadata: ring/metadata.h */
-    PL_FRAME_TABLES = 15,          /* the leader's, for a node without a replica: model/wire.h */
-    PL_FRAME_LAST = PL_FRAME_TABLES,
+    PL_FRAME_TABLES = 15,          /* the catalog's version u64, then its tables: model/wire.h */
+    PL_FRAME_GROUP_RPC = 16,       /* for the leader of the frame's group: rebalance/move.h */
+    PL_FRAME_LAST = PL_FRAME_GROUP_RPC,
 };
 
 struct pl_frame {
@@ -56,6 +57,11 @@ size_t pl_frame_begin(struct pl_buf *out);
  * frame began.
  */
 int pl_frame_finish(struct pl_buf *out, size_t begun, enum pl_frame_kind kind, uint32_t request);
+
+static inline void pl_frame_set_group(char header[PL_FRAME_HEADER_BYTES], uint16_t group)
+{
+    pl_put_le16(header + 6, group);
+}
 
 /** Take back a frame that was begun, and a lack of memory with it. */
 void pl_frame_cancel(struct pl_buf *out, size_t begun);

@@ -13,7 +13,7 @@ add_library(pl_node STATIC
   placement.c
   procedures.c
   reload.c
-  script_folder.c
+  ring_api.c script_folder.c
   scripts.c
   stats.c
   stream_reader.c

@@ -9,6 +9,7 @@
 struct pl_attachment {
     const struct pl_attachment_source *source;
     struct pl_replica *replica; /* a reference, unless it is the source's */
+    uint16_t group;
     struct pl_router *router;
     void (*wake)(void *state);
     void *wake_state;
@@ -89,8 +90,12 @@ static void router_tell_leader(void *state, struct pl_reason *why)
 
 static int use_replica(struct pl_attachment *attachment, struct pl_replica *replica)
 {
-    struct pl_router_replica parts = { replica->state, replica->counters, replica->lease,
-                                       replica->sequences };
+    struct pl_router_replica parts = { replica->state,
+                                       replica->counters,
+                                       replica->lease,
+                                       replica->sequences,
+                                       replica->lease == NULL ? NULL : replica->dir,
+                                       replica->group };
     int rc = pl_router_set_replica(attachment->router, &parts);
 
     if (rc == 0)
@@ -115,7 +120,7 @@ static void drop_replica(struct pl_attachment *attachment)
 static int follow_set(struct pl_attachment *attachment)
 {
     struct pl_replica_set *set = attachment->source->replicas;
-    struct pl_replica *newest = pl_replica_set_get(set, 0);
+    struct pl_replica *newest = pl_replica_set_get(set, attachment->group);
     int rc;
 
     if (newest == attachment->replica) {
@@ -141,8 +146,8 @@ static void set_changed(struct pl_watch *watch)
         atomic_store(&attachment->set_watcher.notified, true);
 }
 
-int pl_attachment_open(const struct pl_attachment_source *source, void (*wake)(void *state), void *state,
-                       struct pl_attachment **out)
+int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group, void (*wake)(void *state),
+                       void *state, struct pl_attachment **out)
 {
     struct pl_attachment *attachment = calloc(1, sizeof *attachment);
     struct pl_router_options options = { .partition_count = source->partition_count,
@@ -154,6 +159,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, void (*wake)(v
     if (attachment == NULL)
         return PL_ENOMEM;
     attachment->source = source;
+    attachment->group = group;
     attachment->wake = wake;
     attachment->wake_state = state;
     attachment->set_watch.notified = set_changed;

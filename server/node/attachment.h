@@ -40,9 +40,12 @@ struct pl_attachment_source {
     void (*tell_leader)(struct pl_node *node, struct pl_reason *why);
 };
 
-/** `wake` is called from other threads when something waits for pl_attachment_deliver(). It may be NULL. */
-int pl_attachment_open(const struct pl_attachment_source *source, void (*wake)(void *state), void *state,
-                       struct pl_attachment **out);
+/**
+ * It leads to this node's replica of `group`, which is 0 outside a ring. `wake` is called from other threads when something
+ * waits for pl_attachment_deliver(). It may be NULL.
+ */
+int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group, void (*wake)(void *state),
+                       void *state, struct pl_attachment **out);
 /** No operation may be on its way. NULL is allowed. */
 void pl_attachment_close(struct pl_attachment *attachment);
 

@@ -7,13 +7,13 @@
 
 void pl_node_receive(struct pl_node *node, struct pl_group_message *message)
 {
-    struct pl_host *host = pl_host_hold(node);
+    struct pl_replica *replica = pl_replica_set_get_member(&node->replicas, message->consensus.to);
 
-    if (host != NULL)
-        pl_replica_receive(host->replica, message);
+    if (replica != NULL)
+        pl_replica_receive(replica, message);
     else
         node->cluster.transport.take_back(node->cluster.transport.state, message);
-    pl_host_release(host);
+    pl_replica_set_put(&node->replicas, replica);
 }
 
 struct pl_role *pl_node_role(struct pl_node *node)
@@ -21,9 +21,9 @@ struct pl_role *pl_node_role(struct pl_node *node)
     return &node->role;
 }
 
-void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry)
+void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, uint64_t entry)
 {
-    struct pl_host *host = pl_host_hold(node);
+    struct pl_host *host = pl_host_hold_group(node, group);
 
     if (host != NULL)
         pl_driver_learn_commit(host->replica->driver, term, entry);
@@ -41,11 +41,10 @@ bool pl_node_has_newest_state(struct pl_node *node)
 
 void pl_node_leave(struct pl_node *node)
 {
-    struct pl_host *host = pl_host_hold(node);
+    struct pl_host *hosts[PL_RING_HELD_MAX];
 
-    if (host != NULL)
-        pl_driver_leave(host->replica->driver);
-    pl_host_release(host);
+    for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
+        pl_driver_leave(hosts[left]->replica->driver);
 }
 
 struct offer {
@@ -68,25 +67,27 @@ void pl_node_give_lead(struct pl_node *node, uint16_t to)
     struct offer *offer = host == NULL ? NULL : malloc(sizeof *offer);
 
     if (offer != NULL) {
-        *offer =
-            (struct offer){ .job.body = give_lead, .to = pl_routing_table_replica_on(&node->routing, to) };
+        struct pl_members members = pl_driver_stats(host->replica->driver).members;
+
+        *offer = (struct offer){ .job.body = give_lead,
+                                 .to = pl_routing_table_member_on(&node->routing, &members, to) };
         pl_driver_run(host->replica->driver, &offer->job);
     }
     pl_host_release(host);
 }
 
-void pl_node_answer_copy(struct pl_node *node, uint16_t from, struct pl_bytes request)
+void pl_node_answer_copy(struct pl_node *node, uint16_t from, uint16_t group, struct pl_bytes request)
 {
-    struct pl_host *host = pl_host_hold(node);
+    struct pl_host *host = pl_host_hold_group(node, group);
 
     if (host != NULL)
         pl_state_sender_take_request(host->replica->sender, from, request);
     pl_host_release(host);
 }
 
-void pl_node_take_copy(struct pl_node *node, uint16_t from, struct pl_bytes answer)
+void pl_node_take_copy(struct pl_node *node, uint16_t from, uint16_t group, struct pl_bytes answer)
 {
-    struct pl_host *host = pl_host_hold(node);
+    struct pl_host *host = pl_host_hold_group(node, group);
 
     if (host != NULL)
         pl_state_sender_take_answer(host->replica->sender, from, answer);
@@ -123,17 +124,6 @@ bool pl_node_remove_member(struct pl_node *node, const struct pl_members *from, 
 bool pl_node_probe_members(struct pl_node *node)
 {
     return change_members(node, NULL, NULL);
-}
-
-void pl_node_copy_tables(struct pl_node *node, struct pl_tables *tables)
-{
-    struct pl_tables *old;
-
-    pthread_mutex_lock(&node->lock);
-    old = node->copied_tables;
-    node->copied_tables = tables;
-    pthread_mutex_unlock(&node->lock);
-    pl_tables_unref(old);
 }
 
 /* ---- what is told ----------------------------------------------------------------------------------- */
@@ -175,7 +165,7 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
     if (host != NULL) {
         standing = standing_of(host->replica);
     } else {
-        standing.damaged = pl_placement_has_failed(node->placement);
+        standing.damaged = pl_node_cannot_place(node);
         (void)pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &standing.disk_free_bytes, NULL);
     }
     pl_host_release(host);
@@ -231,6 +221,13 @@ int pl_node_neighbours(struct pl_node *node, struct pl_buf *out, struct pl_reaso
 }
 
 /* ---- where to go instead ---------------------------------------------------------------------------- */
+
+void pl_node_tell_missing(struct pl_node *node, struct pl_buf *out)
+{
+    pthread_mutex_lock(&node->lock);
+    pl_buf_append_bytes(out, pl_buf_view(&node->missing));
+    pthread_mutex_unlock(&node->lock);
+}
 
 static void tell_who_is_missing(struct pl_node *node, struct pl_reason *why)
 {

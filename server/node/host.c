@@ -11,7 +11,17 @@ enum { SPARE_READERS = 16, MEMBER_FIRST_SEGMENT_BYTES = 16 << 20 };
 
 static void shard_changed(void *state)
 {
-    pl_watchers_notify(&((struct pl_host *)state)->node->watchers);
+    struct pl_host *host = state;
+
+    if (atomic_load(&host->node->routing.is_ring)) {
+        struct pl_tables *tables = pl_replica_tables(host->replica);
+
+        if (tables != NULL && tables->catalog_version > pl_node_catalog_version(host->node))
+            pl_node_copy_tables(host->node, tables);
+        else
+            pl_tables_unref(tables);
+    }
+    pl_watchers_notify(&host->node->watchers);
 }
 
 static void shard_turned(void *state, struct pl_shard *shard)
@@ -20,6 +30,8 @@ static void shard_turned(void *state, struct pl_shard *shard)
 
     if (!host->node->options.no_background_work)
         pl_loader_turn(&host->loader, shard);
+    if (atomic_load(&host->node->routing.is_ring))
+        pl_host_serve_ring(host, shard);
     if (atomic_load(&host->node->pending_readers) > 0)
         pl_watchers_notify(&host->node->watchers);
 }
@@ -66,7 +78,7 @@ static int new_workers(struct pl_host *host, struct pl_reason *why)
                                           .run_lock = &host->run_lock };
     int rc = pl_procedures_new(&options, &host->procedures);
 
-    if (rc != 0 || !may_run_triggers(&node->options))
+    if (rc != 0 || !may_run_triggers(&node->options) || host->group != PL_META_GROUP)
         return rc;
     rc = pl_triggers_new(&options, &host->triggers);
     return rc != 0 ? rc : pl_tasks_new(&options, host->triggers, &host->tasks, why);
@@ -86,7 +98,7 @@ static void free_host(struct pl_host *host)
     free(host);
 }
 
-int pl_host_new(struct pl_node *node, struct pl_host **out, struct pl_reason *why)
+int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, struct pl_reason *why)
 {
     struct pl_host *host = calloc(1, sizeof *host);
     int rc;
@@ -94,6 +106,7 @@ int pl_host_new(struct pl_node *node, struct pl_host **out, struct pl_reason *wh
     if (host == NULL)
         return PL_ENOMEM;
     host->node = node;
+    host->group = group;
     pthread_mutex_init(&host->lock, NULL);
     pl_run_lock_init(&host->run_lock);
     rc = new_workers(host, why);
@@ -139,7 +152,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
     return options;
 }
 
-static int open_replica(struct pl_host *host, uint16_t member_id, struct pl_reason *why)
+static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, struct pl_reason *why)
 {
     struct pl_node *node = host->node;
     struct pl_replica_options options = {
@@ -149,12 +162,18 @@ static int open_replica(struct pl_host *host, uint16_t member_id, struct pl_reas
                        .changed = shard_changed,
                        .turned = shard_turned,
                        .state = host },
-        .role = &node->role,
+        .role = pl_node_role_in(node, host->group),
         .routing = &node->routing,
         .threads = node->options.threads,
     };
-    int rc = pl_replica_open(&options, &host->replica, why);
+    int rc;
 
+    if (host->group != PL_META_GROUP) {
+        options.shard.number = host->group;
+        options.shard.founders = (struct pl_members){ 0 };
+        options.shard.joins = !founds;
+    }
+    rc = options.role == NULL ? PL_ENOMEM : pl_replica_open(&options, &host->replica, why);
     if (rc == 0)
         rc = pl_loader_start(&host->loader, pl_replica_shard(host->replica), why);
     if (rc != 0)
@@ -183,9 +202,9 @@ static int start_workers(struct pl_host *host)
     return rc;
 }
 
-int pl_host_open(struct pl_host *host, uint16_t member_id, struct pl_reason *why)
+int pl_host_open(struct pl_host *host, uint16_t member_id, bool founds, struct pl_reason *why)
 {
-    int rc = open_replica(host, member_id, why);
+    int rc = open_replica(host, member_id, founds, why);
 
     if (rc == 0)
         rc = start_workers(host);
@@ -194,18 +213,34 @@ int pl_host_open(struct pl_host *host, uint16_t member_id, struct pl_reason *why
         host->replica = NULL;
         return rc;
     }
-    pl_host_warn_of_missing_modules(host);
+    if (host->group == PL_META_GROUP)
+        pl_host_warn_of_missing_modules(host);
     pl_replica_set_add(&host->node->replicas, host->replica);
     return 0;
 }
 
 /* ---- using and closing -------------------------------------------------------------------------------- */
 
-struct pl_host *pl_host_hold(struct pl_node *node)
+struct pl_host *pl_host_hold_group(struct pl_node *node, uint16_t group)
 {
-    struct pl_replica *replica = pl_replica_set_get(&node->replicas, 0);
+    struct pl_replica *replica = pl_replica_set_get(&node->replicas, group);
 
     return replica == NULL ? NULL : replica->owner;
+}
+
+struct pl_host *pl_host_hold(struct pl_node *node)
+{
+    return pl_host_hold_group(node, PL_META_GROUP);
+}
+
+uint32_t pl_host_hold_all(struct pl_node *node, struct pl_host *out[PL_RING_HELD_MAX])
+{
+    struct pl_replica *replicas[PL_RING_HELD_MAX];
+    uint32_t count = pl_replica_set_get_all(&node->replicas, replicas);
+
+    for (uint32_t i = 0; i < count; i++)
+        out[i] = replicas[i]->owner;
+    return count;
 }
 
 void pl_host_release(struct pl_host *host)

@@ -6,6 +6,7 @@
 #include "node/procedures.h"
 #include "node/tasks.h"
 #include "procedure/run_lock.h"
+#include "ring/board.h"
 
 /**
  * A replica with everything that works for it: its Lua modules, and the workers that run procedures, triggers and tasks.
@@ -15,6 +16,8 @@
  */
 struct pl_host {
     struct pl_node *node;
+    uint16_t group;             /* only group 0 runs triggers and tasks */
+    struct pl_host *next;       /* among those of the other groups (placement.c) */
     struct pl_replica *replica; /* NULL until it is open */
     struct pl_loader loader;
     struct pl_procedures *procedures;
@@ -22,15 +25,21 @@ struct pl_host {
     struct pl_triggers *triggers;            /* NULL: there are no modules, and so no functions to run */
     struct pl_tasks *tasks;                  /* NULL if `triggers` is */
     struct pl_attachment_source attachments; /* of the workers */
-    pthread_mutex_t lock;                    /* of `defined` */
+    pthread_mutex_t lock;                    /* of the next two */
+    struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
+    uint64_t announced_version;              /* of the ring metadata, by the shard's thread */
+    uint64_t report_ns;                      /* when the shard's thread made the report */
 };
 
-/** Load the node's `--scripts`. It needs no data directory, so a wrong definition changes nothing there. */
-int pl_host_new(struct pl_node *node, struct pl_host **out, struct pl_reason *why);
+/** Group 0 loads the node's `--scripts`. It needs no data directory, so a wrong definition changes nothing there. */
+int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, struct pl_reason *why);
 
-/** Recover or create the replica, start all threads, and add it to the node's set. After a failure, close the host. */
-int pl_host_open(struct pl_host *host, uint16_t member_id, struct pl_reason *why);
+/**
+ * Recover or create the replica, start all threads, and add it to the node's set. After a failure, close the host. With
+ * `founds`, a further group of a ring begins its log here.
+ */
+int pl_host_open(struct pl_host *host, uint16_t member_id, bool founds, struct pl_reason *why);
 
 /** See pl_node_end_triggers(). One thread at a time. */
 void pl_host_stop_workers(struct pl_host *host);
@@ -38,10 +47,16 @@ void pl_host_stop_workers(struct pl_host *host);
 /** Take it out of the set, wait until nobody holds it, finish what is queued, and free it. NULL is allowed. */
 void pl_host_close(struct pl_host *host);
 
-/** The node's open host, which stays open until pl_host_release(). NULL: the node has no replica. Any thread. */
+/** The node's open host of group 0, which stays open until pl_host_release(). NULL: the node has no replica. Any thread. */
 struct pl_host *pl_host_hold(struct pl_node *node);
+struct pl_host *pl_host_hold_group(struct pl_node *node, uint16_t group);
+/** The same for all of them. Returns how many. */
+uint32_t pl_host_hold_all(struct pl_node *node, struct pl_host *out[PL_RING_HELD_MAX]);
 /** NULL is allowed. Any thread. */
 void pl_host_release(struct pl_host *host);
+
+/** In a ring, after each turn of the shard and on its thread: send its RPCs, and keep its report current (ring_api.c). */
+void pl_host_serve_ring(struct pl_host *host, struct pl_shard *shard);
 
 /** Log which tables miss their modules. */
 void pl_host_warn_of_missing_modules(struct pl_host *host);

@@ -8,12 +8,19 @@
 #include "node/host.h"
 #include "node/placement.h"
 
+struct pl_group_role {
+    struct pl_group_role *next;
+    uint16_t group;
+    struct pl_role role;
+};
+
 /**
  * What the files of the node share. No other file includes this.
  *
  *     node.c              opening and closing
  *     host.c              a replica with its workers
- *     placement.c         opens and retires the replica as the ring metadata says
+ *     placement.c         opens and retires replicas as the ring metadata says
+ *     ring_api.c          what the ring asks of the shards, and what they report
  *     reload.c            RELOAD
  *     check.c             CHECK
  *     backup.c            BACKUP
@@ -34,17 +41,21 @@ struct pl_node {
     uint64_t opened_ns;
 
     struct pl_replica_set replicas;
-    struct pl_host
-        *host; /* for who opens and closes it; NULL: none. In a cluster, others use pl_host_hold() */
+    /* Of group 0, for who opens and closes it; NULL: none. In a cluster, others use pl_host_hold(). */
+    struct pl_host *host;
 
     /* In a cluster. */
     struct pl_placement *placement;
-    struct pl_role role;
+    struct pl_role role;                   /* in group 0 */
+    _Atomic(struct pl_group_role *) roles; /* in the others. The list only grows, under `lock` */
     struct pl_routing_table routing;
 
-    pthread_mutex_t lock;            /* of the next two */
-    struct pl_buf missing;           /* see pl_node_show_missing() */
-    struct pl_tables *copied_tables; /* see pl_node_copy_tables() */
+    pthread_mutex_t lock;                 /* of the next four */
+    struct pl_buf applied_ring;           /* see pl_node_take_applied_ring() */
+    struct pl_planner_step step;          /* the last one of the meta group's planner here */
+    struct pl_buf missing;                /* see pl_node_show_missing() */
+    struct pl_tables *copied_tables;      /* see pl_node_copy_tables() */
+    atomic_uint_fast64_t catalog_version; /* of those */
     struct pl_watchers watchers;
     atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;

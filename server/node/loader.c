@@ -119,6 +119,8 @@ int pl_loader_open(struct pl_loader *loader, struct pl_host *host, struct pl_rea
     int rc = 0;
 
     loader->host = host;
+    if (host->group != PL_META_GROUP)
+        return 0;
     if (path != NULL)
         rc = pl_scripts_read(&loader->scripts, path, &loader->why);
     else if (node->options.cluster != NULL && !node->options.no_background_work)

@@ -38,9 +38,15 @@ static void prepare_attachments(struct pl_node *node)
                                                        .tell_leader = pl_node_tell_leader };
 }
 
+int pl_node_attach_to(struct pl_node *node, uint16_t group, void (*wake)(void *state), void *state,
+                      struct pl_attachment **out)
+{
+    return pl_attachment_open(&node->attachments, group, wake, state, out);
+}
+
 int pl_node_attach(struct pl_node *node, void (*wake)(void *state), void *state, struct pl_attachment **out)
 {
-    return pl_attachment_open(&node->attachments, wake, state, out);
+    return pl_node_attach_to(node, PL_META_GROUP, wake, state, out);
 }
 
 /* ---- opening ------------------------------------------------------------------------------------------ */
@@ -88,7 +94,7 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
     if (rc == 0)
         rc = open_script_settings(node, why);
     if (rc == 0)
-        rc = pl_host_new(node, &node->host, why);
+        rc = pl_host_new(node, PL_META_GROUP, &node->host, why);
     if (rc == 0)
         rc = open_dir(node, why);
     if (rc != 0)
@@ -97,7 +103,7 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
     prepare_attachments(node);
     if (options->cluster != NULL)
         return pl_placement_open(node, why);
-    return pl_host_open(node->host, 0, why);
+    return pl_host_open(node->host, 0, false, why);
 }
 
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
@@ -151,12 +157,18 @@ void pl_node_close(struct pl_node *node)
     pl_datadir_close(node->dir);
     pl_tables_unref(node->copied_tables);
     pl_buf_deinit(&node->missing);
+    pl_buf_deinit(&node->applied_ring);
     pl_hot_keys_set_deinit(&node->hot_keys);
     pthread_mutex_destroy(&node->lock);
     pthread_mutex_destroy(&node->reloading);
     pl_watchers_deinit(&node->watchers);
     pl_replica_set_deinit(&node->replicas);
     pl_role_deinit(&node->role);
+    for (struct pl_group_role *role = node->roles, *next; role != NULL; role = next) {
+        next = role->next;
+        pl_role_deinit(&role->role);
+        free(role);
+    }
     free(node);
 }
 
@@ -174,10 +186,11 @@ uint32_t pl_node_partition_count(const struct pl_node *node)
 
 int pl_node_failed(struct pl_node *node)
 {
-    struct pl_host *host = pl_host_hold(node);
-    int rc = host == NULL ? 0 : pl_replica_failed(host->replica);
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    int rc = 0;
 
-    pl_host_release(host);
+    for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
+        rc = rc != 0 ? rc : pl_replica_failed(hosts[left]->replica);
     return rc;
 }
 
@@ -191,10 +204,7 @@ struct pl_tables *pl_node_tables(struct pl_node *node)
         pl_host_release(host);
         return tables;
     }
-    pthread_mutex_lock(&node->lock);
-    tables = pl_tables_ref(node->copied_tables);
-    pthread_mutex_unlock(&node->lock);
-    return tables;
+    return pl_node_copied_tables(node);
 }
 
 int pl_node_executor(struct pl_node *node, struct pl_executor **out)

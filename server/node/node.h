@@ -94,18 +94,33 @@ void pl_node_receive(struct pl_node *node, struct pl_group_message *message);
 /** A member's, as long as the node is open. */
 struct pl_role *pl_node_role(struct pl_node *node);
 
+/*
+ * Functions that name no group concern group 0. That is the only one outside a ring, and the meta group within.
+ */
+
+/** The role in any group, as long as the node is open. NULL: no memory. Any thread. */
+struct pl_role *pl_node_role_in(struct pl_node *node, uint16_t group);
+
+/** As long as the node is open. */
+struct pl_routing_table *pl_node_routing(struct pl_node *node);
+
 /** See pl_replica_is_newest(). */
 bool pl_node_has_newest_state(struct pl_node *node);
 
 /** A node in `term` knows that the log is committed up to `entry`: apply it here as soon as it is stored. Any thread. */
-void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry);
+void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, uint64_t entry);
 
 /** The sentence of PL_ENOTLEADER: who leads, or who is missing. `why` may be NULL. Any thread. */
 void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why);
 
+/** Append which nodes are missing, as in "n2, n4 are missing", or nothing. Any thread. */
+void pl_node_tell_missing(struct pl_node *node, struct pl_buf *out);
+
 /** What node `from` has sent with `ask_copy` or `send_copy`; copied. Any thread, and not after pl_node_close() has begun. */
-void pl_node_answer_copy(struct pl_node *node, uint16_t from, struct pl_bytes request);
-void pl_node_take_copy(struct pl_node *node, uint16_t from, struct pl_bytes answer);
+void pl_node_answer_copy(struct pl_node *node, uint16_t from, uint16_t group, struct pl_bytes request);
+void pl_node_take_copy(struct pl_node *node, uint16_t from, uint16_t group, struct pl_bytes answer);
+/** The same for `send_rpc`. */
+void pl_node_receive_rpc(struct pl_node *node, uint16_t group, struct pl_bytes bytes);
 
 /** See pl_membership_update(). Not after pl_node_close() has begun. */
 void pl_node_heed_others(struct pl_node *node, const struct pl_connected_node *connected, uint32_t count,
@@ -163,22 +178,40 @@ void pl_node_ring_metadata(struct pl_node *node, struct pl_ring *out);
 /** Store committed metadata, and route by it. Waits and fails as pl_ring_local_adopt(). */
 int pl_node_adopt_ring(struct pl_node *node, const struct pl_ring *ring, struct pl_reason *why);
 
-/** Begin to open or retire this node's replica, if the metadata says so. Call it regularly. */
+/** Begin to open or retire this node's replicas, if the metadata says so. Call it regularly. */
 void pl_node_follow_ring(struct pl_node *node);
 
+/** What this node's replicas have to report. Returns how many. */
+uint32_t pl_node_reports(struct pl_node *node, struct pl_replica_report out[PL_RING_HELD_MAX]);
+
+/** True if a replica could not be opened or deleted lately, or that takes long: the planner should choose another node. Any thread. */
+bool pl_node_cannot_place(struct pl_node *node);
+
+/** Let requests that wait for a group which `ring` has dissolved go on. */
+void pl_node_dissolve_roles(struct pl_node *node, const struct pl_ring *ring);
+
 /**
- * In the shard's next turn, begin the planner's next step, and look for metadata that is newer than `known_version`. Takes
- * `request`, which is from malloc(), or NULL to only look. Returns at once.
+ * In their next turns, let the shards take the planner's next steps, and look for metadata that is newer than `known_version`.
+ * `request` is copied; NULL: only look. Returns at once.
  */
-void pl_node_visit_ring(struct pl_node *node, uint64_t known_version, struct pl_ring_request *request);
+void pl_node_visit_ring(struct pl_node *node, uint64_t known_version, const struct pl_ring_request *request);
 /** The encoded metadata that the last visit has found, or nothing. It is the caller's. */
 void pl_node_take_applied_ring(struct pl_node *node, struct pl_buf *out);
+
+/** What the planner last did or waited for, while this node led the meta group. Any thread. */
+struct pl_planner_step pl_node_last_step(struct pl_node *node);
 
 /** pl_shard_plan() in the shard's next turn, which it waits for. Any thread but the shard's. */
 int pl_node_ask_planner(struct pl_node *node, struct pl_ring_request *request, struct pl_reason *why);
 
-/** The leader's tables, with which a node without a replica parses requests. Takes the reference. Any thread. */
+/**
+ * Tables from another node or from a replica here, with which this node parses requests that it sends on. Those of an older
+ * catalog are ignored. Takes the reference. Any thread.
+ */
 void pl_node_copy_tables(struct pl_node *node, struct pl_tables *tables);
+/** The newest of these, with a reference for the caller, and their `catalog_version`. Any thread. */
+struct pl_tables *pl_node_copied_tables(struct pl_node *node);
+uint64_t pl_node_catalog_version(const struct pl_node *node);
 
 /** What clients are told while nobody leads: which nodes are missing, or nothing. Exchanged for the last text. Any thread. */
 void pl_node_show_missing(struct pl_node *node, struct pl_buf *missing);
@@ -215,6 +248,8 @@ void pl_node_close(struct pl_node *node);
  * Without threads, `wake` is never called. pl_attachment_close() ends it.
  */
 int pl_node_attach(struct pl_node *node, void (*wake)(void *state), void *state, struct pl_attachment **out);
+int pl_node_attach_to(struct pl_node *node, uint16_t group, void (*wake)(void *state), void *state,
+                      struct pl_attachment **out);
 
 /**
  * Load the Lua modules again. When the new ones are wrong, the old ones stay, and `why` gives the reason, or
@@ -261,7 +296,7 @@ struct pl_tables *pl_node_tables(struct pl_node *node);
 
 uint32_t pl_node_partition_count(const struct pl_node *node);
 
-/** Non-zero once the shard has failed for good: the server must exit with status 1 after saying so. */
+/** Non-zero once a shard has failed for good: the server must exit with status 1 after saying so. */
 int pl_node_failed(struct pl_node *node);
 
 struct pl_executor;

@@ -5,15 +5,15 @@
 #include "node/node.h"
 
 /**
- * Keeps a member's replica as the ring metadata wants it (ring/local.h). A thread of its own closes the old replica,
- * deletes its files and opens the new one, because that waits for readers and for the disk. While the ring is off, the
+ * Keeps a member's replicas as the ring metadata wants it (ring/local.h). A thread of its own closes an old replica,
+ * deletes its files and opens a new one, because that waits for readers and for the disk. While the ring is off, the
  * node keeps the replica that it has started with.
  *
- * placement.c also has the functions of node.h that concern the ring.
+ * placement.c also has the functions of node.h that store the ring metadata.
  */
 struct pl_placement;
 
-/** Set `node->placement`, and open `node->host` or, if the node has no replica, close it. */
+/** Set `node->placement`, and open the node's replicas. Without one of group 0, `node->host` is closed. */
 int pl_placement_open(struct pl_node *node, struct pl_reason *why);
 
 /* All functions below accept NULL. */
@@ -21,10 +21,7 @@ int pl_placement_open(struct pl_node *node, struct pl_reason *why);
 /** Wait for the thread, and start no other. Afterwards the caller owns `node->host`. Main thread. */
 void pl_placement_stop(struct pl_placement *placement);
 
-/** Call this after the host is closed. */
+/** Call this after `node->host` is closed. It closes the other hosts. */
 void pl_placement_free(struct pl_placement *placement);
-
-/** True if a replica could not be opened or deleted lately, or that takes long: the planner should choose another node. Any thread. */
-bool pl_placement_has_failed(struct pl_placement *placement);
 
 #endif

@@ -177,7 +177,7 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
                                              .run_lock = options->threads ? options->run_lock : NULL,
                                              .partition_count = options->attachments->partition_count,
                                              .random = options->random };
-    return pl_attachment_open(options->attachments, options->threads ? wake : NULL, worker,
+    return pl_attachment_open(options->attachments, PL_META_GROUP, options->threads ? wake : NULL, worker,
                               &worker->attachment);
 }
 

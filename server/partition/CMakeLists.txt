@@ -11,7 +11,7 @@ add_library(pl_partition STATIC
   dead_letter.c
   job_record.c
   left_out.c
-  place.c
+  ownership.c place.c
   prepare.c
   prepare_request.c
   prepare_transaction.c

@@ -92,18 +92,25 @@ int pl_counters_add(struct pl_counters *counters, uint16_t partition, uint32_t i
     return rc;
 }
 
-struct pl_count pl_counters_total(struct pl_counters *counters, uint32_t id)
+struct pl_count pl_counters_sum(struct pl_counters *counters, uint32_t id, uint16_t first, uint16_t last)
 {
     struct pl_count total = { .id = id };
 
     pthread_mutex_lock(&counters->lock);
-    for (size_t i = lower_bound(counters, id, 0); i < counters->count && counters->entries[i].count.id == id;
+    for (size_t i = lower_bound(counters, id, first);
+         i < counters->count && counters->entries[i].count.id == id &&
+         counters->entries[i].count.partition <= last;
          i++) {
         total.items += counters->entries[i].count.items;
         total.size_bytes += counters->entries[i].count.size_bytes;
     }
     pthread_mutex_unlock(&counters->lock);
     return total;
+}
+
+struct pl_count pl_counters_total(struct pl_counters *counters, uint32_t id)
+{
+    return pl_counters_sum(counters, id, 0, UINT16_MAX);
 }
 
 int pl_counters_each_changed(struct pl_counters *counters,

@@ -27,8 +27,9 @@ void pl_counters_free(struct pl_counters *counters);
 int pl_counters_add(struct pl_counters *counters, uint16_t partition, uint32_t id, int64_t items,
                     int64_t size_bytes);
 
-/** The sum over all partitions. Any thread. */
+/** The sum over all partitions, and over those from `first` to `last`. Any thread. */
 struct pl_count pl_counters_total(struct pl_counters *counters, uint32_t id);
+struct pl_count pl_counters_sum(struct pl_counters *counters, uint32_t id, uint16_t first, uint16_t last);
 
 /** Call `each` for every count that changed since pl_counters_mark_stored(). */
 int pl_counters_each_changed(struct pl_counters *counters,

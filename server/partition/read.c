@@ -391,9 +391,33 @@ static int scan_partition(struct walk *walk, struct pl_bytes from, const struct 
     return rc == PL_ENOTFOUND ? GO_ON : rc;
 }
 
+struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count)
+{
+    const struct pl_asked_run *run = &op->asked.run;
+    size_t run_count = run->epochs.len / PL_RUN_EPOCH_BYTES;
+    struct pl_span span = { op->plan.partition, op->plan.partition };
+    uint64_t first, last;
+
+    if (op->name == PL_OP_QUERY)
+        span.first = span.last = pl_key_partition(pl_key_hash(op->plan.pk), partition_count);
+    if (op->name != PL_OP_SCAN)
+        return span;
+    segment_range(&op->asked.walk, &first, &last);
+    if (op->asked.walk.has_start_key)
+        first = pl_key_hash(op->plan.walk.start_pk);
+    span =
+        (struct pl_span){ pl_key_partition(first, partition_count), pl_key_partition(last, partition_count) };
+    if (run_count > 0 && !op->asked.walk.has_start_key && run->first > span.first)
+        span.first = run->first;
+    if (run_count > 0 && run->first + run_count - 1 < span.last)
+        span.last = (uint16_t)(run->first + run_count - 1);
+    return span;
+}
+
 static int scan(struct walk *walk)
 {
     uint32_t partition_count = walk->space.partition_count;
+    struct pl_span span = pl_read_span(walk->op, partition_count);
     struct pl_place start = { 0 };
     struct pl_key begin;
     struct pl_bytes from;
@@ -410,8 +434,7 @@ static int scan(struct walk *walk)
             return rc;
         from = start.key;
     }
-    for (uint32_t p = pl_get_be16(from.data); rc == GO_ON && p <= pl_key_partition(last, partition_count);
-         p++) {
+    for (uint32_t p = span.first; rc == GO_ON && p <= span.last; p++) {
         if (p != pl_get_be16(from.data)) {
             pl_key_scan_start(
                 &begin, &walk->space,
@@ -425,10 +448,22 @@ static int scan(struct walk *walk)
 
 /* ---- the interface ---------------------------------------------------------------------------------- */
 
+/* A scan over several groups is rounded up only once. */
+static uint64_t halves_to_charge(const struct walk *walk)
+{
+    struct pl_operation *op = walk->op;
+    uint64_t before = walk->asked->read_bytes == 0 ? 0 : walk->asked->read_bytes - 1;
+    uint64_t charged = walk->asked->read_bytes == 0 ? 0 : pl_capacity_read(before, op->asked.consistent);
+
+    if (op->name == PL_OP_SCAN && op->asked.run.epochs.len > 0)
+        op->reply.read_bytes = (uint32_t)(1 + before + walk->size_bytes);
+    return pl_capacity_read(before + walk->size_bytes, op->asked.consistent) - charged;
+}
+
 static int charge(struct walk *walk)
 {
     struct pl_operation *op = walk->op;
-    uint64_t halves = pl_capacity_read(walk->size_bytes, op->asked.consistent);
+    uint64_t halves = halves_to_charge(walk);
     struct pl_index_capacity *used;
 
     if (op->plan.index == NULL) {

@@ -35,4 +35,12 @@ void pl_read_context_deinit(struct pl_read_context *context);
  */
 int pl_read(struct pl_read_context *context, struct pl_operation *op);
 
+/** Adjacent partitions. */
+struct pl_span {
+    uint16_t first, last;
+};
+
+/** The partitions that a prepared GET, QUERY or SCAN may read. Of a SCAN, only those within its run count. */
+struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count);
+
 #endif

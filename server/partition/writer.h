@@ -18,6 +18,10 @@ struct pl_writer {
     struct pl_script *script;         /* NULL: there are no modules */
     const struct pl_clock *clock;
     uint32_t partition_count;
+    const uint32_t *epochs; /* by partition, as in partition/ownership.h; NULL: the group owns all */
+    bool
+        shares_catalog; /* with other groups, so a backfill or cleanup is not over when this group has done its part */
+    bool copies_catalog; /* from the meta group, so it must not change it */
     uint64_t last_batch; /* the batch with this writer's last change; 0: it has made none */
 
     /** Call this before reading `view`. PL_ENOMEM, PL_EIO. */
@@ -32,5 +36,10 @@ struct pl_writer {
     int (*change_catalog)(struct pl_writer *writer, int rc, struct pl_catalog *next, struct pl_buf *change);
     void *state;
 };
+
+static inline bool pl_writer_owns(const struct pl_writer *writer, uint32_t partition)
+{
+    return writer->epochs == NULL || writer->epochs[partition] != 0;
+}
 
 #endif

@@ -107,14 +107,20 @@ struct pl_buf *pl_contact_begin(struct pl_peers *peers)
 }
 
 /* Without memory the frame is lost. What was gathered leaves with the next flush. */
-void pl_contact_send(struct pl_contact *contact, enum pl_frame_kind kind)
+void pl_contact_send_to_group(struct pl_contact *contact, enum pl_frame_kind kind, uint16_t group)
 {
     struct pl_buf *out = &contact->peers->frame;
 
     if (pl_frame_finish(out, 0, kind, 0) != 0)
         return;
+    pl_frame_set_group(out->data, group);
     pl_peer_link_send(&contact->link, pl_buf_view(out));
     contact->spoke_ms = uv_now(&contact->peers->uv);
+}
+
+void pl_contact_send(struct pl_contact *contact, enum pl_frame_kind kind)
+{
+    pl_contact_send_to_group(contact, kind, 0);
 }
 
 /* The caller of pl_peers_dial() knows a probe's address only by its names. */
@@ -259,23 +265,29 @@ static void deliver(struct pl_contact *contact, struct pl_group_message *message
         uv_async_send(&peers->wake);
 }
 
+static void repeat_beat(struct pl_contact *contact, const struct pl_beat *beat)
+{
+    struct pl_group_message *message = calloc(1, sizeof *message);
+
+    if (message == NULL)
+        return;
+    message->consensus = beat->message;
+    deliver(contact, message);
+}
+
 /*
- * A long message takes long on a slow link, and the leader's heartbeats wait behind it. As long as bytes of it come, the last
- * heartbeat is heard again. It has its old clock value, so that no lease grows by it.
+ * A long message takes long on a slow link, and the leaders' heartbeats wait behind it. As long as bytes of it come, the last
+ * heartbeats are heard again, of the leaders that were alive when it began. They have their old clock values, so that no
+ * lease grows by them.
  */
 static void hear_part(struct pl_contact *contact)
 {
-    struct pl_group_message *message;
-
-    if (contact->beat.term == 0 || contact->link.heard_ms <= contact->beat_ms ||
-        pl_frame_end(&contact->link.reader, NULL) == 0 ||
+    if (contact->link.heard_ms <= contact->beat_ms || pl_frame_end(&contact->link.reader, NULL) == 0 ||
         atomic_load(&contact->peers->lent_bytes) >= PL_PEERS_LENT_BYTES_MAX)
         return;
-    message = calloc(1, sizeof *message);
-    if (message == NULL)
-        return;
-    message->consensus = contact->beat;
-    deliver(contact, message);
+    for (const struct pl_beat *beat = contact->beats.each; beat < contact->beats.each + PL_BEATS_MAX; beat++)
+        if (beat->message.term != 0 && contact->message_ms <= beat->at_ms + SILENCE_MS)
+            repeat_beat(contact, beat);
 }
 
 static void hear_message(struct pl_contact *contact, const struct pl_frame *frame)
@@ -292,7 +304,8 @@ static void hear_message(struct pl_contact *contact, const struct pl_frame *fram
         rc = pl_reason_set(&why, PL_ESYNTAX, "it sends a message from node %u to node %u, and is node %u",
                            message->consensus.from, message->consensus.to, contact->hello.node);
     if (rc == 0) {
-        pl_peers_note_beat(&contact->beat, &message->consensus);
+        contact->message_ms = uv_now(&contact->peers->uv);
+        pl_peers_note_beat(&contact->beats, &message->consensus, contact->message_ms);
         deliver(contact, message);
         return;
     }
@@ -343,14 +356,14 @@ static void hear_post(struct pl_contact *contact, const struct pl_frame *frame)
 
     uv_mutex_lock(&peers->inbox_lock);
     if (peers->inbox_open && events->posted != NULL)
-        events->posted(events->state, contact->hello.node, frame->kind, frame->payload);
+        events->posted(events->state, contact->hello.node, frame);
     uv_mutex_unlock(&peers->inbox_lock);
 }
 
 bool pl_contact_is_post(enum pl_frame_kind kind)
 {
     return kind == PL_FRAME_COPY_REQUEST || kind == PL_FRAME_COPY_ANSWER || kind == PL_FRAME_STATUS ||
-           kind == PL_FRAME_RING || kind == PL_FRAME_TABLES;
+           kind == PL_FRAME_RING || kind == PL_FRAME_TABLES || kind == PL_FRAME_GROUP_RPC;
 }
 
 static bool is_for(const struct pl_contact *contact, enum pl_link_use use)

@@ -27,6 +27,16 @@
 /** The uses whose links stay on this thread: one of each leads to every node. */
 enum { PL_LINKS_KEPT = PL_LINK_REQUESTS };
 
+enum { PL_BEATS_MAX = 16 }; /* of leaders on one node. Those of further ones are not repeated */
+
+/** The last heartbeats between two nodes, one for each leader. */
+struct pl_beats {
+    struct pl_beat {
+        struct pl_consensus_message message; /* no term: there was none, or it has ended */
+        uint64_t at_ms;
+    } each[PL_BEATS_MAX];
+};
+
 /** One connection. It frees itself when it is closed. */
 struct pl_contact {
     struct pl_peer_link link;
@@ -40,12 +50,13 @@ struct pl_contact {
     bool quiet;      /* its end is nothing to log */
     bool refused;    /* one side has said why it ends */
     uint64_t began_ms, spoke_ms;
-    struct pl_consensus_message beat; /* the last heartbeat of a leader there; no term: there was none */
-    uint64_t beat_ms;                 /* when a message was delivered last */
-    uint64_t retired_ms;              /* since when there is a better link; 0: this one counts */
-    struct pl_hello hello;            /* the other side's */
-    union pl_endpoint endpoint;       /* that was dialled */
-    char remote[64];                  /* the address of the other side */
+    struct pl_beats beats;      /* of leaders there */
+    uint64_t message_ms;        /* when a message came last */
+    uint64_t beat_ms;           /* when one was delivered last, or repeated */
+    uint64_t retired_ms;        /* since when there is a better link; 0: this one counts */
+    struct pl_hello hello;      /* the other side's */
+    union pl_endpoint endpoint; /* that was dialled */
+    char remote[64];            /* the address of the other side */
 };
 
 /** Another node, or an address at which there may be one. */
@@ -65,9 +76,7 @@ struct pl_peer_node {
     uint64_t due_ms;
     uint64_t resolving_since_ms; /* 0: no dial waits for the lookup */
 
-    /* The last heartbeat of a leader here. No term: there was none, or it has ended. */
-    struct pl_consensus_message beat;
-    uint64_t beat_ms;
+    struct pl_beats beats; /* of leaders here */
 };
 
 enum { PL_SEEDS_MAX = 2 * PL_PEERS_MAX, PL_ANSWERS_MAX = 4 * PL_PEERS_MAX };
@@ -92,6 +101,7 @@ struct pl_peers_order {
     uint16_t node;
     uint32_t origin;
     enum pl_frame_kind kind;
+    uint16_t group;
     struct pl_buf payload;
 };
 
@@ -119,7 +129,10 @@ struct pl_peers {
 
     atomic_size_t lent_bytes; /* of messages that were received and not given back */
     atomic_bool held;         /* because of them, links are */
-    atomic_ullong beat_term, beat_ms;
+    struct pl_peers_leader {
+        atomic_uint member; /* 0: the place is free */
+        atomic_ullong term, at_ms;
+    } leaders[PL_BEATS_MAX];
 
     uv_mutex_t inbox_lock; /* held while messages are handed over */
     bool inbox_open;
@@ -134,8 +147,8 @@ struct pl_peers {
 
 /* --- peers.c --- */
 
-/** Keep in `beat` what a leader that has sent `message` would say if it had no entries to send. No term: it does not lead. */
-void pl_peers_note_beat(struct pl_consensus_message *beat, const struct pl_consensus_message *message);
+/** Keep what a leader that has sent `message` would say if it had no entries to send, or that it does not lead. */
+void pl_peers_note_beat(struct pl_beats *beats, const struct pl_consensus_message *message, uint64_t now_ms);
 
 /* --- contact.c --- */
 
@@ -154,6 +167,7 @@ void pl_contact_refuse(struct pl_contact *contact, const struct pl_reason *why);
 void pl_contact_tick(struct pl_contact *contact, uint64_t now_ms);
 /** Send what peers->frame holds: a frame whose payload is complete, and whose header is not written yet. */
 void pl_contact_send(struct pl_contact *contact, enum pl_frame_kind kind);
+void pl_contact_send_to_group(struct pl_contact *contact, enum pl_frame_kind kind, uint16_t group);
 /** Tell the node at the other end where another one is. */
 void pl_contact_introduce(struct pl_contact *contact, const struct pl_peer_node *other);
 /** Begin a frame in peers->frame: what is appended to it is the payload. */

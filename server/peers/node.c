@@ -164,7 +164,7 @@ static void close_links(struct pl_peer_node *node)
         close_quietly(node->dialled[use]);
         node->links[use] = node->dialled[use] = NULL;
     }
-    node->beat.term = 0;
+    memset(&node->beats, 0, sizeof node->beats);
 }
 
 void pl_peer_node_drop(struct pl_peer_node *node)
@@ -469,7 +469,7 @@ void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why)
     if (node->dialled[contact->use] == contact)
         node->dialled[contact->use] = NULL;
     if (contact->use == PL_LINK_CONSENSUS)
-        node->beat.term = 0;
+        memset(&node->beats, 0, sizeof node->beats);
     node->status.trouble = *why;
     contact->node = NULL;
 }

@@ -241,11 +241,13 @@ int pl_peers_forget(struct pl_peers *peers, uint16_t node)
     return give_order(peers, &(struct pl_peers_order){ .what = PL_ORDER_FORGET, .node = node });
 }
 
-int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, struct pl_bytes payload)
+int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, uint16_t group,
+                  struct pl_bytes payload)
 {
     PL_ASSERT(pl_contact_is_post(kind));
-    return give_copy(peers, (struct pl_peers_order){ .what = PL_ORDER_POST, .node = node, .kind = kind },
-                     payload);
+    return give_copy(
+        peers, (struct pl_peers_order){ .what = PL_ORDER_POST, .node = node, .kind = kind, .group = group },
+        payload);
 }
 
 void pl_peers_open_inbox(struct pl_peers *peers, bool open)
@@ -268,10 +270,37 @@ static uint64_t monotonic_ms(const struct pl_peers *peers)
     return pl_clock_monotonic_ns(&peers->options.clock) / 1000000;
 }
 
-void pl_peers_beat(struct pl_peers *peers, uint64_t lead_term)
+static struct pl_peers_leader *find_leader(struct pl_peers *peers, uint16_t member)
 {
-    atomic_store(&peers->beat_ms, monotonic_ms(peers));
-    atomic_store(&peers->beat_term, lead_term);
+    for (int i = 0; i < PL_BEATS_MAX; i++)
+        if (atomic_load(&peers->leaders[i].member) == member)
+            return &peers->leaders[i];
+    return NULL;
+}
+
+static struct pl_peers_leader *add_leader(struct pl_peers *peers, uint16_t member)
+{
+    for (int i = 0; i < PL_BEATS_MAX; i++) {
+        unsigned nobody = 0;
+
+        if (atomic_compare_exchange_strong(&peers->leaders[i].member, &nobody, member))
+            return &peers->leaders[i];
+    }
+    return NULL;
+}
+
+void pl_peers_beat(struct pl_peers *peers, uint16_t member, uint64_t lead_term)
+{
+    struct pl_peers_leader *leader = find_leader(peers, member);
+
+    if (leader == NULL && lead_term != 0)
+        leader = add_leader(peers, member);
+    if (leader == NULL)
+        return;
+    atomic_store(&leader->at_ms, monotonic_ms(peers));
+    atomic_store(&leader->term, lead_term);
+    if (lead_term == 0)
+        atomic_store(&leader->member, 0);
 }
 
 uint32_t pl_peers_list(struct pl_peers *peers, struct pl_peer_status *out)
@@ -335,12 +364,28 @@ static struct pl_consensus_message heartbeat_of(const struct pl_consensus_messag
     return beat;
 }
 
-void pl_peers_note_beat(struct pl_consensus_message *beat, const struct pl_consensus_message *message)
+/* That of the sender, or else the oldest. */
+static struct pl_beat *find_beat(struct pl_beats *beats, uint16_t sender)
 {
+    struct pl_beat *oldest = beats->each;
+
+    for (struct pl_beat *beat = beats->each; beat < beats->each + PL_BEATS_MAX; beat++) {
+        if (beat->message.from == sender)
+            return beat;
+        if (beat->at_ms < oldest->at_ms)
+            oldest = beat;
+    }
+    return oldest;
+}
+
+void pl_peers_note_beat(struct pl_beats *beats, const struct pl_consensus_message *message, uint64_t now_ms)
+{
+    struct pl_beat *beat = find_beat(beats, message->from);
+
     if (message->kind == PL_CONSENSUS_APPEND)
-        *beat = heartbeat_of(message);
-    else if (message->kind != PL_CONSENSUS_VOTE_REPLY)
-        beat->term = 0;
+        *beat = (struct pl_beat){ .message = heartbeat_of(message), .at_ms = now_ms };
+    else if (message->kind != PL_CONSENSUS_VOTE_REPLY && beat->message.from == message->from)
+        beat->message.term = 0;
 }
 
 static void send_message(struct pl_peer_node *node, const struct pl_group_message *message)
@@ -353,8 +398,7 @@ static void send_message(struct pl_peer_node *node, const struct pl_group_messag
         return;
     pl_group_message_encode(message, pl_contact_begin(node->peers));
     pl_contact_send(contact, is_by_nodes ? PL_FRAME_MESSAGE : PL_FRAME_REPLICA_MESSAGE);
-    pl_peers_note_beat(&node->beat, &message->consensus);
-    node->beat_ms = monotonic_ms(node->peers);
+    pl_peers_note_beat(&node->beats, &message->consensus, monotonic_ms(node->peers));
 }
 
 static void send_all(struct pl_peers *peers, struct pl_group_message *first)
@@ -391,18 +435,25 @@ static void flush_all(struct pl_peers *peers)
 }
 
 /* While the shard's thread shows life, and leads as it did. */
+static bool still_leads(struct pl_peers *peers, const struct pl_consensus_message *beat, uint64_t now_ms)
+{
+    const struct pl_peers_leader *leader = beat->term == 0 ? NULL : find_leader(peers, beat->from);
+
+    return leader != NULL && atomic_load(&leader->term) == beat->term &&
+           now_ms <= atomic_load(&leader->at_ms) + BEAT_MS;
+}
+
 static void repeat_beats(struct pl_peers *peers)
 {
-    uint64_t now = monotonic_ms(peers), term = atomic_load(&peers->beat_term),
-             heard = atomic_load(&peers->beat_ms);
+    uint64_t now = monotonic_ms(peers);
     uint32_t late_ms =
         (peers->options.heartbeat_ms == 0 ? HEARTBEAT_MS : peers->options.heartbeat_ms) * 3 / 2;
 
-    if (term == 0 || now > heard + BEAT_MS)
-        return;
     for (struct pl_peer_node *node = peers->nodes; node < peers->nodes + peers->node_count; node++)
-        if (node->used && node->beat.term == term && now >= node->beat_ms + late_ms)
-            send_message(node, &(struct pl_group_message){ .consensus = node->beat });
+        for (struct pl_beat *beat = node->beats.each; node->used && beat < node->beats.each + PL_BEATS_MAX;
+             beat++)
+            if (now >= beat->at_ms + late_ms && still_leads(peers, &beat->message, now))
+                send_message(node, &(struct pl_group_message){ .consensus = beat->message });
 }
 
 static void post(struct pl_peers *peers, const struct pl_peers_order *order)
@@ -413,7 +464,7 @@ static void post(struct pl_peers *peers, const struct pl_peers_order *order)
     if (contact == NULL || pl_peer_link_unsent(&contact->link) >= UNSENT_BYTES_MAX)
         return;
     pl_buf_append_bytes(pl_contact_begin(peers), pl_buf_view(&order->payload));
-    pl_contact_send(contact, order->kind);
+    pl_contact_send_to_group(contact, order->kind, order->group);
 }
 
 /* --- turns --- */

@@ -44,8 +44,8 @@ struct pl_peers_events {
     void (*calling)(void *state, const struct pl_address *address, struct pl_hello *hello);
     /** A node of another cluster is being refused. */
     void (*met_foreign)(void *state, const struct pl_hello *hello);
-    /** What another node has posted. `payload` is good until this returns. */
-    void (*posted)(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload);
+    /** What another node has posted. The frame is good until this returns. */
+    void (*posted)(void *state, uint16_t from, const struct pl_frame *frame);
     /**
      * A connection for forwarded requests, which is the callee's now, and must end before pl_peers_stop(). `origin` is that of
      * pl_peers_dial_for_requests(); 0: the other node has dialled.
@@ -107,9 +107,10 @@ void pl_peers_send(struct pl_peers *peers, struct pl_group_message *first);
 
 /**
  * Send `payload`, a copy of it, by the link that is not the consensus's: a copy's request or answer, a status, ring
- * metadata or tables. It may be lost, as messages are. PL_ENOMEM.
+ * metadata, tables or an RPC between groups. `group` is the one that it is for, or 0. It may be lost, as messages are. PL_ENOMEM.
  */
-int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, struct pl_bytes payload);
+int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, uint16_t group,
+                  struct pl_bytes payload);
 
 /** Give back a message that was received. */
 void pl_peers_take_back(struct pl_peers *peers, struct pl_group_message *message);
@@ -118,9 +119,9 @@ void pl_peers_take_back(struct pl_peers *peers, struct pl_group_message *message
  * The beat. A script may hold the shard's thread for long, and the others must not take that for death. While this was called
  * within the last 5 s with the term in which the shard leads (pl_group_lead_term()), its last heartbeats are repeated for it. They
  * have their old clock value, so that no lease grows by it. 0: it does not lead, or hands over. Call it before each turn of
- * the shard.
+ * the shard, on its thread. `member` is its id in its group.
  */
-void pl_peers_beat(struct pl_peers *peers, uint64_t lead_term);
+void pl_peers_beat(struct pl_peers *peers, uint16_t member, uint64_t lead_term);
 
 /** What is known of another node. */
 struct pl_peer_status {

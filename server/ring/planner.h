@@ -2,39 +2,41 @@
 #ifndef PL_RING_PLANNER_H
 #define PL_RING_PLANNER_H
 
-#include "ring/metadata.h"
+#include "ring/board.h"
 
 /**
- * Decides the next step of the ring's self-management. These are pure functions of the metadata and of what the leader
- * sees, so any leader continues where another has stopped. A replica moves in these steps:
+ * Decides the next step of the ring's self-management. These are pure functions of the metadata and of what a node has
+ * heard, so any leader continues where another has stopped. The meta group's leader changes the metadata. Each group's
+ * leader changes its own members to match it, and reports them. So a replica moves in these steps:
  *
  *     metadata: a new replica, the old one is leaving ─▸ add a learner ┄▸ it has all data ─▸ it takes the vote
  *                                                                   ─▸ metadata: the old one is retired
  */
 enum { PL_PLANNER_NODES_MAX = PL_RING_SLOTS + 16 };
 
-/** A node as the leader sees it. */
 struct pl_planner_node {
     struct pl_ring_node identity; /* as it says itself; valid only while it is up, except for `id` */
     bool is_up;
     uint64_t missing_ms; /* since it was last heard */
-    bool is_fit;         /* its disk works and has room for writes */
-    bool can_lead;
+    uint64_t up_ms;      /* for so long it has been heard without a break */
+    bool is_fit;         /* it can open a replica, and has room for writes */
     uint64_t disk_free_bytes;
-    bool wants_to_join; /* it has seen the metadata, and has never been listed in it */
-    uint16_t replaces;  /* the missing node whose name it takes; 0: none */
-
-    /* Of its replica, if it has one. pl_shard_plan() fills these in. */
-    bool is_learner, is_voter, is_whole;
+    uint64_t ring_version; /* of the metadata that it has stored */
+    bool wants_to_join;    /* it has seen the metadata, and has never been listed in it */
+    uint16_t replaces;     /* the missing node whose name it takes; 0: none */
 };
 
 struct pl_planner_view {
     struct pl_planner_node nodes[PL_PLANNER_NODES_MAX];
     uint32_t node_count;
-    uint16_t leader;     /* a node */
-    uint32_t voters;     /* how many there should be: 1 or 3 */
-    uint64_t data_bytes; /* the size of a replica */
+    struct pl_board board; /* it may list other groups and replicas than the metadata */
+    uint64_t now_ms;       /* on the board's clock */
+    uint32_t voters;       /* how many each group should have: 1 or 3 */
     uint64_t replace_after_ms;
+
+    /* From the catalog. Only the meta group's leader knows them: pl_shard_plan() fills them in. */
+    struct pl_reason why_one_group; /* as in "table T has a global index"; empty: data may spread */
+    bool needs_maintenance; /* a backfill or cleanup is under way, which ends only while no partition moves */
 };
 
 enum pl_planner_action {
@@ -42,7 +44,7 @@ enum pl_planner_action {
     PL_PLAN_WAIT,     /* it is not, but no step is possible now */
     PL_PLAN_METADATA, /* commit the changed metadata */
     PL_PLAN_MEMBERS,  /* change the group's members */
-    PL_PLAN_TRANSFER, /* transfer the leadership */
+    PL_PLAN_TRANSFER, /* transfer the group's leadership */
 };
 
 struct pl_planner_step {
@@ -52,18 +54,44 @@ struct pl_planner_step {
     struct pl_reason text;     /* for operators: what is done or awaited */
 };
 
-/** For PL_PLAN_METADATA, `ring` becomes the next version. Otherwise it is unchanged. */
+/**
+ * The meta group's next step. For PL_PLAN_METADATA, `ring` becomes the next version; otherwise it is unchanged. What a
+ * group's leader has to do is a PL_PLAN_WAIT here.
+ */
 void pl_planner_next(struct pl_ring *ring, const struct pl_planner_view *view, struct pl_planner_step *out);
 
+/**
+ * The next step of a group's leader, whose report on the board is current: PL_PLAN_MEMBERS, PL_PLAN_TRANSFER or none. It
+ * never adds or promotes a replica that is leaving.
+ */
+void pl_planner_next_in_group(const struct pl_ring *ring, uint16_t group, const struct pl_planner_view *view,
+                              struct pl_planner_step *out);
+
+/** How many partitions must still move until the ring is balanced, including those under way. */
+uint32_t pl_planner_moves_left(const struct pl_ring *ring, const struct pl_planner_view *view);
+
 /** Make the first version from the members of a cluster. PL_EINVALID, with a sentence: a member is not up. */
-int pl_planner_found(struct pl_ring *out, const struct pl_members *members,
+int pl_planner_found(struct pl_ring *out, const struct pl_members *members, uint32_t partition_count,
                      const struct pl_planner_view *view, struct pl_reason *why);
 
-/** 0 if the node can be drained, whether that has begun or not. Otherwise PL_EINVALID, with cause and remedy. */
-int pl_planner_check_drain(const struct pl_ring *ring, const struct pl_planner_view *view, uint16_t node,
-                           struct pl_reason *why);
+/** What an operator asks for. */
+struct pl_planner_order {
+    enum {
+        PL_PLANNER_DRAIN, /* `node` */
+        PL_PLANNER_LEAD,  /* `node` leads the groups in which it votes, until their next election */
+        PL_PLANNER_MOVE,  /* `partition` to `group` */
+        PL_PLANNER_PAUSE, /* also cancels the moves under way */
+        PL_PLANNER_RESUME,
+        PL_PLANNER_GROUPS, /* `count` in the whole ring; 0: as the nodes say */
+    } kind;
+    uint16_t node, partition, group, count;
+};
 
-/** Make `ring` the next version, in which the listed `node` drains. */
-void pl_planner_drain(struct pl_ring *ring, uint16_t node);
+/**
+ * 1: `ring` has become the next version. 0: the metadata says so already. PL_EINVALID, with cause and remedy: it cannot be
+ * done. PL_EINUSE, with a sentence: it can be done later, such as when another move is over.
+ */
+int pl_planner_obey(struct pl_ring *ring, const struct pl_planner_order *order,
+                    const struct pl_planner_view *view, struct pl_reason *why);
 
 #endif

@@ -6,36 +6,39 @@
 #include <cjson/cJSON.h>
 
 /* Counts are far below 2^53, so a double holds them. */
-static bool add_counts(cJSON *to, struct pl_counters *counters, uint32_t id)
+static bool add_counts(cJSON *to, struct pl_keyspace_size size)
 {
-    struct pl_count count = pl_counters_total(counters, id);
-
-    return cJSON_AddNumberToObject(to, "items", (double)count.items) != NULL &&
-           cJSON_AddNumberToObject(to, "size_bytes", (double)count.size_bytes) != NULL;
+    return cJSON_AddNumberToObject(to, "items", (double)size.items) != NULL &&
+           cJSON_AddNumberToObject(to, "size_bytes", (double)size.size_bytes) != NULL;
 }
 
-static bool add_index(cJSON *to, const struct pl_index *index, struct pl_counters *counters,
-                      uint64_t (*filled)(void *state, uint32_t id), void *state)
+static bool add_progress(cJSON *to, const struct pl_description *d, uint32_t id)
 {
+    return d->filled == NULL ||
+           cJSON_AddNumberToObject(to, "items_done", (double)d->filled(d->state, id)) != NULL;
+}
+
+static bool add_index(cJSON *to, const struct pl_description *d, uint32_t i)
+{
+    const struct pl_index *index = &d->table->indexes[i];
     char name[PL_TABLE_NAME_MAX + 1];
     cJSON *at;
 
     memcpy(name, index->name.data, index->name.len);
     name[index->name.len] = '\0';
     at = cJSON_AddObjectToObject(to, name);
-    if (at == NULL || !add_counts(at, counters, index->id))
+    if (at == NULL || !add_counts(at, d->sizes[1 + i]))
         return false;
     if (index->state == PL_INDEX_ACTIVE)
         return cJSON_AddStringToObject(at, "state", "active") != NULL;
     if (cJSON_AddStringToObject(at, "state", "backfilling") == NULL)
         return false;
-    return filled == NULL ||
-           cJSON_AddNumberToObject(at, "items_done", (double)filled(state, index->id)) != NULL;
+    return add_progress(at, d, index->id);
 }
 
-static bool add_ttl_state(cJSON *to, const struct pl_table *table,
-                          uint64_t (*filled)(void *state, uint32_t id), void *state)
+static bool add_ttl_state(cJSON *to, const struct pl_description *d)
 {
+    const struct pl_table *table = d->table;
     cJSON *at;
 
     if (table->expiry_id == 0)
@@ -43,19 +46,19 @@ static bool add_ttl_state(cJSON *to, const struct pl_table *table,
     at = cJSON_AddObjectToObject(to, "ttl_state");
     if (at == NULL || cJSON_AddStringToObject(at, "state", table->expiry_filling ? "filling" : "on") == NULL)
         return false;
-    return !table->expiry_filling || filled == NULL ||
-           cJSON_AddNumberToObject(at, "items_done", (double)filled(state, table->expiry_id)) != NULL;
+    return !table->expiry_filling || add_progress(at, d, table->expiry_id);
 }
 
-static bool add_state(cJSON *to, const struct pl_table *table, struct pl_counters *counters,
-                      uint64_t (*filled)(void *state, uint32_t id), void *state)
+static bool add_state(cJSON *to, const struct pl_description *d)
 {
+    const struct pl_table *table = d->table;
     cJSON *indexes;
 
     if (cJSON_AddNumberToObject(to, "id", table->id) == NULL ||
         cJSON_AddStringToObject(to, "state", "active") == NULL ||
         cJSON_AddNumberToObject(to, "created_ms", (double)table->created_ms) == NULL ||
-        !add_counts(to, counters, table->id) || !add_ttl_state(to, table, filled, state))
+        !add_counts(to, d->sizes[0]) || !add_ttl_state(to, d) ||
+        (d->is_incomplete && cJSON_AddTrueToObject(to, "counts_incomplete") == NULL))
         return false;
     if (table->index_count == 0)
         return true;
@@ -63,19 +66,18 @@ static bool add_state(cJSON *to, const struct pl_table *table, struct pl_counter
     if (indexes == NULL)
         return false;
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!add_index(indexes, &table->indexes[i], counters, filled, state))
+        if (!add_index(indexes, d, i))
             return false;
     return true;
 }
 
-int pl_describe_table(const struct pl_table *table, struct pl_counters *counters,
-                      uint64_t (*filled)(void *state, uint32_t id), void *state, struct pl_buf *out)
+int pl_describe_table(const struct pl_description *description, struct pl_buf *out)
 {
-    cJSON *json = pl_table_to_json(table);
+    cJSON *json = pl_table_to_json(description->table);
     char *text = NULL;
     int rc = PL_ENOMEM;
 
-    if (json != NULL && add_state(json, table, counters, filled, state))
+    if (json != NULL && add_state(json, description))
         text = cJSON_PrintUnformatted(json);
     if (text != NULL) {
         pl_buf_append_bytes(out, pl_str(text));

@@ -2,8 +2,17 @@
 #ifndef PL_ROUTE_DESCRIBE_H
 #define PL_ROUTE_DESCRIBE_H
 
+#include "model/operation.h"
 #include "model/tables.h"
-#include "partition/counters.h"
+
+struct pl_description {
+    const struct pl_table *table;
+    const struct pl_keyspace_size *sizes; /* of the table, and then of its indexes */
+    bool is_incomplete;                   /* they lack a group that could not be reached */
+    /** How far a backfill has come ("items_done"). May be NULL. */
+    uint64_t (*filled)(void *state, uint32_t id);
+    void *state;
+};
 
 /**
  * DESCRIBE's reply: the definition in the form of model/table.h, and the state of the table:
@@ -13,10 +22,9 @@
  *       "index_state": { "ByUser": { "state": "active" | "backfilling", "items": 12, "size_bytes": 900 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
- * `filled` (may be NULL) says how far a backfill has come ("items_done"). Appended to `out`; PL_ENOMEM.
+ * Incomplete sizes add "counts_incomplete": true. Appended to `out`; PL_ENOMEM.
  */
-int pl_describe_table(const struct pl_table *table, struct pl_counters *counters,
-                      uint64_t (*filled)(void *state, uint32_t id), void *state, struct pl_buf *out);
+int pl_describe_table(const struct pl_description *description, struct pl_buf *out);
 
 /** TABLES: { "tables": ["A","B"] }. */
 int pl_describe_tables(const struct pl_tables *tables, struct pl_buf *out);

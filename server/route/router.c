@@ -2,21 +2,23 @@
 #include "route/router.h"
 
 #include "partition/dead_letter.h"
+#include "partition/ownership.h"
 #include "partition/prepare.h"
 #include "partition/prepare_transaction.h"
 #include "partition/read.h"
 #include "route/describe.h"
+#include "route/gather.h"
 #include "route/records.h"
 
 #include <stdlib.h>
-
-enum { BATCH_GET_BYTES_MAX = 16 << 20 };
 
 struct pl_router {
     struct pl_router_options options;
     struct pl_router_replica replica; /* zeroes: none */
     struct pl_tables *tables;         /* NULL: at rest */
     struct pl_read_context read_context;
+    struct pl_ownership ownership; /* in the snapshot, if `has_ownership` */
+    bool has_ownership;
     struct pl_hot_keys *hot_keys;
     struct pl_operation *deferred_first, *deferred_last; /* GETs, prepared */
 };
@@ -71,6 +73,7 @@ void pl_router_release_snapshot(struct pl_router *router)
 {
     if (router->replica.state != NULL)
         pl_snapshot_reset(router->read_context.snapshot);
+    router->has_ownership = false;
     pl_router_renew_tables(router);
 }
 
@@ -93,9 +96,46 @@ const struct pl_tables *pl_router_tables(struct pl_router *router)
  */
 static int take_snapshot(struct pl_router *router)
 {
-    return pl_snapshot_is_current(router->read_context.snapshot)
-               ? 0
-               : pl_snapshot_renew(router->read_context.snapshot);
+    if (pl_snapshot_is_current(router->read_context.snapshot))
+        return 0;
+    router->has_ownership = false;
+    return pl_snapshot_renew(router->read_context.snapshot);
+}
+
+/* ---- ownership ---------------------------------------------------------------------------------------- */
+
+static bool is_in_ring(const struct pl_router *router)
+{
+    return router->replica.dir != NULL && (pl_datadir_features(router->replica.dir) & PL_FEATURE_RING) != 0;
+}
+
+static uint32_t asked_epoch(const struct pl_asked_run *run, uint32_t partition)
+{
+    size_t at = (size_t)(partition - run->first) * PL_RUN_EPOCH_BYTES;
+
+    return partition >= run->first && at < run->epochs.len ? pl_get_le32(run->epochs.data + at) : 0;
+}
+
+/* The snapshot says who owns its data, so a read needs no second look afterwards. */
+static int check_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span)
+{
+    int rc = router->has_ownership ? 0
+                                   : pl_ownership_read(router->read_context.snapshot, router->replica.group,
+                                                       &router->ownership);
+
+    if (rc != 0)
+        return rc;
+    router->has_ownership = true;
+    if (op->asked.run.epochs.len > 0 && span.first != op->asked.run.first)
+        return PL_EMOVED;
+    for (uint32_t p = span.first; p <= span.last; p++) {
+        uint32_t epoch = pl_ownership_epoch(&router->ownership, p);
+
+        if (epoch == 0 || epoch < asked_epoch(&op->asked.run, p))
+            return PL_EMOVED;
+    }
+    op->reply.epoch = pl_ownership_epoch(&router->ownership, span.first);
+    return 0;
 }
 
 /* ---- reads ------------------------------------------------------------------------------------------ */
@@ -126,7 +166,9 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 
     if (op->asked.consistent && !is_newest(router, term))
         return refuse_without_lead(router, op);
-    rc = pl_read(&router->read_context, op);
+    rc = is_in_ring(router) ? check_owner(router, op, pl_read_span(op, router->options.partition_count)) : 0;
+    if (rc == 0)
+        rc = pl_read(&router->read_context, op);
     if (rc == PL_ECORRUPT && !is_newest(router, term))
         return refuse_without_lead(router, op); /* the leader has another copy */
     if (rc != 0 || !op->asked.consistent || is_newest(router, term))
@@ -149,49 +191,65 @@ static int read_here(struct pl_router *router, struct pl_operation *op)
     return rc;
 }
 
-static struct pl_keyspace_size extent_of(struct pl_router *router, uint32_t id)
+static int check_owner_now(struct pl_router *router, struct pl_operation *op, struct pl_span span)
 {
-    struct pl_count count = pl_counters_total(router->replica.counters, id);
+    int rc = is_in_ring(router) ? take_snapshot(router) : 0;
+
+    return rc != 0 || !is_in_ring(router) ? rc : check_owner(router, op, span);
+}
+
+static struct pl_keyspace_size size_of(struct pl_router *router, uint32_t id, struct pl_span span)
+{
+    struct pl_count count = pl_counters_sum(router->replica.counters, id, span.first, span.last);
 
     return (struct pl_keyspace_size){ .items = count.items, .size_bytes = count.size_bytes };
 }
 
-/* The same for codecs that write their own form of a description. */
-static int describe_to_codec(struct pl_router *router, struct pl_operation *op, struct pl_table *table)
+/* Counters are not part of a snapshot, so the partitions must be owned before and after. */
+static int measure(struct pl_router *router, struct pl_operation *op, const struct pl_table *table)
 {
-    struct pl_keyspace_size *keyspace_sizes =
-        pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *keyspace_sizes);
+    const struct pl_asked_run *run = &op->asked.run;
+    size_t count =
+        run->epochs.len > 0 ? run->epochs.len / PL_RUN_EPOCH_BYTES : router->options.partition_count;
+    struct pl_span span = { run->first, (uint16_t)(run->first + count - 1) };
+    struct pl_keyspace_size *sizes = pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *sizes);
+    int rc = sizes == NULL ? PL_ENOMEM : check_owner_now(router, op, span);
 
-    if (keyspace_sizes == NULL)
-        return PL_ENOMEM;
-    keyspace_sizes[0] = extent_of(router, table->id);
-    for (uint32_t i = 0; i < table->index_count; i++)
-        keyspace_sizes[1 + i] = extent_of(router, table->indexes[i].id);
-    op->reply.keyspace_sizes = keyspace_sizes;
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i <= table->index_count; i++)
+        sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
+    op->reply.keyspace_sizes = sizes;
+    op->reply.keyspace_count = 1 + table->index_count;
+    return check_owner_now(router, op, span);
+}
+
+static int describe_table(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_table *table = pl_tables_find(pl_router_tables(router), op->asked.table_name);
+    struct pl_description description = { .table = table,
+                                          .filled = callbacks->filled,
+                                          .state = callbacks->state };
+    int rc;
+
+    if (table == NULL)
+        return pl_operation_refuse(op, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
+                                   (int)op->asked.table_name.len, op->asked.table_name.data);
     pl_table_unref(op->plan.table);
     op->plan.table = pl_table_ref(table);
-    return 0;
+    rc = measure(router, op, table);
+    description.sizes = op->reply.keyspace_sizes;
+    return rc != 0 || op->asked.run.epochs.len > 0 ? rc : pl_describe_table(&description, &op->bytes);
 }
 
 static int describe(struct pl_router *router, struct pl_operation *op)
 {
-    const struct pl_tables *tables = pl_router_tables(router);
-    struct pl_table *table;
     int rc;
 
     pl_buf_clear(&op->bytes);
-    if (op->name == PL_OP_TABLES) {
-        rc = pl_describe_tables(tables, &op->bytes);
-    } else {
-        table = pl_tables_find(tables, op->asked.table_name);
-        if (table == NULL)
-            return pl_operation_refuse(op, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
-                                       (int)op->asked.table_name.len, op->asked.table_name.data);
-        rc = pl_describe_table(table, router->replica.counters, router->options.callbacks.filled,
-                               router->options.callbacks.state, &op->bytes);
-        if (rc == 0)
-            rc = describe_to_codec(router, op, table);
-    }
+    rc = op->name == PL_OP_TABLES ? pl_describe_tables(pl_router_tables(router), &op->bytes)
+                                  : describe_table(router, op);
     op->reply.text = pl_buf_view(&op->bytes);
     return rc;
 }
@@ -263,61 +321,28 @@ static struct pl_table *table_of_stream(const struct pl_tables *tables, const st
 static int read_records(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_table *table = table_of_stream(pl_router_tables(router), op);
+    uint16_t partition = op->asked.records.partition;
     int rc;
 
     if (table == NULL)
         return PL_ENOTABLE;
     op->plan.table = pl_table_ref(table);
     rc = take_snapshot(router);
+    if (rc == 0 && is_in_ring(router) && partition < router->options.partition_count)
+        rc = check_owner(router, op, (struct pl_span){ partition, partition });
     return rc != 0 ? rc : pl_records_read(router->read_context.snapshot, router->replica.sequences, op);
 }
 
 /* ---- batches ---------------------------------------------------------------------------------------- */
 
-static int adopt_failure(struct pl_operation *batch, const struct pl_operation *child)
-{
-    batch->reply.why = child->reply.why; /* its memory lives as long as the batch's */
-    batch->reply.rc = child->reply.rc;
-    return child->reply.rc;
-}
-
-/* Report the child as unprocessed: the client sends it again. The others go on. */
-static void leave_out(struct pl_operation *batch, struct pl_operation *child)
-{
-    child->reply.rc = PL_ETHROUGHPUT;
-    batch->reply.unprocessed++;
-}
-
-/* When no child was processed, the batch fails as a single request would. */
-static void fail_if_all_left_out(struct pl_operation *batch)
-{
-    if (batch->reply.rc == 0 && batch->child_count > 0 && batch->reply.unprocessed == batch->child_count)
-        adopt_failure(batch, &batch->children[0]);
-}
-
 static int read_child(struct pl_router *router, struct pl_operation *batch, struct pl_operation *child,
                       uint64_t term, uint64_t *size_bytes)
 {
-    int rc = PL_ETHROUGHPUT;
-
-    if (*size_bytes <= BATCH_GET_BYTES_MAX) {
-        rc = read_since(router, child, term);
+    if (*size_bytes <= PL_BATCH_GET_BYTES_MAX) {
+        child->reply.rc = read_since(router, child, term);
         pl_hot_keys_note(router->hot_keys, child);
     }
-    if (rc == 0 && child->reply.has_item)
-        *size_bytes += child->reply.item.size_bytes;
-    if (rc == PL_ETHROUGHPUT || *size_bytes > BATCH_GET_BYTES_MAX) {
-        leave_out(batch, child);
-        return 0;
-    }
-    if (rc != 0)
-        return adopt_failure(batch, child);
-    pl_capacity_add(&batch->reply.capacity, &child->reply.capacity);
-    batch->reply.scanned++;
-    if (!child->reply.has_item)
-        return 0;
-    batch->reply.count++;
-    return batch->row == NULL ? 0 : batch->row(child, child->reply.item);
+    return pl_gather_read(batch, child, size_bytes);
 }
 
 static int read_children(struct pl_router *router, struct pl_operation *batch)
@@ -328,7 +353,7 @@ static int read_children(struct pl_router *router, struct pl_operation *batch)
     for (uint32_t i = 0; i < batch->child_count && rc == 0; i++)
         rc = read_child(router, batch, &batch->children[i], term, &size_bytes);
     batch->reply.rc = rc;
-    fail_if_all_left_out(batch);
+    pl_gather_end(batch);
     return batch->reply.rc;
 }
 
@@ -483,45 +508,6 @@ static void describe_result(struct pl_router *router, struct pl_operation *op)
         op->reply.text = pl_bytes(NULL, 0); /* the table was altered all the same */
 }
 
-/* A batch may be done in part. So the reply to a failed one says how much of it was done. */
-static void tell_what_was_done(struct pl_operation *batch)
-{
-    const struct pl_reason *first = batch->reply.why;
-
-    if (batch->reply.rc == 0 || batch->reply.count == 0)
-        return;
-    batch->reply.why = NULL;
-    pl_operation_refuse(batch, batch->reply.rc, "%s (%llu of the batch's %u writes were done)",
-                        pl_reason_text(first, batch->reply.rc), (unsigned long long)batch->reply.count,
-                        batch->child_count);
-}
-
-static void add_up(struct pl_operation *batch, struct pl_operation *child)
-{
-    batch->reply.scanned++;
-    if (child->reply.rc == PL_ETHROUGHPUT) {
-        leave_out(batch, child);
-        return;
-    }
-    pl_capacity_add(&batch->reply.capacity, &child->reply.capacity);
-    if (child->reply.rc == 0)
-        batch->reply.count++;
-    else if (batch->reply.rc == 0 || batch->reply.rc == PL_ENOTLEADER)
-        adopt_failure(batch, child);
-}
-
-/* PL_ENOTLEADER says that nothing was done. When the lead was lost halfway, the rest is unprocessed instead. */
-static void leave_rest_to_next_leader(struct pl_operation *batch)
-{
-    if (batch->reply.rc != PL_ENOTLEADER || batch->reply.count == 0)
-        return;
-    batch->reply.rc = 0;
-    batch->reply.why = NULL;
-    for (uint32_t i = 0; i < batch->child_count; i++)
-        if (batch->children[i].reply.rc == PL_ENOTLEADER)
-            leave_out(batch, &batch->children[i]);
-}
-
 /* A transaction comes back with its children, a batch's child by itself. */
 static void note(struct pl_router *router, const struct pl_operation *op)
 {
@@ -547,11 +533,9 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
         op->done(op);
         return;
     }
-    add_up(batch, op);
+    pl_gather_write(batch, op);
     if (--batch->pending > 0)
         return;
-    leave_rest_to_next_leader(batch);
-    fail_if_all_left_out(batch);
-    tell_what_was_done(batch);
+    pl_gather_end(batch);
     batch->done(batch);
 }

@@ -8,6 +8,7 @@
 #include "partition/counters.h"
 #include "replica/lease.h"
 #include "route/hot_keys.h"
+#include "store/datadir.h"
 #include "store/state.h"
 
 /**
@@ -17,6 +18,8 @@
  *
  * In a cluster a consistent read is answered only under a lease. Without one it fails with PL_ENOTLEADER, perhaps after
  * some of its rows. So does what asks for a table or an index that is not known here: the node that leads may know it.
+ *
+ * In a ring, whatever needs a partition that the replica's group does not own fails with PL_EMOVED.
  *
  * The router is told where the shards are and how to reach them. It knows nothing of sockets, so the line
  * protocol, HTTP and the embedded engine all use it.
@@ -54,6 +57,8 @@ struct pl_router_replica {
     struct pl_counters *counters; /* for DESCRIBE */
     const struct pl_lease *lease; /* for consistent reads; NULL: this node's state is always the newest */
     const struct pl_sequences *sequences; /* for RECORDS */
+    const struct pl_datadir *dir;         /* says whether the ring is on; NULL on a single server */
+    uint16_t group;
 };
 
 /** It begins without a replica, and then fails all operations with PL_ENOTLEADER. */

@@ -3,6 +3,7 @@ add_library(pl_shard STATIC
   backup.c
   batch.c
   catalog_state.c
+  catalog_sync.c
   checkpoint.c
   commit.c
   dispatch.c
@@ -14,6 +15,7 @@ add_library(pl_shard STATIC
   modules.c
   pipeline.c
   progress.c
+  rebalance.c
   replay.c
   ring.c
   shard.c
@@ -21,4 +23,4 @@ add_library(pl_shard STATIC
   state_source.c
   transaction.c
   turn.c)
-target_link_libraries(pl_shard PUBLIC pl_maintenance pl_ring)
+target_link_libraries(pl_shard PUBLIC pl_maintenance pl_rebalance)

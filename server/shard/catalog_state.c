@@ -74,11 +74,14 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
                            enum pl_journal_use use, struct pl_reason *why)
 {
     struct pl_catalog_state *state = shard->catalog_state;
+    uint64_t version = state->newest.tables->catalog_version;
 
     if (rc == 0)
         rc = pl_buf_status(change);
     if (rc == 0)
         rc = pl_shard_enable_features(shard, next, change, why);
+    if (rc == 0 && change->len > 0 && shard->is_meta && version != 0)
+        rc = pl_catalog_set_version(next, version + 1, change);
     if (rc == 0 && change->len > 0)
         rc = pl_shard_append(shard, 0, pl_buf_view(change), use, why);
     pl_buf_deinit(change);

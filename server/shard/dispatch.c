@@ -4,10 +4,12 @@
 #include "catalog/schema_request.h"
 #include "partition/admission.h"
 #include "shard/catalog_state.h"
+#include "shard/catalog_sync.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
+#include "shard/rebalance.h"
 
 bool pl_shard_grows(const struct pl_operation *op)
 {
@@ -97,13 +99,17 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
     struct pl_buf change = { 0 };
     int rc;
 
-    rc = pl_shard_check_room(shard, op);
+    rc = shard->is_meta ? pl_shard_check_room(shard, op) : PL_EMOVED;
+    if (rc == 0)
+        rc = pl_shard_check_groups(shard, pl_operation_why(op));
     if (rc == 0)
         rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
         return rc;
     rc = pl_schema_request_apply(&next, op, pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
                                  &change);
+    if (rc == 0 && op->name != PL_OP_DROP)
+        rc = pl_shard_check_spreadable(shard, &next, NULL, pl_operation_why(op));
     return pl_shard_adopt_catalog(shard, rc, &next, &change,
                                   pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));
@@ -122,11 +128,12 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
     return op->name == PL_OP_DRY_RUN ? pl_shard_dry_run(shard, op) : pl_shard_transact(shard, op);
 }
 
+/* Another group gets the feature with the catalog, after the meta group was asked. */
 static int enable_features(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_catalog next;
     struct pl_buf change = { 0 };
-    int rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
+    int rc = shard->is_meta ? pl_catalog_copy(pl_shard_catalog(shard), &next) : PL_EMOVED;
 
     if (rc != 0)
         return rc;
@@ -138,6 +145,8 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = (op->features & ~pl_shard_catalog(shard)->features) == 0 ? 0 : enable_features(shard, op);
 
+    if (rc == 0 && shard->is_spread)
+        rc = pl_shard_check_owner(shard, op);
     if (rc == 0)
         rc = pl_shard_renew_view(shard);
     if (rc == 0)

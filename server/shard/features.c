@@ -15,7 +15,7 @@ int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, str
     uint32_t added = features & ~pl_shard_catalog(shard)->features;
     struct pl_members members;
 
-    if (added == 0 || check->run == NULL)
+    if (added == 0 || check->run == NULL || !shard->is_meta)
         return 0;
     members = pl_shard_members(shard);
     return check->run(check->state, &members, added, why);

@@ -21,6 +21,12 @@ struct pl_shard {
     uint32_t partition_count;
     uint64_t seed; /* for the hashes of clients' keys */
     bool member;   /* of a cluster */
+    bool is_meta;  /* it makes the catalog. Only the further groups of a ring do not */
+
+    /* A leader's, in a ring. Each write looks at them. */
+    bool is_spread;      /* there are several groups (ring.c) */
+    bool holds_writes;   /* for this turn (rebalance.c) */
+    uint64_t ring_batch; /* with a change of the metadata that was not announced yet (ring.c) */
 
     /* The data. */
     struct pl_recovered files;
@@ -49,6 +55,8 @@ struct pl_shard {
     struct pl_leadership *leadership;       /* leadership.h */
     struct pl_state_receiver *receiver;     /* state_receiver.h */
     struct pl_maintenance *maintenance;     /* maintenance/scheduler.h */
+    struct pl_rebalance *rebalance;         /* rebalance.h */
+    struct pl_catalog_sync *catalog_sync;   /* catalog_sync.h */
 };
 
 uint64_t pl_shard_now_ns(const struct pl_shard *shard);

@@ -9,6 +9,7 @@
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
+#include "shard/rebalance.h"
 #include "shard/state_receiver.h"
 
 #include <stdlib.h>
@@ -70,7 +71,7 @@ bool pl_shard_prepare_lead(struct pl_shard *shard)
 {
     if (pl_group_lead_term(shard->group) == 0 ||
         pl_shard_applied(shard)->entry < pl_group_lead_index(shard->group) ||
-        pl_shard_reload_catalog(shard, NULL) != 0)
+        pl_shard_reload_catalog(shard, NULL) != 0 || pl_shard_load_ownership(shard) != 0)
         return false;
     for (uint32_t p = 0; p < shard->partition_count; p++)
         shard->heads[p].last = shard->heads[p].applied;
@@ -102,13 +103,22 @@ static void decline_lead(struct pl_shard *shard, uint64_t term)
         pl_shard_leave(shard);
 }
 
-/* Until it leads, each event tries again. */
+void pl_shard_leave_without_modules(struct pl_shard *shard)
+{
+    if (shard->leadership->leads && pl_shard_lacks_modules(shard))
+        decline_lead(shard, shard->leadership->lead_term);
+}
+
+/*
+ * Until it leads, each event tries again. A further group of a ring leads without the modules, because only a leader can
+ * copy a catalog that replaces them. Its writes wait meanwhile.
+ */
 static void begin_to_lead(struct pl_shard *shard, uint64_t term)
 {
     if (!pl_shard_prepare_lead(shard))
         return;
     pl_shard_define_first(shard);
-    if (pl_shard_has_modules(shard))
+    if (pl_shard_has_modules(shard) || !shard->is_meta)
         pl_shard_take_lead(shard);
     else if (pl_shard_lacks_modules(shard))
         decline_lead(shard, term);

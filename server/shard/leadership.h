@@ -37,6 +37,9 @@ bool pl_shard_may_answer(const struct pl_shard *shard);
 /** Call this whenever the group may have given or taken the lead. */
 void pl_shard_heed_group(struct pl_shard *shard);
 
+/** Call this on each tick: a leader whose group has copied modules that do not load here hands over. */
+void pl_shard_leave_without_modules(struct pl_shard *shard);
+
 /** True if it is elected and has applied all older entries. It may then append a change, and must take the lead if it does. */
 bool pl_shard_prepare_lead(struct pl_shard *shard);
 void pl_shard_take_lead(struct pl_shard *shard);

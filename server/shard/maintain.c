@@ -2,12 +2,14 @@
 #include "shard/maintain.h"
 
 #include "shard/catalog_state.h"
+#include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
+#include "shard/rebalance.h"
 
 static int renew_view(struct pl_writer *writer)
 {
@@ -34,7 +36,7 @@ static int change_catalog(struct pl_writer *writer, int rc, struct pl_catalog *n
     return rc;
 }
 
-static struct pl_writer writer_of(struct pl_shard *shard)
+struct pl_writer pl_shard_writer(struct pl_shard *shard)
 {
     return (struct pl_writer){ .view = &shard->evaluator.view,
                                .evaluator = &shard->evaluator,
@@ -42,6 +44,9 @@ static struct pl_writer writer_of(struct pl_shard *shard)
                                .script = pl_shard_script(shard),
                                .clock = &shard->options.clock,
                                .partition_count = shard->partition_count,
+                               .epochs = pl_shard_epochs(shard),
+                               .shares_catalog = shard->is_spread,
+                               .copies_catalog = !shard->is_meta,
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,
@@ -70,9 +75,9 @@ bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
     struct pl_maintenance_conditions conditions;
     struct pl_writer writer;
 
-    if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
+    if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || shard->holds_writes)
         return false;
-    writer = writer_of(shard);
+    writer = pl_shard_writer(shard);
     conditions = conditions_of(shard, has_queued_operations);
     return pl_maintenance_step(shard->maintenance, &writer, &conditions);
 }
@@ -88,4 +93,5 @@ bool pl_shard_has_background_work(const struct pl_shard *shard)
 void pl_shard_stop_background_work(struct pl_shard *shard)
 {
     pl_maintenance_stop(shard->maintenance);
+    pl_shard_end_schema_waits(shard, true);
 }

@@ -5,6 +5,7 @@
 #include "catalog/schema.h"
 #include "script/pack.h"
 #include "shard/catalog_state.h"
+#include "shard/catalog_sync.h"
 #include "shard/features.h"
 #include "shard/health.h"
 #include "shard/internal.h"
@@ -78,7 +79,9 @@ static int check_keys(struct pl_shard *shard, const struct pl_table_script *modu
 
     if (current == NULL)
         return 0;
-    rc = pl_schema_check_keys(current, definition, pl_counters_total(shard->counters, current->id).items > 0,
+    /* Other groups may have items. */
+    rc = pl_schema_check_keys(current, definition,
+                              shard->is_spread || pl_counters_total(shard->counters, current->id).items > 0,
                               &problem);
     if (rc == 0)
         return 0;
@@ -117,6 +120,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc != 0)
         return rc;
     rc = define_tables(shard, script, &next, &change, why);
+    if (rc == 0)
+        rc = pl_shard_check_spreadable(shard, &next, script, why);
     if (rc == 0 && shard->member) {
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);
@@ -267,7 +272,7 @@ bool pl_shard_lacks_modules(const struct pl_shard *shard)
 bool pl_shard_wants_modules(const struct pl_shard *shard)
 {
     if (pl_shard_has_modules(shard) || brings_first(shard) || pl_shard_catalog_is_stale(shard) ||
-        pl_shard_is_receiving(shard))
+        pl_shard_is_receiving(shard) || !pl_shard_catalog_is_applied(shard))
         return false;
     return !pl_shard_lacks_modules(shard) ||
            pl_deadline_passed(pl_shard_now_ns(shard), shard->modules->failed_ns, shard->modules->retry_ms);

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "partition/change.h"
+#include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
 #include "shard/health.h"
 #include "shard/internal.h"
@@ -396,11 +397,15 @@ int pl_shard_prepare_error(const struct pl_shard *shard)
 static void finish_all(struct pl_shard *shard, struct pl_batch *batch)
 {
     struct pl_operation *op = batch->first;
+    bool must_sync_groups = batch->tables != NULL && shard->is_spread;
 
     while (op != NULL) {
         struct pl_operation *next = op->next;
 
-        pl_shard_finish(shard, op);
+        if (must_sync_groups && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+            pl_shard_finish_when_synced(shard, op, batch->tables->catalog_version);
+        else
+            pl_shard_finish(shard, op);
         op = next;
     }
     batch->first = batch->last = NULL;

@@ -3,12 +3,14 @@
 
 #include "shard/applier.h"
 #include "shard/catalog_state.h"
+#include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
 #include "shard/features.h"
 #include "shard/health.h"
 #include "shard/leadership.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
+#include "shard/rebalance.h"
 #include "shard/replay.h"
 #include "shard/state_receiver.h"
 #include "shard/turn.h"
@@ -97,10 +99,12 @@ static int new_parts(struct pl_shard *shard)
     shard->leadership = pl_leadership_new(shard->member);
     shard->receiver = pl_state_receiver_new();
     shard->maintenance = new_maintenance(shard);
+    shard->rebalance = pl_rebalance_new(&shard->options, shard->partition_count);
+    shard->catalog_sync = pl_catalog_sync_new();
     if (shard->queue == NULL || shard->pipeline == NULL || shard->applier == NULL ||
         shard->checkpointer == NULL || shard->health == NULL || shard->catalog_state == NULL ||
         shard->modules == NULL || shard->leadership == NULL || shard->receiver == NULL ||
-        shard->maintenance == NULL)
+        shard->maintenance == NULL || shard->rebalance == NULL || shard->catalog_sync == NULL)
         return PL_ENOMEM;
     return 0;
 }
@@ -192,6 +196,7 @@ int pl_shard_open(const struct pl_shard_options *options, struct pl_shard **out,
     if (options->recovery.journal.random.next != NULL)
         shard->seed = pl_random_next(&options->recovery.journal.random);
     shard->partition_count = pl_datadir_facts(options->dir)->partition_count;
+    shard->is_meta = options->number == PL_META_GROUP || shard->options.member_id == 0;
     rc = open_parts(shard, why);
     if (rc != 0) {
         pl_shard_close(shard, false, NULL);
@@ -264,6 +269,8 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
 
 static void free_parts(struct pl_shard *shard)
 {
+    pl_catalog_sync_free(shard->catalog_sync);
+    pl_rebalance_free(shard->rebalance);
     pl_maintenance_free(shard->maintenance);
     pl_state_receiver_free(shard->receiver);
     pl_leadership_free(shard->leadership);

@@ -53,7 +53,7 @@ struct pl_feature_check {
 struct pl_shard_options {
     const struct pl_disk *disk; /* outlives the shard */
     struct pl_datadir *dir;
-    uint32_t number;
+    uint32_t number; /* in a ring, its group's id */
     struct pl_recovery_options recovery;
     struct pl_engine_settings settings; /* zeroes: the defaults */
     uint32_t checkpoint_interval_ms;    /* 0: 5000 */
@@ -67,7 +67,7 @@ struct pl_shard_options {
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
     uint64_t copy_bytes_per_second; /* that this node takes; 0: 64 MiB */
-    uint32_t copy_page_bytes;       /* 0: 1 MiB */
+    uint32_t copy_page_bytes;       /* 0: 1 MiB, and half of that in a move */
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
 };

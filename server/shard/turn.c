@@ -3,13 +3,16 @@
 
 #include "base/deadline.h"
 #include "shard/applier.h"
+#include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
 #include "shard/dispatch.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
 #include "shard/maintain.h"
+#include "shard/modules.h"
 #include "shard/pipeline.h"
+#include "shard/rebalance.h"
 
 #include <stdlib.h>
 
@@ -63,6 +66,8 @@ static bool takes_up(struct pl_shard *shard)
         return true;
     if (!pl_shard_leads(shard))
         return !pl_shard_will_lead(shard);
+    if (shard->holds_writes)
+        return pl_shard_lacks_modules(shard);
     return pl_shard_memory_has_room(shard) && pl_shard_pipeline_has_room(shard);
 }
 
@@ -82,7 +87,7 @@ static void take_up(struct pl_shard *shard, struct pl_operation *op)
 {
     int rc = pl_shard_check_writable(shard);
 
-    if (rc == 0 && pl_shard_leads(shard)) {
+    if (rc == 0 && pl_shard_leads(shard) && !shard->holds_writes) {
         pl_shard_dispatch(shard, op);
         return;
     }
@@ -132,6 +137,8 @@ bool pl_shard_turn(struct pl_shard *shard)
     bool more;
 
     pl_shard_seal(shard);
+    if (shard->member)
+        pl_shard_rebalance(shard);
     queue->looked_ahead = 0;
     while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
         if (queue->looked_ahead == 0)
@@ -158,7 +165,9 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_watch_disk(shard, now_ns);
         pl_group_tick(shard->group, now_ns);
         pl_shard_heed_group(shard);
+        pl_shard_leave_without_modules(shard);
     }
+    pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);

@@ -40,8 +40,13 @@ struct pl_datadir {
     char *lock_path;
     char *journal_path;
     char *data_path;
-    char *journal_paths[PL_DATADIR_SHARDS_MAX];
-    char *store_paths[PL_DATADIR_SHARDS_MAX];
+    _Atomic(struct shard_paths *) shards; /* the list only grows, so it is read without a lock */
+};
+
+struct shard_paths {
+    struct shard_paths *next;
+    uint32_t number;
+    char *journal, *store;
 };
 
 /*
@@ -351,12 +356,67 @@ static int remove_files(const struct pl_disk *disk, const char *folder, const ch
     return rc != 0 ? rc : pl_disk_sync_dir(disk, folder, why);
 }
 
-int pl_datadir_remove_shard(const struct pl_datadir *dir, uint32_t shard, struct pl_reason *why)
+static const struct shard_paths *find_paths(const struct pl_datadir *dir, uint32_t shard)
 {
-    const char *store_name = strrchr(pl_datadir_store_path(dir, shard), '/') + 1;
-    int rc = remove_files(dir->disk, pl_datadir_journal_path(dir, shard), "", why);
+    const struct shard_paths *paths = dir->shards;
 
-    return rc != 0 ? rc : remove_files(dir->disk, dir->data_path, store_name, why);
+    while (paths != NULL && paths->number != shard)
+        paths = paths->next;
+    return paths;
+}
+
+static void free_paths(struct shard_paths *paths)
+{
+    free(paths->journal);
+    free(paths->store);
+    free(paths);
+}
+
+int pl_datadir_name_shard(struct pl_datadir *dir, uint32_t shard)
+{
+    struct shard_paths *paths;
+    char name[32];
+
+    if (find_paths(dir, shard) != NULL)
+        return 0;
+    paths = malloc(sizeof *paths);
+    if (paths == NULL)
+        return PL_ENOMEM;
+    *paths = (struct shard_paths){ .next = dir->shards, .number = shard };
+    snprintf(name, sizeof name, "%" PRIu32, shard);
+    paths->journal = pl_disk_join(dir->journal_path, name);
+    snprintf(name, sizeof name, "%" PRIu32 ".mdb", shard);
+    paths->store = pl_disk_join(dir->data_path, name);
+    if (paths->journal == NULL || paths->store == NULL) {
+        free_paths(paths);
+        return PL_ENOMEM;
+    }
+    dir->shards = paths;
+    return 0;
+}
+
+static int make_dir(const struct pl_disk *disk, const char *path, struct pl_reason *why);
+
+int pl_datadir_add_shard(struct pl_datadir *dir, uint32_t shard, struct pl_reason *why)
+{
+    int rc = pl_datadir_name_shard(dir, shard);
+
+    return rc != 0 ? rc : make_dir(dir->disk, pl_datadir_journal_path(dir, shard), why);
+}
+
+int pl_datadir_remove_shard(struct pl_datadir *dir, uint32_t shard, struct pl_reason *why)
+{
+    int rc = pl_datadir_add_shard(dir, shard, why);
+
+    if (rc == 0)
+        rc = remove_files(dir->disk, pl_datadir_journal_path(dir, shard), "", why);
+    if (rc == 0)
+        rc =
+            remove_files(dir->disk, dir->data_path, strrchr(pl_datadir_store_path(dir, shard), '/') + 1, why);
+    /* An empty folder that stays does no harm. */
+    if (rc == 0 && shard >= dir->facts.shard_count)
+        (void)rmdir(pl_datadir_journal_path(dir, shard));
+    return rc;
 }
 
 /* ---- names ---- */
@@ -376,16 +436,9 @@ static char *parent_of(const char *path)
 
 static bool name_shards(struct pl_datadir *dir)
 {
-    char name[32];
-
-    for (uint32_t i = 0; i < dir->facts.shard_count; i++) {
-        snprintf(name, sizeof name, "%" PRIu32, i);
-        dir->journal_paths[i] = pl_disk_join(dir->journal_path, name);
-        snprintf(name, sizeof name, "%" PRIu32 ".mdb", i);
-        dir->store_paths[i] = pl_disk_join(dir->data_path, name);
-        if (dir->journal_paths[i] == NULL || dir->store_paths[i] == NULL)
+    for (uint32_t i = 0; i < dir->facts.shard_count; i++)
+        if (pl_datadir_name_shard(dir, i) != 0)
             return false;
-    }
     return true;
 }
 
@@ -423,9 +476,9 @@ void pl_datadir_close(struct pl_datadir *dir)
     if (dir == NULL)
         return;
     pl_disk_close(dir->disk, dir->lock);
-    for (uint32_t i = 0; i < PL_DATADIR_SHARDS_MAX; i++) {
-        free(dir->journal_paths[i]);
-        free(dir->store_paths[i]);
+    for (struct shard_paths *paths = dir->shards, *next; paths != NULL; paths = next) {
+        next = paths->next;
+        free_paths(paths);
     }
     free(dir->data_path);
     free(dir->journal_path);
@@ -715,7 +768,7 @@ static int make_folders(struct pl_datadir *dir, struct pl_reason *why)
     if (rc == 0)
         rc = make_dir(dir->disk, dir->journal_path, why);
     for (uint32_t i = 0; rc == 0 && i < dir->facts.shard_count; i++)
-        rc = make_dir(dir->disk, dir->journal_paths[i], why);
+        rc = make_dir(dir->disk, pl_datadir_journal_path(dir, i), why);
     return rc;
 }
 
@@ -821,12 +874,10 @@ const char *pl_datadir_path(const struct pl_datadir *dir)
 
 const char *pl_datadir_journal_path(const struct pl_datadir *dir, uint32_t shard)
 {
-    PL_ASSERT(shard < dir->facts.shard_count);
-    return dir->journal_paths[shard];
+    return find_paths(dir, shard)->journal;
 }
 
 const char *pl_datadir_store_path(const struct pl_datadir *dir, uint32_t shard)
 {
-    PL_ASSERT(shard < dir->facts.shard_count);
-    return dir->store_paths[shard];
+    return find_paths(dir, shard)->store;
 }

@@ -121,13 +121,21 @@ int pl_datadir_look_neighbours(const struct pl_disk *disk, const char *path, str
 int pl_datadir_keep_ring(const struct pl_datadir *dir, struct pl_bytes bytes, struct pl_reason *why);
 int pl_datadir_ring(const struct pl_datadir *dir, struct pl_buf *out, struct pl_reason *why);
 
+/*
+ * In a ring, a shard has its group's id, which may be beyond `shard_count`. One thread at a time may call the next three.
+ */
+
+/** Make the shard's paths known. PL_ENOMEM. */
+int pl_datadir_name_shard(struct pl_datadir *dir, uint32_t shard);
+/** The same, and make the journal's folder unless it is there. */
+int pl_datadir_add_shard(struct pl_datadir *dir, uint32_t shard, struct pl_reason *why);
 /** Delete the journal and the store of a closed shard, durably. After a failure or a crash, some files may be left. */
-int pl_datadir_remove_shard(const struct pl_datadir *dir, uint32_t shard, struct pl_reason *why);
+int pl_datadir_remove_shard(struct pl_datadir *dir, uint32_t shard, struct pl_reason *why);
 
 const struct pl_datadir_facts *pl_datadir_facts(const struct pl_datadir *dir);
 const char *pl_datadir_path(const struct pl_datadir *dir);
 
-/** Good until the directory is closed. `shard` is less than shard_count. */
+/** Good until the directory is closed. `shard` is less than shard_count, or was named. */
 const char *pl_datadir_journal_path(const struct pl_datadir *dir, uint32_t shard);
 const char *pl_datadir_store_path(const struct pl_datadir *dir, uint32_t shard);
 

@@ -15,7 +15,8 @@ local SEES = {
   partition = { "base", "model", "script", "store" },
   catalog = { "base", "model", "script", "store", "partition" },
   maintenance = { "base", "model", "script", "store", "partition", "catalog" },
-  shard = { "base", "model", "script", "store", "replica", "ring", "partition", "catalog", "maintenance" },
+  rebalance = { "base", "model", "store", "replica", "ring", "partition", "catalog" },
+  shard = { "base", "model", "script", "store", "replica", "ring", "partition", "catalog", "maintenance", "rebalance" },
   multiraft = { "base", "model", "store", "replica", "ring", "shard" },
   route = { "base", "model", "store", "replica", "partition" },
   procedure = { "base", "model", "script", "partition" },
@@ -30,7 +31,7 @@ local SEES = {
   peers = { "base", "replica", "net" },
   cluster = { "base", "model", "replica", "node", "net", "peers" },
   codec = { "base", "model" },
-  front = { "base", "model", "multiraft", "route", "node", "net", "codec" },
+  front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec" },
   shell = { "base", "model", "net", "codec" },
 
   -- Files. `transfer` is a client, which also serves a directory at rest to itself and makes one from a backup.

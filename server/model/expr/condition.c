@@ -163,7 +163,7 @@ static bool compare(const struct pl_expr_node *node, const struct pl_item *item)
 static bool between(const struct pl_expr_node *node, const struct pl_item *item)
 {
     struct result value, low, high;
-    int above, below;
+    int above = 0, below = 0;
 
     return compute(node->children[0], item, &value) && compute(node->children[1], item, &low) &&
            compute(node->children[2], item, &high) && order_of(value.value, low.value, &above) &&

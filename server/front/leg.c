@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: MIT */
+#include "front/leg.h"
+
+#include "front/remote_operation.h"
+#include "model/wire.h"
+#include "partition/prepare.h"
+#include "partition/prepare_transaction.h"
+#include "partition/read.h"
+
+#include <limits.h>
+
+enum { PAUSE_MS = 2, PAUSE_MS_MAX = 40 };
+
+static uint32_t partition_count(const struct pl_loop *loop)
+{
+    return pl_node_partition_count(loop->options.node);
+}
+
+static bool is_transaction(const struct pl_operation *op)
+{
+    return op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE;
+}
+
+/* ---- which partitions it needs ------------------------------------------------------------------------ */
+
+bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64_t *out)
+{
+    bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
+                   op->name == PL_OP_DELETE;
+    const struct pl_table *table =
+        has_key ? pl_tables_find(pl_loop_tables(loop), op->asked.table_name) : NULL;
+    struct pl_buf *pk = &loop->key_parts[0], *tail = &loop->key_parts[1];
+
+    pl_buf_clear(pk);
+    pl_buf_clear(tail);
+    if (table == NULL || pl_key_schema_encode(&table->keys, op->asked.item, pk, tail, NULL) != PL_KEY_WHOLE ||
+        pl_buf_status(pk) != 0)
+        return false;
+    *out = pl_key_hash(pl_buf_view(pk));
+    return true;
+}
+
+int pl_leg_prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy)
+{
+    const struct pl_tables *tables = pl_loop_tables(loop);
+    struct pl_buf bytes = { 0 };
+    struct pl_reason why;
+    int rc;
+
+    pl_wire_write_request(op, &bytes);
+    rc = pl_buf_status(&bytes) != 0 ? PL_ENOMEM : pl_wire_read_request(pl_buf_view(&bytes), copy, &why);
+    pl_buf_deinit(&bytes);
+    if (rc != 0)
+        return rc;
+    if (is_transaction(op))
+        return pl_prepare_transaction(copy, tables, partition_count(loop));
+    if (op->name == PL_OP_BATCH_GET || op->name == PL_OP_BATCH_WRITE)
+        return pl_prepare_batch(copy, tables, partition_count(loop));
+    return pl_prepare(copy, tables, partition_count(loop));
+}
+
+static int note_children(struct pl_leg *leg, const struct pl_operation *copy)
+{
+    leg->partitions = pl_arena_alloc(&leg->op->arena, copy->child_count * sizeof *leg->partitions);
+    for (uint32_t i = 0; leg->partitions != NULL && i < copy->child_count; i++)
+        leg->partitions[i] = copy->children[i].plan.partition;
+    return leg->partitions == NULL ? PL_ENOMEM : 0;
+}
+
+static int locate_copy(struct pl_leg *leg, struct pl_span *out)
+{
+    struct pl_operation copy;
+    int rc;
+
+    pl_operation_init(&copy, PL_OP_GET);
+    rc = pl_leg_prepare_copy(leg->loop, leg->op, &copy);
+    if (rc == 0)
+        *out = pl_read_span(&copy, partition_count(leg->loop));
+    if (rc == 0 && is_transaction(&copy))
+        rc = note_children(leg, &copy);
+    pl_operation_deinit(&copy);
+    return rc;
+}
+
+/* What is not valid goes to partition 0. The meta group then words the error, and it knows all tables. */
+static int locate(struct pl_leg *leg, struct pl_span *out)
+{
+    const struct pl_operation *op = leg->op;
+    uint32_t count = partition_count(leg->loop);
+    uint64_t hash;
+
+    *out = (struct pl_span){ 0 };
+    leg->partitions = NULL;
+    if (pl_leg_hash_key(leg->loop, op, &hash))
+        out->first = out->last = pl_key_partition(hash, count);
+    else if (op->name == PL_OP_RECORDS)
+        out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
+    else if (op->name == PL_OP_DESCRIBE)
+        out->last = (uint16_t)(count - 1);
+    else if (locate_copy(leg, out) == PL_ENOMEM)
+        return PL_ENOMEM;
+    if (leg->first > out->first)
+        out->first = (uint16_t)leg->first;
+    return 0;
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------ */
+
+static struct pl_route route_of(const struct pl_leg *leg, uint32_t partition)
+{
+    return pl_routing_table_route(leg->loop->routing, (uint16_t)partition, leg->refusals);
+}
+
+/* While a partition moves, a transaction tries the group that all others are in. */
+static int aim_transaction(struct pl_leg *leg, struct pl_route *route)
+{
+    for (uint32_t i = 0; i < leg->op->child_count && route->is_moving; i++)
+        if (!route_of(leg, leg->partitions[i]).is_moving)
+            *route = route_of(leg, leg->partitions[i]);
+    for (uint32_t i = 0; i <= leg->op->child_count; i++) {
+        struct pl_route other = route_of(leg, i == 0 ? leg->partition : leg->partitions[i - 1]);
+
+        if (other.group != route->group && !(other.is_moving && other.other == route->group))
+            return pl_operation_refuse(
+                leg->op, PL_EINVALID,
+                "this transaction needs the groups g%u and g%u, for its items or its token, "
+                "and transactions across groups do not work yet: run perilune ring groups 1",
+                route->group, other.group);
+    }
+    return 0;
+}
+
+/* A partition that moves is read alone. */
+static int name_run(struct pl_leg *leg, struct pl_span span, struct pl_route route)
+{
+    struct pl_buf *epochs = &leg->loop->key_parts[0];
+    uint32_t end = span.first + 1U;
+
+    pl_buf_clear(epochs);
+    pl_fields_put(epochs, route.epoch, PL_RUN_EPOCH_BYTES);
+    for (; end <= span.last && !route.is_moving; end++) {
+        struct pl_route next = route_of(leg, end);
+
+        if (next.group != route.group || next.is_moving)
+            break;
+        pl_fields_put(epochs, next.epoch, PL_RUN_EPOCH_BYTES);
+    }
+    leg->next = end <= span.last ? end : 0;
+    leg->op->asked.run = (struct pl_asked_run){ .first = span.first, .epochs = pl_buf_view(epochs) };
+    return pl_buf_status(epochs);
+}
+
+static void expect_requests(struct pl_loop *loop, uint16_t group)
+{
+    struct pl_port *port = pl_port_of(loop, group);
+
+    if (port != NULL)
+        port->rpc_client.is_expected = true;
+}
+
+/* Only the meta group can enable a feature, which it does before it looks at the partition. */
+static int aim(struct pl_leg *leg)
+{
+    struct pl_span span;
+    struct pl_route route;
+    int rc = locate(leg, &span);
+
+    if (rc != 0)
+        return rc;
+    route = route_of(leg, span.first);
+    leg->partition = span.first;
+    if (route.is_moving)
+        expect_requests(leg->loop, route.other);
+    if (leg->partitions != NULL)
+        rc = aim_transaction(leg, &route);
+    else if (pl_operation_kind(leg->op->name) == PL_OPERATION_READ)
+        rc = name_run(leg, span, route);
+    leg->group = leg->op->features != 0 && leg->refusals % 5 == 2 ? PL_META_GROUP : route.group;
+    return rc;
+}
+
+static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why);
+
+static int write_request(struct pl_leg *leg, const struct pl_port *port)
+{
+    int rc;
+
+    pl_tables_unref(leg->tables);
+    leg->tables = pl_tables_ref((struct pl_tables *)pl_loop_tables(leg->loop));
+    leg->forward = (struct pl_forward){
+        .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
+    };
+    rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
+    if (leg->refusals > 0)
+        leg->forward.is_eventual = false; /* the leader knows best */
+    if (leg->refusals > 1)
+        leg->forward.alone.resume_ms =
+            uv_now(&leg->loop->uv) +
+            (leg->refusals * PAUSE_MS < PAUSE_MS_MAX ? leg->refusals * PAUSE_MS : PAUSE_MS_MAX);
+    return rc;
+}
+
+static bool try_to_send(struct pl_leg *leg)
+{
+    int rc = aim(leg);
+    struct pl_port *port = rc == 0 ? pl_port_of(leg->loop, leg->group) : NULL;
+
+    if (rc == 0)
+        rc = port == NULL ? PL_ENOMEM : write_request(leg, port);
+    leg->op->asked.run = (struct pl_asked_run){ 0 };
+    leg->op->reply.rc = rc;
+    if (rc == 0)
+        pl_rpc_client_add(&port->rpc_client, NULL, &leg->forward);
+    return rc == 0;
+}
+
+bool pl_leg_send(struct pl_leg *leg)
+{
+    leg->refusals = 0;
+    leg->begun_ms = uv_now(&leg->loop->uv);
+    return try_to_send(leg);
+}
+
+void pl_leg_deinit(struct pl_leg *leg)
+{
+    pl_tables_unref(leg->tables);
+    pl_buf_deinit(&leg->request);
+    pl_buf_deinit(&leg->reply);
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+/* From then on, this node's reads of the partition go to no replica that is behind this reply. */
+static void learn(struct pl_leg *leg)
+{
+    const struct pl_operation *op = leg->op;
+    struct pl_routing_table *routing = leg->loop->routing;
+
+    pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
+    for (uint32_t i = 0; leg->partitions != NULL && i < op->child_count; i++)
+        pl_routing_table_learn(routing, leg->partitions[i], leg->group, op->children[i].reply.epoch);
+}
+
+/* A group without a leader may have given the partition away, or have been dissolved. */
+static bool has_other_route(const struct pl_leg *leg)
+{
+    return pl_routing_table_route(leg->loop->routing, (uint16_t)leg->partition, leg->refusals + 1).group !=
+           leg->group;
+}
+
+static bool may_repeat(const struct pl_leg *leg)
+{
+    uint32_t wait_ms = pl_link_pool_options(leg->loop->options.link_pool)->wait_ms;
+    int rc = leg->op->reply.rc;
+
+    return (rc == PL_EMOVED || (rc == PL_ENOTLEADER && has_other_route(leg))) &&
+           uv_now(&leg->loop->uv) - leg->begun_ms < 2 * (uint64_t)wait_ms &&
+           (leg->client == NULL || !leg->client->closing);
+}
+
+static void explain(struct pl_leg *leg, bool is_stale)
+{
+    struct pl_operation *op = leg->op;
+    struct pl_buf missing = { 0 };
+
+    if (op->reply.rc == PL_EMOVED && is_stale) {
+        pl_operation_refuse(op, PL_EMOVED,
+                            "g%u has other tables than this node, and nothing was done: see perilune ring",
+                            leg->group);
+    } else if (op->reply.rc == PL_EMOVED) {
+        pl_operation_refuse(op, PL_EMOVED,
+                            "partition %u is between two groups, and nothing was done: see perilune ring",
+                            leg->partition);
+    } else if (op->reply.rc == PL_ENOTLEADER) {
+        pl_node_tell_missing(leg->loop->options.node, &missing);
+        pl_operation_refuse(op, PL_ENOTLEADER, "partition %u has no leader: %.*s", leg->partition,
+                            missing.len > 0 ? (int)missing.len : INT_MAX,
+                            missing.len > 0 ? missing.data : "try again in a moment");
+    }
+    pl_buf_deinit(&missing);
+}
+
+static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why)
+{
+    struct pl_leg *leg = pl_container_of(forward, struct pl_leg, forward);
+    bool is_stale = rc == 0 && forward->status == PL_RPC_STALE;
+    struct pl_operation *op = leg->op;
+
+    op->reply = (struct pl_reply){ 0 };
+    if (rc != 0 || is_stale)
+        pl_operation_fail(op, is_stale ? PL_EMOVED : rc, why);
+    else
+        pl_remote_operation_complete(forward, leg->loop, leg->needs_plan ? leg->tables : NULL, op);
+    if (op->reply.rc == 0 || op->reply.rc == PL_EUNSURE)
+        learn(leg);
+    if (may_repeat(leg)) {
+        leg->refusals++;
+        op->reply = (struct pl_reply){ 0 };
+        pl_rpc_client_hurry(&leg->loop->meta.rpc_client);
+        if (try_to_send(leg))
+            return;
+    }
+    explain(leg, is_stale);
+    leg->done(leg);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_LEG_H
+#define PL_FRONT_LEG_H
+
+#include "front/loop.h"
+
+/**
+ * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
+ * partition is moving or their tables differ from this node's. Only scatter.c uses this.
+ */
+struct pl_leg {
+    /* The owner sets these. The rest begins as zeroes, and pl_leg_deinit() frees it. */
+    struct pl_loop *loop;
+    struct pl_operation *op;      /* which no router has seen */
+    const struct pl_link *client; /* as in struct pl_forward */
+    bool needs_plan;              /* the reply also sets `plan.table` and `plan.index` */
+    uint32_t first;               /* SCAN, DESCRIBE: no earlier partition is read */
+    /** `op` has its rows and its reply. PL_ENOTLEADER: its group has no leader. Never called within pl_leg_send(). */
+    void (*done)(struct pl_leg *leg);
+    void *owner;
+
+    /* Where it was sent last. */
+    uint16_t group;
+    uint32_t partition,
+        next; /* `next`: of a SCAN or DESCRIBE, the partition to go on with; 0: none is left */
+
+    struct pl_forward forward;
+    struct pl_buf request, reply;
+    struct pl_tables *tables;
+    uint16_t *partitions; /* of a transaction's children */
+    uint32_t refusals;
+    uint64_t begun_ms;
+};
+
+/** False: it has failed at once, and `op` has its reply. It may be sent again afterwards, or after `done`. */
+bool pl_leg_send(struct pl_leg *leg);
+
+void pl_leg_deinit(struct pl_leg *leg);
+
+/** The hash of the partition key of a PUT, GET, UPDATE or DELETE. False: it is another, or its table or key is not valid. */
+bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64_t *out);
+
+/** Prepare `copy`, which is fresh, in place of `op`, which must stay as it is. Returns the failure, and the caller deinits `copy`. */
+int pl_leg_prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy);
+
+#endif

@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: MIT */
+#include "shard/rebalance.h"
+
+#include "partition/change.h"
+#include "partition/ownership.h"
+#include "shard/applier.h"
+#include "shard/catalog_state.h"
+#include "shard/catalog_sync.h"
+#include "shard/checkpoint.h"
+#include "shard/health.h"
+#include "shard/internal.h"
+#include "shard/leadership.h"
+#include "shard/maintain.h"
+#include "shard/modules.h"
+#include "shard/pipeline.h"
+
+#include <stdlib.h>
+
+struct pl_rebalance {
+    struct pl_mover mover;
+    uint64_t move_batch; /* with the mover's last change */
+    uint64_t members_version, members_batch;
+    struct pl_group_report applied; /* the parts of the report that may have newer values in flight */
+    struct pl_group_rpc *rpcs;
+};
+
+struct pl_rebalance *pl_rebalance_new(const struct pl_shard_options *options, uint32_t partition_count)
+{
+    struct pl_rebalance *rebalance = calloc(1, sizeof *rebalance);
+    struct pl_mover_options mover = { .group = (uint16_t)options->number,
+                                      .partition_count = partition_count,
+                                      .bytes_per_second = options->copy_bytes_per_second,
+                                      .page_bytes = options->copy_page_bytes,
+                                      .logger = options->logger };
+
+    if (rebalance == NULL || pl_mover_init(&rebalance->mover, &mover) == 0)
+        return rebalance;
+    free(rebalance);
+    return NULL;
+}
+
+void pl_group_rpc_free(struct pl_group_rpc *rpc)
+{
+    pl_buf_deinit(&rpc->bytes);
+    free(rpc);
+}
+
+void pl_rebalance_free(struct pl_rebalance *rebalance)
+{
+    if (rebalance == NULL)
+        return;
+    for (struct pl_group_rpc *rpc = rebalance->rpcs, *next; rpc != NULL; rpc = next) {
+        next = rpc->next;
+        pl_group_rpc_free(rpc);
+    }
+    pl_mover_deinit(&rebalance->mover);
+    free(rebalance);
+}
+
+static bool is_applied(const struct pl_shard *shard, uint64_t batch)
+{
+    return batch <= pl_shard_applied_batch(shard);
+}
+
+/* ---- ownership ---------------------------------------------------------------------------------------- */
+
+static int load_members_version(struct pl_rebalance *rebalance, struct pl_snapshot *snapshot)
+{
+    struct pl_bytes value;
+    int rc = pl_snapshot_get(snapshot, pl_owner_key(PL_OWNER_MEMBERS_VERSION), &value);
+
+    rebalance->members_version = rc == 0 && value.len == 8 ? pl_get_le64(value.data) : 0;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_shard_load_ownership(struct pl_shard *shard)
+{
+    struct pl_rebalance *rebalance = shard->rebalance;
+    struct pl_snapshot *snapshot = shard->evaluator.view.snapshot;
+    struct pl_bytes ring = { 0 };
+    int rc;
+
+    pl_shard_drop_view(shard);
+    rc = pl_shard_renew_view(shard);
+    if (rc == 0)
+        rc = pl_mover_load(&rebalance->mover, snapshot);
+    if (rc == 0)
+        rc = load_members_version(rebalance, snapshot);
+    if (rc == 0)
+        rc = pl_snapshot_get(snapshot, pl_shard_ring_key(), &ring);
+    shard->is_spread = !shard->is_meta || (rc == 0 && pl_ring_group_count_of(ring) > 1);
+    pl_shard_drop_view(shard);
+    rebalance->move_batch = rebalance->members_batch = 0;
+    rebalance->applied = (struct pl_group_report){ 0 };
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+const uint32_t *pl_shard_epochs(const struct pl_shard *shard)
+{
+    return shard->is_spread ? shard->rebalance->mover.epochs : NULL;
+}
+
+int pl_shard_check_owner(struct pl_shard *shard, struct pl_operation *op)
+{
+    const uint32_t *epochs = shard->rebalance->mover.epochs;
+    bool owns_all;
+
+    if (op->name == PL_OP_UPDATE_JOB)
+        return 0;
+    if (op->plan.commit != NULL)
+        return pl_operation_refuse(op, PL_EINVALID,
+                                   "a function transaction cannot run while the data is spread over several "
+                                   "groups: run perilune ring groups 1");
+    op->reply.epoch = epochs[op->plan.partition];
+    owns_all = op->reply.epoch != 0;
+    for (struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
+        child->reply.epoch = epochs[child->plan.partition];
+        owns_all = owns_all && child->reply.epoch != 0;
+    }
+    return owns_all ? 0 : PL_EMOVED;
+}
+
+/* ---- moves -------------------------------------------------------------------------------------------- */
+
+void pl_shard_follow_move(struct pl_shard *shard, const struct pl_ring_move *planned)
+{
+    pl_mover_follow(&shard->rebalance->mover, planned);
+}
+
+static void step_mover(struct pl_shard *shard)
+{
+    struct pl_rebalance *rebalance = shard->rebalance;
+    struct pl_writer writer = pl_shard_writer(shard);
+    struct pl_mover_step step = { .writer = &writer,
+                                  .log = shard->group,
+                                  .counters = shard->counters,
+                                  .sequences = &shard->sequences,
+                                  .applied_entry = pl_shard_applied(shard)->entry,
+                                  .now_ns = pl_shard_now_ns(shard),
+                                  .is_full = pl_shard_check_space(shard) == PL_EFULL,
+                                  .has_memory =
+                                      pl_shard_memory_has_room(shard) && pl_shard_pipeline_has_room(shard) };
+
+    pl_shard_drop_view(shard); /* a page must be as of the applied entry */
+    pl_mover_step(&rebalance->mover, &step);
+    if (writer.last_batch != 0)
+        rebalance->move_batch = writer.last_batch;
+    if (step.rpc.len > 0 || step.rpc.failed)
+        pl_shard_send_rpc(shard, step.rpc_to, &step.rpc);
+    if (!step.has_changed_owner)
+        return;
+    pl_maintenance_reset(shard->maintenance);
+    pl_maintenance_wake(shard->maintenance);
+}
+
+void pl_shard_rebalance(struct pl_shard *shard)
+{
+    struct pl_rebalance *rebalance = shard->rebalance;
+
+    shard->holds_writes = false;
+    if (!shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
+        return;
+    if (pl_mover_has_work(&rebalance->mover) && is_applied(shard, rebalance->move_batch))
+        step_mover(shard);
+    shard->holds_writes =
+        !pl_shard_has_modules(shard) ||
+        pl_mover_throttles(&rebalance->mover, pl_shard_applied(shard)->position, pl_shard_now_ns(shard));
+}
+
+/* ---- RPCs --------------------------------------------------------------------------------------------- */
+
+void pl_shard_send_rpc(struct pl_shard *shard, uint16_t group, struct pl_buf *bytes)
+{
+    struct pl_group_rpc *rpc = pl_buf_status(bytes) == 0 ? malloc(sizeof *rpc) : NULL;
+
+    if (rpc == NULL) {
+        pl_buf_deinit(bytes);
+        return;
+    }
+    *rpc = (struct pl_group_rpc){ .next = shard->rebalance->rpcs, .group = group, .bytes = *bytes };
+    shard->rebalance->rpcs = rpc;
+}
+
+struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
+{
+    struct pl_group_rpc *first = shard->rebalance->rpcs;
+
+    shard->rebalance->rpcs = NULL;
+    return first;
+}
+
+void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
+{
+    struct pl_fields in = { .rest = bytes };
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_CATALOG);
+    uint16_t from = pl_fields_take_u16(&in);
+
+    if (in.failed || !shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
+        return;
+    if (kind == PL_GROUP_RPC_PULL || kind == PL_GROUP_RPC_ANSWER)
+        pl_mover_hear(&shard->rebalance->mover, kind, from, in.rest);
+    else if (kind == PL_GROUP_RPC_ASK_CATALOG)
+        pl_shard_send_catalog(shard, from);
+    else if (kind == PL_GROUP_RPC_CATALOG)
+        pl_shard_take_catalog(shard, in.rest);
+}
+
+/* ---- members, and the report -------------------------------------------------------------------------- */
+
+int pl_shard_follow_members(struct pl_shard *shard, uint64_t version)
+{
+    struct pl_rebalance *rebalance = shard->rebalance;
+    struct pl_buf change = { 0 };
+    uint8_t value[8];
+    int rc;
+
+    if (version <= rebalance->members_version)
+        return version == rebalance->members_version && is_applied(shard, rebalance->members_batch)
+                   ? 0
+                   : PL_EINUSE;
+    pl_put_le64(value, version);
+    pl_change_put(&change, pl_owner_key(PL_OWNER_MEMBERS_VERSION), pl_bytes(value, sizeof value));
+    rc = pl_buf_status(&change);
+    if (rc == 0)
+        rc = pl_shard_append(shard, 0, pl_buf_view(&change), PL_JOURNAL_SHRINK, NULL);
+    pl_buf_deinit(&change);
+    if (rc != 0)
+        return rc;
+    rebalance->members_version = version;
+    rebalance->members_batch = pl_shard_gathering(shard)->number;
+    return PL_EINUSE;
+}
+
+static void note_applied(struct pl_shard *shard)
+{
+    struct pl_rebalance *rebalance = shard->rebalance;
+    struct pl_group_report *applied = &rebalance->applied;
+
+    if (is_applied(shard, rebalance->members_batch))
+        applied->version = rebalance->members_version;
+    if (pl_shard_catalog_is_applied(shard))
+        applied->catalog_version = pl_shard_catalog(shard)->tables->catalog_version;
+    if (!is_applied(shard, rebalance->move_batch))
+        return;
+    applied->move_epoch = rebalance->mover.move.epoch;
+    applied->move_state = rebalance->mover.move.state;
+}
+
+static void list_whole(const struct pl_shard *shard, const uint16_t *members, int count, uint16_t **to)
+{
+    for (int i = 0; i < count; i++)
+        if (pl_shard_is_whole(shard, members[i]))
+            *(*to)++ = members[i];
+}
+
+struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
+{
+    struct pl_group_report report;
+    uint16_t *whole = report.whole;
+
+    if (!shard->member || !pl_shard_leads(shard) || pl_shard_has_failed(shard))
+        return (struct pl_group_report){ 0 };
+    note_applied(shard);
+    report = shard->rebalance->applied;
+    report.term = pl_shard_lead_term(shard);
+    report.members = pl_shard_members(shard);
+    if (!pl_shard_members_are_settled(shard))
+        report.version = 0;
+    list_whole(shard, report.members.voters, report.members.voter_count, &whole);
+    list_whole(shard, report.members.learners, report.members.learner_count, &whole);
+    report.is_maintained = shard->is_spread && pl_shard_catalog_is_applied(shard) &&
+                           is_applied(shard, shard->rebalance->move_batch) &&
+                           pl_maintenance_has_finished(shard->maintenance, pl_shard_applied_batch(shard));
+    return report;
+}
+
+struct pl_replica_report pl_shard_report(struct pl_shard *shard)
+{
+    struct pl_shard_stats stats = pl_shard_stats(shard);
+
+    return (struct pl_replica_report){
+        .id = shard->options.member_id,
+        .group = (uint16_t)shard->options.number,
+        .health = { .is_whole = stats.whole,
+                    .is_fit = !stats.full && stats.health == PL_SHARD_HEALTHY && !pl_shard_has_failed(shard),
+                    .lacks_modules = stats.lacks_modules,
+                    .copied_percent = (uint8_t)stats.copied_percent,
+                    .applied_entry = stats.applied_entry },
+        .lead = pl_shard_report_lead(shard),
+        .move_percent = pl_mover_percent(&shard->rebalance->mover),
+        .writes = stats.writes,
+    };
+}
