@@ -80,8 +80,9 @@ int __wrap_pl_driver_thread(pthread_t *thread, const char *name, void *(*body)(v
 
 /* ---- the member ------------------------------------------------------------------------------------- */
 
-static void beat(void *state, uint64_t lead_term)
+static void beat(void *state, uint16_t member, uint64_t lead_term)
 {
+    (void)member;
     (void)state;
     (void)lead_term;
 }

@@ -13,9 +13,11 @@ static void check_encoding(struct pl_status status, const struct pl_marks *marks
     struct pl_buf out = { 0 };
     struct pl_marks ignored;
     struct pl_status again;
+    struct pl_bytes reports;
 
     pl_status_encode(&status, marks, &out);
-    if (!pl_status_decode(pl_buf_view(&out), &again, &ignored) || again.ring.version != status.ring.version ||
+    if (!pl_status_decode(pl_buf_view(&out), &again, &ignored, &reports) ||
+        again.ring.version != status.ring.version ||
         !pl_members_equal(&again.ring.members, &status.ring.members))
         abort();
     status.has_ring = false;
@@ -37,9 +39,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pl_buf out = { 0 };
     struct pl_clocks clocks;
     struct pl_marks marks;
+    struct pl_bytes reports;
 
     pl_clocks_init(&clocks, pl_clock_system());
-    if (pl_status_decode(pl_bytes(data, size), &other->status, &marks)) {
+    if (pl_status_decode(pl_bytes(data, size), &other->status, &marks, &reports)) {
         check_encoding(other->status, &marks, pl_bytes(data, size));
         pl_clocks_note(&clocks, other, other->status.wall_ms);
         pl_roster_raise_marks(&roster, &marks);

@@ -414,9 +414,48 @@ void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why)
     pl_reason_set(why, PL_ENOTLEADER, STANDIN_NOBODY_LEADS);
 }
 
-void pl_node_learn_commit(struct pl_node *node, uint64_t term, uint64_t entry)
+/* The stand-in has one group. */
+struct pl_routing_table *pl_node_routing(struct pl_node *node)
 {
-    (void)term;
+    static struct pl_routing_table none;
+
+    (void)node;
+    return &none;
+}
+
+struct pl_role *pl_node_role_in(struct pl_node *node, uint16_t group)
+{
+    (void)node, (void)group;
+    return NULL;
+}
+
+int pl_node_attach_to(struct pl_node *node, uint16_t group, void (*wake)(void *state), void *state,
+                      struct pl_attachment **out)
+{
+    (void)node, (void)group, (void)wake, (void)state, (void)out;
+    return PL_ENOMEM;
+}
+
+struct pl_tables *pl_node_copied_tables(struct pl_node *node)
+{
+    (void)node;
+    return pl_tables_new();
+}
+
+uint64_t pl_node_catalog_version(const struct pl_node *node)
+{
+    (void)node;
+    return 0;
+}
+
+void pl_node_tell_missing(struct pl_node *node, struct pl_buf *out)
+{
+    (void)node, (void)out;
+}
+
+void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, uint64_t entry)
+{
+    (void)group, (void)term;
     atomic_store(&((struct standin *)node)->commit, entry);
 }
 

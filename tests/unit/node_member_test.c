@@ -81,8 +81,9 @@ static void take_back(void *state, struct pl_group_message *message)
 }
 
 /* Called before each turn. */
-static void beat(void *state, uint64_t lead_term)
+static void beat(void *state, uint16_t member, uint64_t lead_term)
 {
+    (void)member;
     atomic_store(&((struct member *)state)->lead_term, lead_term);
 }
 

@@ -34,9 +34,9 @@ static void take_back(void *state, struct pl_group_message *message)
     pl_peers_take_back(((struct member *)state)->peers, message);
 }
 
-static void beat(void *state, uint64_t lead_term)
+static void beat(void *state, uint16_t member, uint64_t lead_term)
 {
-    pl_peers_beat(((struct member *)state)->peers, lead_term);
+    pl_peers_beat(((struct member *)state)->peers, member, lead_term);
 }
 
 static void address(void *state, uint16_t node, struct pl_buf *out)
@@ -49,24 +49,24 @@ static void received(void *state, struct pl_group_message *message)
     pl_node_receive(((struct member *)state)->rig.node, message);
 }
 
-static void ask_copy(void *state, uint16_t from, struct pl_bytes request)
+static void ask_copy(void *state, uint16_t from, uint16_t group, struct pl_bytes request)
 {
-    CHECK(pl_peers_post(((struct member *)state)->peers, from, PL_FRAME_COPY_REQUEST, request) == 0);
+    CHECK(pl_peers_post(((struct member *)state)->peers, from, PL_FRAME_COPY_REQUEST, group, request) == 0);
 }
 
-static void send_copy(void *state, uint16_t to, struct pl_bytes answer)
+static void send_copy(void *state, uint16_t to, uint16_t group, struct pl_bytes answer)
 {
-    CHECK(pl_peers_post(((struct member *)state)->peers, to, PL_FRAME_COPY_ANSWER, answer) == 0);
+    CHECK(pl_peers_post(((struct member *)state)->peers, to, PL_FRAME_COPY_ANSWER, group, answer) == 0);
 }
 
-static void posted(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload)
+static void posted(void *state, uint16_t from, const struct pl_frame *frame)
 {
     struct member *m = state;
 
-    if (kind == PL_FRAME_COPY_REQUEST)
-        pl_node_answer_copy(m->rig.node, from, payload);
+    if (frame->kind == PL_FRAME_COPY_REQUEST)
+        pl_node_answer_copy(m->rig.node, from, frame->group, frame->payload);
     else
-        pl_node_take_copy(m->rig.node, from, payload);
+        pl_node_take_copy(m->rig.node, from, frame->group, frame->payload);
 }
 
 /* The links are there before the node, and after it. */

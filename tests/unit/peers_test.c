@@ -46,11 +46,12 @@ static void met(void *state, const struct pl_hello *hello)
 }
 
 /* Only what test posts is counted. */
-static void posted(void *state, uint16_t from, enum pl_frame_kind kind, struct pl_bytes payload)
+static void posted(void *state, uint16_t from, const struct pl_frame *frame)
 {
     struct member *member = state;
 
-    if (from == 3 && kind == PL_FRAME_COPY_REQUEST && pl_bytes_equal(payload, pl_str("heads, please")))
+    if (from == 3 && frame->kind == PL_FRAME_COPY_REQUEST && frame->group == 7 &&
+        pl_bytes_equal(frame->payload, pl_str("heads, please")))
         atomic_fetch_add(&member->posted, 1);
 }
 
@@ -308,7 +309,7 @@ static void one_address_is_enough_to_find_all_nodes(void)
         for (int j = 0; j < i; j++)
             wait_for_both(&all[i], &all[j]);
     for (int tries = 0; tries < 1000 && atomic_load(&all[1].posted) == 0; tries++) {
-        CHECK(pl_peers_post(all[2].peers, 2, PL_FRAME_COPY_REQUEST, pl_str("heads, please")) == 0);
+        CHECK(pl_peers_post(all[2].peers, 2, PL_FRAME_COPY_REQUEST, 7, pl_str("heads, please")) == 0);
         usleep(5000);
     }
     CHECK(atomic_load(&all[1].posted) > 0 && atomic_load(&all[0].posted) == 0);
@@ -350,7 +351,7 @@ static void a_closed_inbox_gets_nothing(void)
     usleep(100000);
     CHECK(atomic_load(&b.count) == 0);
     pl_peers_open_inbox(b.peers, true);
-    pl_peers_beat(a.peers, 5);
+    pl_peers_beat(a.peers, 1, 5);
     WAIT_UNTIL(atomic_load(&b.count) > 0);
     pl_peers_open_inbox(b.peers, false);
     count = atomic_load(&b.count);
@@ -369,7 +370,7 @@ static void a_leader_that_is_busy_is_heard_all_the_same(void)
     begin(&b, 2);
     dial(&a, &b);
     wait_for_both(&a, &b);
-    pl_peers_beat(a.peers, 5);
+    pl_peers_beat(a.peers, 1, 5);
     pl_peers_send(a.peers, append(1, 2, 10, 7));
     WAIT_UNTIL(atomic_load(&b.count) >= 5);
     for (struct pl_group_message *got = take(&b); got != NULL; got = take(&b)) {
@@ -377,7 +378,7 @@ static void a_leader_that_is_busy_is_heard_all_the_same(void)
         CHECK(got->consensus.last == (got->entries.len > 0 ? 11 : 10));
         pl_peers_take_back(b.peers, got);
     }
-    pl_peers_beat(a.peers, 0);
+    pl_peers_beat(a.peers, 1, 0);
     for (int tries = 0; tries < 20; tries++) { /* some may be on their way */
         count = atomic_load(&b.count);
         usleep(300000);

@@ -35,12 +35,14 @@ static void tell(const struct pl_roster *from, struct pl_roster *to)
     struct pl_status status = from->each[0].status;
     struct pl_buf payload = { 0 };
     struct pl_marks marks;
+    struct pl_bytes reports;
 
     pl_roster_marks(from, &marks);
     pl_health_describe(from, &status);
     pl_status_encode(&status, &marks, &payload);
     for (size_t len = 0; len <= payload.len; len++)
-        CHECK(pl_status_decode(pl_bytes(payload.data, len), &node->status, &marks) == (len == payload.len));
+        CHECK(pl_status_decode(pl_bytes(payload.data, len), &node->status, &marks, &reports) ==
+              (len == payload.len));
     pl_roster_raise_marks(to, &marks);
     node->connected = true;
     node->status_ms = 1;
