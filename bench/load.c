@@ -28,7 +28,7 @@
  * latency is counted, for a stall at the end is a stall.
  */
 
-enum { PORTS_MAX = 8 };
+enum { PORTS_MAX = 128 };
 
 struct options {
     enum protocol protocol;
@@ -41,6 +41,7 @@ struct options {
     double seconds, warmup_seconds;
     long server_pid; /* 0: unknown */
     bool load;
+    bool order_key; /* each connection begins with ORDER KEY */
 };
 
 struct load {
@@ -218,16 +219,20 @@ static void take_replies(struct load *l, struct connection *c)
 
 /* --- the run ----------------------------------------------------------------------------------------- */
 
-static void authenticate(const struct load *l, const struct connection *c)
+static void prepare_connection(const struct options *o, const struct connection *c)
 {
     const char *problem;
+    char reply[256];
 
-    if (l->options.user == NULL)
-        return;
     fcntl(c->fd, F_SETFL, 0);
-    problem = auth_prove(c->fd, l->options.user);
+    problem = o->user != NULL ? auth_prove(c->fd, o->user) : NULL;
     if (problem != NULL)
-        die("--user %s: %s", l->options.user, problem);
+        die("--user %s: %s", o->user, problem);
+    if (o->order_key) {
+        connection_ask(c->fd, "ORDER KEY\n", reply);
+        if (strcmp(reply, "OK") != 0)
+            die("--order-key: %s", reply);
+    }
     fcntl(c->fd, F_SETFL, O_NONBLOCK);
 }
 
@@ -249,7 +254,7 @@ static void open_connections(struct load *l)
         if (connection_open(c, &address, l->options.protocol, l->options.pipeline, l->request.len) != 0 ||
             epoll_ctl(l->poll_fd, EPOLL_CTL_ADD, c->fd, &event) != 0)
             die("%s:%u: %s", l->options.host, ntohs(address.sin_port), strerror(errno));
-        authenticate(l, c);
+        prepare_connection(&l->options, c);
     }
 }
 
@@ -347,11 +352,12 @@ static void run(struct load *l)
 static const char usage[] =
     "usage: load --protocol line|resp --operation put|get|query|expire|transact-2|transact-10|put-stream|\n"
     "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact\n"
-    "            --port PORT [--port PORT]...\n"
+    "            --port PORT [--port PORT]... [--order-key]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
     "protocol only)]\n"
+    "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
     "--load makes every key once: of Bench, with --operation query of BenchRange, 100 to a partition key, "
     "or with\n--operation expire of BenchExpiry, all of whose items have expired (line protocol only).\n";
 
@@ -402,6 +408,7 @@ static struct options parse_options(int argc, char **argv)
         { "warmup", required_argument, NULL, 'w' },
         { "requests", required_argument, NULL, 'r' },
         { "load", no_argument, NULL, 'l' },
+        { "order-key", no_argument, NULL, 'O' },
         { "pid", required_argument, NULL, 'i' },
         { "label", required_argument, NULL, 'L' },
         { NULL, 0, NULL, 0 },
@@ -459,6 +466,9 @@ static struct options parse_options(int argc, char **argv)
         case 'l':
             o.load = true;
             break;
+        case 'O':
+            o.order_key = true;
+            break;
         case 'i':
             o.server_pid = (long)number_option("pid", optarg, 1, INT32_MAX);
             break;
@@ -478,6 +488,8 @@ static struct options parse_options(int argc, char **argv)
         die("--operation %s: of Perilune only", operations[o.operation]);
     if (o.user != NULL && o.protocol != PROTOCOL_LINE)
         die("--user: of Perilune only");
+    if (o.order_key && o.protocol != PROTOCOL_LINE)
+        die("--order-key: of Perilune only");
     if (o.load && o.operation > OPERATION_EXPIRE)
         die("--load: --operation %s makes no key once", operations[o.operation]);
     if (o.load) {

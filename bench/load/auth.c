@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "load/auth.h"
 
+#include "load/connection.h"
+
 #include <nettle/hmac.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 static const char blanks[] = " \t\r\n";
 
@@ -30,19 +31,6 @@ static const char *find_secret(const char *id, size_t *len)
     return NULL;
 }
 
-/* Send a line and wait for the one that answers it. */
-static void ask(int fd, const char *line, char reply[256])
-{
-    size_t len = 0;
-
-    if (send(fd, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))
-        while (len < 255 && recv(fd, &reply[len], 1, 0) == 1 && reply[len] != '\n')
-            len++;
-    reply[len] = '\0';
-    if (len == 0)
-        strcpy(reply, "the connection ended");
-}
-
 const char *auth_prove(int fd, const char *id)
 {
     static char reply[256];
@@ -55,7 +43,7 @@ const char *auth_prove(int fd, const char *id)
     if (secret == NULL)
         return "PERILUNE_ACCESS_KEYS has no secret of it";
     snprintf(line, sizeof line, "AUTH %.255s\n", id);
-    ask(fd, line, reply);
+    connection_ask(fd, line, reply);
     if (sscanf(reply, "OK {\"nonce\":\"%127[^\"]", nonce) != 1)
         return reply;
     hmac_sha256_set_key(&hmac, secret_len, (const unsigned char *)secret);
@@ -65,6 +53,6 @@ const char *auth_prove(int fd, const char *id)
     for (int i = 0; i < 32; i++)
         at += (size_t)snprintf(line + at, sizeof line - at, "%02x", code[i]);
     snprintf(line + at, sizeof line - at, "\n");
-    ask(fd, line, reply);
+    connection_ask(fd, line, reply);
     return strcmp(reply, "OK") == 0 ? NULL : reply;
 }

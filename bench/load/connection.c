@@ -41,6 +41,18 @@ void connection_close(struct connection *c)
     *c = (struct connection){ .fd = -1 };
 }
 
+void connection_ask(int fd, const char *line, char reply[256])
+{
+    size_t len = 0;
+
+    if (send(fd, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))
+        while (len < 255 && recv(fd, &reply[len], 1, 0) == 1 && reply[len] != '\n')
+            len++;
+    reply[len] = '\0';
+    if (len == 0)
+        strcpy(reply, "the connection ended");
+}
+
 char *connection_add_request(struct connection *c, size_t len, uint64_t now_ns)
 {
     char *place;

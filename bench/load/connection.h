@@ -30,6 +30,9 @@ int connection_open(struct connection *c, const struct sockaddr_in *address, enu
                     uint32_t pipeline, uint32_t request_bytes);
 void connection_close(struct connection *c);
 
+/** Send a line and wait for the one that answers it. The socket must block. */
+void connection_ask(int fd, const char *line, char reply[256]);
+
 /** Room for one request of `len` bytes at the end of what waits to be sent; counts as made now. */
 char *connection_add_request(struct connection *c, size_t len, uint64_t now_ns);
 
