@@ -9,9 +9,6 @@
  * all records from one that is ahead, and commits the difference as one change. Bookmarks stay each group's own.
  */
 
-/** What the records may take together, so that they fit into one change. */
-enum { PL_CATALOG_BYTES_MAX = 24 << 20 };
-
 /** Append all records, as the PUT effects of a change. The snapshot is renewed. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_catalog_pack(struct pl_snapshot *snapshot, struct pl_buf *out);
 

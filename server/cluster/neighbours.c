@@ -367,18 +367,26 @@ void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl
 }
 
 /* Under the lock. True if the news should not wait for the next regular tick. */
-static bool hear_reports(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes reports)
+static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node *from,
+                         struct pl_bytes reports)
 {
     struct pl_roster *roster = &neighbours->roster;
     enum pl_board_news urgent = roster->standing.leads ? PL_BOARD_FOR_PLANNER : PL_BOARD_FOR_ALL;
     struct pl_fields in = { .rest = reports };
     bool has_news = false;
 
-    while (in.rest.len > 0 && !in.failed) {
+    while (in.rest.len > 0) {
         struct pl_replica_report report;
 
         pl_replica_report_decode(&in, &report);
-        if (!in.failed && pl_board_hear(&roster->board, from, &report, now_ms(neighbours)) >= urgent)
+        if (in.failed)
+            break;
+        /* Its HELLO speaks only of group 0. No HELLO can reach this mark, so the next tick excludes the node. */
+        if (report.group != PL_META_GROUP && pl_board_is_forgetful(&roster->board, &report)) {
+            from->mark = (struct pl_mark){ .entry = INT64_MAX };
+            return true;
+        }
+        if (pl_board_hear(&roster->board, from->node, &report, now_ms(neighbours)) >= urgent)
             has_news = true;
     }
     return has_news;
@@ -401,7 +409,7 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
     node = pl_roster_find_or_add(&neighbours->roster, from);
     if (node != NULL) {
         has_news =
-            hear_reports(neighbours, from, reports) || status.ring.lead_term != node->status.ring.lead_term;
+            hear_reports(neighbours, node, reports) || status.ring.lead_term != node->status.ring.lead_term;
         node->status = status;
         node->status_ms = now_ms(neighbours);
         pl_clocks_note(&neighbours->clocks, node, status.wall_ms);

@@ -147,6 +147,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .member_id = options->shard.member_id,
                                        .opened_ns = opened_ns,
                                        .opened_term = pl_shard_stats(shard).term,
+                                       .opened_entry = pl_shard_stats(shard).last_entry,
                                        .clock = options->shard.clock },
                            .transport = options->transport,
                            .callbacks = options->callbacks,

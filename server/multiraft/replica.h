@@ -49,7 +49,7 @@ struct pl_replica {
     void *owner; /* the callbacks' state */
     uint16_t group;
     uint16_t member_id; /* in the group; 0 on a single server */
-    uint64_t opened_ns, opened_term;
+    uint64_t opened_ns, opened_term, opened_entry;
     struct pl_clock clock;
 
     /* These belong to the replica's set (replica_set.h). */

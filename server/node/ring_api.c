@@ -164,6 +164,8 @@ static struct pl_replica_report report_of(struct pl_host *host)
     pthread_mutex_lock(&host->lock);
     report = host->report;
     pthread_mutex_unlock(&host->lock);
+    report.health.run = host->replica->opened_ns;
+    report.health.start_entry = host->replica->opened_entry;
     if (pl_store_room(host->replica->store, &room) == 0)
         report.health.store_bytes = room.used_bytes;
     return report;

@@ -33,6 +33,9 @@ void pl_replica_report_encode(const struct pl_replica_report *report, struct pl_
     pl_fields_put(out, report->health.copied_percent, 1);
     pl_fields_put(out, report->health.applied_entry, 8);
     pl_fields_put(out, report->health.store_bytes, 8);
+    pl_fields_put(out, report->health.run, 8);
+    pl_fields_put(out, report->health.start_entry, 8);
+    pl_fields_put(out, report->health.safe_entry, 8);
     pl_fields_put(out, report->lead.term, 8);
     if (report->lead.term == 0)
         return;
@@ -66,6 +69,9 @@ void pl_replica_report_decode(struct pl_fields *in, struct pl_replica_report *ou
     out->health.copied_percent = (uint8_t)pl_fields_take(in, 1, 100);
     out->health.applied_entry = pl_fields_take_u64(in);
     out->health.store_bytes = pl_fields_take_u64(in);
+    out->health.run = pl_fields_take_u64(in);
+    out->health.start_entry = pl_fields_take_u64(in);
+    out->health.safe_entry = pl_fields_take_u64(in);
     out->lead.term = pl_fields_take_u64(in);
     if (out->lead.term == 0)
         return;
@@ -164,6 +170,15 @@ static enum pl_board_news hear_leader(struct pl_board_group *group, uint16_t nod
     group->has_resigned = false;
     group->move_percent = report->move_percent;
     return news;
+}
+
+bool pl_board_is_forgetful(const struct pl_board *board, const struct pl_replica_report *report)
+{
+    const struct pl_board_replica *known =
+        pl_board_find_replica(pl_board_find(board, report->group), report->id);
+
+    return known != NULL && known->health.run != report->health.run &&
+           report->health.start_entry < known->health.safe_entry;
 }
 
 enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,

@@ -41,6 +41,10 @@ struct pl_replica_health {
     bool lacks_modules;     /* those of the catalog do not load */
     uint8_t copied_percent; /* while it is not whole */
     uint64_t applied_entry, store_bytes;
+    /* These show a directory that was put back: no later run may start with less than what was safe. */
+    uint64_t run,
+        start_entry; /* any number that differs each time the replica is opened, and where its log ended then */
+    uint64_t safe_entry; /* its log reaches this entry after any restart */
 };
 
 struct pl_replica_report {
@@ -91,6 +95,9 @@ enum pl_board_news { PL_BOARD_NOTHING, PL_BOARD_FOR_PLANNER, PL_BOARD_FOR_ALL };
 /** Take a report of `node`. One of a replica that is not listed is ignored. */
 enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,
                                  const struct pl_replica_report *report, uint64_t now_ms);
+
+/** Ask this before pl_board_hear(). True if the replica lacks entries that it has reported before. */
+bool pl_board_is_forgetful(const struct pl_board *board, const struct pl_replica_report *report);
 
 /* Each returns NULL if it is not listed. The second accepts NULL. */
 const struct pl_board_group *pl_board_find(const struct pl_board *board, uint16_t group);

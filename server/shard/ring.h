@@ -49,7 +49,7 @@ struct pl_ring_request {
  */
 int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struct pl_planner_step *step);
 
-/** All but the size of the store. The second is its `lead`, and cheap enough for each turn. */
+/** All but the size of the store, the run and its start. The second is its `lead`, and cheap enough for each turn. */
 struct pl_replica_report pl_shard_report(struct pl_shard *shard);
 struct pl_group_report pl_shard_report_lead(struct pl_shard *shard);
 
