@@ -257,8 +257,7 @@ void pl_request_leave(struct pl_request *request)
 /* A COUNT goes on as it has begun. */
 static bool is_for_groups(const struct pl_request *request)
 {
-    return pl_scatter_takes(request->loop, &request->op) && request->pages.scanned == 0 &&
-           !(request->is_forwarded && pl_operation_kind(request->op.name) != PL_OPERATION_READ);
+    return pl_scatter_takes(request->loop, &request->op) && request->pages.scanned == 0;
 }
 
 static bool run_operation(struct pl_request *request)

@@ -22,7 +22,6 @@ struct pl_request {
     struct pl_buf *rows;        /* they are appended within pl_request_run() */
     bool deferrable;            /* a GET may wait for the end of the turn */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
-    bool is_forwarded;     /* another node has sent it, in order with others: a write is never scattered */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
     bool (*may_leave)(struct pl_request *request);
     void (*done)(struct pl_request *request);

@@ -31,6 +31,7 @@ struct pl_rpc_server {
     size_t in_flight_bytes;
     struct pl_rpc_session *sessions;
     uint32_t session_count;
+    struct pl_request *writes, **writes_end; /* that are scattered; only the first has left */
     struct served_call *spare;
     uint32_t spare_count;
     uint64_t closing_ms; /* when CLOSE was sent; 0: it was not */
@@ -281,15 +282,34 @@ static void answer_line(struct pl_rpc_server *c, struct pl_request *request, siz
         pl_line_write_error(&c->frames, request->line.tag, PL_ELIMIT, &too_long);
         end_reply(c, begun, request->number, reply);
     }
+    if (request == c->writes)
+        c->writes = request->next;
     pl_request_release(request);
+}
+
+/* A node that has just joined sends lines, and relies on their order, until it learns that the data is spread. */
+static bool may_leave(struct pl_request *request)
+{
+    struct pl_rpc_server *c = request->owner;
+
+    if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
+        return true;
+    *(c->writes == NULL ? &c->writes : c->writes_end) = request;
+    c->writes_end = &request->next;
+    return c->writes == request;
 }
 
 static void line_done(struct pl_request *request)
 {
     struct pl_rpc_server *c = request->owner;
+    struct pl_request *next = request == c->writes ? request->next : NULL;
 
     pl_rpc_server_release(c, request->line.text.len);
     answer_line(c, request, pl_rpc_server_begin_reply(c));
+    if (next == NULL)
+        return;
+    pl_rpc_client_hurry(&c->loop->meta.rpc_client);
+    pl_request_leave(next);
 }
 
 /* Reads are not deferred: each is answered before the next begins, so unsent replies can hold the link in time. */
@@ -308,7 +328,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->link = &c->link.link;
     request->rows = &c->frames;
     request->done = line_done;
-    request->is_forwarded = true;
+    request->may_leave = may_leave;
     request->owner = c;
     request->number = number;
     begun = pl_rpc_server_begin_reply(c);
