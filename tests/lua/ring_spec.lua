@@ -16,6 +16,13 @@ local function expect_items(at)
   ring.expect_items(function(request) return must(at, request) end)
 end
 
+--- The ring keeps one group.
+---@param name string
+---@param ... string flags
+local function start(name, ...)
+  return ring.start(name, "--groups", "0", ...)
+end
+
 ---@param list string[]
 ---@param name string
 ---@return boolean
@@ -37,7 +44,7 @@ local function found(count, zones)
   for i = 1, count do
     local words = zones and { "--zone", zones[i] } or {}
     if i == 1 then table.move({ "--ring", "--bootstrap-expect", "1" }, 1, 3, #words + 1, words) end
-    ring.start("n" .. i, table.unpack(words))
+    start("n" .. i, table.unpack(words))
     if i == 3 then ring.wait_for_rest("n1", 3) end
   end
   for i = 1, count do ring.wait_for_rest("n" .. i, count) end
@@ -52,7 +59,7 @@ describe("a ring", function()
     found(3, { "a", "b", "b" })
     local tails = { ring.tail "n2", ring.tail "n3" }
     ring.start_writers("n2", "n3")
-    ring.start("n4", "--zone", "c")
+    start("n4", "--zone", "c")
     local holders = ring.wait_for_rest("n4", 4).holders
     assert.is_true(has(holders, "n1") and has(holders, "n4"))
     local spare = has(holders, "n2") and "n3" or "n2"
@@ -88,7 +95,7 @@ describe("a ring", function()
     ring.stop_writers(true)
     expect_records(true)
 
-    for i = 1, 2 do ring.start(killed[i]) end
+    for i = 1, 2 do start(killed[i]) end
     for i = 1, 2 do cluster.wait_for(killed[i], "deleted a replica") end
     ring.wait_for_rest(killed[1], 5)
     expect_items(killed[1])
@@ -103,7 +110,7 @@ describe("a ring", function()
     ring.wait_for_answer("n7", "ring", "repair is paused while 2 of 5 nodes are")
     server.execute "sleep 3"
     assert.is_true(has(cluster.ask("n7", "RING").holders, pair[1]))
-    ring.start(pair[2])
+    start(pair[2])
     assert.is_false(has(ring.wait_for_rest("n7", 4).holders, pair[1]))
     expect_items "n7"
   end)
@@ -144,7 +151,7 @@ describe("a ring", function()
     ring.wait_for_rest("n8", 4)
     local names = { "n8", "n3", "n4", "n5" }
     for _, name in ipairs(names) do cluster.stop(name) end
-    for _, name in ipairs(names) do ring.start(name) end
+    for _, name in ipairs(names) do start(name) end
     ring.wait_for_rest("n8", 4)
     expect_items "n8"
   end)
@@ -154,7 +161,7 @@ describe("perilune ring on #long", function()
   after_each(ring.close)
 
   local function start_three()
-    for i = 1, 3 do ring.start("n" .. i) end
+    for i = 1, 3 do start("n" .. i) end
     cluster.wait_for_list(cluster.ALL_VOTE)
     must("n1", CREATE)
   end
@@ -170,7 +177,7 @@ describe("perilune ring on #long", function()
       assert.are.equal(1, code)
       cluster.stop "n2"
       assert.are.equal(1, ring.wait_for_answer("n3", "ring on", "while node n2 is missing: start, replace or remove"))
-      ring.start("n2", "--ring")
+      start("n2", "--ring")
       cluster.wait_for("n2", "--ring counts only on the node that creates the cluster: run perilune ring on")
       ring.wait_for_answer("n2", "ring", "The ring is off: every node has all data")
 
@@ -181,7 +188,7 @@ describe("perilune ring on #long", function()
         :format(folder, ring.ALLOWED, server.program, nodes.n3.address, nodes[victim].pid))
       cluster.wait_for_end(victim)
       must("n3", "COUNT Things CONSISTENT")
-      ring.start(victim)
+      start(victim)
       assert.are.equal(0, ring.wait_for_answer("n3", "ring on", "OK: the ring is on"))
       ring.wait_for_rest(victim, 3)
       ring.stop_writers(true)

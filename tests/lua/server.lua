@@ -161,7 +161,8 @@ function server.start_spare(log_path, zone, ...)
   local function add(its_zone, ...)
     local name = "n" .. #nodes + 1
     local path, log = data .. "." .. name, ("%s.%s.log"):format(data, name)
-    local all = { "--name", name, "--zone", its_zone, "--ring", "--voters", "1", "--peer", "127.0.0.1:0", ... }
+    local all = { "--name", name, "--zone", its_zone, "--ring", "--groups", "0", "--voters", "1",
+      "--peer", "127.0.0.1:0", ... }
     if #nodes == 0 then path, log = data, log_path else os.remove(log) end
     table.move(words, 1, #words, #all + 1, all)
     local node, code = start("exec env PL_EXPERIMENTAL_RING=1", log, "--data", path, table.unpack(all))

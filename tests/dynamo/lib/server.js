@@ -23,11 +23,12 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 
 /**
  * Start it; resolves when it serves. `stop()` ends it and removes its data. With PL_FOLLOWER it is a follower in a cluster,
- * and with PL_SPARE a node of a ring that holds no data.
+ * with PL_SPARE a node of a ring that holds no data, and with PL_GROUPS a ring of one node with four groups.
  * @param {...string} flags
  */
 export function startServer(...flags) {
   if (process.env.PL_SPARE) return startSpare(flags);
+  if (process.env.PL_GROUPS) return startGroups(flags);
   return process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags);
 }
 
@@ -60,15 +61,27 @@ async function startCluster(flags, zones, spareZone) {
 }
 
 /**
- * Wait until a node knows that the ring has placed three replicas.
+ * Wait until what a node says of the ring meets a condition.
  * @param {{ line: string }} node
  * @param {string[]} flags that it was started with
+ * @param {(ring: any) => boolean} holds
  */
-async function waitForHolders({ line }, flags) {
+async function waitForRing({ line }, flags, holds) {
   const keys = flags.includes("--access-keys") ? flags[flags.indexOf("--access-keys") + 1] : undefined;
   const words = ["ring", "--json", "--connect", line, ...(keys ? ["--user", keys.split(":")[0]] : [])];
   const options = { env: { ...process.env, PERILUNE_ACCESS_KEYS: keys } };
-  while (JSON.parse(execFileSync(BINARY, words, options).toString()).holders?.length !== 3) await setTimeout(100);
+  while (!holds(JSON.parse(execFileSync(BINARY, words, options).toString()))) await setTimeout(100);
+}
+
+/** @param {{ line: string }} node @param {string[]} flags */
+const waitForHolders = (node, flags) => waitForRing(node, flags, (ring) => ring.holders?.length === 3);
+
+/** @param {string[]} flags */
+async function startGroups(flags) {
+  process.env.PL_EXPERIMENTAL_RING = "1";
+  const node = await startCluster(["--ring", "--groups", "4", "--partitions", "8", ...flags], ["a"]);
+  await waitForRing(node, flags, (ring) => ring.groups?.length === 4 && ring.balanced);
+  return node;
 }
 
 /** @param {string[]} flags */
@@ -80,7 +93,7 @@ const startFollower = (flags) => startCluster(flags, ["a", "b"]);
  */
 async function startSpare(flags) {
   process.env.PL_EXPERIMENTAL_RING = "1";
-  const spare = await startCluster(["--ring", ...flags], ["a", "b", "c"], "b");
+  const spare = await startCluster(["--ring", "--groups", "0", ...flags], ["a", "b", "c"], "b");
   // Until the spare has heard of a schema change it forwards the client's bytes, which is not what these tests are for.
   spare.client.middlewareStack.add((next, { commandName }) => async (args) => {
     const result = await next(args);
