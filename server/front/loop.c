@@ -507,9 +507,10 @@ static void ticked(uv_timer_t *timer)
 
     loop->touched = true;
     /* Forwarded writes fail with their link. Their clients get that reply before the next tick cuts them off. */
-    if (overdue && !loop->gave_up_forwarded && loop->rpc_client.queues != NULL) {
+    if (overdue && !loop->gave_up_forwarded && (loop->meta.rpc_client.queues != NULL || loop->scatters > 0)) {
         loop->gave_up_forwarded = true;
-        pl_rpc_client_close_links(&loop->rpc_client);
+        pl_rpc_client_close_links(&loop->meta.rpc_client);
+        pl_ports_close_links(loop);
         return;
     }
     for (c = loop->clients; c != NULL; c = next) {
