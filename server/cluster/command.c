@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cluster/command.h"
 
+#include "base/text.h"
 #include "cluster/health.h"
 #include "cluster/report.h"
 #include "cluster/ring_view.h"
@@ -11,6 +12,7 @@ enum {
     COMMAND_MS = 15000,
     STEP_MS = 5,
     TRANSIT_MS = 250,  /* a status that arrives this soon after a command may have been sent before it */
+    LOOK_MS = 2000,    /* then RING is answered without the planner */
     ATTEMPT_MS = 1000, /* between two offers of the lead: writes wait during each */
 };
 
@@ -31,6 +33,17 @@ static bool leads(const struct command *command)
     return command->roster.standing.leader == command->roster.each[0].node;
 }
 
+static void look(struct command *command)
+{
+    pl_neighbours_look(command->neighbours, &command->roster);
+}
+
+static void look_again(struct command *command)
+{
+    usleep(STEP_MS * 1000);
+    look(command);
+}
+
 /* Wait a moment, and look again. */
 static int step(struct command *command)
 {
@@ -38,8 +51,7 @@ static int step(struct command *command)
         return pl_reason_set(command->why, PL_EUNSURE,
                              "it was not done within %d s, and may still happen: see perilune node list",
                              COMMAND_MS / 1000);
-    usleep(STEP_MS * 1000);
-    pl_neighbours_look(command->neighbours, &command->roster);
+    look_again(command);
     return 0;
 }
 
@@ -84,6 +96,38 @@ static int no_such_member(struct pl_bytes name, struct pl_reason *why)
                          (int)pl_bytes_shortened(name, PL_DATADIR_NAME_MAX).len, name.data);
 }
 
+/* ---- the planner ------------------------------------------------------------------------------------ */
+
+/* Asks again while the answer is PL_EINUSE: an earlier step is not through yet. */
+static int ask_planner(struct command *command, struct pl_ring_request *request, uint64_t limit_ms)
+{
+    for (;;) {
+        int rc;
+
+        pl_ring_view_plan(&command->roster, &request->view);
+        rc = pl_node_ask_planner(command->neighbours->node, request, command->why);
+        if (rc != PL_EINUSE || now_ms(command) - command->began_ms >= limit_ms)
+            return rc;
+        look_again(command);
+    }
+}
+
+static int obey(struct command *command, struct pl_planner_order order)
+{
+    struct pl_ring_request request = { .kind = PL_RING_ORDER, .order = order };
+    int rc = ask_planner(command, &request, COMMAND_MS);
+    struct pl_reason obstacle = *command->why;
+
+    if (rc == PL_EINUSE)
+        return pl_reason_set(command->why, rc, "nothing was done within %d s, so try again: %s",
+                             COMMAND_MS / 1000,
+                             obstacle.text[0] != '\0' ? obstacle.text : "the ring is being changed");
+    while (rc == 0 && command->roster.ring.version < request.ring.version)
+        rc = step(command);
+    /* Another leader may have made that version. Orders can be repeated. */
+    return rc == 0 && !leads(command) && order.kind != PL_PLANNER_LEAD ? PL_ENOTLEADER : rc;
+}
+
 /* ---- NODE LEAD -------------------------------------------------------------------------------------- */
 
 /* Until another node leads, which need not be `to`. */
@@ -105,7 +149,7 @@ static int hand_over(struct command *command, const struct pl_roster_node *to)
     return rc == 0 && command->roster.standing.leader != node ? PL_ENOTLEADER : rc;
 }
 
-int pl_command_lead(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
+static int run_lead(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     const struct pl_roster_node *node;
@@ -187,28 +231,12 @@ static int begin_removal(struct command *command, uint16_t number)
     return rc;
 }
 
-/* PL_EINUSE: an earlier step is not through yet. */
-static int ask_planner(struct command *command, struct pl_ring_request *request)
-{
-    int rc;
-
-    do {
-        pl_ring_view_plan(&command->roster, &request->view);
-        rc = pl_node_ask_planner(command->neighbours->node, request, command->why);
-    } while (rc == PL_EINUSE && (rc = step(command)) == 0);
-    return rc;
-}
-
 static int report_drain(struct command *command, uint16_t number)
 {
-    struct pl_buf progress = { 0 };
+    struct pl_planner_step last = pl_node_last_step(command->neighbours->node);
 
-    pl_report_step(&command->roster, &progress);
-    pl_reason_set(command->why, PL_EUNSURE, "still draining %s: %.*s",
-                  pl_roster_find(&command->roster, number)->name, (int)progress.len,
-                  progress.len > 0 ? progress.data : "");
-    pl_buf_deinit(&progress);
-    return PL_EUNSURE;
+    return pl_reason_set(command->why, PL_EUNSURE, "still draining %s: %s",
+                         pl_roster_find(&command->roster, number)->name, last.text.text);
 }
 
 static int drain(struct command *command, uint16_t number)
@@ -224,7 +252,7 @@ static int drain(struct command *command, uint16_t number)
         rc = pl_planner_obey(&request.ring, &request.order, &request.view, command->why);
         return rc < 0 ? rc : remove_self(command);
     }
-    rc = ask_planner(command, &request);
+    rc = obey(command, request.order);
     while (rc == 0 && pl_ring_find_node(&roster->ring, number) != NULL) {
         rc = leads(command) ? step(command) : PL_ENOTLEADER;
         if (rc == PL_EUNSURE)
@@ -242,7 +270,7 @@ static int remove_member(struct command *command, uint16_t number)
     return rc;
 }
 
-int pl_command_remove(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
+static int run_remove(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     const struct pl_roster_node *node;
@@ -263,7 +291,7 @@ int pl_command_remove(struct pl_neighbours *neighbours, struct pl_bytes name, st
 /* ---- NODE CHECK -------------------------------------------------------------------------------------- */
 
 /* A disk that hangs goes unnoticed in an idle cluster, so every voter must store a new log entry. */
-int pl_command_check(struct pl_neighbours *neighbours, struct pl_reason *why)
+static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     const struct pl_roster *roster = &command.roster;
@@ -315,7 +343,7 @@ static int prepare_members(struct command *command)
 }
 
 /* A follower checks the members too: an older leader would not understand the request. */
-int pl_command_ring_on(struct pl_neighbours *neighbours, struct pl_reason *why)
+static int run_ring_on(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     struct pl_ring_request request = { .kind = PL_RING_FOUND };
@@ -328,12 +356,86 @@ int pl_command_ring_on(struct pl_neighbours *neighbours, struct pl_reason *why)
         return members_rc != 0 ? members_rc : rc;
     rc = prepare_members(&command);
     if (rc == 0)
-        rc = ask_planner(&command, &request);
+        rc = ask_planner(&command, &request, COMMAND_MS);
     while (rc == 0 && !have_all(&command.roster, 1))
         rc = leads(&command) ? step(&command) : PL_ENOTLEADER;
-    if (rc == PL_EUNSURE)
-        return pl_reason_set(why, rc,
+    if (rc == PL_EUNSURE || rc == PL_EINUSE)
+        return pl_reason_set(why, PL_EUNSURE,
                              "the ring is not on after %d s: see perilune ring, and repeat the command",
                              COMMAND_MS / 1000);
     return rc;
+}
+
+/* ---- the rest of RING ----------------------------------------------------------------------------------- */
+
+static int run_order(struct pl_neighbours *neighbours, struct pl_planner_order order, struct pl_reason *why)
+{
+    struct command command = { .neighbours = neighbours, .why = why };
+
+    command.began_ms = now_ms(&command);
+    look(&command);
+    if (!pl_roster_is_ring(&command.roster))
+        return pl_reason_set(why, PL_EINVALID, "the ring is off: see perilune ring on");
+    return leads(&command) ? obey(&command, order) : PL_ENOTLEADER;
+}
+
+/* The roster learns of a new link only with the next tick. */
+static void note_newcomers(struct command *command)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(command->neighbours->peers, links);
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        struct pl_roster_node *node =
+            link->connected ? pl_roster_find_or_add(&command->roster, link->hello.node) : NULL;
+
+        if (node != NULL && !pl_roster_is_member(&command->roster, node)) {
+            node->connected = true;
+            pl_text_fill(node->name, sizeof node->name, link->hello.name);
+        }
+    }
+}
+
+static int run_question(struct pl_neighbours *neighbours, const struct pl_node_command *what,
+                        struct pl_buf *answer)
+{
+    struct command command = { .neighbours = neighbours };
+    struct pl_ring_request request = { .kind = PL_RING_LOOK };
+    bool is_confirmed;
+
+    command.began_ms = now_ms(&command);
+    look(&command);
+    is_confirmed = pl_roster_is_ring(&command.roster) && leads(&command) &&
+                   ask_planner(&command, &request, LOOK_MS) == 0;
+    if (is_confirmed) {
+        pl_roster_set_ring(&command.roster, &request.ring);
+        command.roster.board = request.view.board;
+        note_newcomers(&command);
+    }
+    if (what->kind == PL_NODE_RING_WHERE)
+        pl_report_where(&command.roster, what->order.partition, answer);
+    else
+        pl_report_ring(&command.roster, is_confirmed ? &request.view : NULL, answer);
+    return 0;
+}
+
+int pl_command_run(struct pl_neighbours *neighbours, const struct pl_node_command *what,
+                   struct pl_buf *answer, struct pl_reason *why)
+{
+    switch (what->kind) {
+    case PL_NODE_LEAD:
+        return run_lead(neighbours, what->name, why);
+    case PL_NODE_REMOVE:
+        return run_remove(neighbours, what->name, why);
+    case PL_NODE_CHECK:
+        return run_check(neighbours, why);
+    case PL_NODE_RING_ON:
+        return run_ring_on(neighbours, why);
+    case PL_NODE_RING_ORDER:
+        return run_order(neighbours, what->order, why);
+    case PL_NODE_RING_SHOW:
+    case PL_NODE_RING_WHERE:
+        break;
+    }
+    return run_question(neighbours, what, answer);
 }

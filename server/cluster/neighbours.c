@@ -68,7 +68,7 @@ static void show_ring(void *state, struct pl_buf *out)
     struct pl_roster roster;
 
     pl_neighbours_look(state, &roster);
-    pl_report_ring(&roster, out);
+    pl_report_ring(&roster, NULL, out);
 }
 
 static uint32_t count_copies(void *state)
@@ -83,13 +83,10 @@ static uint32_t count_copies(void *state)
     return count;
 }
 
-static int run_command(void *state, enum pl_node_command command, struct pl_bytes name, struct pl_reason *why)
+static int run_command(void *state, const struct pl_node_command *command, struct pl_buf *answer,
+                       struct pl_reason *why)
 {
-    if (command == PL_NODE_CHECK)
-        return pl_command_check(state, why);
-    if (command == PL_NODE_RING_ON)
-        return pl_command_ring_on(state, why);
-    return command == PL_NODE_LEAD ? pl_command_lead(state, name, why) : pl_command_remove(state, name, why);
+    return pl_command_run(state, command, answer, why);
 }
 
 /* ---- features --------------------------------------------------------------------------------------- */

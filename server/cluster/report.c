@@ -2,6 +2,7 @@
 #include "cluster/report.h"
 
 #include "base/text.h"
+#include "cluster/groups.h"
 #include "cluster/health.h"
 #include "cluster/ring_view.h"
 
@@ -116,32 +117,7 @@ void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
     pl_report_missing(roster, out);
 }
 
-bool pl_report_step(const struct pl_roster *roster, struct pl_buf *out)
-{
-    const struct pl_members *members = &roster->standing.members;
-    struct pl_ring ring = roster->ring;
-    struct pl_planner_view view;
-    struct pl_planner_step step;
-
-    if (pl_ring_find_node(&ring, roster->standing.leader) == NULL || members->voter_count == 0) {
-        pl_buf_append_format(out, "nobody leads");
-        pl_report_missing(roster, out);
-        return true;
-    }
-    if (members->old_voter_count > 0) {
-        pl_buf_append_format(out, "the voters are being changed");
-        return true;
-    }
-    pl_ring_view_plan(roster, &view);
-    pl_planner_next(&ring, &view, &step);
-    pl_buf_append_bytes(out, pl_str(step.text.text));
-    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
-        if (step.action == PL_PLAN_WAIT && node->status.ring.has_replica && !node->status.whole)
-            pl_buf_append_format(out, "; %s has %u %%", node->name, node->status.copying.percent);
-    return step.action != PL_PLAN_NOTHING;
-}
-
-/* ---- NODES and RING --------------------------------------------------------------------------------- */
+/* ---- NODES ------------------------------------------------------------------------------------------ */
 
 static bool is_about_to_vote(const struct pl_roster *roster, const struct pl_roster_node *node)
 {
@@ -281,6 +257,8 @@ void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out)
     print(all, complete, out);
 }
 
+/* ---- RING ------------------------------------------------------------------------------------------- */
+
 static bool add_names(cJSON *ring, const char *name, const struct pl_roster *roster,
                       bool (*belongs)(const struct pl_roster *roster, const struct pl_roster_node *node))
 {
@@ -303,36 +281,207 @@ static bool is_present(const struct pl_roster *roster, const struct pl_roster_no
     return pl_roster_is_member(roster, node) && !pl_roster_has_state(roster, node, PL_RING_GONE);
 }
 
-static bool add_step(cJSON *ring, const struct pl_roster *roster)
+static bool add_bool(cJSON *row, const char *name, bool value)
+{
+    return cJSON_AddBoolToObject(row, name, value) != NULL;
+}
+
+static bool add_group_name(cJSON *row, const char *name, uint16_t group)
+{
+    char text[8];
+
+    snprintf(text, sizeof text, "g%u", group);
+    return add_text(row, name, text);
+}
+
+static bool add_name(cJSON *names, const struct pl_roster_node *node)
+{
+    return cJSON_AddItemToArray(names, cJSON_CreateString(node->name));
+}
+
+static bool add_members(cJSON *row, const struct pl_group_view *group)
+{
+    cJSON *followers, *missing = NULL;
+    bool complete = add_group_name(row, "group", group->id) &&
+                    (group->leader == NULL || add_text(row, "leader", group->leader->node->name));
+
+    followers = cJSON_AddArrayToObject(row, "followers");
+    for (const struct pl_replica_view *at = group->replicas; at < group->replicas + group->count; at++) {
+        complete = complete && (at == group->leader || add_name(followers, at->node));
+        if (!at->is_up && missing == NULL)
+            missing = cJSON_AddArrayToObject(row, "missing");
+        complete = complete && (at->is_up || add_name(missing, at->node));
+    }
+    return complete && followers != NULL;
+}
+
+static bool add_partitions(cJSON *row, const struct pl_ring *ring, uint16_t group)
+{
+    cJSON *numbers = cJSON_AddArrayToObject(row, "partitions");
+    bool complete = numbers != NULL;
+
+    for (uint32_t p = 0; p < ring->partition_count && complete; p++)
+        complete = ring->owners[p].group != group || cJSON_AddItemToArray(numbers, cJSON_CreateNumber(p));
+    return complete;
+}
+
+static bool add_groups(cJSON *ring, const struct pl_roster *roster)
+{
+    cJSON *all = cJSON_AddArrayToObject(ring, "groups");
+    bool complete = all != NULL;
+
+    for (uint32_t i = 0; i < roster->ring.group_count && complete; i++) {
+        cJSON *row = cJSON_CreateObject();
+        struct pl_group_view group;
+
+        pl_groups_look(roster, roster->ring.groups[i].id, &group);
+        complete = cJSON_AddItemToArray(all, row) && add_members(row, &group) &&
+                   add_partitions(row, &roster->ring, group.id) && add_number(row, "bytes", group.bytes) &&
+                   add_number(row, "writes_per_second", group.writes_per_second) &&
+                   add_if_true(row, "dissolving", roster->ring.groups[i].is_dissolving);
+    }
+    return complete;
+}
+
+static uint32_t percent_of(const struct pl_roster *roster, const struct pl_ring_move *move)
+{
+    const struct pl_board_group *target = pl_board_find(&roster->board, move->to);
+
+    if (move->state == PL_RING_MOVE_GAINED)
+        return 100;
+    return target != NULL && target->report.move_epoch == move->epoch ? target->move_percent : 0;
+}
+
+static bool add_moves(cJSON *ring, const struct pl_roster *roster)
+{
+    cJSON *all = cJSON_AddArrayToObject(ring, "moves");
+    bool complete = all != NULL;
+
+    for (uint32_t i = 0; i < roster->ring.move_count && complete; i++) {
+        const struct pl_ring_move *move = &roster->ring.moves[i];
+        cJSON *row = cJSON_CreateObject();
+
+        complete = cJSON_AddItemToArray(all, row) && add_number(row, "partition", move->partition) &&
+                   add_group_name(row, "from", move->from) && add_group_name(row, "to", move->to) &&
+                   add_number(row, "percent", percent_of(roster, move)) &&
+                   add_if_true(row, "cancelled", move->state == PL_RING_MOVE_CANCELLED);
+    }
+    return complete;
+}
+
+/* The planner has nothing to say yet about a node that has just come, or that lacks the newest metadata. */
+static void wait_for_nodes(const struct pl_roster *roster, struct pl_planner_step *step)
+{
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
+        const struct pl_status *status = &node->status;
+
+        if (!node->connected)
+            continue;
+        if (!pl_roster_is_member(roster, node)) {
+            if (pl_roster_is_welcome(roster, node) &&
+                (status->ring.version == 0 || status->ring.wants_to_join))
+                step->action = pl_reason_set(&step->text, PL_PLAN_WAIT, "%s is joining", node->name);
+        } else if (status->ring.version < roster->ring.version && !status->full && !status->damaged &&
+                   !pl_health_is_silent(roster, node)) {
+            step->action = pl_reason_set(&step->text, PL_PLAN_WAIT,
+                                         "%s has not stored the newest placement yet", node->name);
+        }
+    }
+}
+
+static void add_copy_progress(const struct pl_roster *roster, struct pl_reason *text)
+{
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        struct pl_holdings held = pl_groups_held_by(roster, node);
+        struct pl_reason said = *text, copies;
+        const char *found;
+
+        pl_reason_set(&copies, 0, "%s is copying the data", node->name);
+        found = strstr(said.text, copies.text);
+        if (held.copies > 0 && found != NULL && (found == said.text || found[-1] == ' '))
+            pl_reason_set(text, 0, "%s: %u %%", said.text, held.copied_percent);
+    }
+}
+
+static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
+{
+    struct pl_ring next = roster->ring;
+    struct pl_planner_step step;
+
+    pl_planner_next(&next, view, &step);
+    if (step.action == PL_PLAN_NOTHING)
+        wait_for_nodes(roster, &step);
+    add_copy_progress(roster, &step.text);
+    return add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view)) &&
+           add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING) &&
+           (step.action == PL_PLAN_NOTHING || add_text(ring, "step", step.text.text)) &&
+           add_if_true(ring, "stuck", step.is_stuck) &&
+           (view->why_one_group.text[0] == '\0' ||
+            add_text(ring, "one_group_because", view->why_one_group.text));
+}
+
+static bool add_no_plan(cJSON *ring, const struct pl_roster *roster)
 {
     struct pl_buf text = { 0 };
-    bool has_step = pl_report_step(roster, &text), complete;
+    bool complete;
 
+    pl_buf_append_format(&text, "g0, which plans the ring, has no leader that answers%s",
+                         missing_after(roster, "") != NULL ? ": " : "");
+    pl_report_missing(roster, &text);
     pl_buf_append_byte(&text, '\0');
-    complete = pl_buf_status(&text) == 0 && (!has_step || add_text(ring, "step", text.data));
+    complete = pl_buf_status(&text) == 0 && add_number(ring, "moves_left", roster->ring.move_count) &&
+               add_bool(ring, "balanced", false) && add_text(ring, "step", text.data) &&
+               add_if_true(ring, "stuck", pl_ring_view_is_isolated(roster)) &&
+               add_bool(ring, "unconfirmed", true);
     pl_buf_deinit(&text);
     return complete;
 }
 
-static bool add_ring(cJSON *ring, const struct pl_roster *roster)
+static bool holds_any(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return pl_ring_count_held(&roster->ring, node->node) > 0;
+}
+
+static bool add_ring(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     if (!pl_roster_is_ring(roster))
         return !roster->each[0].status.has_ring || add_names(ring, "prepared", roster, is_prepared);
     return add_number(ring, "version", roster->ring.version) &&
-           add_names(ring, "holders", roster, pl_roster_holds_replica) && add_step(ring, roster);
+           add_names(ring, "holders", roster, holds_any) && add_groups(ring, roster) &&
+           add_moves(ring, roster) && add_bool(ring, "paused", roster->ring.is_paused) &&
+           (roster->ring.groups_wanted == 0 ||
+            add_number(ring, "groups_wanted", roster->ring.groups_wanted)) &&
+           (view != NULL ? add_plan(ring, roster, view) : add_no_plan(ring, roster));
 }
 
-/* Each replica has all partitions. */
-void pl_report_ring(const struct pl_roster *roster, struct pl_buf *out)
+/* `replicas`, `voters` and `leader` are those of group 0. */
+void pl_report_ring(const struct pl_roster *roster, const struct pl_planner_view *view, struct pl_buf *out)
 {
     const struct pl_members *members = &roster->standing.members;
     const struct pl_roster_node *leader = pl_roster_find(roster, roster->standing.leader);
     cJSON *ring = cJSON_CreateObject();
-    bool complete = add_number(ring, "partitions", roster->partitions) &&
-                    add_names(ring, "nodes", roster, is_present) &&
-                    add_number(ring, "replicas", (uint64_t)members->voter_count + members->learner_count) &&
-                    add_names(ring, "voters", roster, pl_roster_votes) &&
-                    (leader == NULL || add_text(ring, "leader", leader->name)) && add_ring(ring, roster);
+    bool complete =
+        add_number(ring, "partitions", roster->partitions) && add_names(ring, "nodes", roster, is_present) &&
+        add_number(ring, "replicas", (uint64_t)members->voter_count + members->learner_count) &&
+        add_names(ring, "voters", roster, pl_roster_votes) &&
+        (leader == NULL || add_text(ring, "leader", leader->name)) && add_ring(ring, roster, view);
 
     print(ring, complete, out);
+}
+
+void pl_report_where(const struct pl_roster *roster, uint16_t partition, struct pl_buf *out)
+{
+    const struct pl_ring_move *move;
+    cJSON *where = cJSON_CreateObject();
+    bool complete = add_number(where, "partition", partition);
+    struct pl_group_view group;
+
+    if (pl_roster_is_ring(roster)) {
+        pl_groups_look(roster, roster->ring.owners[partition].group, &group);
+        move = pl_ring_move_of(&roster->ring, group.id);
+        complete = complete && add_members(where, &group) &&
+                   (move == NULL || move->partition != partition || move->state != PL_RING_MOVE_BEGUN ||
+                    add_group_name(where, "moving_to", move->to));
+    }
+    print(where, complete, out);
 }

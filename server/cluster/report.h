@@ -12,11 +12,13 @@ void pl_report_missing(const struct pl_roster *roster, struct pl_buf *out);
 /** What this node is doing: "follows n1; n3 is missing". */
 void pl_report_part(const struct pl_roster *roster, struct pl_buf *out);
 
-/** What the ring's planner does or waits for, as far as this node can tell. False, and nothing: the ring is at rest. */
-bool pl_report_step(const struct pl_roster *roster, struct pl_buf *out);
-
-/** The answers to NODES and RING: a JSON array that begins with this node, and a JSON object. */
+/** The answer to NODES: a JSON array that begins with this node. */
 void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out);
-void pl_report_ring(const struct pl_roster *roster, struct pl_buf *out);
+
+/** The answer to RING. `view` is the planner's, which only the meta group's leader has; NULL: the answer is unconfirmed. */
+void pl_report_ring(const struct pl_roster *roster, const struct pl_planner_view *view, struct pl_buf *out);
+
+/** The answer to RING WHERE. */
+void pl_report_where(const struct pl_roster *roster, uint16_t partition, struct pl_buf *out);
 
 #endif

@@ -32,10 +32,24 @@ struct pl_line {
     const struct pl_verb *verb;
     struct pl_bytes rest; /* what follows the verb */
     struct pl_bytes
-        word; /* of STATS, HELLO, HELP, AUTH, RING: the word after the verb; of TAIL: after FROM; or empty */
+        word; /* of STATS, HELLO, HELP, AUTH: the word after the verb; of TAIL: after FROM; or empty */
     struct pl_bytes proof; /* of AUTH; or empty */
     bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
-    bool orders_by_key;    /* of ORDER: KEY, and not ALL */
+    struct pl_line_ring {
+        /* WHERE fills in the operation as a GET does. */
+        enum {
+            PL_LINE_RING_SHOW,
+            PL_LINE_RING_WHERE,
+            PL_LINE_RING_ON,
+            PL_LINE_RING_MOVE,
+            PL_LINE_RING_PAUSE,
+            PL_LINE_RING_RESUME,
+            PL_LINE_RING_GROUPS
+        } action;
+        uint16_t partition, group; /* of MOVE */
+        uint16_t count;            /* of GROUPS; 0: AUTO */
+    } ring;
+    bool orders_by_key; /* of ORDER: KEY, and not ALL */
 };
 
 enum { PL_LINE_TAG_MAX = 64, PL_LINE_BATCH_GET_MAX = 100, PL_LINE_BATCH_WRITE_MAX = 25 };

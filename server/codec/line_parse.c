@@ -405,14 +405,61 @@ static int take_order(struct pl_line_parser *p)
     return p->line->orders_by_key || take_this(p, "ALL") ? 0 : pl_line_expected(p, "KEY or ALL");
 }
 
+/* A word that is `prefix` and a number from `least` to 65535. */
+static int take_number(struct pl_line_parser *p, const char *prefix, uint32_t least, const char *what,
+                       uint16_t *out)
+{
+    struct pl_bytes word = pl_line_word_at(p->at, p->end);
+    size_t at = strlen(prefix);
+    uint32_t number = 0;
+
+    if (word.len <= at || !pl_bytes_has_prefix(word, pl_str(prefix)))
+        return pl_line_expected(p, what);
+    for (; at < word.len && word.data[at] >= '0' && word.data[at] <= '9' && number <= UINT16_MAX; at++)
+        number = 10 * number + (uint32_t)(word.data[at] - '0');
+    if (at < word.len || number < least || number > UINT16_MAX)
+        return pl_line_expected(p, what);
+    *out = (uint16_t)number;
+    p->at = pl_line_skip_space(p->at + word.len, p->end);
+    return 0;
+}
+
+static int take_move(struct pl_line_parser *p)
+{
+    int rc = take_number(p, "", 0, "a partition's number", &p->line->ring.partition);
+
+    return rc != 0 ? rc : take_number(p, "g", 0, "a group, such as g2", &p->line->ring.group);
+}
+
+static int take_where(struct pl_line_parser *p)
+{
+    int rc = take_table(p, &p->op->asked.table_name);
+
+    p->op->name = PL_OP_GET;
+    p->at = pl_line_skip_space(p->at, p->end);
+    return rc != 0 ? rc : pl_line_take_object(p, "key", &p->op->asked.item);
+}
+
 static int take_ring(struct pl_line_parser *p)
 {
-    if (!take_this(p, "ON"))
-        return 0;
-    p->line->word = pl_str("ON");
-    return take_this(p, "EXPERIMENTAL")
-               ? 0
-               : pl_line_expected(p, "EXPERIMENTAL, because later builds may not open a ring's data");
+    static const char *const words[] = {
+        [PL_LINE_RING_WHERE] = "WHERE", [PL_LINE_RING_ON] = "ON",         [PL_LINE_RING_MOVE] = "MOVE",
+        [PL_LINE_RING_PAUSE] = "PAUSE", [PL_LINE_RING_RESUME] = "RESUME", [PL_LINE_RING_GROUPS] = "GROUPS"
+    };
+    struct pl_line_ring *ring = &p->line->ring;
+
+    ring->action = PL_LINE_RING_GROUPS;
+    while (ring->action != PL_LINE_RING_SHOW && !take_this(p, words[ring->action]))
+        ring->action--;
+    if (ring->action == PL_LINE_RING_WHERE)
+        return take_where(p);
+    if (ring->action == PL_LINE_RING_MOVE)
+        return take_move(p);
+    if (ring->action == PL_LINE_RING_GROUPS && !take_this(p, "AUTO"))
+        return take_number(p, "", 1, "AUTO, or a number of groups from 1 on", &ring->count);
+    if (ring->action == PL_LINE_RING_ON && !take_this(p, "EXPERIMENTAL"))
+        return pl_line_expected(p, "EXPERIMENTAL, because later builds may not open a ring's data");
+    return 0;
 }
 
 static int take_argument(struct pl_line_parser *p, enum pl_argument argument)

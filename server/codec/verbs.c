@@ -172,8 +172,8 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_RING] = {
         .word = "RING", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_RING },
-        .grammar = "RING [ON EXPERIMENTAL]",
-        .summary = "show the partitions, the nodes that store them, and the leader; or turn the ring on",
+        .grammar = "RING [WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON EXPERIMENTAL]",
+        .summary = "show which nodes store the partitions or one key, or change how the ring spreads them",
         .example = "RING",
     },
     [PL_VERB_NODES] = {

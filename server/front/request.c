@@ -3,6 +3,7 @@
 
 #include "front/remote_operation.h"
 #include "front/scatter.h"
+#include "partition/prepare.h"
 
 #include <stdlib.h>
 
@@ -314,10 +315,11 @@ static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl
     request->done(request);
 }
 
-static void commanded(void *state, int rc, const struct pl_reason *why)
+static void commanded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
 {
     struct pl_request *request = state;
 
+    pl_buf_append_bytes(&request->answer, answer);
     pl_operation_fail(&request->op, rc, why);
     request->done(request);
 }
@@ -334,6 +336,66 @@ static void checked(void *state, int rc, struct pl_bytes report)
     request->done(request);
 }
 
+static bool run_command(struct pl_request *request, struct pl_node_command command)
+{
+    int rc = pl_node_run_command(request->loop->attachment, &command, commanded, request);
+
+    return rc != 0 && end_with(request, rc);
+}
+
+static bool run_node(struct pl_request *request)
+{
+    struct pl_node_command command = { .kind = PL_NODE_CHECK, .name = request->line.word };
+
+    if (command.name.len > 0)
+        command.kind = request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD;
+    return run_command(request, command);
+}
+
+static bool asks_about_ring(const struct pl_request *request)
+{
+    return is_verb(request, PL_VERB_RING) && request->line.ring.action <= PL_LINE_RING_WHERE;
+}
+
+/* Only the meta group's leader knows what the planner does. While there is none, each node tells what it has heard. */
+static bool run_ring_question(struct pl_request *request)
+{
+    struct pl_loop *loop = request->loop;
+    struct pl_node_command command = { .kind = PL_NODE_RING_SHOW };
+
+    if (pl_role_is_ring(loop->role) && pl_role_lead_term(loop->role) == 0 &&
+        pl_role_leader(loop->role).node != 0 && !pl_role_is_isolated(loop->role))
+        return end_with(request, PL_ENOTLEADER);
+    if (request->line.ring.action == PL_LINE_RING_WHERE) {
+        if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
+            return true;
+        command.kind = PL_NODE_RING_WHERE;
+        command.order.partition = request->op.plan.partition;
+    } else if (!pl_role_is_ring(loop->role)) {
+        pl_node_ring(loop->options.node, &request->answer);
+        return true;
+    }
+    return run_command(request, command);
+}
+
+static bool run_ring(struct pl_request *request)
+{
+    static const int orders[] = { [PL_LINE_RING_MOVE] = PL_PLANNER_MOVE,
+                                  [PL_LINE_RING_PAUSE] = PL_PLANNER_PAUSE,
+                                  [PL_LINE_RING_RESUME] = PL_PLANNER_RESUME,
+                                  [PL_LINE_RING_GROUPS] = PL_PLANNER_GROUPS };
+    const struct pl_line_ring *ring = &request->line.ring;
+    struct pl_node_command command = {
+        .kind = ring->action == PL_LINE_RING_ON ? PL_NODE_RING_ON : PL_NODE_RING_ORDER,
+        .order = { .kind = orders[ring->action],
+                   .partition = ring->partition,
+                   .group = ring->group,
+                   .count = ring->count },
+    };
+
+    return asks_about_ring(request) ? run_ring_question(request) : run_command(request, command);
+}
+
 static bool run_admin(struct pl_request *request)
 {
     struct pl_attachment *attachment = request->loop->attachment;
@@ -341,13 +403,6 @@ static bool run_admin(struct pl_request *request)
 
     if (is_verb(request, PL_VERB_RELOAD))
         rc = pl_node_reload(attachment, request->modules, reloaded, request);
-    else if (is_verb(request, PL_VERB_RING))
-        rc = pl_node_run_command(attachment, PL_NODE_RING_ON, request->line.word, commanded, request);
-    else if (is_verb(request, PL_VERB_NODE) && request->line.word.len == 0)
-        rc = pl_node_run_command(attachment, PL_NODE_CHECK, request->line.word, commanded, request);
-    else if (is_verb(request, PL_VERB_NODE))
-        rc = pl_node_run_command(attachment, request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD,
-                                 request->line.word, commanded, request);
     else
         rc = pl_node_check(attachment, checked, request);
     return rc != 0 && end_with(request, rc);
@@ -393,10 +448,9 @@ static bool run_about_node(struct pl_request *request)
         return run_stats(request);
     if (is_verb(request, PL_VERB_TABLES))
         return run_tables(request);
-    if (!is_verb(request, PL_VERB_RING) || request->line.word.len > 0)
-        return run_admin(request);
-    pl_node_ring(request->loop->options.node, &request->answer);
-    return true;
+    if (is_verb(request, PL_VERB_NODE))
+        return run_node(request);
+    return is_verb(request, PL_VERB_RING) ? run_ring(request) : run_admin(request);
 }
 
 /* --- from line to reply --- */
@@ -439,6 +493,19 @@ bool pl_request_run(struct pl_request *request)
     return true;
 }
 
+/* The leader was lost while RING was on its way there. */
+static void write_own_ring(const struct pl_request *request, struct pl_buf *out)
+{
+    struct pl_buf ring = { 0 };
+
+    pl_node_ring(request->loop->options.node, &ring);
+    if (pl_buf_status(&ring) != 0)
+        pl_line_write_error(out, request->line.tag, PL_ENOMEM, NULL);
+    else
+        pl_line_write_ok(out, request->line.tag, pl_buf_view(&ring));
+    pl_buf_deinit(&ring);
+}
+
 void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out)
 {
     const struct pl_reply *reply = &request->op.reply;
@@ -447,6 +514,9 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
         pl_buf_append_bytes(out, pl_buf_view(&request->answer));
     if (request->line.verb->kind == PL_VERB_OPERATION)
         pl_line_write_reply(out, request->line.tag, &request->op);
+    else if (reply->rc == PL_ENOTLEADER && is_verb(request, PL_VERB_RING) &&
+             request->line.ring.action == PL_LINE_RING_SHOW)
+        write_own_ring(request, out);
     else if (reply->rc != 0 || pl_buf_status(&request->answer) != 0)
         pl_line_write_error(out, request->line.tag, reply->rc != 0 ? reply->rc : PL_ENOMEM, reply->why);
     else if (is_verb(request, PL_VERB_TABLES))
@@ -466,7 +536,7 @@ bool pl_request_may_travel(const struct pl_request *request)
 static bool changes_cluster(const struct pl_request *request)
 {
     return is_verb(request, PL_VERB_RELOAD) || is_verb(request, PL_VERB_NODE) ||
-           is_verb(request, PL_VERB_RING);
+           (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
 }
 
 enum pl_outcome pl_request_outcome(const struct pl_request *request)

@@ -25,7 +25,7 @@ struct pl_group_role {
  *     check.c             CHECK
  *     backup.c            BACKUP
  *     stats.c             STATS
- *     command.c           NODE, RING ON
+ *     command.c           NODE, RING
  *     missing_modules.c   tables whose modules are not loaded
  *     cluster_api.c       what cluster/ asks of the engine
  */

@@ -18,7 +18,20 @@
  */
 struct pl_node;
 
-enum pl_node_command { PL_NODE_LEAD, PL_NODE_REMOVE, PL_NODE_CHECK, PL_NODE_RING_ON };
+/** What NODE or RING asks for. */
+struct pl_node_command {
+    enum pl_node_command_kind {
+        PL_NODE_LEAD,   /* `name` */
+        PL_NODE_REMOVE, /* `name` */
+        PL_NODE_CHECK,
+        PL_NODE_RING_ON,
+        PL_NODE_RING_ORDER, /* `order` */
+        PL_NODE_RING_SHOW,
+        PL_NODE_RING_WHERE, /* `order.partition` */
+    } kind;
+    struct pl_bytes name;
+    struct pl_planner_order order;
+};
 
 /** Only whoever has the links knows the other nodes. Called on any thread. Zeroes: this node tells of itself alone. */
 struct pl_node_roster {
@@ -28,7 +41,8 @@ struct pl_node_roster {
     /** How many members copy the state now. */
     uint32_t (*copies)(void *state);
     /** See pl_node_run_command(). It has a thread of its own, and may wait. */
-    int (*command)(void *state, enum pl_node_command command, struct pl_bytes name, struct pl_reason *why);
+    int (*command)(void *state, const struct pl_node_command *command, struct pl_buf *answer,
+                   struct pl_reason *why);
     void *state;
 };
 
@@ -110,6 +124,9 @@ bool pl_node_has_newest_state(struct pl_node *node);
 /** A node in `term` knows that the log is committed up to `entry`: apply it here as soon as it is stored. Any thread. */
 void pl_node_learn_commit(struct pl_node *node, uint16_t group, uint64_t term, uint64_t entry);
 
+/** True once any replica here has found its store or journal damaged. Any thread. */
+bool pl_node_is_corrupt(struct pl_node *node);
+
 /** The sentence of PL_ENOTLEADER: who leads, or who is missing. `why` may be NULL. Any thread. */
 void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why);
 
@@ -139,11 +156,11 @@ bool pl_node_remove_member(struct pl_node *node, const struct pl_members *from, 
 bool pl_node_probe_members(struct pl_node *node);
 
 /**
- * NODE LEAD, REMOVE or CHECK, or RING ON, with the errors of cluster/command.h; PL_EINVALID outside a cluster. `name` is lent until `done` is
- * called, on the attachment's thread.
+ * NODE or RING, with the errors of cluster/command.h; PL_EINVALID outside a cluster. The command is copied, but its `name` is
+ * lent until `done` is called, on the attachment's thread. `answer` is JSON or empty, and good during that call.
  */
-typedef void (*pl_node_command_fn)(void *state, int rc, const struct pl_reason *why);
-int pl_node_run_command(struct pl_attachment *attachment, enum pl_node_command command, struct pl_bytes name,
+typedef void (*pl_node_command_fn)(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer);
+int pl_node_run_command(struct pl_attachment *attachment, const struct pl_node_command *command,
                         pl_node_command_fn done, void *state);
 
 /** What a member knows of its cluster. Members are given by their nodes' numbers. Any thread. */

@@ -49,6 +49,14 @@ void pl_node_dissolve_roles(struct pl_node *node, const struct pl_ring *ring)
     }
 }
 
+bool pl_node_is_corrupt(struct pl_node *node)
+{
+    for (struct pl_group_role *role = node->roles; role != NULL; role = role->next)
+        if (pl_role_is_corrupt(&role->role))
+            return true;
+    return pl_role_is_corrupt(&node->role);
+}
+
 struct pl_routing_table *pl_node_routing(struct pl_node *node)
 {
     return &node->routing;

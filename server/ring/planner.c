@@ -19,6 +19,7 @@ static bool wait_for_leader(struct pl_plan *plan, const struct pl_plan_group *gr
         return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "%s is founding g%u", group->replicas[0].name,
                               group->listed->id);
     plan->step->action = PL_PLAN_WAIT;
+    plan->step->is_stuck = group->is_stalled;
     pl_plan_say_leaderless(group, 0, &plan->step->text);
     return true;
 }

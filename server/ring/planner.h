@@ -51,6 +51,7 @@ struct pl_planner_step {
     enum pl_planner_action action;
     struct pl_members members; /* PL_PLAN_MEMBERS: replica ids */
     uint16_t heir;             /* PL_PLAN_TRANSFER: a replica id */
+    bool is_stuck;             /* PL_PLAN_WAIT: for an operator, or for a node that may never return */
     struct pl_reason text;     /* for operators: what is done or awaited */
 };
 

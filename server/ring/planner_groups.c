@@ -322,6 +322,7 @@ bool pl_plan_explain_groups(struct pl_plan *plan)
             plan->step->text = plan->view->why_one_group;
         return false;
     }
+    plan->step->is_stuck = true;
     return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "the ring has %u of %u groups, because %s", count, wanted,
                           plan->ring->is_paused ? "it is paused: see perilune ring resume"
                                                 : "a node is missing or has no room on its disk");

@@ -9,14 +9,20 @@ enum {
 
 /* ---- the lead ----------------------------------------------------------------------------------------- */
 
+/* An operator has chosen it, and no election has come since. */
+static bool is_guest(const struct pl_plan_group *group, const struct pl_plan_replica *replica)
+{
+    return replica != NULL && replica->listed->node == group->listed->guest && !replica->listed->is_leaving &&
+           group->board->report.term <= group->listed->guest_term;
+}
+
 uint16_t pl_plan_preferred_leader(const struct pl_plan *plan, const struct pl_plan_group *group)
 {
     const struct pl_ring_group *listed = group->listed;
-    const struct pl_plan_replica *guest = pl_plan_replica_on(group, listed->guest);
 
     if (plan->ring->group_count == 1)
         return 0;
-    if (guest != NULL && !guest->listed->is_leaving && group->board->report.term <= listed->guest_term)
+    if (is_guest(group, pl_plan_replica_on(group, listed->guest)))
         return listed->guest;
     return listed->is_dissolving ? 0 : listed->home;
 }
@@ -49,7 +55,7 @@ bool pl_plan_return_lead(struct pl_plan *plan, const struct pl_plan_group *group
     if (heir == NULL || heir->is_leader || !can_lead(heir) ||
         group->board->report.members.old_voter_count > 0)
         return false;
-    if (heir->node->now->up_ms < steady_ms)
+    if (heir->node->now->up_ms < steady_ms && !is_guest(group, heir))
         return pl_plan_decide(plan, PL_PLAN_WAIT, group->listed, "%s gets the lead in %llu s", heir->name,
                               (unsigned long long)(steady_ms - heir->node->now->up_ms + 999) / 1000);
     if (!has_caught_up(group, heir))

@@ -393,9 +393,14 @@ static bool wait_for_target(struct pl_plan *plan, const struct shares *shares)
     for (uint32_t i = 0; i < plan->ring->group_count; i++)
         if (shares->count[i] > shares->share[i] && shares->bytes[i] > bytes)
             bytes = shares->bytes[i];
-    for (uint32_t i = 0; i < plan->ring->group_count; i++)
-        if (shares->count[i] < shares->share[i] && check_target_at(plan, i, bytes, &why) != PL_PLAN_READY)
+    for (uint32_t i = 0; i < plan->ring->group_count; i++) {
+        enum pl_plan_readiness readiness =
+            shares->count[i] < shares->share[i] ? check_target_at(plan, i, bytes, &why) : PL_PLAN_READY;
+
+        plan->step->is_stuck = readiness == PL_PLAN_STUCK;
+        if (readiness != PL_PLAN_READY)
             return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "%s", why.text);
+    }
     return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "partitions must move, and no group can take one yet");
 }
 
@@ -411,6 +416,7 @@ bool pl_plan_explain_moves(struct pl_plan *plan)
     divide(plan, 1, &shares);
     if (count_surplus(plan, &shares) == 0)
         return false;
+    plan->step->is_stuck = plan->ring->is_paused;
     if (plan->ring->is_paused)
         return pl_plan_decide(plan, PL_PLAN_WAIT, NULL,
                               "partitions must move, but the ring is paused: see perilune ring resume");

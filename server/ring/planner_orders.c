@@ -131,7 +131,10 @@ static int lead(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
         if (replica == NULL || !replica->is_voter || replica->listed->is_leaving)
             continue;
         votes = true;
-        if (pl_plan_preferred_leader(plan, &group) == id)
+        /* A home that does not lead yet becomes the guest too, so that it need not wait. */
+        if (pl_plan_preferred_leader(plan, &group) == id &&
+            (replica->is_leader ||
+             (group.listed->guest == id && group.board->report.term <= group.listed->guest_term)))
             continue;
         group.listed->guest = id;
         group.listed->guest_term = group.board->report.term + !(replica->is_leader && group.has_leader);

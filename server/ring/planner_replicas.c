@@ -349,6 +349,7 @@ static bool wait_for_replica(struct pl_plan *plan, const struct pl_plan_group *g
                pl_plan_decide(plan, PL_PLAN_WAIT, listed, "%s is copying the data", name);
     if (replica->listed->is_leaving)
         return false;
+    plan->step->is_stuck = true;
     if (pl_plan_find_spare(plan, group, replica->listed->node) == NULL)
         return pl_plan_decide(plan, PL_PLAN_WAIT, listed,
                               "%s is missing, and there is no other node for its replica", name);
@@ -360,6 +361,7 @@ static bool wait_for_replica(struct pl_plan *plan, const struct pl_plan_group *g
     if (pl_plan_is_overdue(plan, replica->node))
         return pl_plan_decide(plan, PL_PLAN_WAIT, listed,
                               "%s is missing, and no node that is up has room for its replica", name);
+    plan->step->is_stuck = false;
     return pl_plan_decide(
         plan, PL_PLAN_WAIT, listed, "%s is missing: its replica is rebuilt elsewhere in %llu s", name,
         (unsigned long long)(plan->view->replace_after_ms - replica->node->now->missing_ms + 999) / 1000);
@@ -381,7 +383,8 @@ bool pl_plan_explain_replicas(struct pl_plan *plan, const struct pl_plan_group *
     if (leaving != NULL)
         return pl_plan_decide(plan, PL_PLAN_WAIT, group->listed, "no node can take the replica of %s yet",
                               leaving->name);
-    return group->count < PL_PLAN_REPLICAS && group->count < plan->active &&
+    plan->step->is_stuck = group->count < PL_PLAN_REPLICAS && group->count < plan->active;
+    return plan->step->is_stuck &&
            pl_plan_decide(plan, PL_PLAN_WAIT, group->listed,
                           "a replica is lacking, and no node that is up has room for it");
 }

@@ -231,6 +231,8 @@ int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struc
     if (rc != 0)
         return rc;
     complete_view(shard, request);
+    if (request->kind == PL_RING_LOOK)
+        return 0;
     if (request->kind == PL_RING_ORDER)
         return obey(shard, request, &step->text);
     step_in_group(shard, request, step);

@@ -109,19 +109,21 @@ static void tick_all(struct server *all, int round)
     usleep(ROUND_MS * 1000);
 }
 
-static void answered(void *state, int rc, const struct pl_reason *why)
+static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
 {
     (void)why;
+    (void)answer;
     *(int *)state = rc;
 }
 
 static int remove_n3(struct server *all, struct server *at)
 {
+    struct pl_node_command command = { .kind = PL_NODE_REMOVE, .name = pl_str("n3") };
     int rc = 1;
 
     allocations_left = 0;
-    CHECK(pl_node_run_command(at->attachment, PL_NODE_REMOVE, pl_str("n3"), answered, &rc) == PL_ENOMEM);
-    CHECK(pl_node_run_command(at->attachment, PL_NODE_REMOVE, pl_str("n3"), answered, &rc) == 0);
+    CHECK(pl_node_run_command(at->attachment, &command, answered, &rc) == PL_ENOMEM);
+    CHECK(pl_node_run_command(at->attachment, &command, answered, &rc) == 0);
     for (int round = 0; rc == 1; round++)
         tick_all(all, round);
     return rc;

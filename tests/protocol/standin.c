@@ -389,12 +389,11 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     return 0;
 }
 
-int pl_node_run_command(struct pl_attachment *attachment, enum pl_node_command command, struct pl_bytes name,
+int pl_node_run_command(struct pl_attachment *attachment, const struct pl_node_command *command,
                         pl_node_command_fn done, void *state)
 {
     (void)attachment;
     (void)command;
-    (void)name;
     (void)done;
     (void)state;
     return PL_EOVERLOAD;

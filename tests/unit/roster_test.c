@@ -145,7 +145,7 @@ static void a_third_node_is_up_when_all_three_vote(void)
 static void report_all(const struct pl_roster *roster, struct pl_buf *out)
 {
     pl_report_nodes(roster, out);
-    pl_report_ring(roster, out);
+    pl_report_ring(roster, NULL, out);
     pl_report_part(roster, out);
     pl_roster_print(roster, out);
 }
