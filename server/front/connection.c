@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/connection.h"
 
-#include "front/order.h"
-
 static struct pl_connection *of_client(struct pl_client *client)
 {
     return pl_container_of(client, struct pl_connection, client);
@@ -234,6 +232,8 @@ static void done(struct pl_request *request)
     struct pl_connection *c = request->owner;
 
     if (request->is_scattered) {
+        if (request->in_order)
+            pl_order_remove(&c->order, request);
         c->scattered--;
         c->forwarded_bytes -= weight_of(request);
         came_back(request);
@@ -288,7 +288,8 @@ static bool may_leave(struct pl_request *request)
 
     if (!request->in_order)
         return true;
-    pl_order_classify(request, c->orders_by_key);
+    if (pl_order_add(&c->order, request) && c->running == 0 && c->forwarded.first == NULL && !c->has_refused)
+        return true;
     if (!pl_order_may_leave(c->first, request))
         c->held = request;
     return c->held == NULL;
@@ -321,6 +322,8 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         wait_for_reply(c, request);
         forward_in_turn(c, request);
     } else {
+        if (request->is_scattered && request->in_order)
+            pl_order_remove(&c->order, request);
         finish(c, request);
     }
 }
@@ -384,7 +387,7 @@ static void control(struct pl_connection *c, struct pl_line *line)
         quit(c, line->tag);
         break;
     case PL_VERB_ORDER:
-        c->orders_by_key = line->orders_by_key;
+        c->order.by_key = line->orders_by_key;
         pl_line_write_ok(out(c), line->tag, pl_str(""));
         break;
     case PL_VERB_NODES:

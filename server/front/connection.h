@@ -5,7 +5,7 @@
 #include "front/auth.h"
 #include "front/backup.h"
 #include "front/client.h"
-#include "front/request.h"
+#include "front/order.h"
 #include "front/tail.h"
 
 /** Which requests without tags may be under way together, in the order in which they may follow each other. */
@@ -40,7 +40,7 @@ struct pl_connection {
     struct pl_request
         *held; /* the last request without a tag, while it may not leave. No other begins meanwhile */
     uint32_t scattered; /* requests under way */
-    bool orders_by_key; /* after ORDER KEY */
+    struct pl_order order;
 
     struct pl_tail *tail;            /* under way; NULL: none */
     enum pl_pipeline pipeline;       /* of the last of them */

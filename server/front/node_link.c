@@ -86,9 +86,12 @@ static void close_with(struct pl_node_link *link, void (*fate)(struct pl_forward
 {
     if (!is_connected(link))
         return;
-    for (uint32_t i = 0; i < link->slot_count; i++)
-        if (link->slots[i].forward != NULL)
-            fate(link->slots[i].forward, now_ms(link));
+    for (uint32_t i = 0; i < link->slot_count; i++) {
+        if (link->slots[i].forward == NULL)
+            continue;
+        fate(link->slots[i].forward, now_ms(link));
+        pl_rpc_client_take_back(&link->port->rpc_client, link->slots[i].forward);
+    }
     link->state = PL_NODE_LINK_CLOSING;
     pl_peer_link_close(&link->link);
 }
@@ -293,6 +296,7 @@ static int hear_reply(struct pl_node_link *link, const struct pl_frame *frame, s
         pl_forward_refused(forward, now_ms(link));
     else
         pl_forward_replied(forward, &reply, now_ms(link));
+    pl_rpc_client_take_back(&link->port->rpc_client, forward);
     if (forward->entry > link->commit_entry && !forward->is_routed) {
         link->commit_term = reply.term;
         link->commit_entry = reply.entry;

@@ -3,10 +3,30 @@
 
 #include "front/leg.h"
 
-void pl_order_classify(struct pl_request *request, bool by_key)
+bool pl_order_add(struct pl_order *order, struct pl_request *request)
 {
-    request->order.is_eventual = !pl_rpc_client_needs_leader(&request->op);
-    request->order.has_key = by_key && pl_leg_hash_key(request->loop, &request->op, &request->order.key);
+    struct pl_request_order *own = &request->order;
+    uint8_t *count;
+
+    own->is_eventual = !pl_rpc_client_needs_leader(&request->op);
+    own->has_key = order->by_key && pl_leg_hash_key(request->loop, &request->op, &own->key);
+    if (!own->has_key) {
+        order->keyless++;
+        return false;
+    }
+    count = &order->keyed[own->key % sizeof order->keyed];
+    *count += *count < UINT8_MAX;
+    return *count == 1 && order->keyless == 0;
+}
+
+void pl_order_remove(struct pl_order *order, const struct pl_request *request)
+{
+    uint8_t *count = &order->keyed[request->order.key % sizeof order->keyed];
+
+    if (request->order.has_key)
+        *count -= *count < UINT8_MAX;
+    else
+        order->keyless--;
 }
 
 static bool may_pass(const struct pl_request_order *earlier, const struct pl_request_order *later)

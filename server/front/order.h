@@ -10,8 +10,18 @@
  * so may requests for different partition keys.
  */
 
-/** Set `request->order` for one that is parsed, and about to be scattered. */
-void pl_order_classify(struct pl_request *request, bool by_key);
+/** What a connection has under way. Zeroes are a new one. */
+struct pl_order {
+    bool by_key;
+    uint32_t keyless; /* requests without a tag whose `order` has no key */
+    uint8_t
+        keyed[256]; /* the others, by the hash's low bits. A count that has reached its limit stays there */
+};
+
+/** Set `request->order` for one that is parsed, and about to be scattered, and count it. True: it can certainly leave. */
+bool pl_order_add(struct pl_order *order, struct pl_request *request);
+/** It is answered. */
+void pl_order_remove(struct pl_order *order, const struct pl_request *request);
 
 /** `first` begins the connection's requests without a tag, which may or may not include `request` yet. */
 bool pl_order_may_leave(const struct pl_request *first, const struct pl_request *request);

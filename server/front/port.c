@@ -58,7 +58,7 @@ static bool is_needed(const struct pl_port *port)
 {
     const struct pl_loop *loop = port->loop;
 
-    if (port->users > 0 || port->rpc_client.queues != NULL)
+    if (port->users > 0 || pl_rpc_client_is_busy(&port->rpc_client))
         return true;
     if (loop->stopping && loop->clients == NULL && loop->scatters == 0)
         return false;

@@ -159,10 +159,19 @@ static void enlist(struct pl_rpc_client *rpc_client, struct pl_retry_queue *queu
     rpc_client->queues_end = &queue->next;
 }
 
+void pl_rpc_client_take_back(struct pl_rpc_client *rpc_client, struct pl_forward *forward)
+{
+    if (!forward->is_routed)
+        return;
+    rpc_client->away--;
+    enlist(rpc_client, forward->queue);
+    rpc_client->loop->touched = true;
+}
+
 void pl_rpc_client_add(struct pl_rpc_client *rpc_client, struct pl_retry_queue *queue,
                        struct pl_forward *forward)
 {
-    if (rpc_client->ready || rpc_client->queues == NULL)
+    if (rpc_client->ready || !pl_rpc_client_is_busy(rpc_client))
         rpc_client->served_ms = now_ms(rpc_client);
     rpc_client->has_nearby_reads = rpc_client->has_nearby_reads || forward->is_eventual;
     if (queue == NULL)
@@ -281,24 +290,28 @@ static void update_nearby(struct pl_rpc_client *rpc_client)
 
 void pl_rpc_client_end_turn(struct pl_rpc_client *rpc_client)
 {
-    struct pl_retry_queue *queue = rpc_client->queues, *next;
+    struct pl_retry_queue *queue, *next;
     bool is_ring = pl_role_is_ring(rpc_client->role);
 
     pl_watcher_deliver(&rpc_client->watcher);
-    rpc_client->ready = pl_node_link_update(&rpc_client->link, queue != NULL || rpc_client->is_expected);
+    rpc_client->ready =
+        pl_node_link_update(&rpc_client->link, rpc_client->queues != NULL || rpc_client->is_expected);
     rpc_client->is_expected = false;
     if (is_ring)
         update_nearby(rpc_client);
+    queue = rpc_client->queues;
     rpc_client->queues = NULL;
     rpc_client->queues_end = &rpc_client->queues;
     for (; queue != NULL; queue = next) {
         next = queue->next;
         send_queue(rpc_client, queue);
-        if (finish_queue(rpc_client, queue))
+        if (queue->first->is_routed && queue->first->state == PL_FORWARD_SENT)
+            rpc_client->away++;
+        else if (finish_queue(rpc_client, queue))
             enlist(rpc_client, queue);
     }
     pl_node_link_flush(&rpc_client->link);
     if (is_ring)
         pl_node_link_flush(&rpc_client->nearby);
-    watch(rpc_client, rpc_client->queues != NULL);
+    watch(rpc_client, pl_rpc_client_is_busy(rpc_client));
 }

@@ -21,6 +21,8 @@ struct pl_rpc_client {
     uint64_t served_ms;            /* when a request last found that so, or nobody before it */
     struct pl_retry_queue *queues; /* those that are not empty, oldest first */
     struct pl_retry_queue **queues_end;
+    uint32_t
+        away; /* routed requests that are sent. There may be thousands, so they are not in that list until they are back */
     uv_timer_t timer;          /* this and the next bring turns while there are queues */
     struct pl_watcher watcher; /* of the role */
     struct pl_watch watch;
@@ -48,6 +50,14 @@ static inline bool pl_rpc_client_takes(const struct pl_role *role, const struct 
  */
 void pl_rpc_client_add(struct pl_rpc_client *rpc_client, struct pl_retry_queue *queue,
                        struct pl_forward *forward);
+
+/** For node_link.c: a request that was sent is answered, refused or lost. */
+void pl_rpc_client_take_back(struct pl_rpc_client *rpc_client, struct pl_forward *forward);
+
+static inline bool pl_rpc_client_is_busy(const struct pl_rpc_client *rpc_client)
+{
+    return rpc_client->queues != NULL || rpc_client->away > 0;
+}
 
 /** Call this after adding a request late in a turn, so that it does not wait for a timer. */
 void pl_rpc_client_hurry(struct pl_rpc_client *rpc_client);
