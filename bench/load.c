@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "load/auth.h"
 #include "load/connection.h"
+#include "load/grpc.h"
 #include "load/histogram.h"
 
 #include <arpa/inet.h>
@@ -58,6 +59,8 @@ struct load {
     struct histogram latency;
     struct reply_totals totals;
 };
+
+static const char *const protocols[] = { "line", "resp", "grpc", NULL };
 
 /* As options and results name them, in the order of enum operation. */
 static const char *const operations[] = { "put",
@@ -146,6 +149,7 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 {
     uint64_t number = l->made++, key, sort = 0;
     const struct request *request = &l->request;
+    char *place;
 
     if (l->options.operation == OPERATION_FILL_RANGES) {
         key = number / RANGE_ITEMS;
@@ -162,8 +166,10 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
         key = c->read_key = c->has_read ? c->read_key : key;
         c->has_read = !c->has_read;
     }
-    request_write(request, key, sort, l->first_sequence + number,
-                  connection_add_request(c, request->len, made_ns));
+    place = connection_add_request(c, request->len, made_ns);
+    request_write(request, key, sort, l->first_sequence + number, place);
+    if (l->options.protocol == PROTOCOL_GRPC)
+        grpc_set_stream(place, c->streams++);
     l->in_flight++;
 }
 
@@ -204,8 +210,8 @@ static void take_replies(struct load *l, struct connection *c)
         die("the server closed a connection%s%s", len < 0 ? ": " : "", len < 0 ? strerror(errno) : "");
     replies = reply_count(&c->replies, bytes, (size_t)len, &l->totals);
     if (replies < 0 || replies > c->in_flight)
-        die("this is not the reply of a %s server: %.60s",
-            l->options.protocol == PROTOCOL_LINE ? "line protocol" : "RESP", c->replies.head);
+        die("this is not the reply of a server for --protocol %s: %.60s", protocols[l->options.protocol],
+            c->replies.head);
     at_ns = now_ns();
     for (int64_t i = 0; i < replies; i++)
         histogram_add(&l->latency, at_ns - connection_take_reply(c));
@@ -228,6 +234,8 @@ static void prepare_connection(const struct options *o, const struct connection 
     problem = o->user != NULL ? auth_prove(c->fd, o->user) : NULL;
     if (problem != NULL)
         die("--user %s: %s", o->user, problem);
+    if (o->protocol == PROTOCOL_GRPC && grpc_greet(c->fd) != 0)
+        die("the server closed a connection: %s", strerror(errno));
     if (o->order_key) {
         connection_ask(c->fd, "ORDER KEY\n", reply);
         if (strcmp(reply, "OK") != 0)
@@ -350,13 +358,15 @@ static void run(struct load *l)
 /* --- options ----------------------------------------------------------------------------------------- */
 
 static const char usage[] =
-    "usage: load --protocol line|resp --operation put|get|query|expire|transact-2|transact-10|put-stream|\n"
+    "usage: load --protocol line|resp|grpc --operation "
+    "put|get|query|expire|transact-2|transact-10|put-stream|\n"
     "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact\n"
     "            --port PORT [--port PORT]... [--order-key]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
     "protocol only)]\n"
+    "--protocol grpc is for etcd, with --operation put or get-consistent.\n"
     "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
     "--load makes every key once: of Bench, with --operation query of BenchRange, 100 to a partition key, "
     "or with\n--operation expire of BenchExpiry, all of whose items have expired (line protocol only).\n";
@@ -391,9 +401,20 @@ static uint32_t word_option(const char *name, const char *text, const char *cons
     die("--%s: there is no %s", name, text);
 }
 
+static void check_grpc(const struct options *o)
+{
+    enum { KEY_AND_TAGS_BYTES = 32 };
+
+    if (o->operation != OPERATION_PUT && o->operation != OPERATION_GET_CONSISTENT)
+        die("--protocol grpc: there is only --operation put and get-consistent");
+    if (o->value_bytes > GRPC_VALUE_BYTES_MAX ||
+        o->pipeline * (o->value_bytes + KEY_AND_TAGS_BYTES) > GRPC_IN_FLIGHT_BYTES)
+        die("--protocol grpc: a value has at most %d bytes, and a pipeline %d", GRPC_VALUE_BYTES_MAX,
+            GRPC_IN_FLIGHT_BYTES);
+}
+
 static struct options parse_options(int argc, char **argv)
 {
-    static const char *const protocols[] = { "line", "resp", NULL };
     static const struct option names[] = {
         { "protocol", required_argument, NULL, 'P' },
         { "operation", required_argument, NULL, 'o' },
@@ -484,7 +505,9 @@ static struct options parse_options(int argc, char **argv)
         fputs(usage, stderr);
         exit(2);
     }
-    if (o.operation >= OPERATION_EXPIRE && o.operation != OPERATION_CALL && o.protocol != PROTOCOL_LINE)
+    if (o.protocol == PROTOCOL_GRPC)
+        check_grpc(&o);
+    if (o.operation >= OPERATION_EXPIRE && o.operation != OPERATION_CALL && o.protocol == PROTOCOL_RESP)
         die("--operation %s: of Perilune only", operations[o.operation]);
     if (o.user != NULL && o.protocol != PROTOCOL_LINE)
         die("--user: of Perilune only");

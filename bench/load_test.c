@@ -67,10 +67,9 @@ static void requests_are_as_the_protocols_write_them(void)
 }
 
 /* Replies must count the same however the socket cuts them, so every cut into two is tried. */
-static bool counts(enum protocol protocol, const char *text, int64_t replies, struct reply_totals wanted)
+static bool counts_bytes(enum protocol protocol, const char *text, size_t len, int64_t replies,
+                         struct reply_totals wanted)
 {
-    size_t len = strlen(text);
-
     for (size_t cut = 0; cut <= len; cut++) {
         struct reply_reader r = { .protocol = protocol };
         struct reply_totals totals = { 0 };
@@ -83,6 +82,11 @@ static bool counts(enum protocol protocol, const char *text, int64_t replies, st
             return false;
     }
     return true;
+}
+
+static bool counts(enum protocol protocol, const char *text, int64_t replies, struct reply_totals wanted)
+{
+    return counts_bytes(protocol, text, strlen(text), replies, wanted);
 }
 
 static void line_replies_count_however_they_are_cut(void)
@@ -107,11 +111,27 @@ static void resp_replies_count_however_they_are_cut(void)
                  (struct reply_totals){ .errors = 1, .first_error = "-ERR no\r\n" }));
 }
 
+static void grpc_replies_count_however_they_are_cut(void)
+{
+    static const char frames[] = "\0\0\0\4\0\0\0\0\0"                           /* settings */
+                                 "\0\0\1\1\4\0\0\0\1\x88"                       /* stream 1 begins */
+                                 "\0\0\13\0\0\0\0\0\1\0\0\0\0\6\12\2\10\1\40\1" /* it has found something */
+                                 "\0\0\11\0\0\0\0\0\3\0\0\0\0\4\12\2\10\1"      /* stream 3 has not */
+                                 "\0\0\1\1\5\0\0\0\3\xbe\0\0\1\1\5\0\0\0\1\xbe" /* both end */
+                                 "\0\0\1\1\5\0\0\0\5\xbf";                      /* stream 5 fails */
+
+    CHECK(counts_bytes(PROTOCOL_GRPC, frames, sizeof frames - 1, 3,
+                       (struct reply_totals){
+                           .empty = 1, .errors = 1, .first_error = "a gRPC call ended without a message" }));
+}
+
 static void what_is_no_reply_is_refused(void)
 {
     struct reply_reader line = { .protocol = PROTOCOL_LINE }, resp = { .protocol = PROTOCOL_RESP };
+    struct reply_reader grpc = { .protocol = PROTOCOL_GRPC };
     struct reply_totals totals = { 0 };
 
+    CHECK(reply_count(&grpc, "HTTP/1.1 400\r\n", 14, &totals) == -1);
     CHECK(reply_count(&line, "HTTP/1.1 400\r\n", 14, &totals) == -1);
     CHECK(reply_count(&resp, "HTTP/1.1 400\r\n", 14, &totals) == -1);
 }
@@ -123,6 +143,7 @@ int main(void)
     RUN(requests_are_as_the_protocols_write_them);
     RUN(line_replies_count_however_they_are_cut);
     RUN(resp_replies_count_however_they_are_cut);
+    RUN(grpc_replies_count_however_they_are_cut);
     RUN(what_is_no_reply_is_refused);
     return test_summary();
 }

@@ -22,6 +22,7 @@ struct connection {
     bool waits_to_send; /* its poll set holds EPOLLOUT */
     bool has_read;      /* get-transact: the last request was the get of `read_key` */
     uint64_t read_key;
+    uint32_t streams; /* gRPC: how many requests were made */
     struct reply_reader replies;
 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "load/reply.h"
 
+#include "load/grpc.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +14,7 @@ static void note_error(struct reply_reader *r, struct reply_totals *totals)
     }
 }
 
-static void add_to_head(struct reply_reader *r, const char *data, size_t len)
+void reply_add_to_head(struct reply_reader *r, const char *data, size_t len)
 {
     size_t room = sizeof r->head - 1 - r->head_len;
 
@@ -46,7 +48,7 @@ static int64_t count_line_replies(struct reply_reader *r, const char *data, size
         const char *end = memchr(data, '\n', len);
         size_t piece = end != NULL ? (size_t)(end - data) : len;
 
-        add_to_head(r, data, piece);
+        reply_add_to_head(r, data, piece);
         if (end == NULL)
             return replies;
         data += piece + 1;
@@ -126,7 +128,7 @@ static int64_t count_resp_replies(struct reply_reader *r, const char *data, size
             int rc;
 
             piece = end != NULL ? (size_t)(end - data) + 1 : len;
-            add_to_head(r, data, piece);
+            reply_add_to_head(r, data, piece);
             if (end == NULL)
                 return replies;
             rc = take_header(r, totals);
@@ -143,6 +145,8 @@ static int64_t count_resp_replies(struct reply_reader *r, const char *data, size
 
 int64_t reply_count(struct reply_reader *r, const char *data, size_t len, struct reply_totals *totals)
 {
+    if (r->protocol == PROTOCOL_GRPC)
+        return grpc_count_replies(r, data, len, totals);
     return r->protocol == PROTOCOL_LINE ? count_line_replies(r, data, len, totals)
                                         : count_resp_replies(r, data, len, totals);
 }

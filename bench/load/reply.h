@@ -22,12 +22,15 @@ struct reply_totals {
  */
 struct reply_reader {
     enum protocol protocol;
-    char head[240]; /* the current line's first bytes; all of a RESP header */
+    char head[240]; /* the first bytes of the current line or frame; all of a RESP header */
     uint32_t head_len;
     uint64_t line_len;
     uint64_t skip;     /* RESP: bytes of a bulk string still to come, its line end included */
-    uint64_t elements; /* RESP: elements still missing from the current reply; 0: between replies */
+    uint64_t elements; /* RESP: still missing from the current reply. gRPC: messages whose streams are open */
 };
+
+/** Count more bytes of the current line or frame, and keep those that fit into `head`. */
+void reply_add_to_head(struct reply_reader *r, const char *data, size_t len);
 
 /** How many replies end within these bytes. -1: these bytes are no reply. */
 int64_t reply_count(struct reply_reader *r, const char *data, size_t len, struct reply_totals *totals);

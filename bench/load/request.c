@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "load/request.h"
 
+#include "load/grpc.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -91,9 +93,30 @@ static void add_letters(struct request *r, uint32_t count)
     }
 }
 
-int request_init(struct request *r, enum protocol protocol, enum operation operation, uint32_t value_bytes)
+enum { SORT_DIGITS = 3, SEQUENCE_DIGITS = 10, PATTERN_BYTES = 1024 };
+
+/* etcd's PutRequest, or its RangeRequest, which is linearizable by default. Field 1 is the key, and field 2 the value. */
+static int init_for_etcd(struct request *r, bool is_put, uint32_t value_bytes)
 {
-    enum { SORT_DIGITS = 3, SEQUENCE_DIGITS = 10, PATTERN_BYTES = 1024 };
+    *r = (struct request){ .bytes = malloc(PATTERN_BYTES + value_bytes) };
+    if (r->bytes == NULL)
+        return -1;
+    r->len = grpc_write_head(r->bytes, is_put ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Range",
+                             3 + KEY_DIGITS + (is_put ? 3 + value_bytes : 0));
+    r->len += (uint32_t)sprintf(r->bytes + r->len, "\x0a%ck", 1 + KEY_DIGITS);
+    add_slot(r, SLOT_KEY, KEY_DIGITS);
+    if (is_put) {
+        r->len +=
+            (uint32_t)sprintf(r->bytes + r->len, "\x12%c%c", 0x80 | (value_bytes & 0x7f), value_bytes >> 7);
+        add_slot(r, SLOT_SEQUENCE, SEQUENCE_DIGITS);
+        add_letters(r, value_bytes - SEQUENCE_DIGITS);
+    }
+    return 0;
+}
+
+static int init_from_pattern(struct request *r, enum protocol protocol, enum operation operation,
+                             uint32_t value_bytes)
+{
     char pattern[PATTERN_BYTES];
     uint32_t values = write_pattern(pattern, sizeof pattern, protocol, operation, value_bytes);
 
@@ -124,6 +147,12 @@ int request_init(struct request *r, enum protocol protocol, enum operation opera
         }
     }
     return 0;
+}
+
+int request_init(struct request *r, enum protocol protocol, enum operation operation, uint32_t value_bytes)
+{
+    return protocol == PROTOCOL_GRPC ? init_for_etcd(r, operation == OPERATION_PUT, value_bytes)
+                                     : init_from_pattern(r, protocol, operation, value_bytes);
 }
 
 void request_deinit(struct request *r)

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum protocol { PROTOCOL_LINE, PROTOCOL_RESP };
+enum protocol { PROTOCOL_LINE, PROTOCOL_RESP, PROTOCOL_GRPC };
 enum operation {
     OPERATION_PUT,
     OPERATION_GET,
@@ -43,7 +43,7 @@ struct slot {
 
 /**
  * A request made once, with slots of fixed width for what changes: making the next one
- * is a copy and a few digits. All operations use the same bytes in both protocols:
+ * is a copy and a few digits. All operations use the same bytes in all protocols:
  *
  *     put     PUT Bench {"K":"k0000042","V":"..."}           SET k0000042 ...
  *     get     GET Bench {"K":"k0000042"}                     GET k0000042
