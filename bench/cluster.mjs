@@ -2,9 +2,8 @@
 //
 // Short runs at the one node, at the leader and at all three nodes take turns, so that whatever slows down the disk or the
 // processors meets each. Then the nodes rest, and at last the leader is lost again and again.
-import { readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
 import { median, startServer } from "./server.mjs";
 import { Writers } from "./writers.mjs";
 
@@ -70,13 +69,6 @@ async function loneClient() {
 }
 
 // --- at rest ----------------------------------------------------------------------------------------------------------
-
-/**
- * Seconds of the processor that all threads of a process have used. What /proc/PID/stat has is too coarse for one at rest.
- * @param {number} pid
- */
-const cpuSeconds = (pid) => readdirSync(`/proc/${pid}/task`)
-  .reduce((sum, thread) => sum + Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]) / 1e9, 0);
 
 async function rest() {
   await pause(quick ? 1000 : 10000); // a checkpoint of what was written last

@@ -1,6 +1,6 @@
-// Nodes of a cluster on this machine: what bench/cluster.mjs, bench/joining.mjs and tests/disturbed/ share.
+// Nodes of a cluster on this machine: what the benchmarks of clusters and tests/disturbed/ share.
 import { execFile } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
@@ -48,6 +48,13 @@ export function freePort() {
  */
 export const memory = (pid, name) =>
   1024 * Number(readFileSync(`/proc/${pid}/status`, "latin1").match(new RegExp(`${name}:\\s*(\\d+)`))?.[1]);
+
+/**
+ * Seconds of the processor that all threads of a process have used. What /proc/PID/stat has is too coarse for one at rest.
+ * @param {number} pid
+ */
+export const cpuSeconds = (pid) => readdirSync(`/proc/${pid}/task`)
+  .reduce((sum, thread) => sum + Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]) / 1e9, 0);
 
 /**
  * Sends lines to a server, and resolves each with its reply. Replies come in the order of the requests.
