@@ -54,11 +54,11 @@ void pl_ports_flush(struct pl_loop *loop)
             pl_attachment_flush(port->attachment);
 }
 
-static bool is_needed(const struct pl_port *port)
+static bool needs_links(const struct pl_port *port)
 {
     const struct pl_loop *loop = port->loop;
 
-    if (port->users > 0 || pl_rpc_client_is_busy(&port->rpc_client))
+    if (pl_rpc_client_is_busy(&port->rpc_client))
         return true;
     if (loop->stopping && loop->clients == NULL && loop->scatters == 0)
         return false;
@@ -68,7 +68,11 @@ static bool is_needed(const struct pl_port *port)
 static void close_unneeded(struct pl_loop *loop)
 {
     for (struct pl_port **at = &loop->meta.next, *port; (port = *at) != NULL;) {
-        port->is_closing = port->is_closing || !is_needed(port);
+        /* Links go first: the other end of each is a user of this port, or of another node's, which waits likewise. */
+        if (!port->is_closing && !needs_links(port)) {
+            pl_rpc_client_close_links(&port->rpc_client);
+            port->is_closing = port->users == 0;
+        }
         if (!port->is_closing || !pl_rpc_client_close(&port->rpc_client) || !port->rpc_client.is_closed) {
             at = &port->next;
             continue;
