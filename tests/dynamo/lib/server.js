@@ -23,12 +23,11 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 
 /**
  * Start it; resolves when it serves. `stop()` ends it and removes its data. With PL_FOLLOWER it is a follower in a cluster,
- * with PL_SPARE a node of a ring that holds no data, and with PL_GROUPS a ring of one node with four groups.
+ * and with PL_SPARE a node of a ring that holds no data.
  * @param {...string} flags
  */
 export function startServer(...flags) {
   if (process.env.PL_SPARE) return startSpare(flags);
-  if (process.env.PL_GROUPS) return startGroups(flags);
   return process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags);
 }
 
@@ -76,8 +75,11 @@ async function waitForRing({ line }, flags, holds) {
 /** @param {{ line: string }} node @param {string[]} flags */
 const waitForHolders = (node, flags) => waitForRing(node, flags, (ring) => ring.holders?.length === 3);
 
-/** @param {string[]} flags */
-async function startGroups(flags) {
+/**
+ * A ring of one node, with 8 partitions in four groups.
+ * @param {string[]} flags
+ */
+export async function startGroups(flags) {
   process.env.PL_EXPERIMENTAL_RING = "1";
   const node = await startCluster(["--ring", "--groups", "4", "--partitions", "8", ...flags], ["a"]);
   await waitForRing(node, flags, (ring) => ring.groups?.length === 4 && ring.balanced);
@@ -104,7 +106,7 @@ async function startSpare(flags) {
 }
 
 /** @param {...string} flags */
-async function startNode(...flags) {
+export async function startNode(...flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
   const child = spawn(
     BINARY,
