@@ -167,8 +167,10 @@ static const struct command commands[] = {
     { "node",
       "perilune node list [--json] | lead NAME | remove NAME | wait [--connect HOST:PORT,...] [--user ID]",
       "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
-    { "ring", "perilune ring [on] [--json] [--connect HOST:PORT,...] [--user ID]",
-      "show where a cluster keeps its data, or turn its ring on", ring },
+    { "ring",
+      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
+      "[flags]",
+      "show where a cluster keeps its data, or change how its ring spreads it", ring },
     { "export", "perilune export [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
       "write a table's items to a file", export_table },
     { "import", "perilune import [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",

@@ -494,7 +494,7 @@ static void look_after_replica(struct server *server)
         return;
     if (server->former.node != 0)
         finish_rebuild(server);
-    if (pl_role_is_corrupt(pl_node_role(server->node)))
+    if (pl_node_is_corrupt(server->node))
         consider_rebuild(server);
 }
 
@@ -575,10 +575,9 @@ static void print_tables(struct server *server, FILE *out)
     const struct pl_tables *all = pl_router_tables(router);
 
     fprintf(out, "  tables         ");
-    if (all->count == 0 && pl_attachment_replica(server->attachment) == NULL)
-        fprintf(out, "on other nodes: see TABLES");
-    else if (all->count == 0 && server->cluster != NULL && !pl_node_standing(server->node).whole)
-        fprintf(out, "not known until the data is copied");
+    if (all->count == 0 && (pl_attachment_replica(server->attachment) == NULL ||
+                            (server->cluster != NULL && !pl_node_standing(server->node).whole)))
+        fprintf(out, "those of the cluster: see TABLES");
     else if (all->count == 0)
         fprintf(out, "none yet: HELP CREATE, or --scripts DIR");
     for (uint32_t i = 0; i < all->count; i++) {

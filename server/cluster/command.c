@@ -2,6 +2,7 @@
 #include "cluster/command.h"
 
 #include "base/text.h"
+#include "cluster/groups.h"
 #include "cluster/health.h"
 #include "cluster/report.h"
 #include "cluster/ring_view.h"
@@ -149,6 +150,43 @@ static int hand_over(struct command *command, const struct pl_roster_node *to)
     return rc == 0 && command->roster.standing.leader != node ? PL_ENOTLEADER : rc;
 }
 
+/* 1: it leads all groups in which it keeps a vote. 0: not yet. */
+static int check_leads(const struct pl_roster *roster, uint16_t number, struct pl_reason *why)
+{
+    const struct pl_roster_node *node = pl_roster_find(roster, number);
+    struct pl_group_view group;
+    bool leads_all = true;
+
+    for (uint32_t i = 0; i < roster->ring.group_count; i++) {
+        const struct pl_replica_view *replica;
+        const char *problem;
+
+        pl_groups_look(roster, roster->ring.groups[i].id, &group);
+        replica = pl_groups_replica_on(&group, node);
+        if (replica == NULL || !replica->is_voter || replica->is_leaving)
+            continue;
+        problem = pl_groups_find_problem(roster, replica);
+        if (problem != NULL)
+            return pl_reason_set(why, PL_EINVALID,
+                                 "%s cannot lead, because it %s: name a node that is up and votes",
+                                 node->name, problem);
+        leads_all = leads_all && replica == group.leader;
+    }
+    return leads_all;
+}
+
+/* Each group's leader hands over when it sees the order. This node may be one of them, and still hears the result. */
+static int lead_groups(struct command *command, uint16_t number)
+{
+    int rc = check_leads(&command->roster, number, command->why);
+
+    if (rc >= 0)
+        rc = obey(command, (struct pl_planner_order){ .kind = PL_PLANNER_LEAD, .node = number });
+    while (rc == 0 && (rc = check_leads(&command->roster, number, command->why)) == 0)
+        rc = step(command);
+    return rc > 0 ? 0 : rc;
+}
+
 static int run_lead(struct pl_neighbours *neighbours, struct pl_bytes name, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
@@ -161,6 +199,8 @@ static int run_lead(struct pl_neighbours *neighbours, struct pl_bytes name, stru
     node = find_member(&command.roster, name, true);
     if (node == NULL)
         return no_such_member(name, why);
+    if (pl_groups_are_several(&command.roster))
+        return lead_groups(&command, node->node);
     if (node == command.roster.each)
         return 0;
     why_not = pl_roster_why_not_leader(&command.roster, node);
@@ -233,10 +273,16 @@ static int begin_removal(struct command *command, uint16_t number)
 
 static int report_drain(struct command *command, uint16_t number)
 {
+    const struct pl_roster_node *node = pl_roster_find(&command->roster, number);
+    struct pl_holdings held = pl_groups_held_by(&command->roster, node);
     struct pl_planner_step last = pl_node_last_step(command->neighbours->node);
+    char size[PL_TEXT_SIZE_MAX];
 
-    return pl_reason_set(command->why, PL_EUNSURE, "still draining %s: %s",
-                         pl_roster_find(&command->roster, number)->name, last.text.text);
+    pl_text_size(size, (double)held.bytes);
+    pl_report_progress(&command->roster, &last.text);
+    return pl_reason_set(command->why, PL_EUNSURE,
+                         "still draining %s, which holds %u of %u partitions in %s: %s", node->name,
+                         held.partitions, command->roster.partitions, size, last.text.text);
 }
 
 static int drain(struct command *command, uint16_t number)
@@ -246,7 +292,8 @@ static int drain(struct command *command, uint16_t number)
     const struct pl_roster *roster = &command->roster;
     int rc;
 
-    if (number == roster->each[0].node) {
+    /* With several groups, a lead that is handed over before the drain has begun comes back at once. */
+    if (number == roster->each[0].node && !pl_groups_are_several(roster)) {
         pl_ring_view_plan(roster, &request.view);
         request.ring = roster->ring;
         rc = pl_planner_obey(&request.ring, &request.order, &request.view, command->why);
@@ -295,17 +342,22 @@ static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     const struct pl_roster *roster = &command.roster;
+    struct pl_roster before;
     struct pl_health_demand demand;
     bool probed = false;
     int rc = 0;
 
     command.began_ms = now_ms(&command);
     pl_neighbours_look(neighbours, &command.roster);
+    before = *roster;
     demand = (struct pl_health_demand){ .since_ms = command.began_ms + TRANSIT_MS,
                                         .entry = roster->standing.last_entry + 1 };
     for (; rc == 0; rc = step(&command)) {
         rc = leads(&command) ? pl_health_check(roster, (struct pl_health_demand){ 0 }, why) : PL_ENOTLEADER;
-        if (rc != 0 || (probed && pl_health_check(roster, demand, NULL) == 0))
+        if (rc == 0)
+            rc = pl_groups_check(roster, NULL, 0, why);
+        if (rc != 0 || (probed && pl_health_check(roster, demand, NULL) == 0 &&
+                        pl_groups_check(roster, &before, demand.since_ms, NULL) == 0))
             break;
         probed = probed || pl_node_probe_members(neighbours->node);
     }
@@ -396,15 +448,21 @@ static void note_newcomers(struct command *command)
     }
 }
 
+/* Only the meta group's leader knows what the planner does. One that is silent is not waited for. */
 static int run_question(struct pl_neighbours *neighbours, const struct pl_node_command *what,
                         struct pl_buf *answer)
 {
     struct command command = { .neighbours = neighbours };
     struct pl_ring_request request = { .kind = PL_RING_LOOK };
+    const struct pl_roster_node *leader;
     bool is_confirmed;
 
     command.began_ms = now_ms(&command);
     look(&command);
+    leader = pl_roster_find(&command.roster, command.roster.standing.leader);
+    if (what->kind == PL_NODE_RING_SHOW && leader != NULL && !leads(&command) &&
+        pl_health_is_heard(&command.roster, leader))
+        return PL_ENOTLEADER;
     is_confirmed = pl_roster_is_ring(&command.roster) && leads(&command) &&
                    ask_planner(&command, &request, LOOK_MS) == 0;
     if (is_confirmed) {

@@ -11,7 +11,7 @@
  *     CHECK          0 if any one node may stop, judged only by what happens after the call
  *     RING_ON        may be repeated
  *     RING_ORDER     is done when the metadata has it. PL_EINUSE: it had to wait all the time, and nothing was done
- *     RING_SHOW, RING_WHERE   append to `answer`, and do not fail: without the lead they tell what this node has heard
+ *     RING_SHOW, RING_WHERE   append to `answer`. While no leader is heard, they tell what this node knows
  *
  * PL_ENOTLEADER: nothing was done, and the leader can do it; a leader that is to be removed hands over, and says this. With a
  * sentence: PL_ENOTFOUND, no node has the name; PL_EINVALID, it must not be done; PL_EUNSURE, the time is up.

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cluster/command.h"
+#include "cluster/groups.h"
 #include "cluster/health.h"
 #include "cluster/report.h"
 #include "cluster/ring_view.h"
@@ -74,9 +75,14 @@ static void show_ring(void *state, struct pl_buf *out)
 static uint32_t count_copies(void *state)
 {
     struct pl_roster roster;
-    uint32_t count;
+    uint32_t count = 0;
 
     pl_neighbours_look(state, &roster);
+    if (pl_groups_are_several(&roster)) {
+        for (const struct pl_roster_node *node = roster.each; node < roster.each + roster.count; node++)
+            count += node->connected && pl_groups_held_by(&roster, node).copies > 0;
+        return count;
+    }
     count = !roster.standing.whole && roster.standing.replica != 0;
     for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
         count += node->status_ms != 0 && !node->status.whole && pl_roster_holds_replica(&roster, node);
@@ -207,7 +213,7 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     pl_board_follow(&roster->board, &ring, now_ms(neighbours));
     roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
     roster->own.has_set_groups = settings->groups != NULL;
-    return pl_exclusion_explain(roster->exclusion, self->name, why);
+    return pl_roster_explain_exclusion(roster, why);
 }
 
 void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers)
@@ -230,11 +236,15 @@ void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers
 void pl_neighbours_print(struct pl_neighbours *neighbours, FILE *out)
 {
     struct pl_roster roster;
+    bool is_copying;
 
     pl_neighbours_look(neighbours, &roster);
-    if (roster.standing.replica == 0)
+    is_copying = roster.standing.replica != 0 && !roster.standing.whole;
+    if (roster.standing.replica == 0 && pl_ring_count_held(&roster.ring, roster.each[0].node) == 0)
         fprintf(out, "holds no replica%s", roster.count > 1 ? "; " : "");
-    else if (!roster.standing.whole)
+    else if (is_copying && roster.standing.copying.percent == 0) /* in a ring it may never get this replica */
+        fprintf(out, "joins its cluster%s", roster.count > 1 ? "; " : "");
+    else if (is_copying)
         fprintf(out, "copies the state of its cluster: %u %%%s", roster.standing.copying.percent,
                 roster.count > 1 ? "; " : "");
     else if (roster.count == 1)
@@ -497,6 +507,7 @@ static void send_status(struct pl_neighbours *neighbours, const struct pl_roster
     pl_health_describe(roster, &status);
     if (pl_roster_is_ring(roster))
         describe_role(neighbours, &status.ring);
+    status.ring.misses_partner = pl_groups_misses_partner(roster);
     pl_roster_marks(roster, &marks);
     pl_status_encode(&status, &marks, &payload);
     for (uint32_t i = 0; i < report_count; i++)
@@ -603,7 +614,7 @@ static void log_clock(struct pl_neighbours *neighbours, const struct pl_roster *
 
 static void take_ring(struct pl_neighbours *neighbours)
 {
-    uint64_t meta_version = neighbours->roster.ring.groups[0].version;
+    uint64_t old_version = neighbours->roster.ring.version;
     uint32_t node_count = neighbours->roster.ring.node_count;
     struct pl_ring ring;
     /* Only this thread changes the version. */
@@ -620,8 +631,9 @@ static void take_ring(struct pl_neighbours *neighbours)
     }
     pthread_mutex_unlock(&neighbours->lock);
     /* Most versions only move partitions, and the file has nothing about those. */
-    neighbours->must_keep = neighbours->must_keep || rc != 1 || ring.node_count != node_count ||
-                            ring.groups[0].version != meta_version;
+    neighbours->must_keep = neighbours->must_keep || rc != 1 || ring.node_count != node_count;
+    for (uint32_t i = 0; rc == 1 && i < ring.group_count; i++)
+        neighbours->must_keep = neighbours->must_keep || ring.groups[i].version > old_version;
 }
 
 /* Leaders also ask the planner. */
@@ -732,5 +744,5 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     log_clock(neighbours, &roster, verdict);
     if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
         keep(neighbours, &roster);
-    return pl_exclusion_explain(roster.exclusion, roster.each[0].name, why);
+    return pl_roster_explain_exclusion(&roster, why);
 }

@@ -2,6 +2,7 @@
 #include "cluster/rebuild.h"
 
 #include "base/text.h"
+#include "cluster/groups.h"
 #include "cluster/health.h"
 #include "cluster/waiting.h"
 
@@ -22,6 +23,9 @@ int pl_rebuild_check(const struct pl_roster *roster, struct pl_reason *why)
         if (pl_roster_votes(roster, node) &&
             pl_health_check_voter(roster, node, (struct pl_health_demand){ 0 }, why) != 0)
             return PL_ECLOSED;
+    /* The damage may be in another group than those that it leads, and it hands these over when it closes. */
+    if (pl_groups_are_several(roster) && standing->leader != 0)
+        return pl_groups_check_without_self(roster, why) == 0 ? 0 : PL_ECLOSED;
     if (standing->leader == 0 || standing->leader == roster->each[0].node)
         return pl_reason_set(why, PL_ECLOSED, "no other node is the leader");
     if (standing->members.old_voter_count > 0)
@@ -110,14 +114,15 @@ static int poll_answers(void *state, uint64_t elapsed_ms, struct pl_reason *why)
     const struct probe *probe = state;
 
     for (uint32_t i = 1; i < probe->roster.count; i++)
-        if (probe->roster.each[i].replica != 0 && !answers(probe, probe->roster.each[i].node))
+        if ((probe->roster.each[i].replica != 0 || probe->roster.each[i].is_partner) &&
+            !answers(probe, probe->roster.each[i].node))
             return elapsed_ms < PROBE_MS
                        ? PL_WAITING
                        : pl_reason_set(why, PL_ECLOSED, "%s is missing", probe->roster.each[i].name);
     return 0;
 }
 
-/* Who votes is recorded only in the damaged files, so every known node with a replica has to answer. */
+/* Who votes is recorded only in the damaged files, so every node of group 0 or of this node's groups has to answer. */
 int pl_rebuild_probe(const struct pl_cluster_options *options, struct pl_reason *why)
 {
     bool wants_one_voter = options->settings.voters == 0;

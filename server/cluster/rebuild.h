@@ -7,7 +7,8 @@
 
 /**
  * Decides when a corrupt member is rebuilt. The server then sets its files aside (store/quarantine.h) and joins again
- * as a new member with the same name. That gives up its vote, so the others must have a majority without it.
+ * as a new member with the same name. That gives up its vote, so the others must have a majority without it. In a ring
+ * it gives up all its replicas, so that must be true of each of its groups.
  */
 
 /**

@@ -91,6 +91,39 @@ static void add_copying(const struct pl_roster *roster, struct pl_buf *out)
         pl_buf_append_format(out, "copies the state of %s: %u %%", leader_name(roster), copying->percent);
 }
 
+enum part { PART_LEADS, PART_FOLLOWS, PART_COPIES, PART_LEADERLESS, PARTS };
+
+static enum part part_in(const struct pl_group_view *group, const struct pl_replica_view *own)
+{
+    if (group->leader == NULL)
+        return PART_LEADERLESS;
+    return own == group->leader ? PART_LEADS : own->health.is_whole ? PART_FOLLOWS : PART_COPIES;
+}
+
+/* "leads g2; follows in g0, g3" */
+static void add_groups_part(const struct pl_roster *roster, struct pl_buf *out)
+{
+    static const char *const words[PARTS] = { "leads", "follows in", "copies", "has no leader in" };
+    size_t begun = out->len;
+    struct pl_group_view group;
+
+    for (enum part part = 0; part < PARTS; part++) {
+        for (uint32_t i = 0, count = 0; i < roster->ring.group_count; i++) {
+            if (pl_ring_replica_on(&roster->ring.groups[i], roster->each[0].node) == NULL)
+                continue;
+            pl_groups_look(roster, roster->ring.groups[i].id, &group);
+            if (part_in(&group, pl_groups_replica_on(&group, roster->each)) != part)
+                continue;
+            if (count++ == 0)
+                pl_buf_append_format(out, "%s%s g%u", out->len > begun ? "; " : "", words[part], group.id);
+            else
+                pl_buf_append_format(out, ", g%u", group.id);
+        }
+    }
+    if (out->len == begun)
+        pl_buf_append_format(out, "holds no replica, and sends requests on");
+}
+
 void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
 {
     const struct pl_node_standing *standing = &roster->standing;
@@ -98,6 +131,8 @@ void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
     if (pl_roster_is_ring(roster) ? !pl_roster_is_member(roster, roster->each)
                                   : standing->members.voter_count == 0) {
         add_waiting(roster, out);
+    } else if (pl_groups_are_several(roster)) {
+        add_groups_part(roster, out);
     } else if (standing->leader == 0) {
         pl_buf_append_format(out, "nobody leads");
     } else if (pl_roster_is_ring(roster) && standing->replica == 0) {
@@ -115,6 +150,44 @@ void pl_report_part(const struct pl_roster *roster, struct pl_buf *out)
     if (missing_after(roster, "") != NULL)
         pl_buf_append_format(out, "; ");
     pl_report_missing(roster, out);
+}
+
+static uint32_t percent_of(const struct pl_roster *roster, const struct pl_ring_move *move)
+{
+    const struct pl_board_group *target = pl_board_find(&roster->board, move->to);
+
+    if (move->state == PL_RING_MOVE_GAINED)
+        return 100;
+    return target != NULL && target->report.move_epoch == move->epoch ? target->move_percent : 0;
+}
+
+/* If `step` ends with these words. The planner leaves figures out, because each new text is logged. */
+static void add_percent(struct pl_reason *step, const char *words, uint32_t percent)
+{
+    struct pl_reason said = *step;
+    const char *found = strstr(said.text, words);
+
+    if (found != NULL && strcmp(found, words) == 0 && (found == said.text || found[-1] == ' '))
+        pl_reason_set(step, 0, "%s: %u %%", said.text, percent);
+}
+
+void pl_report_progress(const struct pl_roster *roster, struct pl_reason *step)
+{
+    const struct pl_ring *ring = &roster->ring;
+    struct pl_reason words;
+
+    for (const struct pl_ring_move *move = ring->moves; move < ring->moves + ring->move_count; move++) {
+        pl_reason_set(&words, 0, "moving partition %u from g%u to g%u", move->partition, move->from,
+                      move->to);
+        add_percent(step, words.text, percent_of(roster, move));
+    }
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        struct pl_holdings held = pl_groups_held_by(roster, node);
+
+        pl_reason_set(&words, 0, "%s is copying the data", node->name);
+        if (held.copies > 0)
+            add_percent(step, words.text, held.copied_percent);
+    }
 }
 
 /* ---- NODES ------------------------------------------------------------------------------------------ */
@@ -144,6 +217,8 @@ static const char *state_in_ring(const struct pl_roster *roster, const struct pl
         return "joining";
     if (pl_roster_has_state(roster, node, PL_RING_DRAINING))
         return "draining";
+    if (pl_groups_are_several(roster) && pl_groups_held_by(roster, node).copies > 0)
+        return "copying";
     return node->replica != 0 && !node->status.whole ? "copying" : "up";
 }
 
@@ -172,6 +247,11 @@ static bool add_number(cJSON *row, const char *name, uint64_t number)
     return cJSON_AddNumberToObject(row, name, (double)number) != NULL;
 }
 
+static bool add_bool(cJSON *row, const char *name, bool value)
+{
+    return cJSON_AddBoolToObject(row, name, value) != NULL;
+}
+
 static bool add_if_true(cJSON *row, const char *name, bool value)
 {
     return !value || cJSON_AddTrueToObject(row, name) != NULL;
@@ -186,51 +266,107 @@ static bool add_progress(cJSON *row, const struct pl_copy_progress *copying)
 
 static bool is_spare(const struct pl_roster *roster, const struct pl_roster_node *node)
 {
-    return pl_roster_is_ring(roster) && node->replica == 0;
+    return pl_roster_is_ring(roster) && pl_ring_count_held(&roster->ring, node->node) == 0;
 }
 
-static bool add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+/* The log and the copy that these fields tell of are those of group 0. */
+static bool add_log(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    const struct pl_status *status = &node->status;
+    bool are_several = pl_groups_are_several(roster);
+
+    if (are_several && node->replica == 0)
+        return true;
+    return (status->whole || are_several || is_spare(roster, node) || add_progress(row, &status->copying)) &&
+           (roster->standing.leader == node->node || add_number(row, "behind_ms", status->behind_ms)) &&
+           add_number(row, "applied", status->applied_entry);
+}
+
+static bool add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
+                       const struct pl_holdings *held)
 {
     const struct pl_status *status = &node->status;
     int64_t ahead_ms = node->clock_offset_ms - roster->each[0].clock_offset_ms;
 
-    return (status->whole || is_spare(roster, node) || add_progress(row, &status->copying)) &&
-           (roster->standing.leader == node->node || add_number(row, "behind_ms", status->behind_ms)) &&
-           add_number(row, "applied", status->applied_entry) &&
+    return add_log(row, roster, node) &&
+           (!pl_groups_are_several(roster) || held->copies == 0 ||
+            add_number(row, "copied_percent", held->copied_percent)) &&
            add_number(row, "disk_free_bytes", status->disk_free_bytes) &&
            cJSON_AddNumberToObject(row, "clock_ahead_ms", (double)ahead_ms) != NULL &&
-           add_if_true(row, "full", status->full) &&
-           add_if_true(row, "lacks_modules", status->lacks_modules) &&
+           add_if_true(row, "full", status->full || (held->is_unfit && !status->damaged)) &&
+           add_if_true(row, "lacks_modules", status->lacks_modules || held->lacks_modules) &&
            add_if_true(row, "damaged", status->damaged);
 }
 
 static bool add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     struct pl_reason problem;
+    int rc = pl_groups_are_several(roster) ? pl_groups_check_node(roster, node, &problem) : 0;
 
-    return !pl_roster_votes(roster, node) ||
-           pl_health_check_voter(roster, node, (struct pl_health_demand){ 0 }, &problem) == 0 ||
-           add_text(row, "problem", problem.text);
+    if (rc == 0 && pl_roster_votes(roster, node))
+        rc = pl_health_check_voter(roster, node, (struct pl_health_demand){ 0 }, &problem);
+    return rc == 0 || add_text(row, "problem", problem.text);
+}
+
+static cJSON *new_group_name(uint16_t group)
+{
+    char text[8];
+
+    snprintf(text, sizeof text, "g%u", group);
+    return cJSON_CreateString(text);
+}
+
+static bool add_votes_in(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    cJSON *names = cJSON_AddArrayToObject(row, "votes_in");
+    bool complete = names != NULL;
+    struct pl_group_view group;
+
+    for (uint32_t i = 0; i < roster->ring.group_count && complete; i++) {
+        if (pl_ring_replica_on(&roster->ring.groups[i], node->node) == NULL)
+            continue;
+        pl_groups_look(roster, roster->ring.groups[i].id, &group);
+        /* Who votes is not known until the group has had a leader since this node's start. */
+        if (group.has_data && (pl_groups_replica_on(&group, node)->is_voter || group.voters == 0))
+            complete = cJSON_AddItemToArray(names, new_group_name(group.id));
+    }
+    return complete;
+}
+
+static bool add_holdings(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
+                         const struct pl_holdings *held)
+{
+    if (!pl_groups_are_several(roster))
+        return add_number(row, "partitions",
+                          pl_roster_holds_replica(roster, node) ? roster->partitions : 0) &&
+               add_number(row, "leads", roster->standing.leader == node->node ? roster->partitions : 0);
+    return add_number(row, "partitions", held->partitions) &&
+           add_number(row, "leads", held->partitions_led) && add_number(row, "bytes", held->bytes) &&
+           add_votes_in(row, roster, node);
+}
+
+/* There is one "leader", that of group 0: it takes the commands that concern the whole cluster. */
+static const char *role_of(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    if (roster->standing.leader == node->node)
+        return "leader";
+    return is_spare(roster, node) ? "spare" : "follower";
 }
 
 static bool add_node(cJSON *all, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
-    bool leads = roster->standing.leader == node->node;
+    struct pl_holdings held = { 0 };
     cJSON *row = cJSON_CreateObject();
 
+    if (pl_groups_are_several(roster))
+        held = pl_groups_held_by(roster, node);
     return cJSON_AddItemToArray(all, row) && add_text(row, "node", node->name) &&
-           add_text(row, "zone", node->zone) &&
-           add_text(row, "role",
-                    leads                    ? "leader"
-                    : is_spare(roster, node) ? "spare"
-                                             : "follower") &&
-           cJSON_AddBoolToObject(row, "votes", pl_roster_votes(roster, node)) != NULL &&
-           add_text(row, "state", state_of(roster, node)) &&
-           add_number(row, "partitions", pl_roster_holds_replica(roster, node) ? roster->partitions : 0) &&
-           add_number(row, "leads", leads ? roster->partitions : 0) &&
+           add_text(row, "zone", node->zone) && add_text(row, "role", role_of(roster, node)) &&
+           add_bool(row, "votes", pl_roster_votes(roster, node) || held.votes > 0) &&
+           add_text(row, "state", state_of(roster, node)) && add_holdings(row, roster, node, &held) &&
            add_text(row, "address", node->clients) && add_text(row, "peer_address", node->address) &&
            add_text(row, "release", node->release) && add_if_true(row, "self", node == roster->each) &&
-           (!node->connected || node->status_ms == 0 || add_status(row, roster, node)) &&
+           (!node->connected || node->status_ms == 0 || add_status(row, roster, node, &held)) &&
            add_problem(row, roster, node);
 }
 
@@ -281,22 +417,14 @@ static bool is_present(const struct pl_roster *roster, const struct pl_roster_no
     return pl_roster_is_member(roster, node) && !pl_roster_has_state(roster, node, PL_RING_GONE);
 }
 
-static bool add_bool(cJSON *row, const char *name, bool value)
-{
-    return cJSON_AddBoolToObject(row, name, value) != NULL;
-}
-
 static bool add_group_name(cJSON *row, const char *name, uint16_t group)
 {
-    char text[8];
-
-    snprintf(text, sizeof text, "g%u", group);
-    return add_text(row, name, text);
+    return cJSON_AddItemToObjectCS(row, name, new_group_name(group));
 }
 
 static bool add_name(cJSON *names, const struct pl_roster_node *node)
 {
-    return cJSON_AddItemToArray(names, cJSON_CreateString(node->name));
+    return names != NULL && cJSON_AddItemToArray(names, cJSON_CreateString(node->name));
 }
 
 static bool add_members(cJSON *row, const struct pl_group_view *group)
@@ -343,15 +471,6 @@ static bool add_groups(cJSON *ring, const struct pl_roster *roster)
     return complete;
 }
 
-static uint32_t percent_of(const struct pl_roster *roster, const struct pl_ring_move *move)
-{
-    const struct pl_board_group *target = pl_board_find(&roster->board, move->to);
-
-    if (move->state == PL_RING_MOVE_GAINED)
-        return 100;
-    return target != NULL && target->report.move_epoch == move->epoch ? target->move_percent : 0;
-}
-
 static bool add_moves(cJSON *ring, const struct pl_roster *roster)
 {
     cJSON *all = cJSON_AddArrayToObject(ring, "moves");
@@ -389,20 +508,6 @@ static void wait_for_nodes(const struct pl_roster *roster, struct pl_planner_ste
     }
 }
 
-static void add_copy_progress(const struct pl_roster *roster, struct pl_reason *text)
-{
-    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
-        struct pl_holdings held = pl_groups_held_by(roster, node);
-        struct pl_reason said = *text, copies;
-        const char *found;
-
-        pl_reason_set(&copies, 0, "%s is copying the data", node->name);
-        found = strstr(said.text, copies.text);
-        if (held.copies > 0 && found != NULL && (found == said.text || found[-1] == ' '))
-            pl_reason_set(text, 0, "%s: %u %%", said.text, held.copied_percent);
-    }
-}
-
 static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     struct pl_ring next = roster->ring;
@@ -411,7 +516,7 @@ static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
     pl_planner_next(&next, view, &step);
     if (step.action == PL_PLAN_NOTHING)
         wait_for_nodes(roster, &step);
-    add_copy_progress(roster, &step.text);
+    pl_report_progress(roster, &step.text);
     return add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view)) &&
            add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING) &&
            (step.action == PL_PLAN_NOTHING || add_text(ring, "step", step.text.text)) &&

@@ -12,6 +12,9 @@ void pl_report_missing(const struct pl_roster *roster, struct pl_buf *out);
 /** What this node is doing: "follows n1; n3 is missing". */
 void pl_report_part(const struct pl_roster *roster, struct pl_buf *out);
 
+/** If a step of the planner waits for a copy or a move, add how far that has come. */
+void pl_report_progress(const struct pl_roster *roster, struct pl_reason *step);
+
 /** The answer to NODES: a JSON array that begins with this node. */
 void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out);
 

@@ -53,6 +53,14 @@ static void follow_ring(struct pl_roster *roster, const struct pl_ring_node *lis
     pl_text_fill(node->zone, sizeof node->zone, listed->zone);
 }
 
+static bool shares_group(const struct pl_ring *ring, uint16_t a, uint16_t b)
+{
+    for (const struct pl_ring_group *group = ring->groups; group < ring->groups + ring->group_count; group++)
+        if (pl_ring_replica_on(group, a) != NULL && pl_ring_replica_on(group, b) != NULL)
+            return true;
+    return false;
+}
+
 void pl_roster_set_ring(struct pl_roster *roster, const struct pl_ring *ring)
 {
     if (ring->version == 0)
@@ -68,6 +76,7 @@ void pl_roster_set_ring(struct pl_roster *roster, const struct pl_ring *ring)
         if (node->replica != id)
             node->mark = (struct pl_mark){ 0 };
         node->replica = id;
+        node->is_partner = shares_group(ring, roster->each[0].node, node->node);
     }
 }
 
@@ -310,6 +319,17 @@ int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct p
         exclusions[exclusion].sentence, name);
 }
 
+/* A ring lets a node go only when its replicas are elsewhere, so there is nothing to repair. */
+int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason *why)
+{
+    if (roster->exclusion != PL_EXCLUDED_REMOVED || !pl_roster_is_ring(roster))
+        return pl_exclusion_explain(roster->exclusion, roster->each[0].name, why);
+    return pl_reason_set(
+        why, PL_ECONFIG,
+        "%s was removed from its cluster. Other nodes have its data, so its directory can be deleted",
+        roster->each[0].name);
+}
+
 /* ---- as text ---------------------------------------------------------------------------------------- */
 
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
@@ -319,7 +339,7 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
                              node->address[0] == '\0' ? "-" : node->address, node->mark.run,
                              node->mark.entry);
         if (pl_roster_is_ring(roster))
-            pl_buf_append_format(out, " %u", node->replica);
+            pl_buf_append_format(out, " %u %d", node->replica, node->is_partner);
         pl_buf_append_byte(out, '\n');
     }
     if (roster->exclusion != PL_NOT_EXCLUDED)
@@ -329,15 +349,18 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
 static void parse_line(struct pl_roster *roster, const char *line)
 {
     struct pl_roster_node read = { 0 }, *node;
+    uint8_t is_partner = 0;
     int count;
 
     for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++)
         if (strcmp(line, exclusions[i].line) == 0)
             roster->exclusion = i;
-    count = sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64 " %5" SCNu16, &read.node,
-                   read.name, read.address, &read.mark.run, &read.mark.entry, &read.replica);
+    count =
+        sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64 " %5" SCNu16 " %1" SCNu8, &read.node,
+               read.name, read.address, &read.mark.run, &read.mark.entry, &read.replica, &is_partner);
     if (count < 3)
         return;
+    read.is_partner = is_partner != 0;
     if (count < 6)
         read.replica = read.node;
     if (strcmp(read.address, "-") == 0)

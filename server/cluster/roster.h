@@ -21,6 +21,7 @@ struct pl_roster_node {
     char address[PL_HELLO_ADDRESS_MAX]; /* where other nodes reach it; empty: not known */
     uint16_t replica;    /* of group 0, that it should hold; 0: none. While the ring is off, it is `node` */
     struct pl_mark mark; /* of that replica */
+    bool is_partner;     /* in a ring: it has a replica of a group that this node has one of */
 
     /* Only since the start. From its HELLO: */
     bool connected;
@@ -101,12 +102,14 @@ enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node,
                                   uint64_t start_entry);
 /** PL_ECONFIG, with what has happened to that node and what to do; 0 for PL_NOT_EXCLUDED. */
 int pl_exclusion_explain(enum pl_exclusion exclusion, const char *name, struct pl_reason *why);
+/** The same about this node, for its own operator. */
+int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason *why);
 
 /**
  * What is needed after a restart, as text: a line for each other node, and one if this node is excluded. Failures show in
  * pl_buf_status().
  *
- *     node name address run entry      and in a ring: replica
+ *     node name address run entry      and in a ring: replica partner
  *     excluded removed|forgetful|cut|duplicate
  */
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);

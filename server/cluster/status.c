@@ -15,7 +15,7 @@ enum {
     HAS_VIEW = 32,
     HAS_RING = 64
 };
-enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2, CANNOT_PLACE = 4, HAS_SET_GROUPS = 8 };
+enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2, CANNOT_PLACE = 4, HAS_SET_GROUPS = 8, MISSES_PARTNER = 16 };
 
 static void add_mark(const struct pl_named_mark *of, struct pl_buf *out)
 {
@@ -47,7 +47,8 @@ static void add_ring(const struct pl_ring_status *ring, struct pl_buf *out)
     uint8_t bytes[RING_BYTES + PL_MEMBERS_BYTES_MAX];
 
     bytes[0] = (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0) |
-               (ring->cannot_place ? CANNOT_PLACE : 0) | (ring->has_set_groups ? HAS_SET_GROUPS : 0);
+               (ring->cannot_place ? CANNOT_PLACE : 0) | (ring->has_set_groups ? HAS_SET_GROUPS : 0) |
+               (ring->misses_partner ? MISSES_PARTNER : 0);
     pl_put_le64(bytes + 1, ring->version);
     pl_put_le64(bytes + 9, ring->tables_digest);
     pl_put_le64(bytes + 17, ring->lead_term);
@@ -133,6 +134,7 @@ static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring, struct 
                                      .catalog_version = pl_get_le64(rest.data + 25),
                                      .groups = (uint8_t)rest.data[33],
                                      .cannot_place = (rest.data[0] & CANNOT_PLACE) != 0,
+                                     .misses_partner = (rest.data[0] & MISSES_PARTNER) != 0,
                                      .has_set_groups = (rest.data[0] & HAS_SET_GROUPS) != 0 };
     *reports = pl_bytes(rest.data + RING_BYTES + len, rest.len - RING_BYTES - len);
     return len == 0 || pl_members_decode(pl_bytes(rest.data + RING_BYTES, len), &ring->members);

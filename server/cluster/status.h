@@ -39,7 +39,8 @@ struct pl_status {
         uint64_t lead_term;                      /* in which it is elected; 0: it is not */
         bool has_replica; /* of the meta group, which `lead_term` and `members` are about too */
         bool wants_to_join, cannot_place;
-        uint8_t groups; /* as in struct pl_ring_node */
+        bool misses_partner; /* see pl_groups_misses_partner() */
+        uint8_t groups;      /* as in struct pl_ring_node */
         bool has_set_groups;
         struct pl_members members; /* nodes, as its replica knows them */
     } ring;

@@ -55,18 +55,30 @@ static void answer_not_found(struct pl_exchange *x)
     answer(x, 404, pl_bytes(NULL, 0), pl_str("<UnknownOperationException/>\n"));
 }
 
-/* A node of a cluster is of use to a balancer while it leads, or knows who does. */
+static bool can_reach(const struct pl_loop *loop, const struct pl_role *role)
+{
+    uint16_t leader = role == NULL ? 0 : pl_role_leader(role).node;
+
+    if (leader == 0 || pl_role_is_isolated(role))
+        return false;
+    return leader != pl_link_pool_options(loop->options.link_pool)->self || pl_role_lead_term(role) != 0;
+}
+
+/* A node of a cluster is of use to a balancer while it leads a group that has data, or knows who does. */
 static bool is_healthy(const struct pl_loop *loop)
 {
-    uint16_t leader;
+    uint16_t last = PL_META_GROUP;
 
-    if (loop->role == NULL)
+    if (loop->role == NULL || can_reach(loop, loop->role))
         return true;
-    leader = pl_role_leader(loop->role).node;
-    if (leader == 0 || pl_role_is_isolated(loop->role))
-        return false;
-    return leader != pl_link_pool_options(loop->options.link_pool)->self ||
-           pl_role_lead_term(loop->role) != 0;
+    for (uint32_t p = 1; loop->is_spread && p < pl_node_partition_count(loop->options.node); p++) {
+        uint16_t group = pl_routing_table_route(loop->routing, (uint16_t)p, 0).group;
+
+        if (group != last && can_reach(loop, pl_node_role_in(loop->options.node, group)))
+            return true;
+        last = group;
+    }
+    return false;
 }
 
 static void answer_health(struct pl_exchange *x)

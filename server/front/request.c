@@ -2,7 +2,9 @@
 #include "front/request.h"
 
 #include "front/remote_operation.h"
+#include "front/ring_snapshot.h"
 #include "front/scatter.h"
+#include "node/stats.h"
 #include "partition/prepare.h"
 
 #include <stdlib.h>
@@ -324,10 +326,23 @@ static void commanded(void *state, int rc, const struct pl_reason *why, struct p
     request->done(request);
 }
 
+static void checked_groups(void *state, int rc, struct pl_bytes report)
+{
+    struct pl_request *request = state;
+
+    if (rc != 0)
+        request->op.reply.rc = pl_operation_refuse(&request->op, rc, "%.*s", (int)report.len, report.data);
+    else
+        pl_buf_append_bytes(&request->answer, report);
+    request->done(request);
+}
+
 static void checked(void *state, int rc, struct pl_bytes report)
 {
     struct pl_request *request = state;
 
+    if (rc == PL_EMOVED && pl_ring_snapshot_check(request->loop, request->link, checked_groups, request) == 0)
+        return;
     pl_operation_fail(&request->op, rc, NULL);
     if (rc != 0)
         pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
@@ -357,25 +372,29 @@ static bool asks_about_ring(const struct pl_request *request)
     return is_verb(request, PL_VERB_RING) && request->line.ring.action <= PL_LINE_RING_WHERE;
 }
 
-/* Only the meta group's leader knows what the planner does. While there is none, each node tells what it has heard. */
-static bool run_ring_question(struct pl_request *request)
+/* The leader's tables and metadata are the newest. */
+static bool run_where(struct pl_request *request)
 {
     struct pl_loop *loop = request->loop;
-    struct pl_node_command command = { .kind = PL_NODE_RING_SHOW };
+    struct pl_node_command command = { .kind = PL_NODE_RING_WHERE };
 
     if (pl_role_is_ring(loop->role) && pl_role_lead_term(loop->role) == 0 &&
         pl_role_leader(loop->role).node != 0 && !pl_role_is_isolated(loop->role))
         return end_with(request, PL_ENOTLEADER);
-    if (request->line.ring.action == PL_LINE_RING_WHERE) {
-        if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
-            return true;
-        command.kind = PL_NODE_RING_WHERE;
-        command.order.partition = request->op.plan.partition;
-    } else if (!pl_role_is_ring(loop->role)) {
-        pl_node_ring(loop->options.node, &request->answer);
+    if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
         return true;
-    }
+    command.order.partition = request->op.plan.partition;
     return run_command(request, command);
+}
+
+static bool run_ring_question(struct pl_request *request)
+{
+    if (request->line.ring.action == PL_LINE_RING_WHERE)
+        return run_where(request);
+    if (pl_role_is_ring(request->loop->role))
+        return run_command(request, (struct pl_node_command){ .kind = PL_NODE_RING_SHOW });
+    pl_node_ring(request->loop->options.node, &request->answer);
+    return true;
 }
 
 static bool run_ring(struct pl_request *request)
@@ -403,9 +422,46 @@ static bool run_admin(struct pl_request *request)
 
     if (is_verb(request, PL_VERB_RELOAD))
         rc = pl_node_reload(attachment, request->modules, reloaded, request);
+    else if (pl_ring_snapshot_is_needed(request->loop))
+        rc = pl_ring_snapshot_check(request->loop, request->link, checked_groups, request);
     else
         rc = pl_node_check(attachment, checked, request);
     return rc != 0 && end_with(request, rc);
+}
+
+static void write_summed_stats(struct pl_request *request)
+{
+    const struct pl_operation *op = &request->op;
+    struct pl_description description = { .table = op->plan.table,
+                                          .sizes = op->reply.keyspace_sizes,
+                                          .is_incomplete = pl_scatter_is_incomplete(op) };
+
+    if (op->reply.rc == 0)
+        pl_node_spread_table_stats(request->loop->options.node, &description, &request->answer);
+}
+
+static void sizes_summed(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    write_summed_stats(request);
+    request->done(request);
+}
+
+/* The counts are the leaders', as with one group. */
+static bool sum_stats(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    op->name = PL_OP_DESCRIBE;
+    op->asked.table_name = request->line.word;
+    op->asked.consistent = true;
+    op->owner = request;
+    op->done = sizes_summed;
+    if (!pl_scatter_run(request->loop, op, request->link, false))
+        return false;
+    write_summed_stats(request);
+    return true;
 }
 
 /* A table's figures are the leader's, where its writes and triggers run. */
@@ -414,6 +470,8 @@ static bool run_stats(struct pl_request *request)
     const struct pl_role *role = request->loop->role;
     struct pl_bytes table = request->line.word;
 
+    if (table.len > 0 && request->loop->is_spread)
+        return sum_stats(request);
     if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
         !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
         return end_with(request, PL_ENOTLEADER);

@@ -169,6 +169,7 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
         (void)pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &standing.disk_free_bytes, NULL);
     }
     pl_host_release(host);
+    standing.damaged = standing.damaged || pl_node_is_corrupt(node);
     standing.features |= pl_datadir_features(node->dir);
     if (pl_role_is_ring(&node->role))
         standing.leader = pl_role_leader(&node->role).node;

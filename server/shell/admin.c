@@ -1,10 +1,19 @@
 /* SPDX-License-Identifier: MIT */
 #include "shell/admin.h"
 
+#include "base/clock.h"
 #include "shell/client.h"
 
 #include <cjson/cJSON.h>
+#include <signal.h>
+#include <stdarg.h>
 #include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    TIMEOUT_S_MAX = 1000000,
+    LAST_ATTEMPT_S = 2, /* after the timeout, so that the last attempt can report its own reason */
+};
 
 int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why)
 {
@@ -72,4 +81,82 @@ void pl_admin_print_flags(FILE *out)
     fprintf(out, "  %-24s %s\n", "--connect HOST:PORT,...",
             "line protocol address of any node [" PL_ADMIN_ADDRESS "]");
     fprintf(out, "  %-24s %s\n", "--user ID", "authenticate with this access key");
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+bool pl_admin_has_code(const struct pl_reason *reply, int error)
+{
+    return strncmp(reply->text, pl_error_code(error), strlen(pl_error_code(error))) == 0;
+}
+
+const char *pl_admin_text(const cJSON *object, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, name));
+
+    return text == NULL ? "" : text;
+}
+
+double pl_admin_number(const cJSON *object, const char *name)
+{
+    const cJSON *number = cJSON_GetObjectItem(object, name);
+
+    return cJSON_IsNumber(number) ? cJSON_GetNumberValue(number) : 0;
+}
+
+bool pl_admin_is(const cJSON *object, const char *name, const char *text)
+{
+    return strcmp(pl_admin_text(object, name), text) == 0;
+}
+
+void pl_admin_append(char *text, size_t size, const char *format, ...)
+{
+    size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text + len, size - len, format, args);
+    va_end(args);
+}
+
+/* ---- waiting ------------------------------------------------------------------------------------------ */
+
+uint64_t pl_admin_now_ms(void)
+{
+    struct pl_clock clock = pl_clock_system();
+
+    return pl_clock_monotonic_ns(&clock) / 1000000;
+}
+
+bool pl_admin_read_seconds(const char *text, unsigned long *out)
+{
+    char *end;
+
+    *out = strtoul(text, &end, 10);
+    return end != text && *end == '\0' && *out <= TIMEOUT_S_MAX;
+}
+
+/* A signal handler has no other place for its state, and cannot format a message. */
+static char overdue_message[96];
+static const struct pl_admin *overdue_admin;
+
+static void exit_overdue(int number)
+{
+    const char *address = overdue_admin->current;
+
+    (void)number;
+    (void)!write(STDERR_FILENO, overdue_message, strlen(overdue_message));
+    (void)!write(STDERR_FILENO, address, strcspn(address, ","));
+    (void)!write(STDERR_FILENO, "\n", 1);
+    _exit(EXIT_FAILURE);
+}
+
+/* Only a signal also ends an attempt that is blocked in name resolution. */
+void pl_admin_set_deadline(const struct pl_admin *admin, const char *command, unsigned long timeout_s)
+{
+    overdue_admin = admin;
+    snprintf(overdue_message, sizeof overdue_message, "perilune %s: timed out after %lu s: no answer from ",
+             command, timeout_s);
+    signal(SIGALRM, exit_overdue);
+    alarm((unsigned)timeout_s + LAST_ATTEMPT_S);
 }

@@ -31,4 +31,24 @@ int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **jso
 /** The lines of the help for --connect and --user. */
 void pl_admin_print_flags(FILE *out);
 
+/** True if a reply's ERR, as pl_admin_ask() gives it, has the code of `error`. */
+bool pl_admin_has_code(const struct pl_reason *reply, int error);
+
+/* Members of a reply, or of NULL. One that is missing is empty, or 0. */
+const char *pl_admin_text(const struct cJSON *object, const char *name);
+double pl_admin_number(const struct cJSON *object, const char *name);
+bool pl_admin_is(const struct cJSON *object, const char *name, const char *text);
+
+/** Append to `text` as much as fits. */
+void pl_admin_append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/** Monotonic. */
+uint64_t pl_admin_now_ms(void);
+
+/** The value of --timeout. */
+bool pl_admin_read_seconds(const char *text, unsigned long *out);
+
+/** End the process of `perilune COMMAND` with code 1 if a request is still blocked soon after the timeout. alarm(0) cancels it. */
+void pl_admin_set_deadline(const struct pl_admin *admin, const char *command, unsigned long timeout_s);
+
 #endif

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "shell/nodes.h"
 
-#include "base/clock.h"
 #include "base/text.h"
 #include "shell/admin.h"
 #include "shell/flag.h"
 #include "shell/shell.h"
+#include "shell/verdict.h"
 
 #include <cjson/cJSON.h>
-#include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,8 +16,7 @@
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, NODES_MAX = 256 };
 enum {
     TIMEOUT_S = 300,
-    TIMEOUT_S_MAX = 1000000,
-    LAST_ATTEMPT_S = 2, /* after the timeout, so that the last attempt can report its own reason */
+    PATIENCE_MS = 30000, /* of a drain, with a cluster that does not answer */
     RETRY_MS = 250,
     STEADY_MS = 6000, /* an older release notices a silent node after 5 s */
 };
@@ -33,25 +30,6 @@ struct nodes {
 
 /* ---- asking ----------------------------------------------------------------------------------------- */
 
-static uint64_t now_ms(void)
-{
-    struct pl_clock clock = pl_clock_system();
-
-    return pl_clock_monotonic_ns(&clock) / 1000000;
-}
-
-static const char *text_of(const cJSON *row, const char *name)
-{
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(row, name));
-
-    return text == NULL ? "" : text;
-}
-
-static bool is(const cJSON *row, const char *name, const char *value)
-{
-    return strcmp(text_of(row, name), value) == 0;
-}
-
 /* The reply to NODES; the caller's. PL_ENOTFOUND: it is a single server. */
 static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why)
 {
@@ -60,7 +38,7 @@ static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why
 
     if (rc == 0 && !cJSON_IsArray(all))
         rc = pl_reason_set(why, PL_ESYNTAX, "the reply to NODES is not a list");
-    if (rc == 0 && is(cJSON_GetArrayItem(all, 0), "state", "alone"))
+    if (rc == 0 && pl_admin_is(cJSON_GetArrayItem(all, 0), "state", "alone"))
         rc = pl_reason_set(why, PL_ENOTFOUND, "this server is in no cluster: it was started without --peer");
     if (rc == 0)
         *out = all;
@@ -73,12 +51,7 @@ static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why
 
 static int by_name(const void *a, const void *b)
 {
-    return strcmp(text_of(*(cJSON *const *)a, "node"), text_of(*(cJSON *const *)b, "node"));
-}
-
-static double number_of(const cJSON *row, const char *name)
-{
-    return cJSON_HasObjectItem(row, name) ? cJSON_GetNumberValue(cJSON_GetObjectItem(row, name)) : 0;
+    return strcmp(pl_admin_text(*(cJSON *const *)a, "node"), pl_admin_text(*(cJSON *const *)b, "node"));
 }
 
 /* How far each is behind the one that leads, in entries of the log. */
@@ -87,89 +60,16 @@ static void add_lag(cJSON *all)
     double newest = 0;
 
     for (cJSON *row = all->child; row != NULL; row = row->next)
-        if (is(row, "role", "leader"))
-            newest = number_of(row, "applied");
+        if (pl_admin_is(row, "role", "leader"))
+            newest = pl_admin_number(row, "applied");
     for (cJSON *row = all->child; row != NULL && newest > 0; row = row->next)
         if (cJSON_HasObjectItem(row, "applied"))
-            cJSON_AddNumberToObject(row, "entries_behind",
-                                    newest > number_of(row, "applied") ? newest - number_of(row, "applied")
-                                                                       : 0);
-}
-
-static void add_text(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
-
-static void add_text(char *text, size_t size, const char *format, ...)
-{
-    size_t len = strlen(text);
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text + len, size - len, format, args);
-    va_end(args);
-}
-
-/* Older releases report no `problem`, only some of its causes. */
-static void add_problem(const cJSON *voter, char *text, size_t size)
-{
-    const char *separator = text[0] == '\0' ? "" : "; ";
-
-    if (cJSON_HasObjectItem(voter, "problem"))
-        add_text(text, size, "%s%s", separator, text_of(voter, "problem"));
-    else if (!is(voter, "state", "up") || cJSON_HasObjectItem(voter, "full") ||
-             cJSON_HasObjectItem(voter, "lacks_modules"))
-        add_text(text, size, "%s%s is not ready", separator, text_of(voter, "node"));
-}
-
-/* What a write survives. True: any one node may fail. */
-static bool judge(const cJSON *all, char *out, size_t size)
-{
-    char missing[512] = "", problems[512] = "";
-    int voters = 0, up = 0;
-
-    for (const cJSON *row = all->child; row != NULL; row = row->next) {
-        if (!cJSON_IsTrue(cJSON_GetObjectItem(row, "votes")))
-            continue;
-        voters++;
-        add_problem(row, problems, sizeof problems);
-        if (is(row, "state", "missing"))
-            add_text(missing, sizeof missing, "%s%s", missing[0] == '\0' ? "" : " or ", text_of(row, "node"));
-        else
-            up++;
-    }
-    if (voters == 0)
-        snprintf(out, size, "this node does not know yet who votes");
-    else if (voters == 1)
-        snprintf(
-            out, size,
-            "a write is on one disk when it is acknowledged. Once three nodes vote it is on two, and any "
-            "one may fail");
-    else if (up == 2 && voters == 2)
-        snprintf(
-            out, size,
-            "a write is on two disks when it is acknowledged. Neither node may fail until a third one votes");
-    else if (up == voters && problems[0] != '\0')
-        snprintf(out, size,
-                 "a write is on two disks when it is acknowledged. It is not safe to stop a node: %s",
-                 problems);
-    else if (up == voters)
-        snprintf(out, size, "a write is on two disks when it is acknowledged, and any one node may fail");
-    else if (up * 2 > voters)
-        snprintf(
-            out, size,
-            "a write is on two disks when it is acknowledged. No other node that votes may fail until %s is "
-            "back",
-            missing);
-    else
-        snprintf(out, size, "nothing is written until %s is back", missing);
-    return voters >= 3 && problems[0] == '\0';
+            cJSON_AddNumberToObject(
+                row, "entries_behind",
+                newest > pl_admin_number(row, "applied") ? newest - pl_admin_number(row, "applied") : 0);
 }
 
 /* ---- waiting ----------------------------------------------------------------------------------------- */
-
-static bool has_code(const struct pl_reason *reply, int error)
-{
-    return strncmp(reply->text, pl_error_code(error), strlen(pl_error_code(error))) == 0;
-}
 
 /* `*unsafe_ms` is the last time at which the list did not look safe. */
 static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason *why)
@@ -178,61 +78,36 @@ static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason
     char verdict[1024];
     int rc = ask_for_nodes(nodes, &all, why);
 
-    if (rc == 0 && !judge(all, verdict, sizeof verdict))
+    if (rc == 0 && !pl_verdict_judge(all, verdict, sizeof verdict))
         rc = pl_reason_set(why, PL_EINVALID, "%s", verdict);
     cJSON_Delete(all);
     if (rc != 0) {
-        *unsafe_ms = now_ms();
+        *unsafe_ms = pl_admin_now_ms();
         return rc;
     }
     rc = pl_admin_ask(&nodes->admin, "NODE CHECK", NULL, why);
-    if (rc == 0 || !has_code(why, PL_ESYNTAX))
+    if (rc == 0 || !pl_admin_has_code(why, PL_ESYNTAX))
         return rc;
     /* During an upgrade the leader may not know this request yet. */
-    if (now_ms() - *unsafe_ms >= STEADY_MS)
+    if (pl_admin_now_ms() - *unsafe_ms >= STEADY_MS)
         return 0;
     return pl_reason_set(why, PL_EINVALID, "nodes of an older release must stay up for %d s",
                          STEADY_MS / 1000);
 }
 
-/* A signal handler has no other place for its state, and cannot format a message. */
-static char overdue_message[96];
-static const struct nodes *overdue_nodes;
-
-static void exit_overdue(int number)
-{
-    const char *address = overdue_nodes->admin.current;
-
-    (void)number;
-    (void)!write(STDERR_FILENO, overdue_message, strlen(overdue_message));
-    (void)!write(STDERR_FILENO, address, strcspn(address, ","));
-    (void)!write(STDERR_FILENO, "\n", 1);
-    _exit(EXIT_FAILED);
-}
-
-/* Only a signal also ends an attempt that is blocked in name resolution. */
-static void set_deadline(const struct nodes *nodes)
-{
-    overdue_nodes = nodes;
-    snprintf(overdue_message, sizeof overdue_message, "perilune node: timed out after %lu s: no answer from ",
-             nodes->timeout_s);
-    signal(SIGALRM, exit_overdue);
-    alarm((unsigned)nodes->timeout_s + LAST_ATTEMPT_S);
-}
-
 static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
 {
-    uint64_t began_ms = now_ms(), unsafe_ms = began_ms;
+    uint64_t began_ms = pl_admin_now_ms(), unsafe_ms = began_ms;
 
     if (nodes->timeout_s > 0)
-        set_deadline(nodes);
+        pl_admin_set_deadline(&nodes->admin, "node", nodes->timeout_s);
     for (;;) {
         struct pl_reason last = { { 0 } };
         int rc = check_once(nodes, &unsafe_ms, &last);
 
-        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || has_code(&last, PL_EAUTH))
+        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || pl_admin_has_code(&last, PL_EAUTH))
             return pl_reason_set(why, rc, "%s", last.text);
-        if (now_ms() - began_ms >= nodes->timeout_s * 1000)
+        if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
             return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,
                                  pl_reason_text(&last, rc));
         usleep(RETRY_MS * 1000);
@@ -244,7 +119,7 @@ static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
 /* "2 ms", "1.4 s" */
 static void add_time(char *text, size_t size, double ms)
 {
-    add_text(text, size, ms < 1000 ? "%.0f ms" : "%.1f s", ms < 1000 ? ms : ms / 1000);
+    pl_admin_append(text, size, ms < 1000 ? "%.0f ms" : "%.1f s", ms < 1000 ? ms : ms / 1000);
 }
 
 /* How far a node is with the copy, or how long ago the others had what it has now. */
@@ -254,29 +129,47 @@ static void describe_lag(const cJSON *all, const cJSON *row, char *out, size_t s
     const char *leader = "";
 
     for (const cJSON *other = all->child; other != NULL; other = other->next)
-        if (is(other, "role", "leader"))
-            leader = text_of(other, "node");
+        if (pl_admin_is(other, "role", "leader"))
+            leader = pl_admin_text(other, "node");
     out[0] = '\0';
     if (cJSON_HasObjectItem(row, "damaged")) {
-        add_text(out, size, "damaged");
+        pl_admin_append(out, size, "damaged");
     } else if (cJSON_HasObjectItem(row, "lacks_modules")) {
-        add_text(out, size, "cannot load the Lua modules");
+        pl_admin_append(out, size, "cannot load the Lua modules");
     } else if (cJSON_HasObjectItem(row, "copied_percent")) {
-        pl_text_size(bytes, number_of(row, "copy_bytes"));
+        pl_text_size(bytes, pl_admin_number(row, "copy_bytes"));
         if (cJSON_HasObjectItem(row, "copy_bytes"))
-            add_text(out, size, "%s from %s: ", bytes, leader);
-        add_text(out, size, "%.0f %%", number_of(row, "copied_percent"));
+            pl_admin_append(out, size, "%s from %s: ", bytes, leader);
+        pl_admin_append(out, size, "%.0f %%", pl_admin_number(row, "copied_percent"));
         if (cJSON_HasObjectItem(row, "copy_left_ms"))
-            add_text(out, size, ", %.0f s left", number_of(row, "copy_left_ms") / 1000);
-    } else if (number_of(row, "behind_ms") > 0) {
-        add_time(out, size, number_of(row, "behind_ms"));
-        add_text(out, size, " behind");
+            pl_admin_append(out, size, ", %.0f s left", pl_admin_number(row, "copy_left_ms") / 1000);
+    } else if (pl_admin_number(row, "behind_ms") > 0) {
+        add_time(out, size, pl_admin_number(row, "behind_ms"));
+        pl_admin_append(out, size, " behind");
     }
 }
 
 struct widths {
-    int name, zone, lag;
+    int name, zone, state, lag, count, size;
 };
+
+static bool is_spread(const cJSON *all)
+{
+    return cJSON_HasObjectItem(all->child, "votes_in");
+}
+
+/* With several groups a node has many roles, so the partitions are counted instead. */
+static void print_role(const cJSON *all, const cJSON *row, const struct widths *widths)
+{
+    char size[PL_TEXT_SIZE_MAX];
+
+    pl_text_size(size, pl_admin_number(row, "bytes"));
+    if (is_spread(all))
+        printf("leads %*.0f  holds %*.0f  %*s", widths->count, pl_admin_number(row, "leads"), widths->count,
+               pl_admin_number(row, "partitions"), widths->size, size);
+    else
+        printf("%-8s", pl_admin_text(row, "role"));
+}
 
 static void print_row(const cJSON *all, const cJSON *row, const struct widths *widths)
 {
@@ -285,11 +178,13 @@ static void print_row(const cJSON *all, const cJSON *row, const struct widths *w
     describe_lag(all, row, lag, sizeof lag);
     if (cJSON_HasObjectItem(row, "full"))
         snprintf(room, sizeof room, "disk full");
-    else if (number_of(row, "disk_free_bytes") > 0)
-        snprintf(room, sizeof room, "%.1f GB free", number_of(row, "disk_free_bytes") / 1e9);
-    printf("  %-*s  %-*s  %-8s  %-7s  %-*s  %-13s  %s\n", widths->name, text_of(row, "node"), widths->zone,
-           text_of(row, "zone"), text_of(row, "role"), text_of(row, "state"), widths->lag, lag, room,
-           text_of(row, "release"));
+    else if (pl_admin_number(row, "disk_free_bytes") > 0)
+        snprintf(room, sizeof room, "%.1f GB free", pl_admin_number(row, "disk_free_bytes") / 1e9);
+    printf("  %-*s  %-*s  ", widths->name, pl_admin_text(row, "node"), widths->zone,
+           pl_admin_text(row, "zone"));
+    print_role(all, row, widths);
+    printf("  %-*s  %-*s  %-13s  %s\n", widths->state, pl_admin_text(row, "state"), widths->lag, lag, room,
+           pl_admin_text(row, "release"));
 }
 
 static void widen(int *width, const char *text)
@@ -299,23 +194,40 @@ static void widen(int *width, const char *text)
     *width = len > *width ? len : *width;
 }
 
+static void print_advice(const cJSON *all, const char *indent)
+{
+    for (const cJSON *row = all->child; row != NULL; row = row->next)
+        if (pl_verdict_holds_all_alone(all, row))
+            printf("%s%s is alone in zone %s, so it holds all data. Add a node there.\n", indent,
+                   pl_admin_text(row, "node"), pl_admin_text(row, "zone"));
+}
+
 static void print_text(const cJSON *all)
 {
-    struct widths widths = { .lag = 12 };
+    struct widths widths = { .state = 7, .lag = 12 };
     char text[1024];
     int count = 0;
 
     for (const cJSON *row = all->child; row != NULL; row = row->next) {
-        count += !is(row, "state", "gone");
-        widen(&widths.name, text_of(row, "node"));
-        widen(&widths.zone, text_of(row, "zone"));
+        count += !pl_admin_is(row, "state", "gone");
+        widen(&widths.name, pl_admin_text(row, "node"));
+        widen(&widths.zone, pl_admin_text(row, "zone"));
+        widen(&widths.state, pl_admin_text(row, "state"));
+        snprintf(text, sizeof text, "%.0f", pl_admin_number(row, "partitions"));
+        widen(&widths.count, text);
+        pl_text_size(text, pl_admin_number(row, "bytes"));
+        widen(&widths.size, text);
         describe_lag(all, row, text, sizeof text);
         widen(&widths.lag, text);
     }
     for (const cJSON *row = all->child; row != NULL; row = row->next)
         print_row(all, row, &widths);
-    judge(all, text, sizeof text);
-    printf("  %d %s: %s.\n", count, count == 1 ? "node" : "nodes", text);
+    pl_verdict_judge(all, text, sizeof text);
+    printf("  %d %s", count, count == 1 ? "node" : "nodes");
+    if (is_spread(all) && pl_verdict_count_zones(all) > 1)
+        printf(" in %d zones", pl_verdict_count_zones(all));
+    printf(": %s.\n", text);
+    print_advice(all, "  ");
 }
 
 static int print_json(const cJSON *all)
@@ -323,7 +235,7 @@ static int print_json(const cJSON *all)
     cJSON *whole = cJSON_CreateObject();
     char *text, writes[1024];
 
-    judge(all, writes, sizeof writes);
+    pl_verdict_judge(all, writes, sizeof writes);
     cJSON_AddItemReferenceToObject(whole, "nodes", (cJSON *)all);
     cJSON_AddStringToObject(whole, "writes", writes);
     text = cJSON_PrintUnformatted(whole);
@@ -388,14 +300,6 @@ static int read_action(struct nodes *nodes, int count, char **args)
     return 0;
 }
 
-static bool read_seconds(const char *text, unsigned long *out)
-{
-    char *end;
-
-    *out = strtoul(text, &end, 10);
-    return end != text && *end == '\0' && *out <= TIMEOUT_S_MAX;
-}
-
 static int read_arguments(struct nodes *nodes, int count, char **args)
 {
     if (read_action(nodes, count, args) != 0)
@@ -417,7 +321,7 @@ static int read_arguments(struct nodes *nodes, int count, char **args)
             nodes->admin.addresses = value;
         else if (!timeout)
             nodes->admin.user = value;
-        else if (!read_seconds(value, &nodes->timeout_s))
+        else if (!pl_admin_read_seconds(value, &nodes->timeout_s))
             return wrong_arguments("expected a number of seconds after --timeout, found ", value);
     }
     return 0;
@@ -439,22 +343,49 @@ static bool is_ring(struct nodes *nodes)
     return is_on;
 }
 
-/* A drain takes as long as a copy of the data. The server answers every 15 s, and is asked again. */
+static bool is_listed(struct nodes *nodes)
+{
+    cJSON *all = NULL;
+    bool found = false;
+
+    for (cJSON *row = ask_for_nodes(nodes, &all, NULL) == 0 ? all->child : NULL; row != NULL; row = row->next)
+        found = found || pl_admin_is(row, "node", nodes->name);
+    cJSON_Delete(all);
+    return found;
+}
+
+/* A failover, or a connection that was lost. */
+static bool may_pass(int rc, const struct pl_reason *why)
+{
+    return rc != PL_EINVALID || pl_admin_has_code(why, PL_ENOTLEADER) || pl_admin_has_code(why, PL_EUNSURE) ||
+           pl_admin_has_code(why, PL_ECLOSED);
+}
+
+/*
+ * A drain takes as long as a copy of the data. The server answers every 15 s, and is asked again. The leader may change
+ * meanwhile, and the next one does not know a node whose drain has ended.
+ */
 static int drain(struct nodes *nodes, struct pl_reason *why)
 {
+    bool was_listed = is_listed(nodes);
+    uint64_t heard_ms = pl_admin_now_ms();
     char statement[256];
-    bool has_begun = false;
 
     snprintf(statement, sizeof statement, "NODE REMOVE %.200s", nodes->name);
     for (;;) {
         int rc = pl_admin_ask(&nodes->admin, statement, NULL, why);
         const char *progress = rc == 0 ? NULL : strstr(why->text, "still draining ");
 
-        if (progress == NULL)
-            return has_begun && rc != 0 && has_code(why, PL_ENOTFOUND) ? 0 : rc;
-        has_begun = true;
-        puts(progress);
-        fflush(stdout);
+        if (rc == 0 || (was_listed && pl_admin_has_code(why, PL_ENOTFOUND)))
+            return 0;
+        if (progress != NULL) {
+            puts(progress);
+            fflush(stdout);
+            heard_ms = pl_admin_now_ms();
+        } else if (!may_pass(rc, why) || pl_admin_now_ms() - heard_ms >= PATIENCE_MS) {
+            return rc;
+        }
+        usleep(RETRY_MS * 1000);
     }
 }
 
@@ -490,6 +421,9 @@ static int run(struct nodes *nodes, pl_shell_secret_fn configured)
     if (all != NULL)
         return show(nodes, all);
     puts("OK");
+    if (nodes->verb != NULL && ask_for_nodes(nodes, &all, NULL) == 0)
+        print_advice(all, "");
+    cJSON_Delete(all);
     return 0;
 }
 

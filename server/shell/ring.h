@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-/** `perilune ring` and `perilune ring on`, with the arguments after `ring`. Returns the exit code. */
+/** `perilune ring` and its actions, with the arguments after `ring`. Returns the exit code. */
 int pl_ring_main(int arg_count, char **args, pl_shell_secret_fn configured);
 
 void pl_ring_print_flags(FILE *out);

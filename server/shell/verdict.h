@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHELL_VERDICT_H
+#define PL_SHELL_VERDICT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct cJSON;
+
+/* What follows from `all`, the reply to NODES. */
+
+/** What a write survives, as a sentence about the weakest group. True: any one node may fail. */
+bool pl_verdict_judge(const struct cJSON *all, char *out, size_t size);
+
+/** 0 unless every node that counts has a zone. */
+int pl_verdict_count_zones(const struct cJSON *all);
+
+/** True if data has spread, but not from this node, because every group needs a replica in its zone. */
+bool pl_verdict_holds_all_alone(const struct cJSON *all, const struct cJSON *row);
+
+#endif
