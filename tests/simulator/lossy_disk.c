@@ -116,14 +116,19 @@ static int lossy_truncate(void *state, struct pl_file *file, uint64_t len, struc
 static int lossy_allocate(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
                           struct pl_reason *why)
 {
+    static const char zeros[32 << 10]; /* the system's disk would clear a megabyte each time */
     struct lossy_disk *lossy = state;
+    int rc = 0;
 
     (void)paced;
     DIE(lossy, why);
     FILL(lossy, why);
     if (lossy->failing)
         return pl_reason_set(why, PL_EIO, "the disk fails");
-    return pl_disk_allocate(&lossy->below, file, from, to, false, why);
+    for (; from < to && rc == 0; from += sizeof zeros)
+        rc = pl_disk_write(&lossy->below, file, zeros, to - from < sizeof zeros ? to - from : sizeof zeros,
+                           from, why);
+    return rc;
 }
 
 static int lossy_size(void *state, struct pl_file *file, uint64_t *bytes, struct pl_reason *why)

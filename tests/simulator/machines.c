@@ -17,6 +17,9 @@ enum {
     PARTITIONS = 4,
     ATTEMPTS = 20, /* of a start, until it is let through */
     TICK_MS = 10,
+    LAZY_TICK_MS = 25,
+    CHECKPOINT_MS = 200,
+    LAZY_DIGESTS = 16, /* at one of so many entries */
 };
 
 #define MS UINT64_C(1000000)
@@ -25,11 +28,12 @@ enum {
 struct machines_letter {
     struct machines_letter *next;
     uint16_t from, to; /* nodes */
+    uint16_t group;
     uint64_t at_ms;
     enum { MESSAGE, REQUEST, ANSWER, UNFINISHED, NOTE } kind;
     struct pl_group_message *message;
     struct pl_buf copy;
-    uint64_t starts; /* of the machine that has yet to finish this answer */
+    uint64_t start; /* of the replica that has yet to finish this answer */
 };
 
 uint64_t machines_chance(struct machines *machines, uint64_t n)
@@ -77,43 +81,48 @@ static int add_count(void *state, const struct pl_count *count)
     return 0;
 }
 
-uint64_t machine_digest(struct machine *machine)
+/* Of all that is replicated: not of the records that are a node's own. */
+static uint64_t digest_of(struct replica *replica)
 {
     struct pl_bytes key, value;
     uint64_t digest = 0;
-    int rc = pl_snapshot_renew(machine->snapshot);
+    int rc = pl_snapshot_renew(replica->snapshot);
 
     if (rc == 0)
-        rc = pl_snapshot_seek(machine->snapshot, pl_bytes("", 0), &key, &value);
-    for (; rc == 0; rc = pl_snapshot_next(machine->snapshot, &key, &value))
+        rc = pl_snapshot_seek(replica->snapshot, pl_bytes("", 0), &key, &value);
+    for (; rc == 0; rc = pl_snapshot_next(replica->snapshot, &key, &value))
         if (key.len < 3 || (key.data[2] != PL_KIND_HEAD && key.data[2] != PL_KIND_GROUP))
             digest =
                 XXH3_64bits_withSeed(value.data, value.len, XXH3_64bits_withSeed(key.data, key.len, digest));
-    pl_snapshot_reset(machine->snapshot);
+    pl_snapshot_reset(replica->snapshot);
     if (rc != PL_ENOTFOUND)
-        MACHINES_FAIL(machine->all, "node %u cannot read its state: %s", machine->number, pl_error_name(rc));
-    pl_counters_each(pl_shard_counters(machine->shard), add_count, &digest);
+        MACHINES_FAIL(replica->machine->all, "node %u cannot read its state: %s", replica->machine->number,
+                      pl_error_name(rc));
+    pl_counters_each(pl_shard_counters(replica->shard), add_count, &digest);
     return digest;
 }
 
-static void check_state(struct machine *machine)
+static void check_state(struct replica *replica, const struct pl_shard_stats *stats)
 {
-    struct machines *machines = machine->all;
-    struct pl_shard_stats stats = pl_shard_stats(machine->shard);
-    uint64_t entry = stats.applied_entry, digest;
+    struct machines *machines = replica->machine->all;
+    uint64_t entry = stats->applied_entry, digest;
+    size_t at = (entry + replica->group * UINT64_C(4099)) % MACHINES_DIGESTS;
 
-    if (!stats.whole)
-        machine->seen_entry = UINT64_MAX;
-    if (!stats.whole || entry == machine->seen_entry)
+    if (!stats->whole)
+        replica->seen_entry = UINT64_MAX;
+    if (!stats->whole || entry == replica->seen_entry || (machines->is_lazy && entry % LAZY_DIGESTS != 0))
         return;
-    machine->seen_entry = entry;
-    digest = machine_digest(machine);
-    if (machines->digests[entry % MACHINES_DIGESTS].entry != entry + 1) {
-        machines->digests[entry % MACHINES_DIGESTS].entry = entry + 1;
-        machines->digests[entry % MACHINES_DIGESTS].digest = digest;
-    } else if (machines->digests[entry % MACHINES_DIGESTS].digest != digest) {
-        MACHINES_FAIL(machines, "at %llu ms node %u has another state at entry %llu than was seen before",
-                      (unsigned long long)machines->now_ms, machine->number, (unsigned long long)entry);
+    replica->seen_entry = entry;
+    digest = digest_of(replica);
+    if (machines->digests[at].entry != entry + 1 || machines->digests[at].group != replica->group) {
+        machines->digests[at].entry = entry + 1;
+        machines->digests[at].group = replica->group;
+        machines->digests[at].digest = digest;
+    } else if (machines->digests[at].digest != digest) {
+        MACHINES_FAIL(machines,
+                      "at %llu ms node %u has another state of g%u at entry %llu than was seen before",
+                      (unsigned long long)machines->now_ms, replica->machine->number, replica->group,
+                      (unsigned long long)entry);
     }
     if (entry > machines->entries)
         machines->entries = entry;
@@ -121,14 +130,51 @@ static void check_state(struct machine *machine)
 
 /* ---- starts and ends -------------------------------------------------------------------------------- */
 
-static void take_tables(struct machine *machine)
+static void take_tables(struct replica *replica)
 {
-    struct pl_tables *tables = pl_shard_take_tables(machine->shard);
+    struct pl_tables *tables = pl_shard_take_tables(replica->shard);
 
     if (tables == NULL)
         return;
-    pl_tables_unref(machine->tables);
-    machine->tables = tables;
+    pl_tables_unref(replica->tables);
+    replica->tables = tables;
+}
+
+struct replica *machine_replica(struct machine *machine, uint16_t group)
+{
+    struct replica *replica = &machine->meta;
+
+    while (replica != NULL && replica->group != group)
+        replica = replica->next;
+    return replica != NULL && replica->shard != NULL ? replica : NULL;
+}
+
+/* It outlives a crash, so that its vote is remembered. */
+static struct replica *find_or_add_replica(struct machine *machine, uint16_t group)
+{
+    struct replica *replica = &machine->meta;
+
+    while (replica->group != group && replica->next != NULL)
+        replica = replica->next;
+    if (replica->group == group)
+        return replica;
+    replica->next = malloc(sizeof *replica);
+    if (replica->next == NULL)
+        abort();
+    *replica->next = (struct replica){ .machine = machine, .group = group };
+    return replica->next;
+}
+
+static void forget_replica(struct replica *replica)
+{
+    struct replica *before = &replica->machine->meta;
+
+    if (replica == before)
+        return;
+    while (before->next != replica)
+        before = before->next;
+    before->next = replica->next;
+    free(replica);
 }
 
 static bool is_founder(const struct machine *machine)
@@ -142,39 +188,72 @@ static bool is_founder(const struct machine *machine)
 }
 
 /* Small segments, stores and checkpoints, so that all of them turn over within seconds. */
-static int open_shard(struct machine *machine, struct pl_reason *why)
+static int open_shard(struct replica *replica, const struct pl_ring_holding *holding, struct pl_reason *why)
 {
-    struct pl_random random = { .next = next_random, .state = machine->all };
+    struct machine *machine = replica->machine;
+    struct machines *machines = machine->all;
+    struct pl_random random = { .next = next_random, .state = machines };
     struct pl_shard_options options = {
         .disk = &machine->disk.disk,
+        .number = replica->group,
         .recovery = { .journal = { .random = random,
                                    .first_segment_bytes = 16 << 10,
-                                   .segment_bytes = machine->all->segment_bytes },
+                                   .segment_bytes = machines->segment_bytes },
                       .store = { .map_bytes = 16 << 20,
                                  .map_bytes_max = 64 << 20,
                                  .disk_reserve_bytes = 1 } },
-        .checkpoint_interval_ms = 200,
+        .settings = machines->settings,
+        .checkpoint_interval_ms = machines->checkpoint_ms != 0 ? machines->checkpoint_ms : CHECKPOINT_MS,
         .checkpoint_journal_bytes = 128 << 10,
         .clock = machine->clock,
-        .founders = machine->all->founders,
         .dir = machine->dir,
-        .member_id = machine->local.held,
-        .joins = !is_founder(machine) || machine->local.held != machine->number,
-        .keep_log_bytes = machine->all->keep_log_bytes,
-        .copy_page_bytes = machine->all->page_bytes,
+        .member_id = holding->wanted,
+        .joins = !holding->founds,
+        .keep_log_bytes = machines->keep_log_bytes,
+        .copy_page_bytes = machines->page_bytes,
     };
-    int rc = pl_shard_open(&options, &machine->shard, why);
+    int rc = 0;
 
+    replica->id = holding->wanted;
+    if (replica->group == PL_META_GROUP) {
+        options.founders = machines->founders;
+        options.joins = !is_founder(machine) || replica->id != machine->number;
+    } else {
+        rc = pl_datadir_add_shard(machine->dir, replica->group, why);
+    }
     if (rc == 0)
-        rc = pl_snapshot_open(pl_shard_state(machine->shard), &machine->snapshot);
+        rc = pl_shard_open(&options, &replica->shard, why);
     if (rc == 0)
-        rc = pl_snapshot_open(pl_shard_state(machine->shard), &machine->copied);
+        rc = pl_snapshot_open(pl_shard_state(replica->shard), &replica->snapshot);
+    if (rc == 0)
+        rc = pl_snapshot_open(pl_shard_state(replica->shard), &replica->copied);
     return rc;
 }
 
-static bool has_wanted_files(const struct machine *machine)
+static void free_shard(struct replica *replica)
 {
-    return machine->local.held == pl_ring_local_wanted(&machine->local, machine->dir);
+    pl_snapshot_close(replica->snapshot);
+    pl_snapshot_close(replica->copied);
+    pl_shard_close(replica->shard, false, NULL);
+    pl_tables_unref(replica->tables);
+    replica->snapshot = replica->copied = NULL;
+    replica->shard = NULL;
+    replica->tables = NULL;
+}
+
+static int open_held(struct machine *machine, struct pl_reason *why)
+{
+    struct pl_ring_holding all[2 * PL_RING_HELD_MAX];
+    uint32_t count = pl_ring_local_holdings(&machine->local, machine->dir, all);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        if (all[i].held == all[i].wanted)
+            rc = open_shard(find_or_add_replica(machine, all[i].group), &all[i], why);
+    for (struct replica *replica = &machine->meta; replica != NULL && rc != 0; replica = replica->next)
+        if (replica->shard != NULL)
+            free_shard(replica);
+    return rc;
 }
 
 static int open_machine(struct machine *machine, struct pl_reason *why)
@@ -187,12 +266,14 @@ static int open_machine(struct machine *machine, struct pl_reason *why)
 
     if (rc != 0)
         return rc;
-    machine->local = (struct pl_ring_local){ 0 };
+    memset(&machine->local, 0, sizeof machine->local);
     rc = pl_ring_local_load(machine->dir, &machine->local, why);
+    if (rc == 0 && atomic_load(&machine->routing.is_ring))
+        memset(&machine->routing, 0, sizeof machine->routing);
     if (rc == 0)
-        pl_routing_table_update(&machine->routing, &machine->local.ring);
-    if (rc == 0 && (machine->number == 0 || (machine->local.held != 0 && has_wanted_files(machine))))
-        rc = open_shard(machine, why);
+        pl_routing_table_update(&machine->routing, &machine->local.ring, &machine->local.ring);
+    if (rc == 0)
+        rc = open_held(machine, why);
     if (rc != 0) {
         pl_datadir_close(machine->dir);
         machine->dir = NULL;
@@ -200,33 +281,35 @@ static int open_machine(struct machine *machine, struct pl_reason *why)
     return rc;
 }
 
-static void check_vote(struct machine *machine)
+static void check_vote(struct replica *replica)
 {
-    const struct pl_consensus *consensus = machine->shard->group->consensus;
+    const struct pl_consensus *consensus = replica->shard->group->consensus;
 
-    if (machine->voter != machine->local.held)
-        machine->vote_term = 0; /* that was another replica's */
-    if (machine->vote_term == 0 || pl_consensus_term(consensus) > machine->vote_term)
+    if (replica->voter != replica->id)
+        replica->vote_term = 0; /* that was another replica's */
+    if (replica->vote_term == 0 || pl_consensus_term(consensus) > replica->vote_term)
         return;
-    if (pl_consensus_term(consensus) < machine->vote_term || pl_consensus_vote(consensus) != machine->vote)
-        MACHINES_FAIL(machine->all, "node %u has forgotten its vote of term %llu", machine->number,
-                      (unsigned long long)machine->vote_term);
+    if (pl_consensus_term(consensus) < replica->vote_term || pl_consensus_vote(consensus) != replica->vote)
+        MACHINES_FAIL(replica->machine->all, "node %u has forgotten its vote of term %llu",
+                      replica->machine->number, (unsigned long long)replica->vote_term);
 }
 
-static void begin_shard(struct machine *machine)
+static void begin_shard(struct replica *replica)
 {
-    machine->synced_ms = machine->flushed_ms = 0;
-    machine->seen_entry = UINT64_MAX;
-    machine->led = false;
-    machine->starts++;
-    machine->percent =
-        pl_shard_stats(machine->shard).whole ? 100 : pl_shard_stats(machine->shard).copied_percent;
-    machine->all->resumed += machine->percent > 0 && machine->percent < 100;
-    take_tables(machine);
-    check_state(machine);
-    check_vote(machine);
-    if (machine->all->opened != NULL)
-        machine->all->opened(machine);
+    struct machines *machines = replica->machine->all;
+    struct pl_shard_stats stats = pl_shard_stats(replica->shard);
+
+    replica->synced_ms = replica->flushed_ms = 0;
+    replica->seen_entry = UINT64_MAX;
+    replica->led = false;
+    replica->start = ++machines->starts;
+    replica->percent = stats.whole ? 100 : stats.copied_percent;
+    machines->resumed += replica->percent > 0 && replica->percent < 100;
+    take_tables(replica);
+    check_state(replica, &stats);
+    check_vote(replica);
+    if (machines->opened != NULL)
+        machines->opened(replica);
 }
 
 void machine_start(struct machine *machine)
@@ -251,61 +334,82 @@ void machine_start(struct machine *machine)
         return;
     machine->disk.calls_left = UINT64_MAX;
     machine->paused_until_ms = 0;
-    if (machine->shard != NULL)
-        begin_shard(machine);
+    for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next)
+        if (replica->shard != NULL)
+            begin_shard(replica);
 }
 
 /* A write and its sync may have come some way. */
-static void close_shard(struct machine *machine, bool loses_power)
+static void close_shard(struct replica *replica, bool loses_power)
 {
+    struct machine *machine = replica->machine;
     struct pl_reason why = { 0 };
 
     if (machine->all->closing != NULL)
-        machine->all->closing(machine);
-    if (pl_shard_wants_sync(machine->shard)) {
-        (void)pl_shard_run_sync(machine->shard, &why);
+        machine->all->closing(replica);
+    if (pl_shard_wants_sync(replica->shard)) {
+        (void)pl_shard_run_sync(replica->shard, &why);
         machine->disk.calls_left = loses_power ? 0 : machine->disk.calls_left;
-        pl_shard_end_sync(machine->shard, PL_EIO, &why);
+        pl_shard_end_sync(replica->shard, PL_EIO, &why);
     }
     machine->disk.calls_left = loses_power ? 0 : machine->disk.calls_left;
-    pl_snapshot_close(machine->snapshot);
-    pl_snapshot_close(machine->copied);
-    pl_shard_close(machine->shard, false, NULL);
-    pl_tables_unref(machine->tables);
-    machine->snapshot = NULL;
-    machine->shard = NULL;
-    machine->tables = NULL;
+    free_shard(replica);
 }
 
+/* The replicas write side by side, so each may have come some way. */
 void machine_crash(struct machine *machine)
 {
     uint64_t calls = 1 + machines_chance(machine->all, 4);
+    bool was_dead = lossy_disk_is_dead(&machine->disk);
 
-    machine->disk.calls_left = lossy_disk_is_dead(&machine->disk) ? 0 : calls;
-    if (machine->shard != NULL)
-        close_shard(machine, true);
+    for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next) {
+        machine->disk.calls_left = was_dead ? 0 : calls;
+        if (replica->shard != NULL)
+            close_shard(replica, true);
+    }
     machine->disk.calls_left = 0;
     pl_datadir_close(machine->dir);
     machine->dir = NULL;
     machine->all->crashes++;
 }
 
-bool machine_follow_ring(struct machine *machine)
+static bool follow_holding(struct machine *machine, const struct pl_ring_holding *holding)
 {
-    if (!has_wanted_files(machine)) {
-        if (machine->shard != NULL)
-            close_shard(machine, false);
-        if (pl_datadir_remove_shard(machine->dir, 0, NULL) != 0 ||
-            pl_ring_local_hold(&machine->local, machine->dir,
-                               pl_ring_local_wanted(&machine->local, machine->dir), NULL) != 0)
+    struct replica *replica = find_or_add_replica(machine, holding->group);
+
+    if (holding->held != holding->wanted) {
+        if (replica->shard != NULL)
+            close_shard(replica, false);
+        if (pl_datadir_remove_shard(machine->dir, holding->group, NULL) != 0 ||
+            pl_ring_local_hold(&machine->local, machine->dir, holding->group, holding->wanted, NULL) != 0)
             return false;
     }
-    if (machine->local.held == 0 || machine->shard != NULL)
-        return true;
-    if (open_shard(machine, &(struct pl_reason){ 0 }) != 0)
-        return false;
-    begin_shard(machine);
+    if (holding->wanted == 0) {
+        forget_replica(replica);
+    } else if (replica->shard == NULL) {
+        if (open_shard(replica, holding, &(struct pl_reason){ 0 }) != 0)
+            return false;
+        begin_shard(replica);
+    }
     return true;
+}
+
+bool machine_follow_ring(struct machine *machine)
+{
+    struct pl_ring_holding all[2 * PL_RING_HELD_MAX];
+    uint32_t count = pl_ring_local_holdings(&machine->local, machine->dir, all);
+    bool has_failed = false;
+
+    for (uint32_t i = 0; i < count && !lossy_disk_is_dead(&machine->disk); i++)
+        has_failed = !follow_holding(machine, &all[i]) || has_failed;
+    return !has_failed;
+}
+
+static void forget_replicas(struct machine *machine)
+{
+    while (machine->meta.next != NULL)
+        forget_replica(machine->meta.next);
+    machine->meta.vote_term = 0;
 }
 
 void machine_lose_disk(struct machine *machine)
@@ -313,7 +417,7 @@ void machine_lose_disk(struct machine *machine)
     (void)lossy_disk_revive(&machine->disk, &machine->all->random);
     scratch_remove(machine->path);
     machine->number += machine->all->count;
-    machine->vote_term = 0;
+    forget_replicas(machine);
 }
 
 /* ---- links ------------------------------------------------------------------------------------------ */
@@ -408,15 +512,18 @@ void machines_cut_links(struct machines *machines, uint16_t place)
 }
 
 /* A worker reads a page; a moment later the shard's thread says what it can have seen. */
-static void read_copy(struct machine *machine, const struct machines_letter *request)
+static void read_copy(struct replica *replica, const struct machines_letter *request)
 {
-    struct machines_letter answer = {
-        .kind = UNFINISHED, .from = request->from, .to = machine->number, .starts = machine->starts
-    };
-    struct pl_shard_stats before = pl_shard_stats(machine->shard);
+    struct machine *machine = replica->machine;
+    struct machines_letter answer = { .kind = UNFINISHED,
+                                      .from = request->from,
+                                      .to = machine->number,
+                                      .group = replica->group,
+                                      .start = replica->start };
+    struct pl_shard_stats before = pl_shard_stats(replica->shard);
     int rc;
 
-    rc = pl_shard_read_copy(machine->copied, &before, pl_buf_view(&request->copy), &answer.copy);
+    rc = pl_shard_read_copy(replica->copied, &before, pl_buf_view(&request->copy), &answer.copy);
     if (rc == PL_ENOTLEADER)
         return;
     if (rc != 0)
@@ -424,12 +531,14 @@ static void read_copy(struct machine *machine, const struct machines_letter *req
     post(machine->all, &answer);
 }
 
-static void finish_copy(struct machine *machine, struct machines_letter *unfinished)
+static void finish_copy(struct replica *replica, struct machines_letter *unfinished)
 {
-    struct machines_letter answer = { .kind = ANSWER, .from = machine->number, .to = unfinished->from };
+    struct machine *machine = replica->machine;
+    struct machines_letter answer = {
+        .kind = ANSWER, .from = machine->number, .to = unfinished->from, .group = replica->group
+    };
 
-    if (machine->starts != unfinished->starts ||
-        pl_shard_complete_copy(machine->shard, &unfinished->copy) != 0)
+    if (replica->start != unfinished->start || pl_shard_complete_copy(replica->shard, &unfinished->copy) != 0)
         return;
     answer.copy = unfinished->copy;
     unfinished->copy = (struct pl_buf){ 0 };
@@ -437,14 +546,16 @@ static void finish_copy(struct machine *machine, struct machines_letter *unfinis
     send(machine->all, &answer);
 }
 
-static void ask_copy(struct machine *machine)
+static void ask_copy(struct replica *replica)
 {
-    struct machines_letter request = { .kind = REQUEST, .from = machine->number };
-    uint16_t source = pl_shard_ask_copy(machine->shard, &request.copy);
+    struct machine *machine = replica->machine;
+    struct machines_letter request = { .kind = REQUEST, .from = machine->number, .group = replica->group };
+    uint16_t source = pl_shard_ask_copy(replica->shard, &request.copy);
 
+    if (source == 0)
+        return;
     request.to = pl_routing_table_node_of(&machine->routing, source);
-    if (source != 0)
-        send(machine->all, &request);
+    send(machine->all, &request);
 }
 
 void machine_send_note(struct machine *machine, uint16_t to, struct pl_bytes note)
@@ -455,54 +566,67 @@ void machine_send_note(struct machine *machine, uint16_t to, struct pl_bytes not
     send(machine->all, &letter);
 }
 
+/* 0: the machine knows of none. */
+static uint16_t replica_on(const struct machine *machine, uint16_t group, uint16_t node)
+{
+    const struct pl_ring_replica *listed =
+        pl_ring_replica_on(pl_ring_find_group(&machine->local.ring, group), node);
+
+    return machine->local.ring.version == 0 ? node : listed == NULL ? 0 : listed->id;
+}
+
 static void open_letter(struct machine *machine, struct machines_letter *letter)
 {
-    uint16_t sender = pl_routing_table_replica_on(&machine->routing, letter->from);
-    struct pl_reason why = { 0 };
+    struct replica *replica = machine_replica(machine, letter->group);
+    uint16_t sender = replica_on(machine, letter->group, letter->from);
+    struct pl_reason why;
 
+    why.text[0] = '\0';
     if (letter->kind == NOTE)
         machine->all->noted(machine, letter->from, pl_buf_view(&letter->copy));
-    if (letter->kind == NOTE || machine->shard == NULL)
+    if (letter->kind == NOTE || replica == NULL)
         return;
+    replica->is_woken = true;
     if (letter->kind == MESSAGE && letter->message->consensus.from == sender &&
-        letter->message->consensus.to == machine->local.held &&
-        pl_shard_receive(machine->shard, letter->message) != 0)
+        letter->message->consensus.to == replica->id &&
+        pl_shard_receive(replica->shard, letter->message) != 0)
         MACHINES_FAIL(machine->all, "node %u does not understand a message", machine->number);
     if (letter->kind == REQUEST)
-        read_copy(machine, letter);
+        read_copy(replica, letter);
     if (letter->kind == UNFINISHED)
-        finish_copy(machine, letter);
+        finish_copy(replica, letter);
     if (letter->kind == ANSWER && sender != 0 &&
-        pl_shard_take_copy(machine->shard, sender, pl_buf_view(&letter->copy), &why) != 0)
+        pl_shard_take_copy(replica->shard, sender, pl_buf_view(&letter->copy), &why) != 0)
         MACHINES_FAIL(machine->all, "%.400s", why.text);
 }
 
-static void note_vote(struct machine *machine, const struct pl_consensus_message *message)
+static void note_vote(struct replica *replica, const struct pl_consensus_message *message)
 {
     bool stands = message->kind == PL_CONSENSUS_VOTE;
 
     if (message->trial || !(stands || (message->kind == PL_CONSENSUS_VOTE_REPLY && message->granted)))
         return;
-    machine->vote_term = message->term;
-    machine->voter = message->from;
-    machine->vote = stands ? message->from : message->to;
+    replica->vote_term = message->term;
+    replica->voter = message->from;
+    replica->vote = stands ? message->from : message->to;
 }
 
-static void collect_messages(struct machine *machine)
+static void collect_messages(struct replica *replica)
 {
-    struct machines *machines = machine->all;
+    struct machine *machine = replica->machine;
 
-    for (struct pl_group_message *message = pl_shard_take_messages(machine->shard), *next; message != NULL;
+    for (struct pl_group_message *message = pl_shard_take_messages(replica->shard), *next; message != NULL;
          message = next) {
         struct machines_letter letter = { .message = message,
                                           .from = machine->number,
                                           .to = pl_routing_table_node_of(&machine->routing,
-                                                                         message->consensus.to) };
+                                                                         message->consensus.to),
+                                          .group = replica->group };
 
         next = message->next;
         message->next = NULL;
-        note_vote(machine, &message->consensus);
-        send(machines, &letter);
+        note_vote(replica, &message->consensus);
+        send(machine->all, &letter);
     }
 }
 
@@ -550,14 +674,16 @@ static bool is_through(struct machine *machine, bool wanted, uint64_t most_ms, u
     return true;
 }
 
-static void finish_disk(struct machine *machine)
+static void finish_disk(struct replica *replica)
 {
-    struct pl_shard *shard = machine->shard;
-    struct pl_reason why = { 0 };
+    struct machine *machine = replica->machine;
+    struct pl_shard *shard = replica->shard;
+    struct pl_reason why;
 
-    if (is_through(machine, pl_shard_wants_sync(shard), 3, &machine->synced_ms))
+    why.text[0] = '\0';
+    if (is_through(machine, pl_shard_wants_sync(shard), 3, &replica->synced_ms))
         pl_shard_end_sync(shard, pl_shard_run_sync(shard, &why), &why);
-    if (is_through(machine, pl_shard_wants_checkpoint(shard), 20, &machine->flushed_ms)) {
+    if (is_through(machine, pl_shard_wants_checkpoint(shard), 20, &replica->flushed_ms)) {
         pl_shard_end_checkpoint(shard, pl_shard_run_checkpoint(shard, &why), &why);
         machine->all->checkpoints++;
     }
@@ -565,81 +691,103 @@ static void finish_disk(struct machine *machine)
         (void)pl_shard_run_prepare(shard, &why);
 }
 
-static void hand_out(struct machine *machine)
+static void hand_out(struct replica *replica)
 {
-    take_tables(machine);
-    for (struct pl_operation *op = pl_shard_take(machine->shard), *next; op != NULL; op = next) {
+    take_tables(replica);
+    for (struct pl_operation *op = pl_shard_take(replica->shard), *next; op != NULL; op = next) {
         next = op->next;
-        machine->all->finished(machine, op);
+        replica->machine->all->finished(replica, op);
     }
 }
 
-static void note_copy(struct machine *machine)
+static void note_copy(struct replica *replica, const struct pl_shard_stats *stats)
 {
-    struct pl_shard_stats stats = pl_shard_stats(machine->shard);
-    uint32_t percent = stats.whole ? 100 : stats.copied_percent;
+    uint32_t percent = stats->whole ? 100 : stats->copied_percent;
 
-    machine->all->copies += percent == 100 && machine->percent < 100;
-    machine->all->dropped += percent < 100 && machine->percent == 100;
-    machine->percent = percent;
+    replica->machine->all->copies += percent == 100 && replica->percent < 100;
+    replica->machine->all->dropped += percent < 100 && replica->percent == 100;
+    replica->percent = percent;
 }
 
 static bool somebody_copies(const struct machines *machines)
 {
     for (uint16_t i = 1; i <= machines->count; i++)
-        if (machines->at[i].shard != NULL && machines->at[i].percent < 100)
+        if (machines->at[i].meta.shard != NULL && machines->at[i].meta.percent < 100)
             return true;
     return false;
 }
 
-static void look_at(struct machine *machine)
+static void look_at(struct replica *replica)
 {
+    struct machine *machine = replica->machine;
+    struct pl_shard_stats stats = pl_shard_stats(replica->shard);
     const char *sentence;
-    bool leads;
 
-    if (pl_shard_failed(machine->shard, &sentence) != 0) {
+    if (pl_shard_failed(replica->shard, &sentence) != 0) {
         MACHINES_FAIL(machine->all, "at %llu ms node %u has failed: %s",
                       (unsigned long long)machine->all->now_ms, machine->number, sentence);
         return;
     }
-    if (pl_shard_stats(machine->shard).health == PL_SHARD_CORRUPT && !machine->disk.corrupt)
+    if (stats.health == PL_SHARD_CORRUPT && !machine->disk.corrupt)
         MACHINES_FAIL(machine->all, "node %u reports corruption on an intact disk", machine->number);
-    leads = pl_shard_stats(machine->shard).leads;
-    machine->all->leads += leads && !machine->led;
-    machine->all->leads_in_copies += leads && !machine->led && somebody_copies(machine->all);
-    machine->led = leads;
-    note_copy(machine);
-    check_state(machine);
+    machine->all->leads += stats.leads && !replica->led;
+    machine->all->leads_in_copies += stats.leads && !replica->led && somebody_copies(machine->all);
+    replica->led = stats.leads;
+    note_copy(replica, &stats);
+    check_state(replica, &stats);
 }
 
-static void turn(struct machine *machine)
+static bool is_due(uint64_t at_ms, uint64_t now_ms)
+{
+    return at_ms != 0 && at_ms <= now_ms;
+}
+
+static void turn(struct replica *replica)
+{
+    struct machines *machines = replica->machine->all;
+    struct pl_shard *shard = replica->shard;
+    bool ticks =
+        (machines->now_ms + replica->machine->number) % (machines->is_lazy ? LAZY_TICK_MS : TICK_MS) == 0;
+
+    if (machines->is_lazy && !ticks && !replica->is_woken && !is_due(replica->synced_ms, machines->now_ms) &&
+        !is_due(replica->flushed_ms, machines->now_ms))
+        return;
+    finish_disk(replica);
+    pl_shard_apply(shard);
+    hand_out(replica);
+    if (ticks)
+        pl_shard_tick(shard);
+    replica->is_woken = pl_shard_turn(shard);
+    pl_shard_apply(shard);
+    hand_out(replica);
+    collect_messages(replica);
+    ask_copy(replica);
+    look_at(replica);
+    replica->is_woken = replica->is_woken || (pl_shard_wants_sync(shard) && replica->synced_ms == 0);
+    if (machines->turned != NULL && !machines_failed(machines))
+        machines->turned(replica);
+}
+
+static void pass_ms(struct machine *machine)
 {
     machine->disk.full = machine->all->now_ms < machine->full_until_ms;
     machine->disk.failing = !machine->all->healed && machine->all->now_ms < machine->failing_until_ms;
-    finish_disk(machine);
-    pl_shard_apply(machine->shard);
-    hand_out(machine);
-    if ((machine->all->now_ms + machine->number) % TICK_MS == 0)
-        pl_shard_tick(machine->shard);
-    pl_shard_turn(machine->shard);
-    pl_shard_apply(machine->shard);
-    hand_out(machine);
-    collect_messages(machine);
-    ask_copy(machine);
-    look_at(machine);
+    for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next)
+        if (replica->shard != NULL)
+            turn(replica);
 }
 
 /* ---- what a reply rests on -------------------------------------------------------------------------- */
 
-bool machine_has_lease(const struct machine *machine)
+bool replica_has_lease(const struct replica *replica)
 {
-    return pl_group_lease_ns(machine->shard->group) > pl_clock_monotonic_ns(&machine->clock);
+    return pl_group_lease_ns(replica->shard->group) > pl_clock_monotonic_ns(&replica->machine->clock);
 }
 
 void machine_find_entry(const struct machine *machine, const struct pl_operation *op,
                         struct machine_entry *out)
 {
-    for (const struct pl_batch *batch = pl_shard_oldest_durable(machine->shard); batch != NULL;
+    for (const struct pl_batch *batch = pl_shard_oldest_durable(machine->meta.shard); batch != NULL;
          batch = batch->next)
         for (const struct pl_operation *at = batch->first; at != NULL; at = at->next)
             if (at == op && op->reply.rc == 0 && batch->entry != 0)
@@ -648,7 +796,7 @@ void machine_find_entry(const struct machine *machine, const struct pl_operation
 
 bool machine_knows_fate(const struct machine *machine, struct machine_entry entry)
 {
-    const struct pl_shard *shard = machine->shard;
+    const struct pl_shard *shard = machine->meta.shard;
 
     return pl_shard_applied(shard)->entry >= entry.index ||
            pl_group_term_of(shard->group, pl_shard_applied(shard)->entry) > entry.term;
@@ -661,6 +809,7 @@ static void set_up(struct machines *machines, uint16_t place, const char *folder
     struct machine *machine = &machines->at[place];
 
     machine->all = machines;
+    machine->meta.machine = machine;
     machine->place = machine->number = place;
     machine->clock = (struct pl_clock){ .monotonic_ns = monotonic_ns, .wall_ms = wall_ms, .state = machine };
     machine->rate = 1000 - drift + machines_chance(machines, 2 * drift + 1);
@@ -674,10 +823,11 @@ void machines_open(struct machines *machines, const char *folder, uint32_t drift
     machines->digests = calloc(MACHINES_DIGESTS, sizeof *machines->digests);
     if (machines->digests == NULL)
         abort();
-    machines->partition_count = PARTITIONS;
+    if (machines->partition_count == 0)
+        machines->partition_count = PARTITIONS;
     if (machines->begins_with_one) {
         set_up(machines, 0, folder, drift);
-        if (machines->at[0].shard != NULL) {
+        if (machines->at[0].meta.shard != NULL) {
             machines->partition_count = pl_datadir_facts(machines->at[0].dir)->partition_count;
             machine_crash(&machines->at[0]);
         }
@@ -691,8 +841,8 @@ void machines_pass_ms(struct machines *machines)
     machines->now_ms++;
     deliver(machines);
     for (uint16_t i = 1; i <= machines->count && !machines_failed(machines); i++)
-        if (machine_runs(&machines->at[i]) && machines->at[i].shard != NULL)
-            turn(&machines->at[i]);
+        if (machine_runs(&machines->at[i]))
+            pass_ms(&machines->at[i]);
 }
 
 void machines_heal(struct machines *machines)
@@ -711,9 +861,9 @@ void machines_heal(struct machines *machines)
 bool machines_agree(const struct machines *machines)
 {
     for (uint16_t i = 1; i <= machines->count; i++)
-        if (machines->at[i].shard == NULL || !pl_shard_stats(machines->at[i].shard).whole ||
-            pl_shard_stats(machines->at[i].shard).applied_entry !=
-                pl_shard_stats(machines->at[1].shard).applied_entry)
+        if (machines->at[i].meta.shard == NULL || !pl_shard_stats(machines->at[i].meta.shard).whole ||
+            pl_shard_stats(machines->at[i].meta.shard).applied_entry !=
+                pl_shard_stats(machines->at[1].meta.shard).applied_entry)
             return false;
     return true;
 }
@@ -725,6 +875,7 @@ void machines_close(struct machines *machines)
             machine_crash(&machines->at[i]);
         lossy_disk_revive(&machines->at[i].disk, &machines->random);
         scratch_remove(machines->at[i].path);
+        forget_replicas(&machines->at[i]);
     }
     while (machines->letters != NULL) {
         struct machines_letter *letter = machines->letters;

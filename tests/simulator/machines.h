@@ -15,13 +15,32 @@
  * Machines in one thread. Each has a whole shard, a member of one cluster, on a disk that loses what was not synced,
  * and a clock of its own; links between them lose, double and delay messages. `random` decides everything.
  *
- * Those that do not found the cluster join it, and copy its state. In a ring a machine may be up without a shard.
+ * Those that do not found the cluster join it, and copy its state. In a ring a machine has a replica of any number
+ * of groups.
  *
- * At every entry of the log, all states ever seen there must be equal.
+ * At every entry of a group's log, all states ever seen there must be equal.
  */
 enum { MACHINES_MAX = 7, MACHINES_DIGESTS = 1 << 16 };
 
 struct machines;
+
+struct replica {
+    struct machine *machine;
+    struct replica *next; /* on that machine */
+    uint16_t group, id;
+    struct pl_shard *shard; /* NULL: it is not open */
+    struct pl_tables *tables;
+    struct pl_snapshot *snapshot;
+    struct pl_snapshot *copied;     /* for copies that others take */
+    uint64_t synced_ms, flushed_ms; /* when its disk will be through; 0: it does nothing */
+    uint64_t seen_entry;
+    bool led;
+    bool is_woken; /* see `is_lazy` */
+    uint64_t start;
+    uint64_t vote_term; /* of the last vote that it has sent; 0: none */
+    uint16_t vote, voter;
+    uint32_t percent; /* of a copy; 100: it has all of it */
+};
 
 struct machine {
     struct machines *all;
@@ -32,20 +51,10 @@ struct machine {
     struct pl_datadir *dir; /* NULL: it is down */
     struct pl_ring_local local;
     struct pl_routing_table routing;
-    struct pl_shard *shard; /* NULL: it is down, or holds no replica */
-    struct pl_tables *tables;
-    struct pl_snapshot *snapshot;
+    struct replica meta; /* of group 0, which is the only one outside a ring. The others follow it */
     struct pl_clock clock;
     uint64_t rate; /* of its clock, in 1000 */
     uint64_t paused_until_ms, slow_until_ms, full_until_ms, failing_until_ms;
-    uint64_t synced_ms, flushed_ms; /* when its disk will be through; 0: it does nothing */
-    uint64_t seen_entry;
-    bool led;
-    struct pl_snapshot *copied; /* for copies that others take */
-    uint64_t starts;
-    uint64_t vote_term; /* of the last vote that it has sent; 0: none */
-    uint16_t vote, voter;
-    uint32_t percent; /* of a copy; 100: it has all of it */
 };
 
 struct machines {
@@ -53,7 +62,11 @@ struct machines {
     uint64_t random, now_ms;
     int64_t wall_ms; /* at the beginning */
     struct pl_members founders;
-    uint32_t partition_count;
+    uint32_t partition_count; /* 0: 4 */
+    struct pl_engine_settings settings;
+    uint32_t checkpoint_ms; /* 0: 200 */
+    /* For many replicas: one has a turn only when something has happened to it, and only some states are compared. */
+    bool is_lazy;
     bool
         begins_with_one; /* the folder 0 has a one-node database: what that holds, the cluster must begin with */
     /* Faults. Once healed there are none. */
@@ -68,20 +81,23 @@ struct machines {
     struct machines_letter *letters;
     struct {
         uint64_t entry, digest; /* one more than the entry's index; 0: none was seen */
+        uint16_t group;
     } * digests;
 
-    /* A machine's shard has finished these; yours until you submit them again. */
-    void (*finished)(struct machine *machine, struct pl_operation *op);
+    /* A replica's shard has finished these; yours until you submit them again. */
+    void (*finished)(struct replica *replica, struct pl_operation *op);
 
     /* These may be NULL. */
-    void (*opened)(struct machine *machine);  /* its shard */
-    void (*closing)(struct machine *machine); /* the same; the shard's operations are dropped afterwards */
+    void (*opened)(struct replica *replica);
+    void (*turned)(struct replica *replica);
+    void (*closing)(struct replica *replica); /* its operations are dropped afterwards */
     void (*noted)(struct machine *machine, uint16_t from, struct pl_bytes note);
 
     uint64_t keep_log_bytes; /* see struct pl_shard_options */
     uint64_t segment_bytes;
     uint32_t page_bytes;
 
+    uint64_t starts;                               /* of replicas */
     uint64_t entries, leads, crashes, checkpoints; /* how many there were */
     uint64_t copies, pages, resumed; /* copies that were completed; those that went on after a start */
     uint64_t leads_in_copies;        /* leaders that came while a state was copied */
@@ -112,15 +128,18 @@ void machines_open(struct machines *machines, const char *folder, uint32_t drift
 /** And remove the folders. */
 void machines_close(struct machines *machines);
 
-/** A millisecond passes: messages arrive, disks finish, and each machine has a turn. */
+/** A millisecond passes: messages arrive, disks finish, and each replica has a turn. */
 void machines_pass_ms(struct machines *machines);
 
 void machine_start(struct machine *machine);
 /** In the middle of what it does. Its operations are dropped: forget them first. */
 void machine_crash(struct machine *machine);
 
-/** Retire or open its replica, as its metadata says. False: the disk has failed, perhaps halfway. */
+/** Retire and open replicas, as its metadata says. False: the disk has failed, perhaps halfway. */
 bool machine_follow_ring(struct machine *machine);
+
+/** NULL: it has none that is open. */
+struct replica *machine_replica(struct machine *machine, uint16_t group);
 
 /** Send bytes to a node, for `noted`. They may be lost or late, but come once at most. */
 void machine_send_note(struct machine *machine, uint16_t to, struct pl_bytes note);
@@ -137,7 +156,7 @@ void machine_lose_disk(struct machine *machine);
 /** It is up, and not paused. */
 bool machine_runs(const struct machine *machine);
 
-bool machine_has_lease(const struct machine *machine);
+bool replica_has_lease(const struct replica *replica);
 
 struct machine_entry {
     uint64_t index, term;
@@ -155,8 +174,5 @@ void machines_heal(struct machines *machines);
 
 /** All have applied the same entry, and so have the same state. */
 bool machines_agree(const struct machines *machines);
-
-/** Of all that is replicated: not of the records that are a node's own. */
-uint64_t machine_digest(struct machine *machine);
 
 #endif

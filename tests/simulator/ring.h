@@ -5,38 +5,80 @@
 #include "machines.h"
 
 #include "cluster/roster.h"
+#include "codec/rpc_frames.h"
 #include "multiraft/role.h"
+#include "rebalance/move.h"
 #include "route/router.h"
+#include "shard/ring.h"
 
 #include <stdlib.h>
 
 /**
- * A ring of four to seven machines (machines.h) with real shards, routers, rosters and the planner. Only what has threads
- * or sockets in a server is played here:
+ * A ring of four to seven machines (machines.h) with real shards, routers, rosters, boards and the planner. Only what has
+ * threads or sockets in a server is played here:
  *
- *     ring_nodes.c     what a node does in each tick: status, metadata, its replica, the planner's next step
- *     ring_clients.c   clients on all nodes, and their operations as RPCs
- *     ring_run.c       faults and operators, and what must be true in the end
+ *     ring_nodes.c     what a node does in each tick: status, metadata, its replicas, the planner's next step
+ *     ring_server.c    a node's routers, which run the operations that it is sent
+ *     ring_clients.c   clients on all nodes, and how they route
+ *     ring_schema.c    changes of tables
+ *     ring_truth.c     what the groups have committed, and what must be true of it
+ *     ring_run.c       faults and operators
+ *     ring_rest.c      what must be true in the end
  */
-enum { RING_CLIENTS = 6, RING_VERSIONS_MAX = 4096 };
+enum {
+    RING_PARTITIONS = 8,
+    RING_CLIENTS = 6,
+    RING_COUNTERS = 4 * RING_CLIENTS,
+    RING_RECORDS_MAX = 16, /* in one reply */
+    RING_OLD_RPCS = 64,
+    RING_GROUPS_MAX = 256,
+    RING_VERSIONS_MAX = 4096,
+    RING_VOTERS = 3,
+    RING_NOBODY = RING_GROUPS_MAX,
+};
 
-enum ring_note { RING_STATUS, RING_METADATA, RING_REQUEST, RING_REPLY };
+#define RING_COUNTERS_TABLE "Counters"
+#define RING_SCRATCH_TABLE  "Scratch" /* comes and goes; only the replicas' own checks look at it */
+
+enum ring_note { RING_STATUS, RING_METADATA, RING_GROUP_RPC, RING_REQUEST, RING_REPLY };
 
 /** How often things have happened. X(name, description) */
 #define RING_EVENT_MAP(X)                                                                                    \
+    X(MS, "milliseconds")                                                                                    \
     X(WRITES, "writes")                                                                                      \
     X(READS, "reads")                                                                                        \
+    X(SCANS, "scans and counts")                                                                             \
+    X(RECORDS, "stream records")                                                                             \
+    X(TRIMMED_STREAMS, "streams that were trimmed past their reader")                                        \
+    X(TOKENS, "transactions with a token")                                                                   \
     X(SPARE_REQUESTS, "answers through a node without a replica")                                            \
-    X(NEARBY_READS, "reads at a replica in the zone")                                                        \
+    X(NEARBY_READS, "reads at another node that does not lead")                                              \
+    X(STALE_ROUTES, "requests for a partition that was not there")                                           \
+    X(ONE_GROUP, "seeds with one group")                                                                     \
     X(VERSIONS, "versions of the metadata")                                                                  \
     X(PLACED, "replicas placed")                                                                             \
     X(RETIRED, "replicas retired")                                                                           \
     X(VOTES, "changes of the members")                                                                       \
     X(TRANSFERS, "transfers of the lead")                                                                    \
+    X(FOUNDED, "groups founded")                                                                             \
+    X(DISSOLVED, "groups removed")                                                                           \
+    X(GATHERED, "returns to one group")                                                                      \
+    X(MOVES, "moves")                                                                                        \
+    X(ORDERED, "moves that an operator ordered")                                                             \
+    X(CANCELS, "moves cancelled")                                                                            \
+    X(ABORTS, "moves aborted")                                                                               \
+    X(TRIMMED_LOGS, "copies that began again, because the source's log was trimmed")                         \
+    X(COPY_FAILOVERS, "failovers while a partition was copied")                                              \
+    X(HANDOFF_FAILOVERS, "failovers during a handoff")                                                       \
+    X(OLD_RPCS_SENT, "RPCs between groups that came again much later")                                       \
+    X(SCHEMA_CHANGES, "schema changes")                                                                      \
+    X(SCHEMA_IN_MOVES, "schema changes during a move")                                                       \
+    X(BACKFILLS, "backfills that several groups have ended")                                                 \
     X(GONE, "nodes that no longer counted as missing")                                                       \
     X(RETURNS, "nodes that returned after that")                                                             \
     X(CRASHES, "crashes")                                                                                    \
-    X(TORN_CHANGES, "crashes while the metadata or the replica changed")                                     \
+    X(TORN_CHANGES, "crashes while the metadata or a replica changed")                                       \
+    X(FULL_DISKS, "writes that a full disk refused")                                                         \
     X(DEATHS, "long absences")                                                                               \
     X(LOST_DISKS, "machines replaced by name")                                                               \
     X(DRAINS, "drains")                                                                                      \
@@ -49,62 +91,144 @@ enum ring_event {
         RING_EVENTS
 };
 
+/** A node's way to one group, whether it has a replica of it or not. */
+struct ring_port {
+    struct ring_node *node;
+    uint16_t group;
+    struct pl_role role;
+    struct pl_group_report lead; /* that was announced last */
+    struct pl_router *router;    /* NULL until there is a replica */
+    uint64_t release_ms;         /* until then the router keeps its snapshot, as in a long turn of a loop */
+    struct ring_served *served, *dropped;
+};
+
 struct ring_node {
     struct machine *machine;
     char zone[2];
-    bool is_dead;     /* it is not started again while there are faults */
-    bool is_excluded; /* it has found that it was removed */
+    uint8_t groups;         /* that it should lead */
+    bool is_dead;           /* it is not started again while there are faults */
+    bool is_excluded;       /* it has found that it was removed */
+    uint64_t deaf_until_ms; /* it takes no metadata, so that its routes go stale */
 
     /* Since its start. */
-    uint64_t run, start_entry, start_version, sent;
+    uint64_t run, start_entry, start_version, sent, tick_ms;
     uint64_t heard[MACHINES_MAX + 1]; /* the number of each machine's last status */
     struct pl_roster roster;
-    struct pl_role role;
     struct pl_buf received; /* metadata */
-    struct pl_router *router;
+    struct ring_port *ports[RING_GROUPS_MAX];
     struct pl_hot_keys_set hot_keys;
-    struct ring_served *served, *dropped;
-    uint64_t
-        acknowledged[RING_CLIENTS]; /* the highest value of each counter that a client was told of here */
-    enum pl_planner_action last_action;
+    uint64_t acknowledged[RING_COUNTERS]; /* the highest value of each that a client was told of here */
+    struct pl_planner_step last_step;     /* of the meta group */
 };
 
-/** Each has a counter that only it raises. */
+/** In front of an operation, and of its reply. */
+struct ring_envelope {
+    uint32_t client;
+    uint16_t group;
+    uint64_t request;
+    uint64_t term;  /* of the leader that it is for, or PL_RPC_ANY_TERM; 0: it is no RPC */
+    uint64_t entry; /* the watermark, and in the reply what is applied */
+    enum pl_outcome outcome;
+};
+
+/** One client raises it. */
+struct ring_counter {
+    uint16_t partition;
+    uint64_t least, most;
+    uint64_t streamed; /* the value in its last stream record that was read */
+    bool may_skip;     /* later records were trimmed */
+    bool is_verified;  /* a consistent read was answered */
+};
+
 struct ring_client {
     struct pl_operation op;
-    enum { RING_IDLE, RING_RAISING, RING_READING, RING_READING_EVENTUALLY } doing;
+    enum ring_task {
+        RING_IDLE,
+        RING_RAISING,
+        RING_GETTING,
+        RING_SCANNING,
+        RING_COUNTING,
+        RING_TAILING,
+        RING_SCRIBBLING
+    } doing;
     struct ring_node *home;
-    uint64_t request, due_ms;
-    uint32_t subject;  /* whose counter it asks about */
-    uint64_t at_least; /* what the answer must be */
-    bool is_nearby;
-    bool is_verified;     /* a consistent read was answered */
-    uint64_t least, most; /* of its own counter */
+    uint32_t counter;    /* the key that it asks about */
+    uint16_t first, end; /* the partitions that it was sent for last */
+    uint64_t request;    /* 0: it waits to be sent again */
+    uint64_t due_ms;
+    uint32_t refusals;
+    bool is_routed, is_nearby;
+    uint64_t at_least[RING_COUNTERS]; /* what the answers must be */
+    struct ring_row {
+        uint64_t counter, value;
+    } rows[RING_COUNTERS + 1];
+    uint32_t row_count;
+};
+
+/** One change at a time is asked for. */
+struct ring_schema {
+    const struct ring_schema_change *change; /* the last one */
+    struct ring_node *node;                  /* where it waits; NULL: it does not */
+    bool is_acknowledged, is_checked;
+    uint64_t due_ms;
+    uint32_t pause_ms;  /* at most, between two; 0: there are none but the first */
+    uint32_t stream_id; /* of the counters; 0: they are not created yet */
+};
+
+/** As of the newest entry that any replica has applied. */
+struct ring_group {
+    uint64_t entry, term;
+    struct pl_members members;
+    struct pl_tables *tables;
+    struct pl_move move;
+};
+
+struct ring_partition {
+    uint16_t owner; /* or RING_NOBODY */
+    uint32_t epoch;
+    uint64_t sequence, catalog_version;
+    uint64_t digest;      /* at the handoff; 0: not taken yet */
+    uint32_t whole_epoch; /* of the last move whose target had all of that */
+    uint64_t position;    /* of the clients, in the counters' stream */
+    bool is_trimmed;      /* past that */
 };
 
 struct ring {
     struct machines machines;
     struct ring_node nodes[MACHINES_MAX + 1]; /* by their places */
     struct ring_client clients[RING_CLIENTS];
+    struct ring_counter counters[RING_COUNTERS];
+    struct ring_schema schema;
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
-    uint32_t think_ms;
-    uint32_t torn; /* of 1000 changes of the metadata or the replica, the power goes in so many */
-    bool has_table, is_resting;
+    uint32_t think_ms, scribble_bytes;
+    uint32_t long_turn_ms; /* see struct ring_port */
+    uint32_t torn;         /* of 1000 changes of the metadata or a replica, the power goes in so many */
+    bool is_resting;       /* clients only verify */
     uint64_t runs, requests;
+    struct pl_buf old_rpcs[RING_OLD_RPCS];
+    /* For so long no RPC between groups arrives, and one client fills the log of a move's source. */
+    uint64_t flood_until_ms;
+    uint16_t flooded;
+    uint16_t last_moved; /* a partition */
+    uint16_t stepped;    /* a group whose move has just taken a step, or RING_NOBODY */
     uint64_t events[RING_EVENTS];
 
     /* What all nodes together have seen. */
-    uint64_t digests[RING_VERSIONS_MAX];
     struct pl_ring newest;
     struct {
-        uint16_t node;
-        uint64_t retired_version;
+        uint16_t node, group;
+        bool is_retired;
         bool was_opened;
     } replicas[RING_VERSIONS_MAX];
     bool may_leave[RING_VERSIONS_MAX]; /* by node numbers: it was drained or replaced */
+    struct ring_group groups[RING_GROUPS_MAX];
+    uint16_t last_group;
+    struct ring_partition partitions[RING_PARTITIONS];
 };
 
-#define RING_FAIL(ring, ...) MACHINES_FAIL(&(ring)->machines, __VA_ARGS__)
+#define RING_FAIL(ring, format, ...)                                                                         \
+    MACHINES_FAIL(&(ring)->machines, "at %llu ms " format, (unsigned long long)(ring)->machines.now_ms,      \
+                  ##__VA_ARGS__)
 
 static inline struct ring *ring_of(const struct machine *machine)
 {
@@ -116,9 +240,20 @@ static inline struct ring_node *ring_node_of(const struct machine *machine)
     return &ring_of(machine)->nodes[machine->place];
 }
 
+/** The machine that has, or had, this number. */
+static inline struct ring_node *ring_place_of(struct ring *ring, uint16_t number)
+{
+    return &ring->nodes[(number - 1) % ring->machines.count + 1];
+}
+
 static inline uint64_t ring_chance(struct ring *ring, uint64_t n)
 {
     return machines_chance(&ring->machines, n);
+}
+
+static inline struct ring_node *ring_any_node(struct ring *ring)
+{
+    return &ring->nodes[1 + ring_chance(ring, ring->machines.count)];
 }
 
 /* ring_nodes.c */
@@ -126,24 +261,67 @@ static inline uint64_t ring_chance(struct ring *ring, uint64_t n)
 /** Call the first after a machine has started, and the second instead of machine_crash(). */
 void ring_node_begin(struct ring_node *node);
 void ring_node_crash(struct ring_node *node);
-void ring_node_opened(struct machine *machine);
+void ring_node_opened(struct replica *replica);
+void ring_node_turned(struct replica *replica);
 void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes note);
 /** Each millisecond, while it runs. */
 void ring_node_pass_ms(struct ring_node *node);
-/** Ask a leader's planner to drain a node. True: it has begun. */
-bool ring_node_drain(struct ring_node *leader, uint16_t node);
+/** At once, if it is for the node itself. */
+void ring_node_send(struct ring_node *node, uint16_t to, const struct pl_buf *note);
+/** The replica that leads with a lease; NULL: none. */
+struct replica *ring_find_leader(struct ring *ring, uint16_t group);
+/** Give it to the meta group's leader. True: that has taken it. */
+bool ring_order(struct ring *ring, struct pl_planner_order order);
+/** One of the last RPCs between groups comes again. */
+void ring_repeat_old_rpc(struct ring *ring);
+
+/* ring_server.c */
+
+struct ring_port *ring_port_of(struct ring_node *node, uint16_t group);
+void ring_server_opened(struct replica *replica);
+void ring_server_closing(struct replica *replica);
+void ring_server_finished(struct replica *replica, struct pl_operation *op);
+/** The node has ended. */
+void ring_server_end(struct ring_node *node);
+void ring_server_serve(struct ring_node *node, uint16_t from, const struct ring_envelope *envelope,
+                       struct pl_bytes request);
+/** The node has a replica of the meta group. ring_schema_answered() follows, unless that is closed. */
+void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,
+                               const char *definition);
 
 /* ring_clients.c */
 
-void ring_clients_begin(struct ring_node *node);
+void ring_clients_init(struct ring *ring);
+void ring_clients_deinit(struct ring *ring);
+/** The node has ended. */
 void ring_clients_end(struct ring_node *node);
-void ring_clients_opened(struct ring_node *node);
-void ring_clients_closing(struct machine *machine);
-void ring_clients_finished(struct machine *machine, struct pl_operation *op);
-void ring_clients_noted(struct ring_node *node, uint16_t from, enum ring_note kind, struct pl_bytes note);
+void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *envelope, struct pl_bytes reply);
 void ring_clients_pass_ms(struct ring *ring);
-/** Begin a consistent read of the client's own counter. */
-void ring_client_verify(struct ring *ring, struct ring_client *client);
+
+/* ring_schema.c */
+
+void ring_schema_pass_ms(struct ring *ring);
+void ring_schema_answered(struct ring *ring, const struct pl_operation *op);
+/** What was acknowledged holds at each owner. */
+void ring_schema_check(struct ring *ring);
+
+/* ring_truth.c */
+
+void ring_truth_init(struct ring *ring);
+void ring_truth_deinit(struct ring *ring);
+/** Check the entries that this replica is the first to have applied. */
+void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role);
+/** The replica's records agree with each other and with its counts. Its group is in no move. */
+void ring_truth_verify(struct replica *replica);
+/** Of the records that move with the partition, and of its counts. 0: there are none. */
+uint64_t ring_truth_digest(struct replica *replica, uint16_t partition);
+
+/* ring_rest.c */
+
+/** What is not yet as it should be after the faults have stopped; NULL: nothing. */
+const char *ring_find_unrest(struct ring *ring);
+/** Once there is none: no replica has a record that it should not have. */
+void ring_check_remains(struct ring *ring);
 
 /* ring_run.c */
 

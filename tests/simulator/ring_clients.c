@@ -5,126 +5,65 @@
 #include "model/json/json.h"
 #include "model/wire.h"
 
-enum { PATIENCE_MS = 1500 };
+enum { PATIENCE_MS = 1000, REFUSALS_MAX = 6, SCRIBBLE_BYTES_MAX = 12000 };
 
-static const char table[] = "Counters";
-
-/* In front of an operation, and of its reply. */
-struct envelope {
-    uint32_t client;
-    uint64_t request;
-    uint64_t term;  /* of the leader that it is for, or PL_RPC_ANY_TERM */
-    uint64_t entry; /* the watermark, and in the reply what is applied */
-    enum pl_outcome outcome;
-};
-
-/* An operation at the node that runs it. */
-struct ring_served {
-    struct pl_operation op;
-    struct ring_node *node;
-    uint16_t from;
-    struct envelope envelope;
-    struct ring_served *next;
-};
-
-static void send_note(struct ring_node *node, uint16_t to, enum ring_note kind,
-                      const struct envelope *envelope, const struct pl_operation *op)
+static void read_item(struct pl_operation *op, const char *json)
 {
-    struct pl_buf note = { 0 };
-
-    pl_buf_append_byte(&note, kind);
-    pl_buf_append(&note, envelope, sizeof *envelope);
-    if (kind == RING_REQUEST)
-        pl_wire_write_request(op, &note);
-    else if (envelope->outcome != PL_OUTCOME_REFUSED)
-        pl_wire_write_reply(op, &note);
-    if (to == node->machine->number)
-        ring_node_noted(node->machine, to, pl_buf_view(&note));
-    else
-        machine_send_note(node->machine, to, pl_buf_view(&note));
-    pl_buf_deinit(&note);
-}
-
-/* ---- a node's router ---------------------------------------------------------------------------------- */
-
-static void submit(void *state, uint32_t shard, struct pl_operation *op)
-{
-    (void)shard;
-    op->next = NULL;
-    pl_shard_submit(((struct ring_node *)state)->machine->shard, op);
-}
-
-static struct pl_tables *tables(void *state)
-{
-    return pl_tables_ref(((struct ring_node *)state)->machine->tables);
-}
-
-static void tell_leader(void *state, struct pl_reason *why)
-{
-    (void)state;
-    (void)why;
-}
-
-void ring_clients_opened(struct ring_node *node)
-{
-    struct pl_shard *shard = node->machine->shard;
-    struct pl_router_replica replica = { pl_shard_state(shard), pl_shard_counters(shard),
-                                         pl_shard_lease(shard), pl_shard_sequences(shard) };
-
-    if (pl_router_set_replica(node->router, &replica) != 0)
+    if (pl_json_read_item(pl_str(json), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) != 0)
         abort();
 }
 
-void ring_clients_begin(struct ring_node *node)
+static void read_key(struct pl_operation *op, uint32_t counter)
 {
-    struct pl_router_options options = {
-        .partition_count = node->machine->all->partition_count,
-        .shard_count = 1,
-        .clock = node->machine->clock,
-        .hot_keys = &node->hot_keys,
-        .callbacks = { .submit = submit, .tables = tables, .tell_leader = tell_leader, .state = node },
-    };
+    char key[32];
 
-    memset(node->acknowledged, 0, sizeof node->acknowledged);
-    pl_hot_keys_set_init(&node->hot_keys);
-    if (pl_router_new(&options, &node->router) != 0)
-        abort();
-    if (node->machine->shard != NULL)
-        ring_clients_opened(node);
+    snprintf(key, sizeof key, "{\"P\":%u}", counter);
+    read_item(op, key);
 }
 
-static void free_all(struct ring_served **list)
+static uint64_t number_in(struct pl_item item, const char *name)
 {
-    while (*list != NULL) {
-        struct ring_served *served = *list;
+    char text[PL_NUMBER_TEXT_MAX + 1] = "0";
+    struct pl_number number;
+    struct pl_value value;
 
-        *list = served->next;
-        pl_operation_deinit(&served->op);
-        free(served);
+    if (pl_item_find(item, pl_str(name), &value)) {
+        pl_value_number(value, &number);
+        text[pl_number_format(&number, text)] = '\0';
     }
+    return strtoull(text, NULL, 10);
 }
 
-/* The shard still has the operations, so they are freed later. */
-void ring_clients_closing(struct machine *machine)
+static uint16_t partition_of(struct pl_operation *op, uint32_t counter)
 {
-    struct ring_node *node = ring_node_of(machine);
+    struct pl_value value;
 
-    free_all(&node->dropped);
-    node->dropped = node->served;
-    node->served = NULL;
-    (void)pl_router_set_replica(node->router, NULL);
-    pl_role_retire(&node->role);
-    pl_role_clear(&node->role);
+    pl_operation_reset(op, PL_OP_GET);
+    read_key(op, counter);
+    if (!pl_item_find(op->asked.item, pl_str("P"), &value))
+        abort();
+    pl_key_append_component(&op->key_bytes, value);
+    return pl_key_partition(pl_key_hash(pl_buf_view(&op->key_bytes)), RING_PARTITIONS);
+}
+
+void ring_clients_init(struct ring *ring)
+{
+    for (int i = 0; i < RING_CLIENTS; i++)
+        pl_operation_init(&ring->clients[i].op, PL_OP_GET);
+    for (uint32_t i = 0; i < RING_COUNTERS; i++)
+        ring->counters[i].partition = partition_of(&ring->clients[0].op, i);
+}
+
+void ring_clients_deinit(struct ring *ring)
+{
+    for (int i = 0; i < RING_CLIENTS; i++)
+        pl_operation_deinit(&ring->clients[i].op);
 }
 
 void ring_clients_end(struct ring_node *node)
 {
     struct ring *ring = ring_of(node->machine);
 
-    free_all(&node->dropped);
-    pl_router_free(node->router);
-    node->router = NULL;
-    pl_hot_keys_set_deinit(&node->hot_keys);
     for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++)
         if (client->home == node) {
             client->doing = RING_IDLE;
@@ -132,240 +71,420 @@ void ring_clients_end(struct ring_node *node)
         }
 }
 
-void ring_clients_finished(struct machine *machine, struct pl_operation *op)
+static bool floods(const struct ring *ring, const struct ring_client *client)
 {
-    pl_router_returned(ring_node_of(machine)->router, op);
+    return client == ring->clients && ring->machines.now_ms < ring->flood_until_ms;
 }
 
-static void answer(struct pl_operation *op)
-{
-    struct ring_served *served = op->owner, **at = &served->node->served;
-    struct ring_node *node = served->node;
+/* ---- what an answer must be --------------------------------------------------------------------------- */
 
-    served->envelope.outcome = pl_outcome_of(op);
-    served->envelope.entry =
-        node->machine->shard == NULL ? 0 : pl_shard_role(node->machine->shard).applied_entry;
-    if (op->name == PL_OP_CREATE)
-        ring_of(node->machine)->has_table |= op->reply.rc == 0 || op->reply.rc == PL_EINUSE;
-    else
-        send_note(node, served->from, RING_REPLY, &served->envelope, op);
-    while (*at != served)
-        at = &(*at)->next;
-    *at = served->next;
-    pl_operation_deinit(op);
-    free(served);
+static bool is_in_run(const struct ring *ring, const struct ring_client *client, uint64_t counter)
+{
+    return counter < RING_COUNTERS && ring->counters[counter].partition >= client->first &&
+           ring->counters[counter].partition < client->end;
 }
 
-static struct ring_served *new_served(struct ring_node *node)
+/* What a write or a consistent read has shown, no later one may miss. */
+static void check_value(struct ring *ring, const struct ring_client *client, uint32_t number, uint64_t value)
 {
-    struct ring_served *served = calloc(1, sizeof *served);
+    struct ring_counter *counter = &ring->counters[number];
 
-    if (served == NULL)
-        abort();
-    served->node = node;
-    served->next = node->served;
-    node->served = served;
-    pl_operation_init(&served->op, PL_OP_CREATE);
-    return served;
+    if (value < client->at_least[number] || value > counter->most)
+        RING_FAIL(ring,
+                  "node %u gives %llu for counter %u of partition %u (task %d%s), which is %llu to %llu",
+                  client->home->machine->number, (unsigned long long)value, number, counter->partition,
+                  (int)client->doing, client->op.asked.consistent ? ", consistent" : "",
+                  (unsigned long long)client->at_least[number], (unsigned long long)counter->most);
+    if (pl_rpc_client_needs_leader(&client->op) && value > counter->least)
+        counter->least = value;
+    counter->is_verified = counter->is_verified || client->op.asked.consistent;
 }
 
-static void run(struct ring_served *served, bool is_allowed)
+static void check_item(struct ring *ring, struct ring_client *client)
 {
-    struct pl_router *router = served->node->router;
+    uint64_t value = client->op.reply.has_item ? number_in(client->op.reply.item, "V") : 0;
 
-    served->op.owner = served;
-    served->op.done = answer;
-    if (!is_allowed)
-        served->op.reply.rc = PL_ENOTLEADER;
-    if (!is_allowed || pl_router_run(router, &served->op))
-        answer(&served->op);
-    pl_router_release_snapshot(router);
-}
-
-/* A node has decided itself that it can answer its own client. */
-static void serve(struct ring_node *node, uint16_t from, const struct envelope *envelope,
-                  struct pl_bytes bytes)
-{
-    struct ring_served *served = new_served(node);
-    bool has_term = envelope->term == PL_RPC_ANY_TERM || envelope->term == pl_role_lead_term(&node->role);
-
-    served->from = from;
-    served->envelope = *envelope;
-    if (pl_wire_read_request(bytes, &served->op, NULL) != 0)
-        RING_FAIL(ring_of(node->machine), "an operation cannot be read");
-    run(served,
-        from == node->machine->number || (has_term && pl_role_serves_others(&node->role, envelope->entry)));
-}
-
-/* ---- clients ------------------------------------------------------------------------------------------ */
-
-static uint64_t value_of(const struct pl_operation *op)
-{
-    char text[PL_NUMBER_TEXT_MAX + 1] = "0";
-    struct pl_number number;
-    struct pl_value value;
-
-    if (op->reply.has_item && pl_item_find(op->reply.item, pl_str("V"), &value)) {
-        pl_value_number(value, &number);
-        text[pl_number_format(&number, text)] = '\0';
-    }
-    return strtoull(text, NULL, 10);
-}
-
-static void check_answer(struct ring *ring, struct ring_client *client, const struct envelope *envelope)
-{
-    struct ring_node *home = client->home;
-    uint64_t value = value_of(&client->op), most = ring->clients[client->subject].most;
-
-    if (value < client->at_least || value > most)
-        RING_FAIL(ring, "at %llu ms node %u gives %llu for counter %u (request %d), which is %llu to %llu",
-                  (unsigned long long)ring->machines.now_ms, home->machine->number, (unsigned long long)value,
-                  client->subject, (int)client->doing, (unsigned long long)client->at_least,
-                  (unsigned long long)most);
+    check_value(ring, client, client->counter, value);
     ring->events[client->doing == RING_RAISING ? RING_WRITES : RING_READS]++;
-    ring->events[RING_SPARE_REQUESTS] += home->machine->shard == NULL;
-    ring->events[RING_NEARBY_READS] += client->is_nearby;
-    client->is_verified = client->doing == RING_READING;
-    if (client->doing != RING_RAISING)
-        return;
-    client->least = home->acknowledged[client->subject] = value;
-    if (envelope->term != 0)
-        pl_role_acknowledge(&home->role, envelope->entry);
+    if (client->doing == RING_RAISING)
+        client->home->acknowledged[client->counter] = value;
 }
 
-static void take_reply(struct ring *ring, const struct envelope *envelope, struct pl_bytes bytes)
+static void check_scan(struct ring *ring, const struct ring_client *client)
+{
+    uint64_t values[RING_COUNTERS] = { 0 };
+
+    for (const struct ring_row *row = client->rows; row < client->rows + client->row_count; row++)
+        if (!is_in_run(ring, client, row->counter) || values[row->counter] != 0)
+            RING_FAIL(ring, "a scan has counter %llu twice, or unasked", (unsigned long long)row->counter);
+        else
+            values[row->counter] = row->value;
+    for (uint32_t i = 0; i < RING_COUNTERS; i++)
+        if (is_in_run(ring, client, i))
+            check_value(ring, client, i, values[i]);
+    ring->events[RING_SCANS]++;
+}
+
+static void check_count(struct ring *ring, const struct ring_client *client)
+{
+    int64_t count = client->op.reply.keyspace_sizes[0].items, least = 0, most = 0;
+
+    for (uint32_t i = 0; i < RING_COUNTERS; i++) {
+        least += is_in_run(ring, client, i) && client->at_least[i] > 0;
+        most += is_in_run(ring, client, i) && ring->counters[i].most > 0;
+    }
+    if (count < least || count > most)
+        RING_FAIL(ring, "%lld counters are counted where there are %lld to %lld", (long long)count,
+                  (long long)least, (long long)most);
+    ring->events[RING_SCANS]++;
+}
+
+static void check_record(struct ring *ring, const struct ring_row *row)
+{
+    struct ring_counter *counter = &ring->counters[row->counter % RING_COUNTERS];
+
+    if (row->value <= counter->streamed || row->value > counter->most ||
+        (row->value != counter->streamed + 1 && !counter->may_skip))
+        RING_FAIL(ring, "the stream goes from %llu to %llu for counter %llu",
+                  (unsigned long long)counter->streamed, (unsigned long long)row->value,
+                  (unsigned long long)row->counter);
+    counter->streamed = row->value;
+    counter->may_skip = false;
+    ring->events[RING_RECORDS]++;
+}
+
+/* All clients share one position in each partition. */
+static void check_records(struct ring *ring, const struct ring_client *client)
+{
+    struct ring_partition *partition = &ring->partitions[client->first];
+    const struct pl_operation *op = &client->op;
+
+    if (op->asked.records.after != partition->position)
+        return;
+    partition->is_trimmed = op->reply.rc == PL_ETRIMMED;
+    if (partition->is_trimmed || op->reply.position <= partition->position)
+        return;
+    partition->position = op->reply.position;
+    for (uint32_t i = 0; i < client->row_count; i++)
+        check_record(ring, &client->rows[i]);
+    if (op->asked.records.from != PL_RECORDS_OLDEST)
+        return;
+    for (uint32_t i = 0; i < RING_COUNTERS; i++)
+        ring->counters[i].may_skip |= is_in_run(ring, client, i);
+    ring->events[RING_TRIMMED_STREAMS]++;
+}
+
+static void check_answer(struct ring *ring, struct ring_client *client, const struct ring_envelope *envelope)
+{
+    if (client->doing == RING_RAISING || client->doing == RING_GETTING)
+        check_item(ring, client);
+    else if (client->doing == RING_SCANNING)
+        check_scan(ring, client);
+    else if (client->doing == RING_COUNTING)
+        check_count(ring, client);
+    else if (client->doing == RING_TAILING)
+        check_records(ring, client);
+    ring->events[RING_TOKENS] += client->op.name == PL_OP_TRANSACT_WRITE;
+    ring->events[RING_SPARE_REQUESTS] += machine_replica(client->home->machine, envelope->group) == NULL;
+    ring->events[RING_NEARBY_READS] += client->is_nearby;
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+static int take_row(struct pl_operation *op, struct pl_item item)
+{
+    struct ring_client *client = op->owner;
+
+    if (client->row_count <= RING_COUNTERS)
+        client->rows[client->row_count++] = (struct ring_row){ number_in(item, "P"), number_in(item, "V") };
+    return 0;
+}
+
+static int take_record(struct pl_operation *op, const struct pl_reply_record *record)
+{
+    return take_row(op, record->new);
+}
+
+/* Nothing was done. A group may lack a table for a moment, which a server learns from the digest of the tables. */
+static bool is_refusal(const struct ring_client *client, int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EMOVED || (rc == PL_ENOTABLE && client->doing != RING_SCRIBBLING);
+}
+
+static void finish(struct ring *ring, struct ring_client *client, int rc)
+{
+    bool may_repeat = is_refusal(client, rc) && client->refusals < REFUSALS_MAX;
+
+    if (client->doing == RING_RAISING && rc != 0 && rc != PL_EUNSURE)
+        ring->counters[client->counter].most--;
+    ring->events[RING_STALE_ROUTES] += rc == PL_EMOVED;
+    ring->events[RING_FULL_DISKS] += rc == PL_EFULL;
+    client->request = 0;
+    client->refusals++;
+    client->due_ms =
+        ring->machines.now_ms + 1 + ring_chance(ring, may_repeat ? 4 * client->refusals : ring->think_ms);
+    if (rc == 0 && floods(ring, client))
+        client->due_ms = 0;
+    if (!may_repeat)
+        client->doing = RING_IDLE;
+}
+
+void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *envelope, struct pl_bytes reply)
 {
     struct ring_client *client = &ring->clients[envelope->client];
+    struct pl_operation *op = &client->op;
     int rc = PL_ENOTLEADER;
 
     if (client->doing == RING_IDLE || client->request != envelope->request)
         return;
     if (envelope->outcome != PL_OUTCOME_REFUSED)
-        rc = pl_wire_read_reply(bytes, NULL, &client->op, NULL) != 0 ? PL_ESYNTAX : client->op.reply.rc;
-    if (rc == 0)
+        rc = pl_wire_read_reply(reply, NULL, op, NULL) != 0 ? PL_ESYNTAX : op->reply.rc;
+    if (envelope->outcome >= PL_OUTCOME_WRITTEN && envelope->term != 0)
+        pl_role_acknowledge(&ring_port_of(client->home, envelope->group)->role, envelope->entry);
+    if (client->is_routed && (rc == 0 || rc == PL_EUNSURE))
+        pl_routing_table_learn(&client->home->machine->routing, client->first, envelope->group,
+                               op->reply.epoch);
+    if (rc == 0 || rc == PL_ETRIMMED)
         check_answer(ring, client, envelope);
-    else if (rc != PL_ENOTLEADER && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ENOMEM)
-        RING_FAIL(ring, "a client gets %s", pl_error_name(rc));
-    else if (rc != PL_EUNSURE && client->doing == RING_RAISING)
-        client->most--;
-    client->doing = RING_IDLE;
-    client->due_ms = ring->machines.now_ms + 1 + ring_chance(ring, ring->think_ms);
+    else if (!is_refusal(client, rc) && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ENOMEM &&
+             rc != PL_ENOTABLE)
+        RING_FAIL(ring, "a client gets %s: %s", pl_error_name(rc), pl_reply_sentence(&op->reply));
+    finish(ring, client, rc);
 }
 
-void ring_clients_noted(struct ring_node *node, uint16_t from, enum ring_note kind, struct pl_bytes note)
-{
-    struct pl_bytes bytes = pl_bytes(note.data + sizeof(struct envelope), note.len - sizeof(struct envelope));
-    struct envelope envelope;
+/* ---- routing, as in front/leg.c ----------------------------------------------------------------------- */
 
-    memcpy(&envelope, note.data, sizeof envelope);
-    if (kind == RING_REQUEST)
-        serve(node, from, &envelope, bytes);
-    else
-        take_reply(ring_of(node->machine), &envelope, bytes);
+/* A partition that moves is read alone. */
+static void name_run(struct ring_client *client, struct pl_route route, uint8_t *epochs)
+{
+    const struct pl_routing_table *routing = &client->home->machine->routing;
+    bool is_long = (client->doing == RING_SCANNING || client->doing == RING_COUNTING) && !route.is_moving;
+
+    pl_put_le32(epochs, route.epoch);
+    for (; is_long && client->end < RING_PARTITIONS; client->end++) {
+        struct pl_route next = pl_routing_table_route(routing, client->end, client->refusals);
+
+        if (next.group != route.group || next.is_moving)
+            break;
+        pl_put_le32(epochs + (size_t)(client->end - client->first) * PL_RUN_EPOCH_BYTES, next.epoch);
+    }
+    client->op.asked.run = (struct pl_asked_run){
+        .first = client->first,
+        .epochs = pl_bytes(epochs, (size_t)(client->end - client->first) * PL_RUN_EPOCH_BYTES)
+    };
+}
+
+/* Returns the group. */
+static uint16_t aim(struct ring *ring, struct ring_client *client, uint8_t *epochs)
+{
+    const struct pl_routing_table *routing = &client->home->machine->routing;
+    struct pl_route route;
+
+    client->first = ring->counters[client->counter].partition;
+    client->end = client->first + 1;
+    client->is_routed = atomic_load(&routing->is_spread);
+    client->op.asked.run = (struct pl_asked_run){ 0 };
+    if (!client->is_routed && client->doing == RING_SCANNING) {
+        client->first = 0;
+        client->end = RING_PARTITIONS;
+    }
+    if (!client->is_routed)
+        return PL_META_GROUP;
+    route = pl_routing_table_route(routing, client->first, client->refusals);
+    if (pl_operation_kind(client->op.name) == PL_OPERATION_READ)
+        name_run(client, route, epochs);
+    return route.group;
+}
+
+/* Unlike a server, it also asks replicas that are not known to be current: they must refuse by themselves. */
+static uint16_t choose_reader(struct ring *ring, const struct ring_client *client,
+                              const struct ring_port *port)
+{
+    const struct machine *machine = client->home->machine;
+    const struct pl_ring_group *group = pl_ring_find_group(&machine->local.ring, port->group);
+    bool is_current;
+
+    if (group != NULL && ring_chance(ring, 2) == 0)
+        return group->replicas[ring_chance(ring, group->replica_count)].node;
+    return pl_role_serves_reads(&port->role) ? machine->number : pl_role_nearby(&port->role, &is_current);
+}
+
+/* Returns the node; 0: nobody leads. */
+static uint16_t address(struct ring *ring, struct ring_client *client, struct ring_envelope *envelope)
+{
+    struct ring_port *port = ring_port_of(client->home, envelope->group);
+    struct pl_leader leader = pl_role_leader(&port->role);
+    bool is_eventual = !pl_rpc_client_needs_leader(&client->op);
+    uint16_t self = client->home->machine->number;
+    uint16_t reader = is_eventual && client->refusals == 0 ? choose_reader(ring, client, port) : 0;
+
+    client->is_nearby = false;
+    if (!client->is_routed && !pl_rpc_client_takes(&port->role, &client->op))
+        return self;
+    client->is_nearby = reader != 0 && reader != self && reader != leader.node;
+    envelope->entry = is_eventual ? pl_role_watermark(&port->role) : 0;
+    envelope->term = reader != 0 ? PL_RPC_ANY_TERM : leader.term;
+    return reader != 0 ? reader : leader.node;
+}
+
+static void send_request(struct ring *ring, struct ring_client *client)
+{
+    uint8_t epochs[RING_PARTITIONS * PL_RUN_EPOCH_BYTES];
+    struct ring_envelope envelope = { .client = (uint32_t)(client - ring->clients),
+                                      .group = aim(ring, client, epochs),
+                                      .request = ++ring->requests };
+    uint16_t to = address(ring, client, &envelope);
+    struct pl_buf note = { 0 };
+
+    client->request = envelope.request;
+    client->due_ms = ring->machines.now_ms + PATIENCE_MS;
+    client->row_count = 0;
+    client->op.reply = (struct pl_reply){ 0 };
+    ring->counters[client->counter].most += client->doing == RING_RAISING;
+    if (to == 0 || !pl_wire_carries(&client->op)) {
+        finish(ring, client, PL_ENOTLEADER);
+        return;
+    }
+    pl_buf_append_byte(&note, RING_REQUEST);
+    pl_buf_append(&note, &envelope, sizeof envelope);
+    pl_wire_write_request(&client->op, &note);
+    ring_node_send(client->home, to, &note);
+    pl_buf_deinit(&note);
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------- */
+
+/* E and F are the attributes of a TTL, and far in the future. */
+static void ask_to_raise(struct ring *ring, struct ring_client *client)
+{
+    client->counter += (uint32_t)(client - ring->clients) - client->counter % RING_CLIENTS;
+    client->at_least[client->counter] = ring->counters[client->counter].least + 1;
+    client->op.asked.update_text = pl_str("SET E = 4000000000, F = 4100000000 ADD V 1");
+    client->op.asked.returns = PL_RETURN_ALL_NEW;
+    read_key(&client->op, client->counter);
+}
+
+static void ask_for_records(struct ring *ring, struct ring_client *client)
+{
+    uint16_t p = ring->counters[client->counter].partition;
+
+    client->op.asked.walk.limit = RING_RECORDS_MAX;
+    client->op.asked.records.id = ring->schema.stream_id;
+    client->op.asked.records.partition = p;
+    client->op.asked.records.from = ring->partitions[p].is_trimmed ? PL_RECORDS_OLDEST : PL_RECORDS_AFTER;
+    client->op.asked.records.after = ring->partitions[p].position;
+}
+
+/* A transaction is done only if its token falls to the item's group. */
+static struct pl_operation *begin_transaction(struct ring *ring, struct pl_operation *op)
+{
+    char token[24];
+
+    pl_operation_reset(op, PL_OP_TRANSACT_WRITE);
+    snprintf(token, sizeof token, "%llu", (unsigned long long)ring->requests);
+    op->asked.token = pl_arena_copy(&op->arena, pl_str(token));
+    op->children = pl_arena_alloc(&op->arena, sizeof *op->children);
+    if (op->children == NULL)
+        abort();
+    op->child_count = 1;
+    pl_operation_init(op->children, PL_OP_PUT);
+    return op->children;
+}
+
+/* These items fill the log, and soon expire. */
+static void ask_to_scribble(struct ring *ring, struct ring_client *client)
+{
+    struct pl_operation *op = ring_chance(ring, 4) == 0 ? begin_transaction(ring, &client->op) : &client->op;
+    uint64_t now_s = ((uint64_t)ring->machines.wall_ms + ring->machines.now_ms) / 1000;
+    unsigned long long expires_s = now_s + ring_chance(ring, 4);
+    int sort_key = (int)ring_chance(ring, 2),
+        padding = floods(ring, client) ? SCRIBBLE_BYTES_MAX : (int)ring_chance(ring, ring->scribble_bytes);
+    char item[SCRIBBLE_BYTES_MAX + 100];
+
+    snprintf(item, sizeof item, "{\"P\":%u,\"S\":%d,\"V\":%d,\"E\":%llu,\"X\":\"%*s\"}", client->counter,
+             sort_key, padding, expires_s, padding, "");
+    op->asked.table_name = pl_str(RING_SCRATCH_TABLE);
+    read_item(op, item);
+}
+
+static enum ring_task choose_task(struct ring *ring)
+{
+    static const enum ring_task tasks[] = { RING_SCANNING, RING_TAILING, RING_COUNTING,   RING_GETTING,
+                                            RING_GETTING,  RING_GETTING, RING_RAISING,    RING_RAISING,
+                                            RING_RAISING,  RING_RAISING, RING_SCRIBBLING, RING_SCRIBBLING };
+
+    return tasks[ring_chance(ring, ring->is_resting ? 2 : sizeof tasks / sizeof tasks[0])];
 }
 
 static void prepare(struct ring *ring, struct ring_client *client)
 {
+    static const enum pl_operation_name names[] = {
+        [RING_RAISING] = PL_OP_UPDATE,    [RING_GETTING] = PL_OP_GET,     [RING_SCANNING] = PL_OP_SCAN,
+        [RING_COUNTING] = PL_OP_DESCRIBE, [RING_TAILING] = PL_OP_RECORDS, [RING_SCRIBBLING] = PL_OP_PUT,
+    };
     struct pl_operation *op = &client->op;
-    char key[32];
+    bool may_be_consistent = client->doing == RING_GETTING || client->doing == RING_SCANNING;
 
-    snprintf(key, sizeof key, "{\"P\":%u}", client->subject);
-    pl_operation_reset(op, client->doing == RING_RAISING ? PL_OP_UPDATE : PL_OP_GET);
-    op->asked.table_name = pl_str(table);
+    pl_operation_reset(op, names[client->doing]);
+    op->asked.table_name = pl_str(RING_COUNTERS_TABLE);
     op->asked.params.literals = true;
-    op->asked.consistent = client->doing == RING_READING;
-    if (pl_json_read_item(pl_str(key), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) != 0)
-        abort();
-    client->at_least = client->doing == RING_READING_EVENTUALLY ? client->home->acknowledged[client->subject]
-                                                                : ring->clients[client->subject].least;
-    if (client->doing != RING_RAISING)
-        return;
-    op->asked.update_text = pl_str("ADD V 1");
-    op->asked.returns = PL_RETURN_ALL_NEW;
-    client->at_least++;
-    client->most++;
+    op->asked.consistent = may_be_consistent && (ring->is_resting || ring_chance(ring, 3) == 0);
+    for (int i = 0; i < RING_COUNTERS; i++)
+        client->at_least[i] = op->asked.consistent ? ring->counters[i].least : client->home->acknowledged[i];
+    if (client->doing == RING_RAISING)
+        ask_to_raise(ring, client);
+    else if (client->doing == RING_GETTING)
+        read_key(op, client->counter);
+    else if (client->doing == RING_TAILING)
+        ask_for_records(ring, client);
+    else if (client->doing == RING_SCRIBBLING)
+        ask_to_scribble(ring, client);
+    op->owner = client;
+    op->row = take_row;
+    op->record = take_record;
 }
 
-/* Unlike a server, it also asks a nearby replica that is not known to be current: that must refuse by itself. */
-static void route(struct ring *ring, struct ring_client *client)
+/* Often the last one again, or one that moves or has just moved. */
+static uint32_t choose_counter(struct ring *ring, const struct ring_client *client)
 {
-    struct ring_node *home = client->home;
-    struct pl_leader leader = pl_role_leader(&home->role);
-    struct envelope envelope = { .client = (uint32_t)(client - ring->clients),
-                                 .request = ++ring->requests,
-                                 .term = leader.term };
-    bool is_eventual = !pl_rpc_client_needs_leader(&client->op), is_current;
-    uint16_t nearby = pl_role_nearby(&home->role, &is_current), to = leader.node;
+    uint64_t way = ring_chance(ring, 3);
+    uint32_t counter = (uint32_t)ring_chance(ring, RING_COUNTERS);
 
-    envelope.entry = is_eventual ? pl_role_watermark(&home->role) : 0;
-    client->is_nearby = false;
-    if (!pl_rpc_client_takes(&home->role, &client->op)) {
-        to = home->machine->number;
-        envelope.term = 0;
-    } else if (is_eventual && nearby != 0 && (is_current || ring_chance(ring, 2) == 0)) {
-        to = nearby;
-        envelope.term = PL_RPC_ANY_TERM;
-        client->is_nearby = true;
-    } else if (to == home->machine->number) {
-        to = 0; /* it is elected, and does not evaluate writes yet */
-    }
-    client->request = envelope.request;
-    client->due_ms = ring->machines.now_ms + PATIENCE_MS;
-    envelope.outcome = PL_OUTCOME_REFUSED;
-    if (to == 0)
-        take_reply(ring, &envelope, pl_str(""));
-    else
-        send_note(home, to, RING_REQUEST, &envelope, &client->op);
+    for (int i = 0; way == 1 && i < RING_COUNTERS && ring->counters[counter].partition != ring->last_moved;
+         i++)
+        counter = (counter + 1) % RING_COUNTERS;
+    return way == 0 ? client->counter : counter;
 }
 
-static void begin(struct ring *ring, struct ring_client *client, int doing, uint32_t subject)
+static void begin(struct ring *ring, struct ring_client *client)
 {
+    client->doing = RING_IDLE; /* if it was not, nobody knows what became of it */
     if (client->home == NULL || ring_chance(ring, 30) == 0)
-        client->home = &ring->nodes[1 + ring_chance(ring, ring->machines.count)];
+        client->home = ring_any_node(ring);
     if (!machine_runs(client->home->machine)) {
         client->home = NULL;
         return;
     }
-    client->doing = doing;
-    client->subject = subject;
+    client->doing = choose_task(ring);
+    client->counter = choose_counter(ring, client);
+    for (uint32_t i = 0; floods(ring, client) && i < RING_COUNTERS; i++)
+        if (ring->partitions[ring->counters[i].partition].owner == ring->flooded) {
+            client->doing = RING_SCRIBBLING;
+            client->counter = i;
+        }
+    client->refusals = 0;
     prepare(ring, client);
-    route(ring, client);
-}
-
-void ring_client_verify(struct ring *ring, struct ring_client *client)
-{
-    begin(ring, client, RING_READING, (uint32_t)(client - ring->clients));
-}
-
-static void create_table(struct ring *ring)
-{
-    struct ring_node *node = &ring->nodes[1 + ring_chance(ring, ring->machines.count)];
-    struct ring_served *served;
-
-    if (!machine_runs(node->machine) || node->served != NULL || pl_role_lead_term(&node->role) == 0)
-        return;
-    served = new_served(node);
-    served->op.asked.definition = pl_str("{\"table\":\"Counters\",\"partition_key\":\"P:N\"}");
-    run(served, true);
+    send_request(ring, client);
 }
 
 void ring_clients_pass_ms(struct ring *ring)
 {
-    if (!ring->has_table)
-        create_table(ring);
-    for (uint32_t i = 0; i < RING_CLIENTS && ring->has_table; i++) {
-        struct ring_client *client = &ring->clients[i];
-        uint64_t choice;
-
-        if (ring->machines.now_ms < client->due_ms)
+    for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++) {
+        if (ring->schema.stream_id == 0 || ring->machines.now_ms < client->due_ms)
             continue;
-        client->doing = RING_IDLE; /* if it was not, nobody knows what became of it */
-        choice = ring_chance(ring, 5);
-        if (!ring->is_resting)
-            begin(ring, client,
-                  choice < 2    ? RING_RAISING
-                  : choice == 2 ? RING_READING
-                                : RING_READING_EVENTUALLY,
-                  choice < 2 || choice == 4 ? i : (uint32_t)ring_chance(ring, RING_CLIENTS));
+        if (client->doing == RING_IDLE || client->request != 0)
+            begin(ring, client);
+        else if (machine_runs(client->home->machine))
+            send_request(ring, client);
     }
 }

@@ -5,9 +5,7 @@
 #include "cluster/health.h"
 #include "cluster/ring_view.h"
 
-#include <xxhash.h>
-
-enum { TICK_MS = 50, LINK_MS = 500 }; /* five and ten times as fast as in a server */
+enum { TICK_MS = 125, SOON_MS = 10, LINK_MS = 700 }; /* the first and the last are shorter than in a server */
 
 /* What a HELLO says, in front of each status. */
 struct greeting {
@@ -21,95 +19,54 @@ static uint64_t now_ms(const struct ring_node *node)
     return node->machine->all->now_ms + 1;
 }
 
-/* ---- what all must agree on --------------------------------------------------------------------------- */
-
-static void check_replica(struct ring *ring, const struct pl_ring_replica *replica, uint64_t version)
+static struct pl_role *role_in(struct ring_node *node, uint16_t group)
 {
-    uint64_t retired = ring->replicas[replica->id].retired_version;
+    return &ring_port_of(node, group)->role;
+}
 
-    if (ring->replicas[replica->id].node == 0) {
-        ring->replicas[replica->id].node = replica->node;
-        ring->events[RING_PLACED] += version > 1;
+static void tick_soon(struct ring_node *node)
+{
+    uint64_t soon_ms = now_ms(node) + ring_chance(ring_of(node->machine), SOON_MS);
+
+    if (soon_ms < node->tick_ms)
+        node->tick_ms = soon_ms;
+}
+
+void ring_node_send(struct ring_node *node, uint16_t to, const struct pl_buf *note)
+{
+    if (to == node->machine->number)
+        ring_node_noted(node->machine, to, pl_buf_view(note));
+    else
+        machine_send_note(node->machine, to, pl_buf_view(note));
+}
+
+struct replica *ring_find_leader(struct ring *ring, uint16_t group)
+{
+    for (uint16_t i = 1; i <= ring->machines.count; i++) {
+        struct replica *replica = machine_replica(&ring->machines.at[i], group);
+
+        if (replica != NULL && machine_runs(replica->machine) &&
+            pl_role_lead_term(role_in(&ring->nodes[i], group)) != 0 && replica_has_lease(replica))
+            return replica;
     }
-    if (ring->replicas[replica->id].node != replica->node || (retired != 0 && version >= retired))
-        RING_FAIL(ring, "version %llu uses the id of replica %u again", (unsigned long long)version,
-                  replica->id);
-}
-
-static void note_newest(struct ring *ring, const struct pl_ring *next)
-{
-    const struct pl_ring *last = &ring->newest;
-
-    for (uint32_t i = 0; i < last->replica_count; i++)
-        if (pl_ring_find_replica(next, last->replicas[i].id) == NULL) {
-            ring->replicas[last->replicas[i].id].retired_version = next->version;
-            ring->events[RING_RETIRED]++;
-        }
-    for (const struct pl_ring_node *was = last->nodes; was < last->nodes + last->node_count; was++) {
-        const struct pl_ring_node *is = pl_ring_find_node(next, was->id);
-
-        if (is == NULL && !ring->may_leave[was->id])
-            RING_FAIL(ring, "node %u was removed unasked", was->id);
-        ring->events[RING_GONE] += is != NULL && was->state == PL_RING_ACTIVE && is->state == PL_RING_GONE;
-        ring->events[RING_RETURNS] += is != NULL && was->state == PL_RING_GONE && is->state == PL_RING_ACTIVE;
-    }
-    ring->events[RING_VERSIONS]++;
-    ring->newest = *next;
-}
-
-static void check_metadata(struct ring *ring, const struct pl_ring *metadata, struct pl_bytes bytes)
-{
-    uint64_t digest = XXH3_64bits(bytes.data, bytes.len),
-             *known = &ring->digests[metadata->version % RING_VERSIONS_MAX];
-
-    if (*known != 0 && *known != digest)
-        RING_FAIL(ring, "there are two versions %llu of the metadata", (unsigned long long)metadata->version);
-    *known = digest;
-    if (metadata->version > ring->newest.version)
-        note_newest(ring, metadata);
-    for (uint32_t i = 0; i < metadata->replica_count; i++)
-        check_replica(ring, &metadata->replicas[i], metadata->version);
-}
-
-static void check_listed(struct ring *ring, const struct pl_ring *metadata, const uint16_t *ids,
-                         uint8_t count)
-{
-    for (uint8_t i = 0; i < count; i++)
-        if (pl_ring_find_replica(metadata, ids[i]) == NULL)
-            RING_FAIL(ring, "member %u is not in version %llu", ids[i],
-                      (unsigned long long)metadata->version);
-}
-
-/* At any entry of the log, the metadata lists all members. */
-static void check_members(struct ring_node *node)
-{
-    struct pl_members members = pl_shard_members(node->machine->shard);
-    struct pl_buf bytes = { 0 };
-    struct pl_ring applied;
-
-    if (pl_shard_read_ring(node->machine->shard, 0, &bytes) == 0 &&
-        pl_ring_decode(pl_buf_view(&bytes), &applied, NULL) == 0) {
-        check_metadata(ring_of(node->machine), &applied, pl_buf_view(&bytes));
-        check_listed(ring_of(node->machine), &applied, members.voters, members.voter_count);
-        check_listed(ring_of(node->machine), &applied, members.old_voters, members.old_voter_count);
-        check_listed(ring_of(node->machine), &applied, members.learners, members.learner_count);
-    }
-    pl_buf_deinit(&bytes);
+    return NULL;
 }
 
 /* ---- starts and ends ---------------------------------------------------------------------------------- */
 
-void ring_node_opened(struct machine *machine)
+void ring_node_opened(struct replica *replica)
 {
+    struct machine *machine = replica->machine;
     struct ring *ring = ring_of(machine);
-    uint16_t id = machine->local.held;
-    bool is_placed = id != machine->number && machine->local.ring.version != 0;
+    const struct pl_ring_group *group = pl_ring_find_group(&machine->local.ring, replica->group);
+    bool is_placed = group != NULL && replica->id != machine->number && replica->id != group->founder;
 
-    if (is_placed && !ring->replicas[id].was_opened && pl_shard_stats(machine->shard).last_entry != 0)
-        RING_FAIL(ring, "replica %u begins with the files of another", id);
-    ring->replicas[id].was_opened = ring->replicas[id].was_opened || is_placed;
-    if (ring_node_of(machine)->router != NULL)
-        ring_clients_opened(ring_node_of(machine));
+    if (is_placed && !ring->replicas[replica->id].was_opened &&
+        pl_shard_stats(replica->shard).last_entry != 0)
+        RING_FAIL(ring, "replica %u begins with the files of another", replica->id);
+    ring->replicas[replica->id].was_opened |= group != NULL;
+    if (ring_node_of(machine)->run != 0)
+        ring_server_opened(replica);
 }
 
 static void describe(struct pl_roster_node *to, const struct ring_node *node)
@@ -127,11 +84,15 @@ void ring_node_begin(struct ring_node *node)
     if (machine->dir == NULL)
         return;
     node->run = ++ring_of(machine)->runs;
-    node->start_entry = machine->shard == NULL ? 0 : pl_shard_stats(machine->shard).last_entry;
+    node->start_entry = machine->meta.shard == NULL ? 0 : pl_shard_stats(machine->meta.shard).last_entry;
     node->start_version = machine->local.ring.version;
+    node->tick_ms = 0;
     memset(node->heard, 0, sizeof node->heard);
+    memset(node->acknowledged, 0, sizeof node->acknowledged);
     roster->count = 1;
-    roster->ring.version = roster->ring.node_count = roster->ring.replica_count = 0;
+    roster->ring.version = roster->ring.node_count = roster->ring.group_count = roster->board.group_count = 0;
+    roster->ring.groups[0].replica_count = 0;
+    roster->own = (struct pl_ring_status){ .groups = node->groups };
     roster->voters_wanted = 3;
     roster->replace_after_ms = ring_of(machine)->replace_after_ms;
     roster->each[0] = (struct pl_roster_node){
@@ -140,61 +101,188 @@ void ring_node_begin(struct ring_node *node)
     describe(roster->each, node);
     memcpy(roster->each[0].directory, pl_datadir_facts(machine->dir)->id, PL_DATADIR_ID_BYTES);
     pl_roster_set_ring(roster, &machine->local.ring);
-    pl_role_init(&node->role);
-    ring_clients_begin(node);
+    pl_board_follow(&roster->board, &machine->local.ring, now_ms(node));
+    pl_hot_keys_set_init(&node->hot_keys);
+    for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next)
+        if (replica->shard != NULL)
+            ring_server_opened(replica);
 }
 
 void ring_node_crash(struct ring_node *node)
 {
     machine_crash(node->machine);
     ring_clients_end(node);
-    pl_role_deinit(&node->role);
+    ring_server_end(node);
+    pl_hot_keys_set_deinit(&node->hot_keys);
     pl_buf_deinit(&node->received);
     node->run = 0;
 }
 
+/* ---- RPCs between groups ------------------------------------------------------------------------------ */
+
+/* The note has the group in its second byte. */
+static void send_rpc(struct ring_node *node, const struct pl_buf *note)
+{
+    struct machines *machines = node->machine->all;
+    uint16_t leader = pl_role_leader(role_in(node, (uint8_t)note->data[1])).node;
+
+    if (leader == 0 || machines->now_ms < ring_of(node->machine)->flood_until_ms)
+        return;
+    if (!machines->healed && machines_chance(machines, 1000) < machines->doubled)
+        machine_send_note(node->machine, leader, pl_buf_view(note));
+    machine_send_note(node->machine, leader, pl_buf_view(note));
+}
+
+static void send_rpcs(struct ring_node *node, struct replica *replica)
+{
+    struct ring *ring = ring_of(node->machine);
+
+    for (struct pl_group_rpc *rpc = pl_shard_take_rpcs(replica->shard), *next; rpc != NULL; rpc = next) {
+        struct pl_buf *note = &ring->old_rpcs[ring_chance(ring, RING_OLD_RPCS)];
+
+        next = rpc->next;
+        pl_buf_clear(note);
+        pl_buf_append_byte(note, RING_GROUP_RPC);
+        pl_buf_append_byte(note, (uint8_t)rpc->group);
+        pl_buf_append_bytes(note, pl_buf_view(&rpc->bytes));
+        send_rpc(node, note);
+        pl_group_rpc_free(rpc);
+    }
+}
+
+void ring_repeat_old_rpc(struct ring *ring)
+{
+    const struct pl_buf *note = &ring->old_rpcs[ring_chance(ring, RING_OLD_RPCS)];
+    struct ring_node *node = ring_any_node(ring);
+
+    if (note->len == 0 || !machine_runs(node->machine))
+        return;
+    send_rpc(node, note);
+    ring->events[RING_OLD_RPCS_SENT]++;
+}
+
+static void receive_rpc(struct machine *machine, struct pl_bytes rest)
+{
+    struct replica *replica = machine_replica(machine, (uint8_t)rest.data[0]);
+
+    if (replica == NULL)
+        return;
+    pl_shard_receive_rpc(replica->shard, pl_bytes(rest.data + 1, rest.len - 1));
+    replica->is_woken = true;
+}
+
+/* As in pl_host_serve_ring(). */
+void ring_node_turned(struct replica *replica)
+{
+    struct ring_node *node = ring_node_of(replica->machine);
+    struct ring_port *port = ring_port_of(node, replica->group);
+    struct pl_shard_role role = pl_shard_role(replica->shard);
+    struct pl_group_report lead;
+
+    ring_truth_follow(replica, &role);
+    role.leader = pl_routing_table_node_of(&replica->machine->routing, role.leader);
+    pl_role_publish(&port->role, &role);
+    if (role.lead_term == 0 && port->lead.term == 0)
+        return;
+    send_rpcs(node, replica);
+    lead = pl_shard_report_lead(replica->shard);
+    if (pl_shard_take_ring_change(replica->shard) || !pl_group_report_equal(&lead, &port->lead))
+        tick_soon(node);
+    port->lead = lead;
+}
+
 /* ---- what others say ---------------------------------------------------------------------------------- */
 
+static void hear_reports(struct ring_node *node, uint16_t from, struct pl_bytes reports)
+{
+    enum pl_board_news urgent = node->roster.standing.leads ? PL_BOARD_FOR_PLANNER : PL_BOARD_FOR_ALL;
+    struct pl_fields in = { .rest = reports };
+
+    while (in.rest.len > 0 && !in.failed) {
+        struct pl_replica_report report;
+
+        pl_replica_report_decode(&in, &report);
+        if (in.failed)
+            RING_FAIL(ring_of(node->machine), "a report of node %u cannot be read", from);
+        else if (pl_board_hear(&node->roster.board, from, &report, now_ms(node)) >= urgent)
+            tick_soon(node);
+    }
+}
+
+/* A link keeps order, and ends with its process. But the board must bear any report, however late. */
 static void hear_status(struct ring_node *node, uint16_t from, struct pl_bytes note)
 {
     struct ring *ring = ring_of(node->machine);
-    uint16_t place = (uint16_t)((from - 1) % ring->machines.count + 1);
+    const struct ring_node *sender = ring_place_of(ring, from);
+    uint64_t *heard = &node->heard[sender->machine->place];
     struct pl_roster *roster = &node->roster;
     struct pl_roster_node *other;
     struct greeting greeting;
+    struct pl_status status;
     struct pl_marks marks;
+    struct pl_bytes reports;
 
     memcpy(&greeting, note.data, sizeof greeting);
-    if (greeting.run != ring->nodes[place].run || greeting.number <= node->heard[place])
-        return; /* a link keeps order, and ends with its process */
-    node->heard[place] = greeting.number;
+    if (!pl_status_decode(pl_bytes(note.data + sizeof greeting, note.len - sizeof greeting), &status, &marks,
+                          &reports)) {
+        RING_FAIL(ring, "the status of node %u cannot be read", from);
+        return;
+    }
+    hear_reports(node, from, reports);
+    if (greeting.run != sender->run || greeting.number <= *heard)
+        return;
+    *heard = greeting.number;
     if (greeting.start_version <= roster->ring.version &&
         pl_roster_judge(roster, from, greeting.run, greeting.start_entry) != PL_NOT_EXCLUDED)
         RING_FAIL(ring, "node %u keeps out node %u, whose disk is sound", node->machine->number, from);
     other = pl_roster_find_or_add(roster, from);
-    describe(other, &ring->nodes[place]);
+    if (!other->connected || memcmp(other->directory, greeting.directory, sizeof greeting.directory) != 0 ||
+        other->run != greeting.run)
+        describe(other, sender);
     memcpy(other->directory, greeting.directory, sizeof greeting.directory);
+    other->run = greeting.run;
     other->status_ms = now_ms(node);
-    if (!pl_status_decode(pl_bytes(note.data + sizeof greeting, note.len - sizeof greeting), &other->status,
-                          &marks))
-        RING_FAIL(ring, "the status of node %u cannot be read", from);
-    else if (other->status.ring.version == 0 || pl_roster_is_ring(roster))
+    other->status = status;
+    if (status.ring.version == 0 || pl_roster_is_ring(roster))
         pl_roster_raise_marks(roster, &marks);
+}
+
+static void hear_metadata(struct ring_node *node, struct pl_bytes bytes)
+{
+    uint64_t version = pl_ring_version_of(bytes);
+
+    if (version <= pl_ring_version_of(pl_buf_view(&node->received)) || version <= node->roster.ring.version)
+        return;
+    pl_buf_clear(&node->received);
+    pl_buf_append_bytes(&node->received, bytes);
+    tick_soon(node);
+}
+
+static void hear_operation(struct ring_node *node, uint16_t from, enum ring_note kind, struct pl_bytes rest)
+{
+    struct ring_envelope envelope;
+    struct pl_bytes bytes = pl_bytes(rest.data + sizeof envelope, rest.len - sizeof envelope);
+
+    memcpy(&envelope, rest.data, sizeof envelope);
+    if (kind == RING_REQUEST)
+        ring_server_serve(node, from, &envelope, bytes);
+    else
+        ring_clients_take_reply(ring_of(node->machine), &envelope, bytes);
 }
 
 void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes note)
 {
-    struct ring_node *node = ring_node_of(machine);
     struct pl_bytes rest = pl_bytes(note.data + 1, note.len - 1);
+    enum ring_note kind = (enum ring_note)note.data[0];
 
-    if (note.data[0] == RING_STATUS) {
-        hear_status(node, from, note);
-    } else if (note.data[0] != RING_METADATA) {
-        ring_clients_noted(node, from, (enum ring_note)note.data[0], rest);
-    } else if (pl_ring_version_of(rest) > pl_ring_version_of(pl_buf_view(&node->received))) {
-        pl_buf_clear(&node->received);
-        pl_buf_append_bytes(&node->received, rest);
-    }
+    if (kind == RING_STATUS)
+        hear_status(ring_node_of(machine), from, note);
+    else if (kind == RING_METADATA)
+        hear_metadata(ring_node_of(machine), rest);
+    else if (kind == RING_GROUP_RPC)
+        receive_rpc(machine, rest);
+    else
+        hear_operation(ring_node_of(machine), from, kind, rest);
 }
 
 /* ---- a tick ------------------------------------------------------------------------------------------- */
@@ -211,14 +299,14 @@ static bool adopt(struct ring_node *node, struct pl_bytes bytes)
         RING_FAIL(ring, "node %u cannot read the metadata", machine->number);
         return false;
     }
-    check_metadata(ring, &metadata, bytes);
-    rc =
-        pl_ring_local_adopt(&machine->local, machine->dir, &metadata, pl_role_applied(&node->role) > 0, NULL);
+    rc = pl_ring_local_adopt(&machine->local, machine->dir, &metadata,
+                             pl_role_applied(role_in(node, PL_META_GROUP)) > 0, NULL);
     if (rc == PL_ENOTFOUND && !ring->may_leave[machine->number])
         RING_FAIL(ring, "node %u believes that it was removed", machine->number);
     node->is_excluded = rc == PL_ENOTFOUND;
-    pl_routing_table_update(&machine->routing, &machine->local.ring);
+    pl_routing_table_update(&machine->routing, &node->roster.ring, &machine->local.ring);
     pl_roster_set_ring(&node->roster, &machine->local.ring);
+    pl_board_follow(&node->roster.board, &machine->local.ring, now_ms(node));
     return !node->is_excluded;
 }
 
@@ -229,19 +317,20 @@ static bool follow_metadata(struct ring_node *node)
     struct ring *ring = ring_of(machine);
     bool is_up = true;
 
-    if (machine->shard != NULL &&
+    if (machine->meta.shard != NULL && machine->local.ring.version < ring->newest.version &&
         pl_ring_version_of(pl_buf_view(&node->received)) <= machine->local.ring.version) {
         pl_buf_clear(&node->received);
-        (void)pl_shard_read_ring(machine->shard, machine->local.ring.version, &node->received);
+        (void)pl_shard_read_ring(machine->meta.shard, machine->local.ring.version, &node->received);
     }
-    machine->disk.full = machine->all->now_ms < machine->full_until_ms;
-    if (pl_ring_version_of(pl_buf_view(&node->received)) > machine->local.ring.version) {
+    if (pl_ring_version_of(pl_buf_view(&node->received)) > machine->local.ring.version &&
+        now_ms(node) > node->deaf_until_ms) {
         if (!ring->machines.healed && ring_chance(ring, 1000) < ring->torn)
             machine->disk.calls_left = 1 + ring_chance(ring, 40);
         is_up = adopt(node, pl_buf_view(&node->received));
     }
-    if (is_up && !machine_follow_ring(machine) && !machine->disk.full && !lossy_disk_is_dead(&machine->disk))
-        RING_FAIL(ring, "node %u cannot change its replica", machine->number);
+    node->roster.own.cannot_place = is_up && !machine_follow_ring(machine);
+    if (node->roster.own.cannot_place && !machine->disk.full && !lossy_disk_is_dead(&machine->disk))
+        RING_FAIL(ring, "node %u cannot change its replicas", machine->number);
     if (lossy_disk_is_dead(&machine->disk)) {
         ring->events[RING_TORN_CHANGES]++;
         return false;
@@ -254,11 +343,11 @@ static struct pl_node_standing standing_of(struct ring_node *node)
 {
     struct machine *machine = node->machine;
     struct pl_shard_stats stats =
-        machine->shard == NULL ? (struct pl_shard_stats){ 0 } : pl_shard_stats(machine->shard);
+        machine->meta.shard == NULL ? (struct pl_shard_stats){ 0 } : pl_shard_stats(machine->meta.shard);
 
-    return (struct pl_node_standing){ .replica = machine->shard == NULL ? 0 : machine->local.held,
+    return (struct pl_node_standing){ .replica = machine->meta.shard == NULL ? 0 : machine->meta.id,
                                       .members = pl_routing_table_nodes_of(&machine->routing, &stats.members),
-                                      .leader = pl_role_leader(&node->role).node,
+                                      .leader = pl_role_leader(role_in(node, PL_META_GROUP)).node,
                                       .leads = stats.leads,
                                       .whole = stats.whole,
                                       .full = stats.full,
@@ -286,13 +375,27 @@ static void update_roster(struct ring_node *node)
     pl_health_track(roster, now_ms(node));
 }
 
+/* The node's own board hears them too. */
+static void add_reports(struct ring_node *node, struct pl_buf *note)
+{
+    for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
+        struct pl_replica_report report;
+
+        if (replica->shard == NULL)
+            continue;
+        report = pl_shard_report(replica->shard);
+        pl_board_hear(&node->roster.board, node->machine->number, &report, now_ms(node));
+        pl_replica_report_encode(&report, note);
+    }
+}
+
 static void send_status(struct ring_node *node)
 {
     struct machine *machine = node->machine;
     struct greeting greeting = { RING_STATUS, node->run, node->start_entry, node->start_version,
                                  ++node->sent };
     struct pl_status status = node->roster.each[0].status;
-    struct pl_leader leader = pl_role_leader(&node->role);
+    struct pl_leader leader = pl_role_leader(role_in(node, PL_META_GROUP));
     struct pl_buf note = { 0 };
     struct pl_marks marks;
 
@@ -301,6 +404,8 @@ static void send_status(struct ring_node *node)
     pl_roster_marks(&node->roster, &marks);
     pl_buf_append(&note, &greeting, sizeof greeting);
     pl_status_encode(&status, &marks, &note);
+    if (pl_roster_is_ring(&node->roster))
+        add_reports(node, &note);
     for (uint16_t i = 1; i <= machine->all->count; i++)
         if (i != machine->place)
             machine_send_note(machine, machine->all->at[i].number, pl_buf_view(&note));
@@ -316,68 +421,104 @@ static void spread_metadata(struct ring_node *node)
         if (to->status_ms == 0 || to->status.ring.version >= roster->ring.version ||
             (!roster->standing.leads && ring_chance(ring_of(node->machine), 8) != 0))
             continue;
-        pl_buf_clear(&note);
-        pl_buf_append_byte(&note, RING_METADATA);
-        pl_ring_encode(&roster->ring, &note);
+        if (note.len == 0) {
+            pl_buf_append_byte(&note, RING_METADATA);
+            pl_ring_encode(&roster->ring, &note);
+        }
         machine_send_note(node->machine, to->node, pl_buf_view(&note));
     }
     pl_buf_deinit(&note);
 }
 
-static int ask_planner(struct ring_node *node, int kind, uint16_t drained, struct pl_planner_step *step)
+static void route_to_groups(struct ring_node *node)
 {
-    static struct pl_ring_request request;
+    const struct pl_roster *roster = &node->roster;
+    struct pl_role_news news = pl_ring_view_routes(roster);
+    bool is_isolated;
 
-    request.kind = kind;
-    request.node = drained;
-    pl_ring_view_plan(&node->roster, &request.view);
-    return pl_shard_plan(node->machine->shard, &request, step);
+    pl_role_hear(role_in(node, PL_META_GROUP), &news);
+    for (uint32_t i = 1; i < roster->ring.group_count; i++) {
+        news = pl_ring_view_routes_to(roster, &roster->ring.groups[i], &is_isolated);
+        pl_role_hear(role_in(node, roster->ring.groups[i].id), &news);
+    }
 }
 
-bool ring_node_drain(struct ring_node *leader, uint16_t node)
+/* ---- the planner -------------------------------------------------------------------------------------- */
+
+/* The meta group brings its own metadata, which is large. */
+static int ask_planner(struct replica *replica, int kind, struct pl_planner_order order,
+                       struct pl_planner_step *step)
 {
+    static struct pl_ring_request request;
+    const struct pl_roster *roster = &ring_node_of(replica->machine)->roster;
+
+    request.kind = kind;
+    request.order = order;
+    if (replica->group != PL_META_GROUP)
+        request.ring = roster->ring;
+    pl_ring_view_plan(roster, &request.view);
+    replica->is_woken = true;
+    return pl_shard_plan(replica->shard, &request, step);
+}
+
+bool ring_order(struct ring *ring, struct pl_planner_order order)
+{
+    struct replica *leader = ring_find_leader(ring, PL_META_GROUP);
     struct pl_planner_step step;
 
-    return ask_planner(leader, PL_RING_DRAIN, node, &step) == 0;
+    return leader != NULL && pl_roster_is_ring(&ring_node_of(leader->machine)->roster) &&
+           ask_planner(leader, PL_RING_ORDER, order, &step) == 0;
 }
 
 /* A replica that lacks data could not go on if the other voters were lost. */
-static void check_new_voters(struct ring_node *leader, const struct pl_members *to)
+static void check_new_voters(struct replica *leader, const struct pl_members *to)
 {
-    struct pl_members from = pl_shard_members(leader->machine->shard);
+    struct pl_members from = pl_shard_members(leader->shard);
 
     for (int i = 0; i < to->voter_count; i++)
-        if (!pl_members_has_voter(&from, to->voters[i]) &&
-            !pl_shard_is_whole(leader->machine->shard, to->voters[i]))
+        if (!pl_members_has_voter(&from, to->voters[i]) && !pl_shard_is_whole(leader->shard, to->voters[i]))
             RING_FAIL(ring_of(leader->machine), "replica %u gets a vote before it has all data",
                       to->voters[i]);
     if (to->voter_count < from.voter_count && to->voter_count < 2)
         RING_FAIL(ring_of(leader->machine), "a write would be on one disk only");
 }
 
-/* An operator's `ring on` may come again at any time. */
-static void lead(struct ring_node *node)
+static void take_step(struct replica *replica)
 {
-    struct ring *ring = ring_of(node->machine);
+    struct ring *ring = ring_of(replica->machine);
     struct pl_planner_step step;
-    int rc;
 
-    check_members(node);
-    if (ring->machines.now_ms >= ring->found_ms &&
-        (!pl_roster_is_ring(&node->roster) || ring_chance(ring, 20) == 0))
-        (void)ask_planner(node, PL_RING_FOUND, 0, &step);
-    rc = pl_roster_is_ring(&node->roster) ? ask_planner(node, PL_RING_NEXT_STEP, 0, &step) : PL_EINUSE;
-    node->last_action = rc == 0 ? step.action : PL_PLAN_WAIT;
-    if (node->last_action == PL_PLAN_MEMBERS)
-        check_new_voters(node, &step.members);
-    ring->events[RING_VOTES] += node->last_action == PL_PLAN_MEMBERS;
-    ring->events[RING_TRANSFERS] += node->last_action == PL_PLAN_TRANSFER;
+    if (ask_planner(replica, PL_RING_NEXT_STEP, (struct pl_planner_order){ 0 }, &step) != 0)
+        step.action = PL_PLAN_WAIT;
+    if (step.action == PL_PLAN_MEMBERS)
+        check_new_voters(replica, &step.members);
+    ring->events[RING_VOTES] += step.action == PL_PLAN_MEMBERS;
+    ring->events[RING_TRANSFERS] += step.action == PL_PLAN_TRANSFER;
+    if (replica->group == PL_META_GROUP)
+        ring_node_of(replica->machine)->last_step = step;
 }
 
-static void tick(struct ring_node *node)
+/* An operator's `ring on` may come again at any time. A deposed leader may owe the answer to a schema change. */
+static void visit_replicas(struct ring_node *node)
 {
-    struct pl_role_news news;
+    struct ring *ring = ring_of(node->machine);
+    bool is_ring = pl_roster_is_ring(&node->roster);
+    struct pl_planner_step step;
 
+    if (node->roster.standing.leads && ring->machines.now_ms >= ring->found_ms &&
+        (!is_ring || ring_chance(ring, 20) == 0))
+        (void)ask_planner(&node->machine->meta, PL_RING_FOUND, (struct pl_planner_order){ 0 }, &step);
+    for (struct replica *replica = &node->machine->meta; replica != NULL && is_ring; replica = replica->next)
+        if (replica->shard != NULL && (pl_role_lead_term(role_in(node, replica->group)) != 0 ||
+                                       (replica->group == PL_META_GROUP && ring->schema.node == node)))
+            take_step(replica);
+}
+
+void ring_node_pass_ms(struct ring_node *node)
+{
+    if (now_ms(node) <= node->tick_ms)
+        return;
+    node->tick_ms = now_ms(node) + TICK_MS;
     if (!follow_metadata(node)) {
         ring_node_crash(node);
         return;
@@ -385,24 +526,8 @@ static void tick(struct ring_node *node)
     update_roster(node);
     send_status(node);
     if (pl_roster_is_ring(&node->roster)) {
-        news = pl_ring_view_routes(&node->roster);
-        pl_role_hear(&node->role, &news);
+        route_to_groups(node);
         spread_metadata(node);
     }
-    if (node->roster.standing.leads)
-        lead(node);
-}
-
-void ring_node_pass_ms(struct ring_node *node)
-{
-    struct machine *machine = node->machine;
-
-    if (machine->shard != NULL) {
-        struct pl_shard_role role = pl_shard_role(machine->shard);
-
-        role.leader = pl_routing_table_node_of(&machine->routing, role.leader);
-        pl_role_publish(&node->role, &role);
-    }
-    if ((machine->all->now_ms + 7 * (uint64_t)machine->place) % TICK_MS == 0)
-        tick(node);
+    visit_replicas(node);
 }

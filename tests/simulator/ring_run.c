@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-enum { RUN_MS = 5000, SETTLE_MS = 40000, REST_MS = 10000, VOTERS = 3 };
+enum { RUN_MS = 3000, SETTLE_MS = 40000, REST_MS = 10000, CALM_THINK_MS = 300 };
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
 
@@ -18,6 +18,12 @@ enum fault {
     DRAIN,
     NEW_ZONE,
     OLD_JOIN,
+    DEAFNESS,
+    OLD_RPC,
+    ORDER_MOVE,
+    ORDER_PAUSE,
+    ORDER_GROUPS,
+    ORDER_LEAD,
     FAULTS
 };
 
@@ -26,6 +32,10 @@ struct run {
     uint32_t density[FAULTS]; /* in 100,000 milliseconds */
     uint32_t down_ms;         /* after a crash, on average */
     uint32_t zones;
+    uint32_t aimed;     /* of 1000 steps of moves, so many are followed by a fault at one side */
+    uint32_t floods;    /* and so many by a flood (struct ring) */
+    bool has_one_group; /* for good */
+    uint64_t resume_ms; /* of a ring that is paused */
 };
 
 static bool failed(const struct run *run)
@@ -41,31 +51,6 @@ static uint64_t chance(struct run *run, uint64_t n)
 static bool strikes(struct run *run, enum fault fault)
 {
     return run->density[fault] > 0 && chance(run, 100000) < run->density[fault];
-}
-
-static struct ring_node *any_node(struct run *run)
-{
-    return &run->ring.nodes[1 + chance(run, run->ring.machines.count)];
-}
-
-/* NULL: that disk is lost. */
-static struct ring_node *find_node(struct run *run, uint16_t number)
-{
-    struct ring_node *node = &run->ring.nodes[(number - 1) % run->ring.machines.count + 1];
-
-    return node->machine->number == number ? node : NULL;
-}
-
-static struct ring_node *find_leader(struct run *run)
-{
-    for (uint16_t i = 1; i <= run->ring.machines.count; i++) {
-        struct machine *machine = &run->ring.machines.at[i];
-
-        if (machine_runs(machine) && machine->shard != NULL &&
-            pl_role_lead_term(&run->ring.nodes[i].role) != 0 && machine_has_lease(machine))
-            return &run->ring.nodes[i];
-    }
-    return NULL;
 }
 
 /* ---- faults and operators ----------------------------------------------------------------------------- */
@@ -102,29 +87,42 @@ static void start(struct run *run, struct ring_node *node)
     ring_node_begin(node);
 }
 
+/* A group that owns nothing, and has never been a target, may be lost. */
+static bool survives_a_loss(struct ring *ring, const struct pl_ring_group *listed)
+{
+    const struct ring_group *group = &ring->groups[listed->id];
+
+    for (const struct pl_ring_replica *at = listed->replicas; at < listed->replicas + listed->replica_count;
+         at++)
+        if (ring->may_leave[at->node] || ring_place_of(ring, at->node)->is_dead)
+            return false;
+    return (group->members.voter_count == RING_VOTERS && group->members.old_voter_count == 0) ||
+           (listed->id != PL_META_GROUP && group->move.epoch == 0 &&
+            pl_ring_move_of(&ring->newest, listed->id) == NULL);
+}
+
 /* A write is on two of three disks, so a second one must not go for good before the first is made up for. */
 static bool may_lose_node(struct run *run)
 {
-    struct ring_node *leader = find_leader(run);
     const struct pl_ring *newest = &run->ring.newest;
-    struct pl_members members;
 
-    if (leader == NULL || newest->version == 0)
-        return false;
-    members = pl_shard_members(leader->machine->shard);
-    for (const struct pl_ring_replica *replica = newest->replicas;
-         replica < newest->replicas + newest->replica_count; replica++)
-        if (run->ring.may_leave[replica->node] || find_node(run, replica->node)->is_dead)
+    for (uint32_t i = 0; i < newest->group_count; i++)
+        if (!survives_a_loss(&run->ring, &newest->groups[i]))
             return false;
-    return members.voter_count == VOTERS && members.old_voter_count == 0;
+    return newest->version != 0 && ring_find_leader(&run->ring, PL_META_GROUP) != NULL;
 }
 
-/* Mostly one that holds a replica. */
+/* Mostly one that holds a replica of the meta group. */
 static struct ring_node *choose_victim(struct run *run)
 {
-    struct ring_node *node = any_node(run);
+    struct ring_node *node = ring_any_node(&run->ring);
 
-    return node->machine->shard != NULL ? node : any_node(run);
+    return node->machine->meta.shard != NULL ? node : ring_any_node(&run->ring);
+}
+
+static uint16_t any_group(struct run *run)
+{
+    return run->ring.newest.groups[chance(run, run->ring.newest.group_count)].id;
 }
 
 static void disturb_ring(struct run *run)
@@ -143,23 +141,45 @@ static void disturb_ring(struct run *run)
     }
     if (strikes(run, DRAIN) && may_lose_node(run)) {
         node = choose_victim(run);
-        if (ring_node_drain(find_leader(run), node->machine->number)) {
+        if (ring_order(&run->ring,
+                       (struct pl_planner_order){ PL_PLANNER_DRAIN, .node = node->machine->number })) {
             run->ring.may_leave[node->machine->number] = true;
             run->ring.events[RING_DRAINS]++;
         }
     }
     if (strikes(run, NEW_ZONE)) {
-        node = any_node(run);
+        node = ring_any_node(&run->ring);
         crash(run, node);
         draw_zone(run, node);
     }
 }
 
+static void give_orders(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    struct pl_planner_order order = { PL_PLANNER_MOVE };
+
+    if (strikes(run, ORDER_MOVE)) {
+        order.partition = (uint16_t)chance(run, RING_PARTITIONS);
+        order.group = any_group(run);
+        ring->events[RING_ORDERED] +=
+            ring_order(ring, order) && ring->newest.owners[order.partition].group != order.group;
+    }
+    if (ring->newest.move_count > 0 && strikes(run, ORDER_PAUSE) &&
+        ring_order(ring, (struct pl_planner_order){ PL_PLANNER_PAUSE }))
+        run->resume_ms = ring->machines.now_ms + chance(run, 200);
+    if (!run->has_one_group && strikes(run, ORDER_GROUPS))
+        ring_order(ring, (struct pl_planner_order){ PL_PLANNER_GROUPS, .count = (uint16_t)chance(run, 5) });
+    if (strikes(run, ORDER_LEAD))
+        ring_order(
+            ring, (struct pl_planner_order){ PL_PLANNER_LEAD, .node = ring_any_node(ring)->machine->number });
+}
+
 /* As the leader of a cluster without the ring does, at any moment before or after `ring on`. */
-static void take_in(struct run *run, struct machine *leader)
+static void take_in(struct run *run, struct replica *leader)
 {
     struct pl_members members = pl_shard_members(leader->shard);
-    uint16_t number = any_node(run)->machine->number;
+    uint16_t number = ring_any_node(&run->ring)->machine->number;
 
     if (members.old_voter_count > 0 || members.learner_count == PL_LEARNERS_MAX ||
         pl_members_has(&members, number) || pl_shard_may_have_ring(leader->shard))
@@ -172,12 +192,42 @@ static void disturb_leader(struct run *run)
 {
     bool hands_over = strikes(run, HAND_OVER),
          takes_in = run->ring.newest.version == 0 && strikes(run, OLD_JOIN);
-    struct ring_node *leader = hands_over || takes_in ? find_leader(run) : NULL;
+    struct replica *leader = hands_over || takes_in ? ring_find_leader(&run->ring, any_group(run)) : NULL;
 
     if (leader != NULL && hands_over)
-        (void)pl_shard_leave(leader->machine->shard);
+        (void)pl_shard_leave(leader->shard);
     if (leader != NULL && takes_in)
-        take_in(run, leader->machine);
+        take_in(run, leader);
+}
+
+static void flood(struct run *run, const struct pl_move *move)
+{
+    if (move->state != PL_MOVE_COPYING && move->state != PL_MOVE_ASKING)
+        return;
+    run->ring.flood_until_ms = run->ring.machines.now_ms + 200 + chance(run, 400);
+    run->ring.flooded = move->other;
+}
+
+/* The steps of a move take only moments, which faults at random times would seldom hit. */
+static void disturb_move(struct run *run, uint16_t group)
+{
+    struct machines *machines = &run->ring.machines;
+    const uint16_t sides[] = { group, group, run->ring.groups[group].move.other, PL_META_GROUP };
+    struct replica *leader = ring_find_leader(&run->ring, sides[chance(run, 4)]);
+    uint64_t way = chance(run, 6);
+
+    if (leader == NULL)
+        return;
+    if (way == 0)
+        crash(run, ring_node_of(leader->machine));
+    else if (way == 1)
+        machines_cut_links(machines, leader->machine->place);
+    else if (way == 2)
+        leader->machine->paused_until_ms = machines->now_ms + chance(run, 1000);
+    else if (way == 3)
+        leader->machine->full_until_ms = machines->now_ms + chance(run, 1000);
+    else
+        (void)pl_shard_leave(leader->shard);
 }
 
 static void strike(struct run *run)
@@ -191,13 +241,23 @@ static void strike(struct run *run)
     if (strikes(run, SLOW_DISK))
         choose_victim(run)->machine->slow_until_ms = machines->now_ms + chance(run, 1000);
     if (strikes(run, FULL_DISK))
-        any_node(run)->machine->full_until_ms = machines->now_ms + chance(run, 1500);
+        ring_any_node(&run->ring)->machine->full_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, CRASH))
         crash(run, choose_victim(run));
     for (uint16_t i = strikes(run, BLACKOUT) ? machines->count : 0; i > 0; i--)
         crash(run, &run->ring.nodes[i]);
+    if (strikes(run, DEAFNESS))
+        ring_any_node(&run->ring)->deaf_until_ms = machines->now_ms + chance(run, 1500);
+    if (strikes(run, OLD_RPC))
+        ring_repeat_old_rpc(&run->ring);
+    if (run->ring.stepped != RING_NOBODY && chance(run, 1000) < run->aimed)
+        disturb_move(run, run->ring.stepped);
+    if (run->ring.stepped != RING_NOBODY && chance(run, 1000) < run->floods)
+        flood(run, &run->ring.groups[run->ring.stepped].move);
+    run->ring.stepped = RING_NOBODY;
     disturb_leader(run);
     disturb_ring(run);
+    give_orders(run);
 }
 
 static void pass_ms(struct run *run)
@@ -215,8 +275,12 @@ static void pass_ms(struct run *run)
     }
     if (!machines->healed && !failed(run))
         strike(run);
-    if (!failed(run))
-        ring_clients_pass_ms(&run->ring);
+    if (failed(run))
+        return;
+    if (run->ring.newest.is_paused && machines->now_ms >= run->resume_ms && machines->now_ms % 20 == 0)
+        ring_order(&run->ring, (struct pl_planner_order){ PL_PLANNER_RESUME });
+    ring_schema_pass_ms(&run->ring);
+    ring_clients_pass_ms(&run->ring);
 }
 
 /* ---- the end ------------------------------------------------------------------------------------------ */
@@ -230,62 +294,17 @@ static void heal(struct run *run)
     for (uint16_t i = 1; i <= machines->count; i++)
         staying += !run->ring.may_leave[machines->at[i].number];
     machines->healed = true;
+    run->ring.think_ms = CALM_THINK_MS;
     memset(machines->cut_until_ms, 0, sizeof machines->cut_until_ms);
     for (uint16_t i = 1; i <= machines->count; i++) {
         struct ring_node *node = &run->ring.nodes[i];
 
         node->machine->slow_until_ms = node->machine->paused_until_ms = node->machine->full_until_ms = 0;
-        node->is_dead = node->is_dead && alive == machines->count && chance(run, 3) != 0 && staying > VOTERS;
+        node->deaf_until_ms = 0;
+        node->is_dead =
+            node->is_dead && alive == machines->count && chance(run, 3) != 0 && staying > RING_VOTERS;
         alive -= node->is_dead;
     }
-}
-
-static uint32_t count_zones(struct run *run, bool of_replicas)
-{
-    uint32_t seen = 0, count = 0;
-
-    for (uint16_t i = 1; i <= run->ring.machines.count; i++) {
-        const struct ring_node *node = &run->ring.nodes[i];
-        uint32_t bit = node->zone[0] == '\0' ? 0 : 1U << (node->zone[0] - 'a');
-
-        if (node->is_dead || (of_replicas && node->machine->shard == NULL))
-            continue;
-        count += (seen & bit) == 0;
-        seen |= bit;
-    }
-    return count < VOTERS ? count : VOTERS;
-}
-
-/* NULL: it is as it should be. */
-static const char *find_unrest(struct run *run)
-{
-    const struct pl_ring *newest = &run->ring.newest;
-    struct ring_node *leader = find_leader(run);
-    uint32_t active = 0, alive = 0, shards = 0;
-
-    if (leader == NULL || newest->version == 0)
-        return "there is no leader, or no ring";
-    for (uint32_t i = 0; i < newest->node_count; i++)
-        active += newest->nodes[i].state != PL_RING_GONE;
-    for (uint16_t i = 1; i <= run->ring.machines.count; i++) {
-        const struct machine *machine = &run->ring.machines.at[i];
-
-        if (run->ring.nodes[i].is_dead)
-            continue;
-        if (machine->dir == NULL || machine->local.ring.version != newest->version ||
-            pl_ring_find_node(newest, machine->number) == NULL)
-            return "a node lacks the newest metadata, or is not in it";
-        alive++;
-        shards += machine->shard != NULL && pl_shard_stats(machine->shard).whole;
-    }
-    if (active != alive)
-        return "a node that is replaced or long missing still counts";
-    if (newest->replica_count != VOTERS || shards != VOTERS ||
-        pl_shard_members(leader->machine->shard).voter_count != VOTERS)
-        return "there are not three replicas with votes";
-    if (count_zones(run, true) != count_zones(run, false))
-        return "the replicas are in too few zones";
-    return leader->last_action == PL_PLAN_NOTHING ? NULL : "the planner does not rest";
 }
 
 /* The load goes on meanwhile. */
@@ -297,30 +316,40 @@ static void settle(struct run *run)
     for (int i = 0; i < SETTLE_MS && !failed(run) && unrest != NULL; i++) {
         pass_ms(run);
         if (i % 20 == 0)
-            unrest = run->ring.events[RING_WRITES] < writes + RING_CLIENTS ? "writes fail" : find_unrest(run);
+            unrest = run->ring.events[RING_WRITES] < writes + RING_CLIENTS ? "writes fail"
+                                                                           : ring_find_unrest(&run->ring);
     }
     if (unrest != NULL)
-        RING_FAIL(&run->ring, "%d ms after healing, %s", SETTLE_MS, unrest);
+        RING_FAIL(&run->ring, "and %d ms after healing, %s", SETTLE_MS, unrest);
+    if (!failed(run))
+        ring_check_remains(&run->ring);
 }
 
-/* No acknowledged write is lost, or done twice. */
+static bool is_verified(const struct ring *ring)
+{
+    for (const struct ring_counter *counter = ring->counters; counter < ring->counters + RING_COUNTERS;
+         counter++)
+        if (!counter->is_verified || (counter->streamed < counter->least && !counter->may_skip))
+            return false;
+    return true;
+}
+
+/* No acknowledged write is lost or done twice, in the table or in its stream. */
 static void verify(struct run *run)
 {
     struct ring *ring = &run->ring;
-    int waited_ms = 0;
 
     ring->is_resting = true;
-    for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++) {
-        client->doing = RING_IDLE;
-        client->is_verified = false;
+    ring->think_ms = 1;
+    for (int i = 0; i < RING_CLIENTS; i++) {
+        ring->clients[i].doing = RING_IDLE;
+        ring->clients[i].due_ms = 0;
     }
-    for (struct ring_client *client = ring->clients; client < ring->clients + RING_CLIENTS; client++)
-        for (; !client->is_verified && !failed(run); pass_ms(run)) {
-            if (client->doing == RING_IDLE)
-                ring_client_verify(ring, client);
-            if (++waited_ms == REST_MS)
-                RING_FAIL(ring, "the counters cannot be read within %d ms", REST_MS);
-        }
+    for (int i = 0; i < RING_COUNTERS; i++)
+        ring->counters[i].is_verified = false;
+    for (int waited_ms = 0; !failed(run) && !is_verified(ring); pass_ms(run))
+        if (++waited_ms == REST_MS)
+            RING_FAIL(ring, "the counters, or their stream, cannot be read to the end within %d ms", REST_MS);
 }
 
 /* ---- the run ------------------------------------------------------------------------------------------ */
@@ -328,9 +357,10 @@ static void verify(struct run *run)
 static void draw_faults(struct run *run)
 {
     static const uint32_t most[FAULTS] = {
-        [CRASH] = 120,     [BLACKOUT] = 8,   [CUT] = 50,       [PAUSE] = 40,
-        [SLOW_DISK] = 40,  [FULL_DISK] = 50, [HAND_OVER] = 60, [DEATH] = 200,
-        [LOST_DISK] = 200, [DRAIN] = 300,    [NEW_ZONE] = 100, [OLD_JOIN] = 3000,
+        [CRASH] = 80,        [BLACKOUT] = 8,       [CUT] = 40,        [PAUSE] = 30,      [SLOW_DISK] = 30,
+        [FULL_DISK] = 40,    [HAND_OVER] = 80,     [DEATH] = 60,      [LOST_DISK] = 60,  [DRAIN] = 100,
+        [NEW_ZONE] = 40,     [OLD_JOIN] = 3000,    [DEAFNESS] = 300,  [OLD_RPC] = 20000, [ORDER_MOVE] = 8000,
+        [ORDER_PAUSE] = 500, [ORDER_GROUPS] = 100, [ORDER_LEAD] = 50,
     };
     struct machines *machines = &run->ring.machines;
     uint64_t density = 1 + chance(run, 10);
@@ -342,11 +372,39 @@ static void draw_faults(struct run *run)
     machines->doubled = DRAW(100);
     machines->late = DRAW(40);
     machines->delay_ms = DRAW(30);
-    run->ring.torn = DRAW(100);
+    run->ring.torn = DRAW(20);
+    run->ring.long_turn_ms = DRAW(3000);
+    run->aimed = (uint32_t)chance(run, 200);
+    run->density[ORDER_MOVE] += 500;
+    run->floods = machines->keep_log_bytes == 0 ? 0 : DRAW(600);
 #undef DRAW
     machines->slow_sync_ms = 100 + (uint32_t)chance(run, 900);
     machines->crashes_at_start = run->density[CRASH] > 0;
     run->down_ms = 1 + (uint32_t)chance(run, 400);
+}
+
+/* Small logs, pages and times, so that all of them turn over within a run. */
+static void draw_settings(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    struct machines *machines = &ring->machines;
+
+    machines->count = (uint16_t)(4 + chance(run, chance(run, 2) == 0 ? 2 : MACHINES_MAX - 3));
+    machines->founders =
+        (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = chance(run, 2) == 0 ? 1 : RING_VOTERS };
+    machines->keep_log_bytes = chance(run, 3) == 0 ? 0 : 1 + chance(run, 16 << 10);
+    machines->segment_bytes = 32 << 10;
+    machines->page_bytes = 50 + (uint32_t)chance(run, 3000);
+    machines->checkpoint_ms = 200 + (uint32_t)chance(run, 1500);
+    machines->settings.stream_retention_ms = chance(run, 3) == 0 ? 100 + (uint32_t)chance(run, 1000) : 0;
+    machines->settings.ttl_sweep_ms = 200;
+    run->has_one_group = chance(run, 5) == 0;
+    ring->replace_after_ms = run->has_one_group && chance(run, 8) == 0 ? 20000 : 800 + chance(run, 1000);
+    ring->found_ms = chance(run, 400);
+    ring->think_ms = 20 + (uint32_t)chance(run, 130);
+    ring->scribble_bytes = chance(run, 3) == 0 ? 2000 : 100;
+    ring->schema.pause_ms = chance(run, 5) == 0 ? 0 : 100 + (uint32_t)chance(run, 1500);
+    run->zones = (uint32_t)chance(run, 5);
 }
 
 static void begin(struct run *run, uint64_t seed, const char *folder)
@@ -355,30 +413,26 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     struct machines *machines = &ring->machines;
 
     machines->random = seed * UINT64_C(0x9E3779B97F4A7C15) + 1;
-    machines->count = (uint16_t)(4 + chance(run, MACHINES_MAX - 3));
     machines->wall_ms = NEW_YEAR_2026_MS;
-    machines->finished = ring_clients_finished;
+    machines->partition_count = RING_PARTITIONS;
+    machines->is_lazy = true;
+    machines->finished = ring_server_finished;
     machines->opened = ring_node_opened;
-    machines->closing = ring_clients_closing;
+    machines->turned = ring_node_turned;
+    machines->closing = ring_server_closing;
     machines->noted = ring_node_noted;
-    machines->founders =
-        (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = chance(run, 2) == 0 ? 1 : VOTERS };
-    machines->keep_log_bytes = chance(run, 3) == 0 ? 0 : 1 + chance(run, 32 << 10);
-    machines->segment_bytes = 32 << 10;
-    machines->page_bytes = 50 + (uint32_t)chance(run, 1000);
-    ring->replace_after_ms = chance(run, 8) == 0 ? 20000 : 600 + chance(run, 1000);
-    ring->found_ms = chance(run, 1000);
-    ring->think_ms = 10 + (uint32_t)chance(run, 80);
-    run->zones = (uint32_t)chance(run, 5);
+    ring_truth_init(ring);
+    ring_clients_init(ring);
+    draw_settings(run);
     draw_faults(run);
+    for (uint16_t i = 1; i <= machines->count; i++)
+        ring->nodes[i].machine = &machines->at[i];
     machines_open(machines, folder, (uint32_t)chance(run, 20));
     for (uint16_t i = 1; i <= machines->count; i++) {
-        ring->nodes[i].machine = &machines->at[i];
+        ring->nodes[i].groups = !run->has_one_group && (i <= 2 || chance(run, machines->count) < 2);
         draw_zone(run, &ring->nodes[i]);
         ring_node_begin(&ring->nodes[i]);
     }
-    for (int i = 0; i < RING_CLIENTS; i++)
-        pl_operation_init(&ring->clients[i].op, PL_OP_GET);
 }
 
 void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], char failure[512])
@@ -393,13 +447,17 @@ void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], c
     heal(run);
     settle(run);
     verify(run);
+    run->ring.events[RING_ONE_GROUP] = run->ring.last_group == 0;
+    run->ring.events[RING_MS] = run->ring.machines.now_ms;
     memcpy(failure, run->ring.machines.failure, sizeof run->ring.machines.failure);
     for (int i = 0; i < RING_EVENTS; i++)
         events[i] += run->ring.events[i];
     for (uint16_t i = 1; i <= run->ring.machines.count; i++)
         crash(run, &run->ring.nodes[i]);
     machines_close(&run->ring.machines);
-    for (int i = 0; i < RING_CLIENTS; i++)
-        pl_operation_deinit(&run->ring.clients[i].op);
+    ring_clients_deinit(&run->ring);
+    ring_truth_deinit(&run->ring);
+    for (int i = 0; i < RING_OLD_RPCS; i++)
+        pl_buf_deinit(&run->ring.old_rpcs[i]);
     free(run);
 }

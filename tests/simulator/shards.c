@@ -114,7 +114,7 @@ static uint32_t partitions_of(const struct machine *machine)
 
 static void submit(struct client *client, struct machine *machine, int doing)
 {
-    int rc = pl_prepare(&client->op, machine->tables, partitions_of(machine));
+    int rc = pl_prepare(&client->op, machine->meta.tables, partitions_of(machine));
 
     if (rc == PL_ENOTABLE)
         return; /* this node has not heard of it yet */
@@ -125,9 +125,9 @@ static void submit(struct client *client, struct machine *machine, int doing)
     }
     client->doing = doing;
     client->machine = machine;
-    client->applied_before = pl_shard_stats(machine->shard).applied_entry;
+    client->applied_before = pl_shard_stats(machine->meta.shard).applied_entry;
     client->entry = (struct machine_entry){ 0 };
-    pl_shard_submit(machine->shard, &client->op);
+    pl_shard_submit(machine->meta.shard, &client->op);
 }
 
 static size_t number_of(struct simulation *simulation, const struct client *client)
@@ -193,7 +193,7 @@ static uint64_t read_item(struct client *client, struct machine *machine, const 
                           bool counter)
 {
     struct pl_read_context context = { .partition_count = partitions_of(machine),
-                                       .snapshot = machine->snapshot,
+                                       .snapshot = machine->meta.snapshot,
                                        .clock = machine->clock };
     char text[PL_NUMBER_TEXT_MAX + 1] = "0";
     struct pl_value value;
@@ -202,14 +202,14 @@ static uint64_t read_item(struct client *client, struct machine *machine, const 
     snprintf(client->json, sizeof client->json, "{\"P\":\"%c%zu\"}", counter ? 'c' : 'r',
              number_of(simulation_of(machine), subject));
     begin(client, PL_OP_GET, client->json);
-    if (pl_prepare(&client->op, machine->tables, partitions_of(machine)) != 0 ||
-        pl_snapshot_renew(machine->snapshot) != 0 || pl_read(&context, &client->op) != 0)
+    if (pl_prepare(&client->op, machine->meta.tables, partitions_of(machine)) != 0 ||
+        pl_snapshot_renew(machine->meta.snapshot) != 0 || pl_read(&context, &client->op) != 0)
         FAIL(simulation_of(machine), "node %u cannot read", machine->number);
     if (client->op.reply.has_item && pl_item_find(client->op.reply.item, pl_str("V"), &value)) {
         pl_value_number(value, &number);
         text[pl_number_format(&number, text)] = '\0';
     }
-    pl_snapshot_reset(machine->snapshot);
+    pl_snapshot_reset(machine->meta.snapshot);
     pl_read_context_deinit(&context);
     return strtoull(text, NULL, 10);
 }
@@ -219,8 +219,8 @@ static void begin_read(struct client *client, struct machine *machine, struct cl
 {
     bool counter = doing == READING_COUNTER;
 
-    client->term = pl_lease_term(pl_shard_lease(machine->shard));
-    if (pl_tables_find(machine->tables, pl_str(table)) == NULL)
+    client->term = pl_lease_term(pl_shard_lease(machine->meta.shard));
+    if (pl_tables_find(machine->meta.tables, pl_str(table)) == NULL)
         return;
     client->read_least = least_of(subject, counter);
     client->read = read_item(client, machine, subject, counter);
@@ -251,9 +251,9 @@ static void end_read(struct client *client)
 
     client->doing = IDLE;
     client->machine = NULL;
-    if (!pl_lease_holds(pl_shard_lease(machine->shard), client->term, &machine->clock))
+    if (!pl_lease_holds(pl_shard_lease(machine->meta.shard), client->term, &machine->clock))
         return;
-    if (pl_lease_term(pl_shard_lease(machine->shard)) != client->term)
+    if (pl_lease_term(pl_shard_lease(machine->meta.shard)) != client->term)
         FAIL(simulation_of(machine), "node %u answers a read that began before it led", machine->number);
     simulation_of(machine)->outcome->reads++;
     check_read(client, machine, counter);
@@ -293,8 +293,8 @@ static void check_grounds(struct simulation *simulation, const struct client *cl
 {
     const struct machine *machine = client->machine;
 
-    if (answered && !machine_has_lease(machine) &&
-        pl_shard_stats(machine->shard).applied_entry == client->applied_before)
+    if (answered && !replica_has_lease(&machine->meta) &&
+        pl_shard_stats(machine->meta.shard).applied_entry == client->applied_before)
         FAIL(simulation, "node %u answers with neither a lease nor a new entry", machine->number);
     if (client->op.reply.rc == PL_ENOTLEADER && !machine_knows_fate(machine, client->entry))
         FAIL(simulation, "node %u calls a write undone whose entry %llu may still be committed",
@@ -324,9 +324,9 @@ static void take_reply(struct simulation *simulation, struct client *client)
     client->machine = NULL;
 }
 
-static void take_finished(struct machine *machine, struct pl_operation *op)
+static void take_finished(struct replica *replica, struct pl_operation *op)
 {
-    struct simulation *simulation = simulation_of(machine);
+    struct simulation *simulation = simulation_of(replica->machine);
 
     if (op == &simulation->create) {
         simulation->creating = NULL;
@@ -341,7 +341,8 @@ static void take_finished(struct machine *machine, struct pl_operation *op)
 /* Mostly it asks only who believes to lead. */
 static bool would_ask(struct simulation *simulation, struct machine *machine)
 {
-    return machine_runs(machine) && (pl_shard_stats(machine->shard).leads || chance(simulation, 20) == 0);
+    return machine_runs(machine) &&
+           (pl_shard_stats(machine->meta.shard).leads || chance(simulation, 20) == 0);
 }
 
 /*
@@ -367,7 +368,7 @@ static void create_table(struct simulation *simulation)
     pl_operation_reset(&simulation->create, PL_OP_CREATE);
     simulation->create.asked.definition = pl_str(definition);
     simulation->creating = machine;
-    pl_shard_submit(machine->shard, &simulation->create);
+    pl_shard_submit(machine->meta.shard, &simulation->create);
 }
 
 static void act(struct client *client, struct machine *machine)
@@ -414,7 +415,7 @@ static void ask(struct simulation *simulation, struct client *client)
         return;
     }
     machine = client->doing == IDLE && !simulation->resting ? choose_machine(simulation, client) : NULL;
-    if (machine == NULL || machine->tables == NULL)
+    if (machine == NULL || machine->meta.tables == NULL)
         return;
     if (client->unsure)
         begin_read(client, machine, client, READING_REGISTER);
@@ -462,7 +463,7 @@ static bool lists(const uint16_t *nodes, uint8_t count, uint16_t node)
 /* One that has lost its disk keeps its vote until another is whole. */
 static struct pl_members keep_voters(const struct machine *leader)
 {
-    struct pl_members members = pl_shard_members(leader->shard);
+    struct pl_members members = pl_shard_members(leader->meta.shard);
 
     members.old_voter_count = members.learner_count = 0;
     for (uint16_t i = 1; i <= MACHINES; i++)
@@ -482,7 +483,7 @@ static struct pl_members members_around(struct machine *leader, uint8_t voter_co
     for (uint16_t i = 0; i < MACHINES; i++) {
         uint16_t node = leader->all->at[(leader->place - 1 + i) % MACHINES + 1].number;
 
-        if (members.voter_count < voter_count && pl_shard_is_whole(leader->shard, node))
+        if (members.voter_count < voter_count && pl_shard_is_whole(leader->meta.shard, node))
             members.voters[members.voter_count++] = node;
         else
             members.learners[members.learner_count++] = node;
@@ -496,7 +497,7 @@ static void hand_over(struct machine *leader)
 {
     uint64_t place = 1 + machines_chance(leader->all, MACHINES);
 
-    pl_shard_give_lead(leader->shard, leader->all->at[place].number);
+    pl_shard_give_lead(leader->meta.shard, leader->all->at[place].number);
 }
 
 static void disturb_leader(struct machine *machine)
@@ -504,7 +505,7 @@ static void disturb_leader(struct machine *machine)
     struct simulation *simulation = simulation_of(machine);
     struct pl_members members;
 
-    if (!pl_shard_stats(machine->shard).leads)
+    if (!pl_shard_stats(machine->meta.shard).leads)
         return;
     if (strikes(simulation, SHARDS_CUT_LEADER))
         machines_cut_links(machine->all, machine->place);
@@ -513,7 +514,7 @@ static void disturb_leader(struct machine *machine)
     if (!strikes(simulation, SHARDS_MEMBERS))
         return;
     members = members_around(machine, chance(simulation, 3) == 0 && !loses_disks(simulation) ? 1 : VOTERS);
-    pl_shard_change_members(machine->shard, &members);
+    pl_shard_change_members(machine->meta.shard, &members);
 }
 
 /* Those that ask it do not learn what becomes of that. */
@@ -534,7 +535,7 @@ static void strike(struct machine *machine)
     struct simulation *simulation = simulation_of(machine);
     uint64_t now_ms = machine->all->now_ms;
 
-    if (machine->shard == NULL) {
+    if (machine->meta.shard == NULL) {
         if (chance(simulation, simulation->down_ms) == 0)
             machine_start(machine);
         return;
@@ -560,9 +561,9 @@ static struct machine *find_leader(struct simulation *simulation)
     for (uint16_t i = 1; i <= MACHINES; i++) {
         struct machine *machine = &simulation->machines.at[i];
 
-        if (machine->shard != NULL && pl_shard_stats(machine->shard).leads &&
-            pl_lease_holds(pl_shard_lease(machine->shard), pl_lease_term(pl_shard_lease(machine->shard)),
-                           &machine->clock))
+        if (machine->meta.shard != NULL && pl_shard_stats(machine->meta.shard).leads &&
+            pl_lease_holds(pl_shard_lease(machine->meta.shard),
+                           pl_lease_term(pl_shard_lease(machine->meta.shard)), &machine->clock))
             return machine;
     }
     return NULL;
@@ -587,7 +588,7 @@ static bool may_lose_disk(struct simulation *simulation)
 
     if (leader == NULL)
         return false;
-    members = pl_shard_members(leader->shard);
+    members = pl_shard_members(leader->meta.shard);
     return is_complete(simulation, &members);
 }
 
@@ -595,7 +596,7 @@ static void lose_disk(struct machine *machine)
 {
     struct simulation *simulation = simulation_of(machine);
 
-    if (machine->shard != NULL)
+    if (machine->meta.shard != NULL)
         crash(machine);
     machine_lose_disk(machine);
     simulation->outcome->lost_disks++;
@@ -616,9 +617,9 @@ static struct machine *find_corrupt(struct simulation *simulation)
  */
 static void corrupt_journal(struct machine *leader)
 {
-    struct pl_entries *entries = &leader->shard->group->entries;
+    struct pl_entries *entries = &leader->meta.shard->group->entries;
 
-    for (size_t i = 0; entries->first + i <= pl_shard_applied(leader->shard)->entry; i++) {
+    for (size_t i = 0; entries->first + i <= pl_shard_applied(leader->meta.shard)->entry; i++) {
         entries->kept_bytes -= entries->at[i].len;
         free(entries->at[i].bytes);
         entries->at[i].bytes = NULL;
@@ -637,8 +638,8 @@ static void damage_disks(struct simulation *simulation)
     if (corrupt == NULL) {
         if (strikes(simulation, SHARDS_CORRUPTION))
             corrupt_journal(find_leader(simulation));
-    } else if (corrupt->shard != NULL && corrupt != find_leader(simulation) &&
-               pl_shard_role(corrupt->shard).corrupt) {
+    } else if (corrupt->meta.shard != NULL && corrupt != find_leader(simulation) &&
+               pl_shard_role(corrupt->meta.shard).corrupt) {
         lose_disk(corrupt);
         simulation->outcome->rebuilds++;
     }
@@ -670,7 +671,7 @@ static void disturb_copy(struct machine *machine)
     uint16_t from = (uint16_t)(1 + chance(simulation, MACHINES));
     struct machine *leader;
 
-    if (machine->percent == 100)
+    if (machine->meta.percent == 100)
         return;
     if (strikes(simulation, SHARDS_CUT_COPY))
         machines_cut_links(machine->all, machine->place);
@@ -679,7 +680,7 @@ static void disturb_copy(struct machine *machine)
         disturb_leader_of_copy(leader);
     if (!strikes(simulation, SHARDS_CRASH_COPY))
         return;
-    if (chance(simulation, 2) == 0 && simulation->machines.at[from].shard != NULL)
+    if (chance(simulation, 2) == 0 && simulation->machines.at[from].meta.shard != NULL)
         machine = &simulation->machines.at[from];
     crash(machine);
 }
@@ -694,9 +695,9 @@ static void strike_all(struct simulation *simulation)
         if (may_lose_disk(simulation) && find_corrupt(simulation) == NULL &&
             strikes(simulation, SHARDS_LOSE_DISK))
             lose_disk(&simulation->machines.at[i]);
-        if (simulation->machines.at[i].shard != NULL)
+        if (simulation->machines.at[i].meta.shard != NULL)
             disturb_copy(&simulation->machines.at[i]);
-        if (dark && simulation->machines.at[i].shard != NULL)
+        if (dark && simulation->machines.at[i].meta.shard != NULL)
             crash(&simulation->machines.at[i]);
     }
 }
@@ -712,13 +713,13 @@ static void grow(struct simulation *simulation)
         struct machine *machine = &simulation->machines.at[i];
         struct pl_members members;
 
-        if (!machine_runs(machine) || !pl_shard_stats(machine->shard).leads)
+        if (!machine_runs(machine) || !pl_shard_stats(machine->meta.shard).leads)
             continue;
-        members = pl_shard_members(machine->shard);
+        members = pl_shard_members(machine->meta.shard);
         simulation->grows = !is_complete(simulation, &members);
         members = members_around(machine, VOTERS);
         if (simulation->grows)
-            (void)pl_shard_change_members(machine->shard, &members);
+            (void)pl_shard_change_members(machine->meta.shard, &members);
     }
 }
 
@@ -763,7 +764,7 @@ static void tell_entries(struct simulation *simulation)
 
     for (uint16_t i = 1; i <= MACHINES; i++) {
         const struct machine *machine = &simulation->machines.at[i];
-        struct pl_shard_stats stats = pl_shard_stats(machine->shard);
+        struct pl_shard_stats stats = pl_shard_stats(machine->meta.shard);
 
         len += (size_t)snprintf(text + len, sizeof text - len, "%s node %u %llu%s%s", i == 1 ? "" : ",", i,
                                 (unsigned long long)stats.applied_entry, stats.leads ? " (leads)" : "",
@@ -831,9 +832,9 @@ static void corrupt_what_a_follower_lacks(struct simulation *simulation)
     demand_writes(simulation);
     corrupt_journal(leader);
     heal_and_check(simulation);
-    if (failed(simulation) || !pl_shard_role(leader->shard).corrupt)
+    if (failed(simulation) || !pl_shard_role(leader->meta.shard).corrupt)
         return;
-    if (pl_shard_stats(leader->shard).leads)
+    if (pl_shard_stats(leader->meta.shard).leads)
         FAIL(simulation, "node %u still leads although its journal is corrupt", leader->number);
     lose_disk(leader);
     simulation->outcome->rebuilds++;

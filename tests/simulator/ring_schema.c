@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: MIT */
+#include "ring.h"
+
+struct ring_schema_change {
+    enum pl_operation_name name;
+    const char *table, *definition;
+    const char *ttl; /* that the table has afterwards */
+    bool has_stream;
+};
+
+static const struct ring_schema_change changes[] = {
+    { PL_OP_CREATE, RING_COUNTERS_TABLE,
+      "{\"table\":\"Counters\",\"partition_key\":\"P:N\",\"stream\":\"new_image\"}", "", true },
+    { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":\"E\"}", "E", true },
+    { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":\"F\"}", "F", true },
+    { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":null}", "", true },
+    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":\"keys_only\"}", "E", true },
+    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false}", "E", false },
+    { PL_OP_DROP, RING_SCRATCH_TABLE, "", NULL, false },
+    { PL_OP_CREATE, RING_SCRATCH_TABLE,
+      "{\"table\":\"Scratch\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"ttl\":\"E\","
+      "\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"}}}",
+      "E", false },
+};
+
+enum { CHANGES = sizeof changes / sizeof changes[0] };
+
+static bool holds(const struct ring_schema_change *change, const struct pl_tables *tables)
+{
+    const struct pl_table *table = pl_tables_find(tables, pl_str(change->table));
+
+    if (table == NULL || change->name == PL_OP_DROP)
+        return table == NULL && change->name == PL_OP_DROP;
+    return pl_bytes_equal(table->ttl_attribute, pl_str(change->ttl)) &&
+           (table->stream_id != 0) == change->has_stream;
+}
+
+void ring_schema_check(struct ring *ring)
+{
+    for (int p = 0; p < RING_PARTITIONS && ring->schema.is_acknowledged; p++) {
+        uint16_t owner = ring->partitions[p].owner;
+
+        if (owner != RING_NOBODY && !holds(ring->schema.change, ring->groups[owner].tables))
+            RING_FAIL(ring, "g%u owns partition %d, and lacks a change of %s that was acknowledged", owner, p,
+                      ring->schema.change->table);
+    }
+}
+
+void ring_schema_answered(struct ring *ring, const struct pl_operation *op)
+{
+    int rc = op->reply.rc;
+
+    if (rc != 0 && rc != PL_ENOTLEADER && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ECLOSED &&
+        rc != PL_EINUSE && rc != PL_ENOTABLE)
+        RING_FAIL(ring, "a schema change gets %s: %s", pl_error_name(rc), pl_reply_sentence(&op->reply));
+    ring->schema.node = NULL;
+    ring->schema.is_acknowledged = rc == 0;
+    ring->schema.is_checked = false;
+    ring->schema.due_ms = ring->machines.now_ms + 1 + ring_chance(ring, ring->schema.pause_ms);
+    ring->events[RING_SCHEMA_CHANGES] += rc == 0;
+    ring->events[RING_SCHEMA_IN_MOVES] += rc == 0 && ring->newest.move_count > 0;
+}
+
+/* NULL: none now. */
+static const struct ring_schema_change *choose(struct ring *ring, const struct pl_tables *tables)
+{
+    const struct pl_table *counters = pl_tables_find(tables, pl_str(RING_COUNTERS_TABLE));
+
+    if (counters == NULL)
+        return changes;
+    ring->schema.stream_id = counters->stream_id;
+    if (ring->machines.healed || ring->schema.pause_ms == 0)
+        return NULL;
+    if (pl_tables_find(tables, pl_str(RING_SCRATCH_TABLE)) == NULL)
+        return &changes[CHANGES - 1];
+    return &changes[1 + ring_chance(ring, CHANGES - 2)];
+}
+
+void ring_schema_pass_ms(struct ring *ring)
+{
+    struct ring_schema *schema = &ring->schema;
+    const struct pl_tables *tables = ring->groups[PL_META_GROUP].tables;
+    const struct ring_schema_change *change;
+    struct ring_node *node;
+
+    if (!schema->is_checked)
+        ring_schema_check(ring); /* the answer came before the turn that has made it true was looked at */
+    schema->is_checked = true;
+    if (schema->node != NULL || tables == NULL ||
+        (schema->stream_id != 0 && ring->machines.now_ms < schema->due_ms))
+        return;
+    change = choose(ring, tables);
+    node = ring_any_node(ring);
+    if (change == NULL || !machine_runs(node->machine) ||
+        pl_role_lead_term(&ring_port_of(node, PL_META_GROUP)->role) == 0)
+        return;
+    schema->change = change;
+    schema->node = node;
+    schema->is_acknowledged = false;
+    ring_server_change_schema(node, change->name, change->table, change->definition);
+}

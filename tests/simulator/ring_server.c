@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: MIT */
+#include "ring.h"
+
+#include "model/wire.h"
+
+/* An operation at the node that runs it. */
+struct ring_served {
+    struct pl_operation op;
+    struct ring_port *port;
+    uint16_t from;
+    struct ring_envelope envelope;
+    struct pl_buf rows;
+    struct ring_served *next;
+};
+
+/* ---- ports -------------------------------------------------------------------------------------------- */
+
+struct ring_port *ring_port_of(struct ring_node *node, uint16_t group)
+{
+    struct ring_port *port = node->ports[group];
+
+    if (port != NULL)
+        return port;
+    port = node->ports[group] = malloc(sizeof *port);
+    if (port == NULL)
+        abort();
+    *port = (struct ring_port){ .node = node, .group = group };
+    pl_role_init(&port->role);
+    return port;
+}
+
+static struct replica *replica_of(const struct ring_port *port)
+{
+    return machine_replica(port->node->machine, port->group);
+}
+
+static void submit(void *state, uint32_t shard, struct pl_operation *op)
+{
+    struct replica *replica = replica_of(state);
+
+    (void)shard;
+    op->next = NULL;
+    pl_shard_submit(replica->shard, op);
+    replica->is_woken = true;
+}
+
+static struct pl_tables *tables(void *state)
+{
+    return pl_tables_ref(replica_of(state)->tables);
+}
+
+static uint64_t filled(void *state, uint32_t id)
+{
+    (void)state;
+    (void)id;
+    return 0;
+}
+
+static void tell_leader(void *state, struct pl_reason *why)
+{
+    (void)state;
+    (void)why;
+}
+
+void ring_server_opened(struct replica *replica)
+{
+    struct ring_port *port = ring_port_of(ring_node_of(replica->machine), replica->group);
+    struct pl_router_options options = {
+        .partition_count = RING_PARTITIONS,
+        .shard_count = 1,
+        .clock = replica->machine->clock,
+        .hot_keys = &port->node->hot_keys,
+        .callbacks = { .submit = submit,
+                       .tables = tables,
+                       .filled = filled,
+                       .tell_leader = tell_leader,
+                       .state = port },
+    };
+    struct pl_router_replica parts = { .state = pl_shard_state(replica->shard),
+                                       .counters = pl_shard_counters(replica->shard),
+                                       .lease = pl_shard_lease(replica->shard),
+                                       .sequences = pl_shard_sequences(replica->shard),
+                                       .dir = replica->machine->dir,
+                                       .group = replica->group };
+
+    if ((port->router == NULL && pl_router_new(&options, &port->router) != 0) ||
+        pl_router_set_replica(port->router, &parts) != 0)
+        abort();
+}
+
+static void free_first(struct ring_served **list)
+{
+    struct ring_served *served = *list;
+
+    *list = served->next;
+    pl_operation_deinit(&served->op);
+    pl_buf_deinit(&served->rows);
+    free(served);
+}
+
+static void free_dropped(struct ring_port *port)
+{
+    while (port->dropped != NULL)
+        free_first(&port->dropped);
+}
+
+/* The shard still has the operations, so they are freed later. */
+void ring_server_closing(struct replica *replica)
+{
+    struct ring_port *port = ring_port_of(ring_node_of(replica->machine), replica->group);
+    struct ring_schema *schema = &ring_of(replica->machine)->schema;
+
+    if (replica->group == PL_META_GROUP && schema->node == port->node)
+        schema->node = NULL;
+    free_dropped(port);
+    port->dropped = port->served;
+    port->served = NULL;
+    (void)pl_router_set_replica(port->router, NULL);
+    pl_role_retire(&port->role);
+    pl_role_clear(&port->role);
+}
+
+void ring_server_end(struct ring_node *node)
+{
+    for (struct ring_port **port = node->ports; port < node->ports + RING_GROUPS_MAX; port++) {
+        if (*port == NULL)
+            continue;
+        free_dropped(*port);
+        pl_router_free((*port)->router);
+        pl_role_deinit(&(*port)->role);
+        free(*port);
+        *port = NULL;
+    }
+}
+
+/* ---- operations --------------------------------------------------------------------------------------- */
+
+void ring_server_finished(struct replica *replica, struct pl_operation *op)
+{
+    pl_router_returned(ring_port_of(ring_node_of(replica->machine), replica->group)->router, op);
+}
+
+static void send_reply(struct ring_served *served)
+{
+    struct replica *replica = replica_of(served->port);
+    struct pl_buf note = { 0 };
+
+    served->envelope.outcome = pl_outcome_of(&served->op);
+    served->envelope.entry = replica == NULL ? 0 : pl_shard_role(replica->shard).applied_entry;
+    pl_buf_append_byte(&note, RING_REPLY);
+    pl_buf_append(&note, &served->envelope, sizeof served->envelope);
+    if (served->envelope.outcome != PL_OUTCOME_REFUSED) {
+        pl_buf_append_bytes(&note, pl_buf_view(&served->rows));
+        pl_wire_write_reply(&served->op, &note);
+    }
+    ring_node_send(served->port->node, served->from, &note);
+    pl_buf_deinit(&note);
+}
+
+static void answer(struct pl_operation *op)
+{
+    struct ring_served *served = op->owner, **at = &served->port->served;
+
+    if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+        ring_schema_answered(ring_of(served->port->node->machine), op);
+    else
+        send_reply(served);
+    while (*at != served)
+        at = &(*at)->next;
+    free_first(at);
+}
+
+static int write_row(struct pl_operation *op, struct pl_item item)
+{
+    pl_wire_write_row(op, item, &((struct ring_served *)op->owner)->rows);
+    return 0;
+}
+
+static int write_record(struct pl_operation *op, const struct pl_reply_record *record)
+{
+    pl_wire_write_record(record, &((struct ring_served *)op->owner)->rows);
+    return 0;
+}
+
+static struct ring_served *new_served(struct ring_port *port, enum pl_operation_name name)
+{
+    struct ring_served *served = calloc(1, sizeof *served);
+
+    if (served == NULL)
+        abort();
+    served->port = port;
+    served->next = port->served;
+    port->served = served;
+    pl_operation_init(&served->op, name);
+    return served;
+}
+
+static void run(struct ring_served *served, bool is_allowed)
+{
+    struct ring_port *port = served->port;
+    struct ring *ring = ring_of(port->node->machine);
+
+    served->op.owner = served;
+    served->op.done = answer;
+    served->op.row = write_row;
+    served->op.record = write_record;
+    if (!is_allowed) {
+        served->op.reply.rc = PL_ENOTLEADER;
+        answer(&served->op);
+        return;
+    }
+    if (ring->machines.now_ms >= port->release_ms) {
+        pl_router_release_snapshot(port->router);
+        port->release_ms = ring->machines.now_ms + ring_chance(ring, ring->long_turn_ms);
+    }
+    pl_router_renew_tables(port->router);
+    if (pl_router_run(port->router, &served->op))
+        answer(&served->op);
+}
+
+void ring_server_serve(struct ring_node *node, uint16_t from, const struct ring_envelope *envelope,
+                       struct pl_bytes request)
+{
+    struct ring_port *port = ring_port_of(node, envelope->group);
+    struct ring_served *served = new_served(port, PL_OP_GET);
+    bool has_term = envelope->term == PL_RPC_ANY_TERM || envelope->term == pl_role_lead_term(&port->role);
+
+    served->from = from;
+    served->envelope = *envelope;
+    if (pl_wire_read_request(request, &served->op, NULL) != 0)
+        RING_FAIL(ring_of(node->machine), "an operation cannot be read");
+    run(served, envelope->term == 0 || (has_term && pl_role_serves_others(&port->role, envelope->entry)));
+}
+
+void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,
+                               const char *definition)
+{
+    struct ring_served *served = new_served(ring_port_of(node, PL_META_GROUP), name);
+
+    served->op.asked.table_name = pl_str(table);
+    served->op.asked.definition = pl_str(definition);
+    run(served, true);
+}
