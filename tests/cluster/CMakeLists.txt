@@ -1,5 +1,5 @@
 # Three real nodes, killed and cut off under their clients' hands. tests/cluster/run starts these.
-add_library(trio STATIC cables.c caller.c trio.c world.c)
+add_library(trio STATIC cables.c caller.c fault.c trio.c world.c)
 target_include_directories(trio PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit)
 target_link_libraries(trio PUBLIC served Threads::Threads)
 
@@ -16,8 +16,11 @@ target_link_options(surroundings PRIVATE -fno-sanitize=all)
 set_target_properties(surroundings PROPERTIES PREFIX "")
 add_dependencies(trio surroundings)
 
-add_executable(histories_test histories_test.c customers.c)
+add_executable(histories_test histories_test.c customers.c parties.c)
 target_link_libraries(histories_test PRIVATE trio bank recorded)
+
+add_executable(moves_test moves_test.c parties.c shuffler.c witnesses.c)
+target_link_libraries(moves_test PRIVATE trio recorded PkgConfig::CJSON)
 
 # Short runs for the quick tier.
 add_test(NAME cluster/kills COMMAND kills_test $<TARGET_FILE:perilune> $<TARGET_FILE:surroundings> leader)
@@ -25,7 +28,7 @@ add_test(NAME cluster/histories COMMAND histories_test $<TARGET_FILE:perilune> $
 set_tests_properties(cluster/kills cluster/histories PROPERTIES ENVIRONMENT "PL_KILLS=3;PL_REST_MS=200;PL_HISTORIES=24" COST 100)
 
 add_custom_target(cluster_programs)
-add_dependencies(cluster_programs kills_test order_test histories_test perilune_early_ack)
+add_dependencies(cluster_programs kills_test order_test histories_test moves_test perilune_early_ack)
 
 # The server with a planted fault, which tests/cluster/run lets these tests find (see tests/mutants.md).
 foreach(name stored_is_committed consistent_ignored write_repeated last_sent_first own_write_unseen)

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 enum {
-    CONNECTIONS_MAX = 64,
+    CONNECTIONS_MAX = 256,
     FLOW_BYTES = 1 << 16,
-    SOCKETS = TRIO_NODES * TRIO_NODES, /* one for each way; that of a node to itself is never open */
+    SOCKETS = TRIO_NODES_MAX * TRIO_NODES_MAX, /* one for each way; that of a node to itself is never open */
     POLLED_MAX = 1 + SOCKETS + 2 * CONNECTIONS_MAX,
 };
 
@@ -34,7 +34,7 @@ struct connection {
 };
 
 struct cables {
-    uint16_t targets[TRIO_NODES], ports[SOCKETS];
+    uint16_t targets[TRIO_NODES_MAX], ports[SOCKETS];
     int listeners[SOCKETS];
     int wakes[2]; /* a pipe: read by the thread, which has something to look at */
     atomic_bool cut[SOCKETS], ends, used;
@@ -44,7 +44,7 @@ struct cables {
 
 static int way(int from, int to)
 {
-    return from * TRIO_NODES + to;
+    return from * TRIO_NODES_MAX + to;
 }
 
 /* ---- connections ------------------------------------------------------------------------------------ */
@@ -195,7 +195,7 @@ static void *run(void *arg)
         }
         for (int i = 0; i < SOCKETS; i++)
             if (polled[1 + i].revents != 0)
-                accept_on(cables, i / TRIO_NODES, i % TRIO_NODES);
+                accept_on(cables, i / TRIO_NODES_MAX, i % TRIO_NODES_MAX);
     }
     return NULL;
 }
@@ -230,7 +230,7 @@ static void free_all(struct cables *cables)
     free(cables);
 }
 
-struct cables *cables_open(const uint16_t ports[TRIO_NODES])
+struct cables *cables_open(const uint16_t ports[TRIO_NODES_MAX])
 {
     struct cables *cables = calloc(1, sizeof *cables);
     bool ready = true;
@@ -240,9 +240,9 @@ struct cables *cables_open(const uint16_t ports[TRIO_NODES])
         return NULL;
     }
     for (int i = 0; i < SOCKETS; i++) {
-        cables->targets[i % TRIO_NODES] = ports[i % TRIO_NODES];
-        cables->listeners[i] = i / TRIO_NODES == i % TRIO_NODES ? -1 : listen_at(&cables->ports[i]);
-        ready = ready && (cables->listeners[i] >= 0 || i / TRIO_NODES == i % TRIO_NODES);
+        cables->targets[i % TRIO_NODES_MAX] = ports[i % TRIO_NODES_MAX];
+        cables->listeners[i] = i / TRIO_NODES_MAX == i % TRIO_NODES_MAX ? -1 : listen_at(&cables->ports[i]);
+        ready = ready && (cables->listeners[i] >= 0 || i / TRIO_NODES_MAX == i % TRIO_NODES_MAX);
     }
     if (ready && pthread_create(&cables->thread, NULL, run, cables) == 0)
         return cables;

@@ -5,7 +5,7 @@
 #include "trio.h"
 
 /**
- * The cables between three nodes: a thread that passes on what they say to each other, and can stop doing so, in either
+ * The cables between the nodes: a thread that passes on what they say to each other, and can stop doing so, in either
  * direction alone too. What was under way meanwhile arrives when the cable is mended, as after a loss of packets that TCP
  * makes good.
  *
@@ -14,7 +14,7 @@
 struct cables;
 
 /** `ports` are where the nodes listen for each other. NULL: no thread, or no port. */
-struct cables *cables_open(const uint16_t ports[TRIO_NODES]);
+struct cables *cables_open(const uint16_t ports[TRIO_NODES_MAX]);
 void cables_close(struct cables *cables);
 
 /** Where `from` must dial to reach `to`. */

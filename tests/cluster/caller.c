@@ -30,7 +30,7 @@ void caller_init(struct caller *caller, const struct trio *trio, unsigned patien
 void caller_lose(struct caller *caller)
 {
     link_close(&caller->link);
-    caller->node = (caller->node + 1) % TRIO_NODES;
+    caller->node = (caller->node + 1) % caller->trio->count;
 }
 
 bool caller_node_stayed_up(const struct caller *caller)
@@ -70,7 +70,7 @@ static int node_at(const struct trio *trio, const char *address)
 {
     const char *port = strchr(address, ':');
 
-    for (int i = 0; i < TRIO_NODES && port != NULL; i++)
+    for (int i = 0; i < trio->count && port != NULL; i++)
         if (trio->nodes[i].served.listen == atoi(port + 1))
             return i;
     return -1;
@@ -79,6 +79,13 @@ static int node_at(const struct trio *trio, const char *address)
 bool caller_finds_no_leader(const char *reply)
 {
     return strncmp(reply, refusal, sizeof refusal - 1) == 0;
+}
+
+bool caller_finds_no_owner(const char *reply)
+{
+    static const char unavailable[] = "ERR ServiceUnavailable ";
+
+    return strncmp(reply, unavailable, sizeof unavailable - 1) == 0;
 }
 
 bool caller_is_sent_on(struct caller *caller, const char *reply)
@@ -122,5 +129,25 @@ bool caller_order(const struct trio *trio, const char *line)
     if (reply != NULL && strncmp(reply, "OK", 2) == 0)
         return true;
     fprintf(stderr, "%s%s\n", line, reply != NULL ? reply : "no answer");
+    return false;
+}
+
+bool caller_insist(const struct trio *trio, const char *line)
+{
+    struct caller caller = { 0 };
+    const char *reply = NULL;
+
+    caller_init(&caller, trio, ORDER_PATIENCE_MS);
+    for (int i = 0; i < ROUNDS_MAX; i++) {
+        reply = caller_ask_once(&caller, line);
+        if (reply == NULL ||
+            !(caller_finds_no_leader(reply) || caller_finds_no_owner(reply) || caller_is_unsure(reply)))
+            break;
+        usleep(PAUSE_MS * 1000);
+    }
+    link_close(&caller.link);
+    if (reply != NULL && (strncmp(reply, "OK", 2) == 0 || strstr(reply, "already exists") != NULL))
+        return true;
+    fprintf(stderr, "%.200s: %s\n", line, reply != NULL ? reply : "no answer");
     return false;
 }

@@ -37,7 +37,10 @@ void caller_lose(struct caller *caller);
 /** True when `reply` says that nothing was done for want of a leader. */
 bool caller_finds_no_leader(const char *reply);
 
-/** The same, and then the next connection is to the leader that it names, or to the next node. */
+/** True when `reply` says that nothing was done, because a partition of a ring could not be reached. */
+bool caller_finds_no_owner(const char *reply);
+
+/** As caller_finds_no_leader(), and then the next connection is to the leader that it names, or to the next node. */
 bool caller_is_sent_on(struct caller *caller, const char *reply);
 
 /** True when `reply` says that nobody knows whether it was done. */
@@ -48,6 +51,9 @@ const char *caller_ask_once(struct caller *caller, const char *line);
 
 /** Have one request done, on a connection of its own. False, with the reply on stderr: it was not. */
 bool caller_order(const struct trio *trio, const char *line);
+
+/** The same for a request that may be repeated, until no failover interrupts it. A CREATE may find its table. */
+bool caller_insist(const struct trio *trio, const char *line);
 
 uint64_t caller_now_ns(void);
 

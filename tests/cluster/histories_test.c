@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "customers.h"
-#include "judge.h"
-#include "recorder.h"
+#include "fault.h"
+#include "parties.h"
 #include "search.h"
 #include "test.h"
-#include "world.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <unistd.h>
 
 /*
@@ -24,125 +22,23 @@
 enum {
     HISTORIES = 200, /* of both kinds together */
     MUTANT_HISTORIES_MAX = 400,
-    TOGETHER = 4, /* histories that are recorded at the same time, and so meet the same faults */
-    CALLS = 22,
-    REST_US = 60000, /* between two calls: a history lasts as long as a fault */
     FAULT_MS_MIN = 200,
     FAULT_MS_MAX = 1500,
-    PATIENT_MS = 2500,  /* still asks a paused node when it goes on */
-    IMPATIENT_MS = 250, /* meanwhile asks the next leader */
-    ANSWER_WAIT_S = 60,
     CLOCK_ONE_IN = 3,
     CLOCK_MS = 86400000,
-};
-
-/* Eight clients and their history. */
-struct party {
-    struct recorder recorder;
-    struct caller callers[HISTORY_CLIENTS_MAX];
-    struct history history;
 };
 
 static const char *program, *library;
 static struct trio trio;
 static struct world world;
-static struct party parties[TOGETHER];
+static struct parties parties;
 static struct customers customers;
-static atomic_bool is_lost; /* nobody answers any more */
 static size_t history_count = HISTORIES;
 static uint64_t seed, clock_ms = CLOCK_MS;
 
-/* ---- what clients make of three nodes --------------------------------------------------------------- */
-
-static struct link *connect_client(void *state, unsigned client)
-{
-    struct caller *caller = &((struct party *)state)->callers[client];
-
-    return caller_connect(caller) ? &caller->link : NULL;
-}
-
-/* What was under way may still be done when a node goes on, or its link is mended. */
-static bool lose_node(void *state, unsigned client, uint64_t *ended_ns)
-{
-    caller_lose(&((struct party *)state)->callers[client]);
-    *ended_ns = UINT64_MAX;
-    return !atomic_load(&is_lost);
-}
-
-static enum wire_told heed(void *state, unsigned client, const char *line)
-{
-    if (caller_is_sent_on(&((struct party *)state)->callers[client], line))
-        return WIRE_ELSEWHERE;
-    return caller_is_unsure(line) ? WIRE_CUT_OFF : WIRE_STRANGE;
-}
-
-static const struct recorder_servers servers = { .connect = connect_client, .lose = lose_node, .heed = heed };
-
 /* ---- what happens to the nodes ---------------------------------------------------------------------- */
 
-#define FAULT_MAP(X)                                                                                         \
-    X(KILLED, "killed")                                                                                      \
-    X(STOPPED, "stopped")                                                                                    \
-    X(RELIEVED, "handing over")                                                                              \
-    X(PAUSED, "paused")                                                                                      \
-    X(ALONE, "cut off")                                                                                      \
-    X(MUTE, "not heard")                                                                                     \
-    X(DEAF, "hearing nothing")                                                                               \
-    X(PARTED, "cut off from one")
-
-enum fault {
-#define FAULT_ENTRY(name, word) FAULT_##name,
-    FAULT_MAP(FAULT_ENTRY)
-#undef FAULT_ENTRY
-        FAULT_TOTAL
-};
-
-static const char *const fault_words[] = {
-#define FAULT_ENTRY(name, word) [FAULT_##name] = word,
-    FAULT_MAP(FAULT_ENTRY)
-#undef FAULT_ENTRY
-};
-
 static size_t fault_counts[FAULT_TOTAL], jumps;
-
-static void cut(int node, int other, bool says, bool hears)
-{
-    cables_cut(world.cables, node, other, !says);
-    cables_cut(world.cables, other, node, !hears);
-}
-
-static void cut_from_all(int node, bool says, bool hears)
-{
-    for (int other = 0; other < TRIO_NODES; other++)
-        if (other != node)
-            cut(node, other, says, hears);
-}
-
-static void strike(enum fault fault, int node)
-{
-    if (fault == FAULT_KILLED)
-        trio_kill(&trio, node);
-    else if (fault == FAULT_STOPPED)
-        CHECK(trio_stop_node(&trio, node));
-    else if (fault == FAULT_RELIEVED)
-        CHECK(trio_give_lead(&trio, (node + 1) % TRIO_NODES));
-    else if (fault == FAULT_PAUSED)
-        kill(trio.nodes[node].served.pid, SIGSTOP);
-    else if (fault == FAULT_PARTED)
-        cut(node, (node + 1) % TRIO_NODES, false, false);
-    else
-        cut_from_all(node, fault == FAULT_DEAF, fault == FAULT_MUTE);
-}
-
-static void mend(enum fault fault, int node)
-{
-    if (fault == FAULT_KILLED || fault == FAULT_STOPPED)
-        CHECK(trio_start(&trio, node));
-    else if (fault == FAULT_PAUSED)
-        kill(trio.nodes[node].served.pid, SIGCONT);
-    else
-        cut_from_all(node, true, true);
-}
 
 /* One at a time: when most clocks are wrong, no node can tell. */
 static void set_a_clock(void)
@@ -174,55 +70,27 @@ static void let_something_happen(void)
 
     if (leader != -1 && test_random(&seed) % 4 != 0)
         node = leader;
-    strike(fault, node);
+    CHECK(fault_strike(&world, &trio, fault, node));
     if (test_random(&seed) % CLOCK_ONE_IN == 0)
         set_a_clock();
     usleep(ms * 1000);
-    mend(fault, node);
+    CHECK(fault_mend(&world, &trio, fault, node));
     fault_counts[fault]++;
 }
 
 /* ---- histories -------------------------------------------------------------------------------------- */
 
-static void give_up(int number)
-{
-    (void)number;
-    atomic_store(&is_lost, true);
-}
-
-/* False: the recorder says what was strange, or nobody answered. */
 static bool record(bool transactions)
 {
-    struct plan plan = { .key_count = (uint8_t)(2 + test_random(&seed) % 3), .transactions = transactions };
-    size_t before = test_random(&seed) % (CALLS * HISTORY_CLIENTS_MAX / 4);
-    bool recorded = true;
+    bool recorded;
 
     CHECK(trio_await(&trio, 3));
-    for (int i = 0; i < TOGETHER; i++) {
-        for (int j = 0; j < HISTORY_CLIENTS_MAX; j++)
-            caller_go_to(&parties[i].callers[j], (i + j) % TRIO_NODES);
-        recorder_begin(&parties[i].recorder, &plan, CALLS);
-    }
-    if (recorder_await(&parties[0].recorder, before))
+    if (parties_begin(&parties, transactions, &seed))
         let_something_happen();
-    alarm(ANSWER_WAIT_S);
-    for (int i = 0; i < TOGETHER; i++)
-        recorded = recorder_end(&parties[i].recorder, &parties[i].history) && recorded;
-    alarm(0);
+    recorded = parties_end(&parties);
     for (int node = 0; node < TRIO_NODES; node++)
         world_set_clock(&world, node, 0);
-    return recorded && !atomic_load(&is_lost);
-}
-
-static void tell_strange(void)
-{
-    for (int i = 0; i < TOGETHER; i++)
-        if (parties[i].recorder.broken)
-            fprintf(stderr, "strange: %s\n", parties[i].recorder.strange);
-    if (atomic_load(&is_lost))
-        fprintf(stderr, "clients wait for answers for more than %d s\n", ANSWER_WAIT_S);
-    for (int i = 0; i < TRIO_NODES; i++)
-        served_quote(&trio.nodes[i].served);
+    return recorded;
 }
 
 static void tell_tally(const struct tally *tally)
@@ -234,23 +102,11 @@ static void tell_tally(const struct tally *tally)
     printf(" %zu clocks jumped\n", jumps);
 }
 
-static void invite(struct party *party, unsigned first)
-{
-    CHECK(recorder_init(&party->recorder, &servers, party, first, test_random(&seed)));
-    party->recorder.rest_us = REST_US;
-    for (int i = 0; i < HISTORY_CLIENTS_MAX; i++) {
-        caller_init(&party->callers[i], &trio, i % 2 == 0 ? PATIENT_MS : IMPATIENT_MS);
-        party->callers[i].gives_up = &is_lost;
-    }
-}
-
 static void begin(void)
 {
     memset(fault_counts, 0, sizeof fault_counts);
     jumps = 0;
-    atomic_store(&is_lost, false);
-    for (unsigned i = 0; i < TOGETHER; i++)
-        invite(&parties[i], i * 1000000);
+    CHECK(parties_init(&parties, &trio, false, &seed));
     CHECK(trio_init(&trio, program, NULL));
     CHECK(world_open(&world, &trio, library) && world_lay_cables(&world, &trio));
     CHECK(trio_found(&trio, 3));
@@ -270,19 +126,8 @@ static void check_histories(bool transactions)
     struct tally tally = { 0 };
 
     while (tally.histories < history_count / 2) {
-        if (!record(transactions)) {
-            tell_strange();
-            CHECK_MSG(false, "history %zu", tally.histories);
-        }
-        for (int i = 0; i < TOGETHER; i++) {
-            const char *wrong;
-
-            tally_history(&tally, &parties[i].history);
-            wrong = judge_history(&parties[i].history, &seed, &tally);
-            if (wrong != NULL)
-                history_print(&parties[i].history, stderr);
-            CHECK_MSG(wrong == NULL, "%s", wrong);
-        }
+        CHECK_MSG(record(transactions), "history %zu", tally.histories);
+        CHECK(parties_judge(&parties, &seed, &tally));
     }
     tell_tally(&tally);
 }
@@ -314,9 +159,9 @@ static void find_a_planted_fault(bool transactions)
 
     begin();
     while (!refused && tally.histories < MUTANT_HISTORIES_MAX && record(transactions))
-        for (int i = 0; i < TOGETHER; i++) {
-            tally_history(&tally, &parties[i].history);
-            refused = refused || search_order(&parties[i].history) == VERDICT_REFUSED;
+        for (int i = 0; i < PARTIES; i++) {
+            tally_history(&tally, &parties.each[i].history);
+            refused = refused || search_order(&parties.each[i].history) == VERDICT_REFUSED;
         }
     printf("%s after ", refused ? "refused" : "NOT refused");
     tell_tally(&tally);
@@ -342,13 +187,7 @@ static void try(const char *name, void (*test)(void))
 
     test_run(name, test);
     customers_stop(&customers);
-    atomic_store(&is_lost, true);
-    for (int i = 0; i < TOGETHER; i++) {
-        (void)recorder_end(&parties[i].recorder, &parties[i].history);
-        for (int j = 0; j < HISTORY_CLIENTS_MAX; j++)
-            link_close(&parties[i].callers[j].link);
-        recorder_deinit(&parties[i].recorder);
-    }
+    parties_deinit(&parties);
     trio_deinit(&trio, test_fail_count > failed && getenv("PL_KEEP") != NULL);
     world_close(&world);
 }
@@ -364,7 +203,6 @@ int main(int count, char **args)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0); /* long runs are watched */
-    signal(SIGALRM, give_up);
     program = args[1];
     library = args[2];
     seed = test_seed();

@@ -10,7 +10,7 @@
  * disk a speed, and leads its connections to other nodes through cables of the test. Server and test share this, in the file that
  * PL_SURROUNDINGS names. Zeroes change nothing. tests/disturbed/surrounded.mjs has the same layout.
  */
-enum { SURROUNDINGS_DETOURS = 2 };
+enum { SURROUNDINGS_DETOURS = 4 };
 
 struct surroundings {
     _Atomic int64_t clock_ahead_ms;

@@ -63,8 +63,13 @@ static void add_flag(struct trio_node *node, const char *flag, const char *value
 
 bool trio_init(struct trio *trio, const char *program, const char *const *flags)
 {
-    *trio = (struct trio){ .link.fd = -1 };
-    for (int i = 0; i < TRIO_NODES; i++) {
+    return trio_init_many(trio, program, flags, TRIO_NODES);
+}
+
+bool trio_init_many(struct trio *trio, const char *program, const char *const *flags, int count)
+{
+    *trio = (struct trio){ .count = count, .link.fd = -1 };
+    for (int i = 0; i < trio->count; i++) {
         struct trio_node *node = &trio->nodes[i];
 
         if (!served_init(&node->served, program))
@@ -98,7 +103,7 @@ bool trio_start(struct trio *trio, int node)
 
 bool trio_found(struct trio *trio, int voters)
 {
-    for (int i = 0; i < TRIO_NODES; i++)
+    for (int i = 0; i < trio->count; i++)
         if (!trio_start(trio, i))
             return false;
     return trio_await(trio, voters);
@@ -108,7 +113,7 @@ bool trio_found(struct trio *trio, int voters)
 bool trio_replace(struct trio *trio, int node)
 {
     struct trio_node *lost = &trio->nodes[node];
-    int other = (node + 1) % TRIO_NODES;
+    int other = (node + 1) % trio->count;
 
     served_put_data(&lost->served, "again");
     if (node == 0)
@@ -142,14 +147,14 @@ bool trio_stop(struct trio *trio)
 {
     bool sound = true;
 
-    for (int i = 0; i < TRIO_NODES; i++)
+    for (int i = 0; i < trio->count; i++)
         sound = trio_stop_node(trio, i) && sound;
     return sound;
 }
 
 void trio_deinit(struct trio *trio, bool keep)
 {
-    for (int i = 0; i < TRIO_NODES; i++) {
+    for (int i = 0; i < trio->count; i++) {
         served_kill(&trio->nodes[i].served);
         served_deinit(&trio->nodes[i].served, keep);
     }
@@ -157,8 +162,7 @@ void trio_deinit(struct trio *trio, bool keep)
 
 /* ---- what they say ---------------------------------------------------------------------------------- */
 
-/* One line; NULL when the node does not answer. */
-static const char *ask(struct trio *trio, int node, const char *line)
+const char *trio_ask(struct trio *trio, int node, const char *line)
 {
     const struct served *served = &trio->nodes[node].served;
 
@@ -179,8 +183,8 @@ static bool says_it_leads(const char *nodes)
 
 int trio_leader(struct trio *trio)
 {
-    for (int i = 0; i < TRIO_NODES; i++)
-        if (says_it_leads(ask(trio, i, "NODES\n")))
+    for (int i = 0; i < trio->count; i++)
+        if (says_it_leads(trio_ask(trio, i, "NODES\n")))
             return i;
     return -1;
 }
@@ -203,7 +207,7 @@ bool trio_give_lead(struct trio *trio, int node)
 
     snprintf(line, sizeof line, "NODE LEAD %s\n", trio->nodes[node].name);
     for (int waited_ms = 0; waited_ms < WAIT_MS; waited_ms += STEP_MS) {
-        reply = ask(trio, node, line);
+        reply = trio_ask(trio, node, line);
         if (reply != NULL && strncmp(reply, "OK", 2) == 0)
             return true;
         usleep(STEP_MS * 1000);
@@ -232,11 +236,14 @@ static int count_of(const char *text, const char *word)
 /* A lost node still has its vote while another takes its place: so those count that are up and vote. */
 static bool is_whole(struct trio *trio, int voters)
 {
-    for (int i = 0; i < TRIO_NODES; i++) {
-        const char *nodes = ask(trio, i, "NODES\n");
+    for (int i = 0; i < trio->count; i++) {
+        const char *nodes = trio_ask(trio, i, "NODES\n");
 
-        if (nodes == NULL || count_of(nodes, "\"role\":\"leader\"") != 1 ||
-            count_of(nodes, "\"state\":\"up\"") != TRIO_NODES ||
+        if (nodes == NULL || count_of(nodes, "\"state\":\"up\"") != trio->count)
+            return false;
+        if (voters == TRIO_RING)
+            continue;
+        if (count_of(nodes, "\"role\":\"leader\"") != 1 ||
             count_of(nodes, "\"votes\":true,\"state\":\"up\"") != voters ||
             count_of(nodes, "\"votes\":true") != voters)
             return false;
@@ -248,14 +255,14 @@ bool trio_await(struct trio *trio, int voters)
 {
     for (int waited_ms = 0; waited_ms < WAIT_MS; waited_ms += STEP_MS) {
         if (is_whole(trio, voters)) {
-            for (int i = 0; i < TRIO_NODES; i++)
+            for (int i = 0; i < trio->count; i++)
                 atomic_store(&trio->nodes[i].up, trio->nodes[i].served.pid);
             return true;
         }
         usleep(STEP_MS * 1000);
     }
-    for (int i = 0; i < TRIO_NODES; i++) {
-        const char *nodes = ask(trio, i, "NODES\n");
+    for (int i = 0; i < trio->count; i++) {
+        const char *nodes = trio_ask(trio, i, "NODES\n");
 
         fprintf(stderr, "%s: %s\n", trio->nodes[i].name, nodes != NULL ? nodes : "no answer");
         served_quote(&trio->nodes[i].served);
@@ -267,7 +274,7 @@ bool trio_await(struct trio *trio, int voters)
 
 static long long applied(struct trio *trio, int node)
 {
-    return trio_number_after(ask(trio, node, "NODES\n"), "\"applied\":");
+    return trio_number_after(trio_ask(trio, node, "NODES\n"), "\"applied\":");
 }
 
 static bool await_equal_index(struct trio *trio)
@@ -303,7 +310,7 @@ static uint64_t hash_rows(struct trio *trio, int node, const char *table)
 
     do {
         snprintf(line, sizeof line, "SCAN %s%s\n", table, after);
-        for (reply = ask(trio, node, line); reply != NULL && strncmp(reply, "ROW ", 4) == 0;
+        for (reply = trio_ask(trio, node, line); reply != NULL && strncmp(reply, "ROW ", 4) == 0;
              reply = link_take(&trio->link))
             for (const char *at = reply; *at != '\0'; at++)
                 hash = (hash ^ (uint8_t)*at) * UINT64_C(1099511628211);
@@ -320,7 +327,7 @@ bool trio_agrees(struct trio *trio, const char *table)
     bool equal = await_equal_index(trio);
 
     for (int i = 0; i < TRIO_NODES; i++) {
-        const char *check = ask(trio, i, "CHECK\n");
+        const char *check = trio_ask(trio, i, "CHECK\n");
 
         snprintf(checks[i], sizeof checks[i], "%s", check != NULL ? check : "no answer");
         hashes[i] = hash_rows(trio, i, table);

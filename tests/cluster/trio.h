@@ -8,9 +8,9 @@
 
 /**
  * Three nodes of one cluster: the real server three times, each with a directory of its own. They keep their addresses in all
- * their lives. One thread starts and ends them, and outlives them; others may use the ports.
+ * their lives. One thread starts and ends them, and outlives them; others may use the ports. A ring may have more nodes.
  */
-enum { TRIO_NODES = 3, TRIO_FLAGS_MAX = 16 };
+enum { TRIO_NODES = 3, TRIO_NODES_MAX = 5, TRIO_FLAGS_MAX = 16, TRIO_RING = 0 };
 
 struct trio_node {
     struct served served; /* `listen` is where clients reach it */
@@ -22,12 +22,14 @@ struct trio_node {
 };
 
 struct trio {
-    struct trio_node nodes[TRIO_NODES];
+    struct trio_node nodes[TRIO_NODES_MAX];
+    int count;
     struct link link; /* of whoever asks here */
 };
 
 /** Finds ports and makes directories. `program` and `flags`, more for all nodes up to a NULL, outlive the struct. */
 bool trio_init(struct trio *trio, const char *program, const char *const *flags);
+bool trio_init_many(struct trio *trio, const char *program, const char *const *flags, int count);
 
 /** Starts the first node and lets the others join it. Returns when so many vote. */
 bool trio_found(struct trio *trio, int voters);
@@ -38,6 +40,9 @@ bool trio_start(struct trio *trio, int node);
 /** Start a node that was lost for good: with an empty directory, and its old name. */
 bool trio_replace(struct trio *trio, int node);
 
+/** The reply's first line, which is good until the next request. NULL: the node does not answer. */
+const char *trio_ask(struct trio *trio, int node, const char *line);
+
 /** The node that leads; -1 when none says so now. */
 int trio_leader(struct trio *trio);
 
@@ -47,7 +52,7 @@ int trio_await_leader(struct trio *trio);
 /** NODE LEAD, until that node leads. */
 bool trio_give_lead(struct trio *trio, int node);
 
-/** Wait until each node sees all nodes and a leader, and so many of them vote. */
+/** Wait until each node sees all nodes and a leader, and so many of them vote. With TRIO_RING, only that all are up. */
 bool trio_await(struct trio *trio, int voters);
 
 /**

@@ -61,7 +61,7 @@ static bool surround(struct world_node *node, struct served *served, const char 
 bool world_open(struct world *world, struct trio *trio, const char *library)
 {
     *world = (struct world){ 0 };
-    for (int i = 0; i < TRIO_NODES; i++) {
+    for (int i = 0; i < trio->count; i++) {
         if (!surround(&world->nodes[i], &trio->nodes[i].served, library))
             return false;
         world->nodes[i].around->sync_us = SYNC_US;
@@ -71,15 +71,15 @@ bool world_open(struct world *world, struct trio *trio, const char *library)
 
 bool world_lay_cables(struct world *world, const struct trio *trio)
 {
-    uint16_t ports[TRIO_NODES];
+    uint16_t ports[TRIO_NODES_MAX] = { 0 };
 
-    for (int i = 0; i < TRIO_NODES; i++)
+    for (int i = 0; i < trio->count; i++)
         ports[i] = trio->nodes[i].peer_port;
     world->cables = cables_open(ports);
-    for (int i = 0; i < TRIO_NODES && world->cables != NULL; i++) {
+    for (int i = 0; i < trio->count && world->cables != NULL; i++) {
         struct detour *detour = world->nodes[i].around->detours;
 
-        for (int other = 0; other < TRIO_NODES; other++)
+        for (int other = 0; other < trio->count; other++)
             if (other != i)
                 *detour++ = (struct detour){ ports[other], cables_port(world->cables, i, other) };
     }
@@ -89,7 +89,7 @@ bool world_lay_cables(struct world *world, const struct trio *trio)
 void world_close(struct world *world)
 {
     cables_close(world->cables);
-    for (int i = 0; i < TRIO_NODES; i++) {
+    for (int i = 0; i < TRIO_NODES_MAX; i++) {
         if (world->nodes[i].around != NULL)
             munmap(world->nodes[i].around, sizeof *world->nodes[i].around);
         free(world->nodes[i].environment);

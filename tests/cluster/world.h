@@ -5,14 +5,14 @@
 #include "cables.h"
 #include "surroundings.h"
 
-/** What can happen to three nodes besides their end: their links are cut, their disks hang, and their wall clocks jump. */
+/** What can happen to nodes besides their end: their links are cut, their disks hang, and their wall clocks jump. */
 struct world {
     struct cables *cables;
     struct world_node {
         struct surroundings *around;
         char **environment;
         char file[96], shared[128], preload[512], options[512];
-    } nodes[TRIO_NODES];
+    } nodes[TRIO_NODES_MAX];
 };
 
 /** Between trio_init() and trio_found(). `library` is surroundings.c as it was built. */

@@ -340,5 +340,6 @@ enum wire_told wire_read_look(struct link *link, struct items *items, char *stra
     }
     if (line == NULL)
         return WIRE_CUT_OFF;
-    return begins(line, "END ") ? WIRE_TOLD : strange_line(line, strange);
+    return begins(line, "END ") && strstr(line, "\"unprocessed\"") == NULL ? WIRE_TOLD
+                                                                           : strange_line(line, strange);
 }

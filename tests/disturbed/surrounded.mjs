@@ -4,7 +4,7 @@ import { Nodes } from "../../bench/nodes.mjs";
 
 /** Where the members of `struct surroundings` are. */
 const OFFSETS = { syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20 };
-const BYTES = 32;
+const BYTES = 40;
 const SYNC_US = 2000; // as of a disk in a data centre's network
 
 export class Surrounded extends Nodes {
