@@ -11,12 +11,16 @@ local folder, nodes, common, words_of, writers, written
 ---@type table<string, string> another server than this build's, by the node's name
 ring.programs = {}
 
+---@type string the client that ring.start_writers() starts. ring.open() resets it
+ring.writer = nil
+
 --- Begin anew.
 ---@param ... string words for all nodes
 ---@return string folder
 ---@return table nodes
 function ring.open(...)
   common, words_of, writers, written, ring.programs = { "--io-threads", "1", ... }, {}, {}, {}, {}
+  ring.writer = "ring_writer"
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
     return "exec " .. ring.ALLOWED .. server.quote(ring.programs[name] or server.program) .. flags
@@ -64,6 +68,21 @@ function ring.wait_for_rest(at, count)
   return now
 end
 
+--- Wait until a node sees a balanced ring of `count` nodes.
+---@param at string
+---@param count integer
+---@param look? fun(now: table) gets each reply to RING
+---@return table ring the last one
+function ring.wait_for_balance(at, count, look)
+  local now
+  cluster.wait_until(("%s sees %d nodes in balance"):format(at, count), function()
+    now = cluster.ask(at, "RING")
+    if look and now.groups then look(now) end
+    return now.balanced and #now.nodes == count, now.step
+  end)
+  return now
+end
+
 --- Send a request that may be repeated, until no failover interrupts it. It must not fail.
 ---@param at string
 ---@param request string
@@ -98,8 +117,8 @@ function ring.start_writers(...)
   assert(io.open(folder .. "/writing", "w")):close()
   for _, at in ipairs { ... } do
     local name = ("%s.%d"):format(at, #written + #writers)
-    local pipe = assert(io.popen(('echo $$; exec "$PL_LUA" tests/lua/ring_writer.lua %s %s %s/writing >%s/%s.said 2>&1')
-      :format(nodes[at].address, name, folder, folder, name)))
+    local pipe = assert(io.popen(('echo $$; exec "$PL_LUA" tests/lua/%s.lua %s %s %s/writing >%s/%s.said 2>&1')
+      :format(ring.writer, nodes[at].address, name, folder, folder, name)))
     writers[#writers + 1] = { name = name, pipe = pipe, pid = pipe:read "l" }
     cluster.wait_until(name .. " writes", function()
       return nodes[at]:shell("-c", ('GET Things {"P":"%s-1"}'):format(name)):find(name .. "-1", 1, true)
