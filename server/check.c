@@ -3,6 +3,7 @@
 
 #include "cluster/roster.h"
 #include "node/node.h"
+#include "ring/local.h"
 #include "store/datadir.h"
 #include "store/journal.h"
 #include "store/store_verifier.h"
@@ -10,6 +11,7 @@
 
 #include <cjson/cJSON.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /*
@@ -24,7 +26,8 @@ struct check {
     const char *path;
     struct pl_disk system, disk;
     bool read_only;
-    bool member; /* of a cluster */
+    bool member;     /* of a cluster */
+    bool has_groups; /* it holds a replica of another group than 0 */
     cJSON *json;
     struct pl_reason *why; /* the first fault, or the failure */
     bool faulty;
@@ -133,6 +136,8 @@ static int check_shard(struct check *check, const struct pl_datadir *dir, uint32
         cJSON_Delete(shard);
         return PL_ENOMEM;
     }
+    if (check->has_groups)
+        add_number(shard, "group", number);
     rc = check_journal(check, pl_datadir_journal_path(dir, number), shard, &last);
     if (rc == 0 && !check->faulty)
         rc = check_pages(check, pl_datadir_store_path(dir, number), shard, &last);
@@ -151,8 +156,45 @@ static int open_directory(const struct pl_disk *disk, const char *path, struct p
     return pl_datadir_open(disk, path, &options, out, why);
 }
 
+struct shard_list {
+    uint32_t count;
+    uint16_t numbers[2 * PL_RING_HELD_MAX];
+    bool has_groups;
+};
+
+/* Files of a replica that is being deleted or replaced are left out, as a start would not open them. */
+static int list_replicas(struct pl_datadir *dir, struct shard_list *out, struct pl_reason *why)
+{
+    struct pl_ring_local *local = calloc(1, sizeof *local);
+    struct pl_ring_holding holdings[2 * PL_RING_HELD_MAX];
+    int rc = local == NULL ? PL_ENOMEM : pl_ring_local_load(dir, local, why);
+    uint32_t count = rc == 0 ? pl_ring_local_holdings(local, dir, holdings) : 0;
+
+    for (const struct pl_ring_holding *holding = holdings; holding < holdings + count && rc == 0; holding++) {
+        if (holding->held != holding->wanted)
+            continue;
+        out->numbers[out->count++] = holding->group;
+        out->has_groups = out->has_groups || holding->group != PL_META_GROUP;
+        rc = pl_datadir_name_shard(dir, holding->group);
+    }
+    free(local);
+    return rc;
+}
+
+static int list_shards(struct pl_datadir *dir, struct shard_list *out, struct pl_reason *why)
+{
+    int rc = pl_datadir_facts(dir)->node == 0 ? 0 : list_replicas(dir, out, why);
+
+    if (rc != 0 || out->has_groups)
+        return rc;
+    for (out->count = 0; out->count < pl_datadir_facts(dir)->shard_count; out->count++)
+        out->numbers[out->count] = (uint16_t)out->count;
+    return 0;
+}
+
 static int check_files(struct check *check)
 {
+    struct shard_list list = { 0 };
     struct pl_datadir *dir;
     cJSON *shards;
     int rc = open_directory(&check->disk, check->path, &dir, check->why);
@@ -163,9 +205,10 @@ static int check_files(struct check *check)
     add_format(check->json, pl_datadir_facts(dir)->format, pl_datadir_features(dir));
     add_number(check->json, "partitions", pl_datadir_facts(dir)->partition_count);
     shards = cJSON_AddArrayToObject(check->json, "shards");
-    rc = shards == NULL ? PL_ENOMEM : 0;
-    for (uint32_t i = 0; rc == 0 && i < pl_datadir_facts(dir)->shard_count; i++)
-        rc = check_shard(check, dir, i, shards);
+    rc = shards == NULL ? PL_ENOMEM : found(check, check->json, list_shards(dir, &list, check->why));
+    check->has_groups = list.has_groups;
+    for (uint32_t i = 0; rc == 0 && i < list.count && !check->faulty; i++)
+        rc = check_shard(check, dir, list.numbers[i], shards);
     pl_datadir_close(dir);
     return rc;
 }
@@ -211,11 +254,13 @@ static int look_at_member(struct check *check, struct pl_node *node)
 {
     struct pl_node_standing standing = pl_node_standing(node);
     cJSON *part = cJSON_AddObjectToObject(check->json, "member");
+    int rc;
 
     cJSON_AddStringToObject(part, "node", pl_node_facts(node)->name);
     cJSON_AddBoolToObject(part, "whole", standing.whole);
     add_number(part, "applied", standing.applied_entry);
-    return standing.whole ? look_inside(check, node) : 0;
+    rc = standing.whole || check->has_groups ? look_inside(check, node) : 0;
+    return rc == PL_ENOTLEADER ? 0 : rc;
 }
 
 static int check_contents(struct check *check)
@@ -334,13 +379,15 @@ int pl_check_cut_journal(const char *data_path, uint64_t *end, struct pl_reason 
 {
     enum pl_exclusion exclusion = PL_NOT_EXCLUDED;
     struct pl_disk disk = pl_disk_system();
+    struct shard_list list = { 0 };
     struct pl_datadir *dir;
     int rc = open_directory(&disk, data_path, &dir, why);
 
     if (rc != 0)
         return rc;
-    for (uint32_t shard = 0; shard < pl_datadir_facts(dir)->shard_count && rc == 0; shard++) {
-        const char *journal = pl_datadir_journal_path(dir, shard);
+    rc = list_shards(dir, &list, why);
+    for (uint32_t i = 0; i < list.count && rc == 0; i++) {
+        const char *journal = pl_datadir_journal_path(dir, list.numbers[i]);
         struct pl_journal_extent extent;
 
         if (pl_datadir_facts(dir)->node != 0 &&

@@ -23,8 +23,11 @@ struct pl_rpc_open {
     uint16_t group;
 };
 
-/** The term of a link to a replica that need not lead. It carries only eventual reads. */
+/** The term of a link to a replica that need not lead. It carries only eventual reads, or a part of a snapshot. */
 #define PL_RPC_ANY_TERM UINT64_MAX
+
+/** The origin of a link that replaces no other. */
+#define PL_RPC_NO_ORIGIN UINT32_MAX
 
 enum pl_rpc_protocol {
     PL_RPC_LINE,
@@ -32,6 +35,7 @@ enum pl_rpc_protocol {
     PL_RPC_OPERATION, /* front/remote_operation.h */
     PL_RPC_TAIL,      /* front/remote_tail.h */
     PL_RPC_BACKUP,    /* front/remote_backup.h */
+    PL_RPC_SNAPSHOT,  /* front/remote_part.h */
 };
 
 /** The status of the reply to an RPC. */

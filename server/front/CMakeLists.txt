@@ -9,10 +9,13 @@ add_library(pl_front STATIC
   connection.c
   endpoint.c
   exchange.c
+  relayed.c
   remote_backup.c
   remote_operation.c
+  remote_part.c
   remote_tail.c
   retry_queue.c
+  ring_snapshot.c
   rpc_client.c
   leg.c
   link_pool.c

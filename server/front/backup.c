@@ -4,14 +4,16 @@
 #include "front/barrier.h"
 #include "front/connection.h"
 #include "front/remote_backup.h"
+#include "front/ring_snapshot.h"
 
 #include <stdlib.h>
 
 struct pl_backup_sender {
     struct pl_connection *connection;
-    struct pl_node_backup *backup; /* one of these two is NULL */
+    struct pl_node_backup *backup; /* only one of these three is not NULL */
     struct pl_remote_backup *remote;
-    struct pl_buf tag;
+    struct pl_ring_snapshot *snapshot;
+    struct pl_buf tag, table;
     uint64_t row_count;
     struct pl_barrier barrier;
     bool reading; /* a worker has the backup, or the barrier is awaited */
@@ -21,6 +23,8 @@ static void free_sender(struct pl_backup_sender *sender)
 {
     pl_node_backup_close(sender->backup);
     pl_remote_backup_close(sender->remote);
+    pl_ring_snapshot_close(sender->snapshot);
+    pl_buf_deinit(&sender->table);
     pl_buf_deinit(&sender->tag);
     free(sender);
 }
@@ -45,6 +49,32 @@ static void end(struct pl_backup_sender *sender, int rc, const struct pl_reason 
     pl_client_release(client);
 }
 
+static void send_row(void *state, const struct pl_node_backup_row *row);
+
+static int open_snapshot(struct pl_backup_sender *sender)
+{
+    struct pl_client *client = &sender->connection->client;
+
+    return pl_ring_snapshot_open(client->loop, &client->link, pl_buf_view(&sender->table), send_row, sender,
+                                 &sender->snapshot);
+}
+
+/* The data has spread, and this node did not know it yet. */
+static void turn_to_groups(struct pl_backup_sender *sender)
+{
+    int rc = open_snapshot(sender);
+
+    if (rc != 0) {
+        end(sender, rc, NULL);
+        return;
+    }
+    pl_node_backup_close(sender->backup);
+    pl_remote_backup_close(sender->remote);
+    sender->backup = NULL;
+    sender->remote = NULL;
+    pl_backup_sender_resume(sender);
+}
+
 static void send_row(void *state, const struct pl_node_backup_row *row)
 {
     struct pl_backup_sender *sender = state;
@@ -52,6 +82,10 @@ static void send_row(void *state, const struct pl_node_backup_row *row)
 
     sender->reading = false;
     pl_client_heard(client);
+    if (row->rc == PL_EMOVED && sender->row_count == 0 && sender->snapshot == NULL) {
+        turn_to_groups(sender);
+        return;
+    }
     if (row->rc != 0 || !pl_client_is_open(client)) {
         end(sender, row->rc, &row->why);
         return;
@@ -87,8 +121,11 @@ int pl_backup_sender_begin(struct pl_connection *c, struct pl_bytes tag, struct 
         return PL_ENOMEM;
     sender->connection = c;
     pl_buf_append_bytes(&sender->tag, tag);
-    rc = pl_buf_status(&sender->tag);
-    if (rc == 0 && is_remote)
+    pl_buf_append_bytes(&sender->table, table);
+    rc = pl_buf_status(&sender->tag) != 0 ? PL_ENOMEM : pl_buf_status(&sender->table);
+    if (rc == 0 && pl_ring_snapshot_is_needed(loop))
+        rc = open_snapshot(sender);
+    else if (rc == 0 && is_remote)
         rc = pl_remote_backup_open(loop, table, send_row, sender, &sender->remote);
     else if (rc == 0)
         rc = pl_node_backup_open(loop->attachment, table, send_row, sender, &sender->backup);
@@ -99,7 +136,7 @@ int pl_backup_sender_begin(struct pl_connection *c, struct pl_bytes tag, struct 
     c->backup = sender;
     pl_client_hold(&c->client);
     pl_client_mark_dirty(&c->client); /* each flush asks for a row */
-    if (loop->role != NULL && !is_remote && !pl_node_has_newest_state(loop->options.node)) {
+    if (loop->role != NULL && sender->backup != NULL && !pl_node_has_newest_state(loop->options.node)) {
         sender->reading = true;
         sender->barrier.done = caught_up;
         pl_barrier_begin(&sender->barrier, &c->client);
@@ -119,6 +156,10 @@ void pl_backup_sender_resume(struct pl_backup_sender *sender)
     sender->reading = true;
     if (!closes && sender->remote != NULL) {
         pl_remote_backup_read(sender->remote);
+        return;
+    }
+    if (!closes && sender->snapshot != NULL) {
+        pl_ring_snapshot_read(sender->snapshot);
         return;
     }
     rc = closes ? PL_ECLOSED : pl_node_backup_read(sender->backup);

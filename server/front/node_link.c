@@ -169,7 +169,7 @@ static void dial(struct pl_node_link *link)
 static void ask_to_open(struct pl_node_link *link)
 {
     struct pl_rpc_open open = { .term = link->leader.term,
-                                .origin = link->loop->origin,
+                                .origin = link->port->node != 0 ? PL_RPC_NO_ORIGIN : link->loop->origin,
                                 .group = link->port->group };
     size_t begun = pl_frame_begin(&link->frames);
 
@@ -216,6 +216,8 @@ static struct pl_leader target_of(const struct pl_node_link *link)
     bool is_current;
     uint16_t nearby = link->is_nearby ? pl_node_link_nearby(link, &is_current) : 0;
 
+    if (link->port->node != 0)
+        return (struct pl_leader){ .term = PL_RPC_ANY_TERM, .node = link->port->node };
     if (!link->is_nearby)
         return leader;
     return (struct pl_leader){ .term = PL_RPC_ANY_TERM, .node = nearby == leader.node ? 0 : nearby };

@@ -10,7 +10,7 @@ struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group)
     struct pl_port *port = &loop->meta;
     struct pl_role *role;
 
-    while (port != NULL && (port->group != group || port->is_closing))
+    while (port != NULL && (port->group != group || port->node != 0 || port->is_closing))
         port = port->next;
     if (port != NULL)
         return port;
@@ -19,6 +19,20 @@ struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group)
     if (port == NULL)
         return NULL;
     *port = (struct pl_port){ .loop = loop, .group = group, .role = role, .next = loop->meta.next };
+    pl_rpc_client_open(&port->rpc_client, port);
+    loop->meta.next = port;
+    return port;
+}
+
+struct pl_port *pl_port_to_node(struct pl_loop *loop, uint16_t node)
+{
+    struct pl_port *port = malloc(sizeof *port);
+
+    if (port == NULL)
+        return NULL;
+    *port = (struct pl_port){
+        .loop = loop, .node = node, .role = loop->role, .users = 1, .next = loop->meta.next
+    };
     pl_rpc_client_open(&port->rpc_client, port);
     loop->meta.next = port;
     return port;
@@ -60,6 +74,8 @@ static bool needs_links(const struct pl_port *port)
 
     if (pl_rpc_client_is_busy(&port->rpc_client))
         return true;
+    if (port->node != 0)
+        return port->users > 0;
     if (loop->stopping && loop->clients == NULL && loop->scatters == 0)
         return false;
     return !atomic_load(&port->role->is_dissolved);

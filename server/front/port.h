@@ -12,6 +12,7 @@
 struct pl_port {
     struct pl_loop *loop;
     uint16_t group;
+    uint16_t node;                    /* see pl_port_to_node(); 0: its link follows the leader */
     struct pl_role *role;             /* NULL outside a cluster */
     struct pl_attachment *attachment; /* NULL until pl_port_attach() */
     struct pl_router *router;         /* the attachment's */
@@ -24,6 +25,9 @@ struct pl_port {
 
 /** NULL: no memory. */
 struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group);
+
+/** A new port whose link stays with `node`, whoever leads. The caller is its one user, and it closes without one. NULL: no memory. */
+struct pl_port *pl_port_to_node(struct pl_loop *loop, uint16_t node);
 
 /** Make sure that it has an attachment. The node need not hold a replica. PL_ENOMEM, PL_EIO. */
 int pl_port_attach(struct pl_port *port);

@@ -5,6 +5,7 @@
 #include "front/barrier.h"
 #include "front/remote_backup.h"
 #include "front/remote_operation.h"
+#include "front/remote_part.h"
 #include "front/remote_tail.h"
 #include "front/request.h"
 #include "node/backup.h"
@@ -465,7 +466,8 @@ static int hear_open(struct pl_rpc_server *c, struct pl_bytes payload, struct pl
     c->port = port;
     c->port->users++;
     c->open = open;
-    close_replaced(c);
+    if (open.origin != PL_RPC_NO_ORIGIN)
+        close_replaced(c);
     say(c, PL_FRAME_OPEN, payload);
     return 0;
 }
@@ -481,7 +483,9 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
         pl_remote_operation_serve(c, frame->request, &asked, true);
         return 0;
     }
-    if (c->open.term != pl_role_lead_term(c->port->role))
+    if (asked.protocol == PL_RPC_SNAPSHOT)
+        pl_remote_part_serve(c, frame->request, &asked);
+    else if (c->open.term != pl_role_lead_term(c->port->role))
         refuse(c, frame->request);
     else if (asked.protocol == PL_RPC_OPERATION)
         pl_remote_operation_serve(c, frame->request, &asked, false);
@@ -567,7 +571,8 @@ bool pl_rpc_servers_flush(struct pl_loop *loop)
 
     for (struct pl_rpc_server **at = &loop->rpc_servers, *c; (c = *at) != NULL;) {
         if (c->sessions != NULL &&
-            (c->link.link.closing || c->loop->stopping || c->open.term != pl_role_lead_term(c->port->role)))
+            (c->link.link.closing || c->loop->stopping ||
+             (c->open.term != PL_RPC_ANY_TERM && c->open.term != pl_role_lead_term(c->port->role))))
             look_at_sessions(c, true);
         if (c->gone && c->in_flight == 0 && c->sessions == NULL) {
             *at = c->next;

@@ -32,6 +32,17 @@ int pl_counters_copy(struct pl_counters *counters, struct pl_counters **out)
     return 0;
 }
 
+bool pl_verify_owns(const struct pl_verify *verify, uint32_t partition)
+{
+    return verify->ownership == NULL || pl_ownership_epoch(verify->ownership, partition) != 0;
+}
+
+struct pl_count pl_verify_counted(const struct pl_verify *verify, uint32_t id)
+{
+    return verify->ownership == NULL ? pl_counters_total(verify->counters, id)
+                                     : pl_ownership_count(verify->ownership, verify->counters, id);
+}
+
 void pl_verify_fault(struct pl_verify *verify, const char *format, ...)
 {
     struct pl_reason said;
@@ -316,7 +327,7 @@ static int walk_keyspace(struct walk *walk, enum pl_key_kind kind, uint32_t id)
     walk->space = (struct pl_keyspace){ kind, id, walk->verify->partition_count };
     walk->count = walk->size_bytes = 0;
     for (uint32_t p = 0; p < walk->space.partition_count && rc == 0; p++) {
-        rc = walk_partition(walk, p);
+        rc = pl_verify_owns(walk->verify, p) ? walk_partition(walk, p) : 0;
         if (rc == PL_ECORRUPT) {
             pl_verify_fault(walk->verify, "%.*s: partition %u: stored data failed its checksum",
                             (int)walk->table->name.len, walk->table->name.data, p);
@@ -328,7 +339,7 @@ static int walk_keyspace(struct walk *walk, enum pl_key_kind kind, uint32_t id)
 
 static void compare_counts(struct walk *walk)
 {
-    struct pl_count counted = pl_counters_total(walk->verify->counters, walk->space.id);
+    struct pl_count counted = pl_verify_counted(walk->verify, walk->space.id);
 
     if ((uint64_t)counted.items != walk->count || (uint64_t)counted.size_bytes != walk->size_bytes)
         pl_verify_fault(walk->verify, "%.*s%s%.*s: counted %lld items of %lld bytes, found %llu of %llu",
@@ -402,7 +413,7 @@ static int verify_tokens(struct pl_verify *verify, const struct pl_write_view *v
     int rc = 0;
 
     for (uint32_t p = 0; p < verify->partition_count && rc == 0; p++) {
-        rc = verify_tokens_of(verify, view, (uint16_t)p);
+        rc = pl_verify_owns(verify, p) ? verify_tokens_of(verify, view, (uint16_t)p) : 0;
         if (rc == PL_ECORRUPT) {
             pl_verify_fault(verify, "partition %u: a token's record failed its checksum", p);
             rc = 0;

@@ -3,8 +3,7 @@
 #define PL_MAINTENANCE_VERIFY_H
 
 #include "model/tables.h"
-#include "partition/counters.h"
-#include "store/state.h"
+#include "partition/ownership.h"
 
 /**
  * Compares all stored data with each other, on one snapshot. It checks every value's checksum, every item's
@@ -20,6 +19,8 @@ struct pl_verify {
     const struct pl_tables *tables;
     struct pl_counters *counters;
     uint32_t partition_count;
+    const struct pl_ownership
+        *ownership; /* other partitions may be incoming or half deleted. NULL: it owns all */
     /* Found. */
     uint64_t items, entries, expiries, stream_records, size_bytes, faults;
     struct pl_buf *sentences; /* one line for each of the first hundred faults */
@@ -29,6 +30,11 @@ struct pl_verify {
 int pl_verify(struct pl_verify *verify);
 
 /* --- shared by its files --- */
+
+bool pl_verify_owns(const struct pl_verify *verify, uint32_t partition);
+
+/** What the counters say of the owned partitions. */
+struct pl_count pl_verify_counted(const struct pl_verify *verify, uint32_t id);
 
 /** Count a fault, and describe it unless there are enough descriptions. */
 void pl_verify_fault(struct pl_verify *verify, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -111,7 +111,7 @@ static int check_stream(struct pl_verify *verify, const struct pl_table *table)
 
     for (uint32_t p = 0; p < verify->partition_count && table->stream_id != 0 && rc == 0; p++) {
         part.walk.partition = (uint16_t)p;
-        rc = check_partition(&part);
+        rc = pl_verify_owns(verify, p) ? check_partition(&part) : 0;
     }
     pl_buf_deinit(&part.keys);
     pl_buf_deinit(&part.pk);

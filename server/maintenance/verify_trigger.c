@@ -55,7 +55,7 @@ static int walk_partition(struct walk *walk, uint16_t partition)
 
 static void compare_counts(const struct walk *walk)
 {
-    struct pl_count counted = pl_counters_total(walk->verify->counters, walk->trigger->id);
+    struct pl_count counted = pl_verify_counted(walk->verify, walk->trigger->id);
 
     if ((uint64_t)counted.items != walk->dead_letters || (uint64_t)counted.size_bytes != walk->size_bytes)
         pl_verify_fault(walk->verify,
@@ -70,7 +70,7 @@ static int check_trigger(struct walk *walk)
     int rc = 0;
 
     for (uint32_t p = 0; p < walk->verify->partition_count && rc == 0; p++) {
-        rc = walk_partition(walk, (uint16_t)p);
+        rc = pl_verify_owns(walk->verify, p) ? walk_partition(walk, (uint16_t)p) : 0;
         if (rc == PL_ECORRUPT) {
             pl_verify_fault(walk->verify, "%.*s/%.*s: partition %u: stored data failed its checksum",
                             NAME(walk->table->name), NAME(walk->trigger->name), p);

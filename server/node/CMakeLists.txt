@@ -1,6 +1,7 @@
 add_library(pl_node STATIC
   attachment.c
   backup.c
+  backup_pace.c
   check.c
   cluster_api.c
   command.c
@@ -12,13 +13,17 @@ add_library(pl_node STATIC
   node.c
   placement.c
   procedures.c
+  relay.c
   reload.c
   ring_api.c script_folder.c
   scripts.c
+  snapshot_part.c
+  snapshot_sum.c
   stats.c
   stream_reader.c
   task_pool.c
   tasks.c
   triggers.c
+  verification.c
   worker.c)
 target_link_libraries(pl_node PUBLIC pl_multiraft pl_route pl_stream)

@@ -2,19 +2,14 @@
 #include "node/backup.h"
 
 #include "model/base64.h"
+#include "node/backup_pace.h"
 #include "node/internal.h"
 #include "shard/backup.h"
 
 #include <semaphore.h>
 #include <stdlib.h>
-#include <time.h>
 
-enum {
-    BACKUPS_MAX = 8, /* each takes one of the store's spare readers */
-    /* Sending, verifying and writing a block cost about three times as much as reading it. */
-    PAUSE_PER_WORK = 40,
-    PAUSE_STEP_NS = 5 * 1000 * 1000,
-};
+enum { BACKUPS_MAX = 8 }; /* each takes one of the store's spare readers */
 
 struct pl_node_backup {
     struct pl_node *node;
@@ -26,9 +21,7 @@ struct pl_node_backup {
     bool allows_follower;
     struct pl_buf table, block;
     struct pl_backup *source;
-    uint64_t first_file_bytes; /* of the store */
-    uint64_t journal_end;      /* at the last look */
-    uint64_t work_ns;          /* processor time for the last block */
+    struct pl_backup_pace pace;
     struct pl_node_backup_row row;
     pl_node_backup_fn done;
     void *state;
@@ -73,63 +66,12 @@ static int read_manifest(struct pl_node_backup *backup)
     return row->rc;
 }
 
-/* ---- giving way to writers -------------------------------------------------------------------------- */
-
-static bool sees_writes(struct pl_node_backup *backup)
-{
-    struct pl_shard_stats stats = pl_driver_stats(backup->host->replica->driver);
-    bool moved = stats.journal_end != backup->journal_end;
-
-    backup->journal_end = stats.journal_end;
-    return moved || stats.inflight_keys > 0;
-}
-
-static void pause_for_writers(struct pl_node_backup *backup)
-{
-    for (uint64_t ns = 0; ns < backup->work_ns * PAUSE_PER_WORK && sees_writes(backup); ns += PAUSE_STEP_NS)
-        nanosleep(&(struct timespec){ .tv_nsec = PAUSE_STEP_NS }, NULL);
-}
-
-/*
- * Writes make the store's file grow for as long as the snapshot is held. When that has taken a quarter of the
- * free space there are no more pauses, and at three quarters the backup ends, so that writes can go on.
- */
-static int give_way(struct pl_node_backup *backup)
-{
-    struct pl_store_room room;
-    uint64_t grown_bytes;
-    int rc = pl_store_room(backup->host->replica->store, &room);
-
-    if (rc != 0)
-        return rc;
-    if (backup->first_file_bytes == 0)
-        backup->first_file_bytes = room.file_bytes;
-    grown_bytes = room.file_bytes - backup->first_file_bytes;
-    if (grown_bytes > 3 * room.disk_free_bytes)
-        return pl_reason_set(
-            &backup->row.why, PL_EFULL,
-            "the server's disk has no room for both the snapshot and what is written meanwhile: "
-            "make room, or try again when less is written");
-    if (3 * grown_bytes < room.disk_free_bytes)
-        pause_for_writers(backup);
-    return 0;
-}
-
 /* ---- rows ------------------------------------------------------------------------------------------- */
-
-static uint64_t processor_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
-}
 
 static int read_block(struct pl_node_backup *backup)
 {
     struct pl_buf *json = &backup->row.json;
-    int rc = give_way(backup);
-    uint64_t start_ns = processor_ns();
+    int rc = pl_backup_pace_begin(&backup->pace, backup->host->replica, &backup->row.why);
 
     if (rc == 0)
         rc = pl_backup_read(backup->source, &backup->block, &backup->row.last);
@@ -139,7 +81,7 @@ static int read_block(struct pl_node_backup *backup)
     pl_buf_append_byte(json, '"');
     pl_base64_write(json, pl_buf_view(&backup->block));
     pl_buf_append_byte(json, '"');
-    backup->work_ns = processor_ns() - start_ns;
+    pl_backup_pace_end(&backup->pace);
     return pl_buf_status(json);
 }
 

@@ -9,7 +9,7 @@
  * rows of JSON: the manifest, and then each block as a string of base64.
  *
  * It has every write that was acknowledged before it began. So in a cluster it needs the leader's lease, or a
- * read barrier.
+ * read barrier. The first row fails with PL_EMOVED if group 0 does not own all partitions: see snapshot_part.h.
  */
 struct pl_node_backup;
 

@@ -23,6 +23,32 @@ int pl_ownership_read(struct pl_snapshot *snapshot, uint16_t group, struct pl_ow
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+bool pl_ownership_is_complete(const struct pl_ownership *ownership)
+{
+    for (uint32_t p = 1; p < ownership->epochs.len / 4; p++)
+        if (pl_ownership_epoch(ownership, p) == 0)
+            return false;
+    return pl_ownership_epoch(ownership, 0) != 0;
+}
+
+struct pl_count pl_ownership_count(const struct pl_ownership *ownership, struct pl_counters *counters,
+                                   uint32_t id)
+{
+    struct pl_count sum = { .id = id };
+
+    if (pl_ownership_is_complete(ownership))
+        return pl_counters_total(counters, id);
+    for (uint32_t p = 0; p < ownership->epochs.len / 4; p++) {
+        struct pl_count count = { 0 };
+
+        if (pl_ownership_epoch(ownership, p) != 0)
+            count = pl_counters_sum(counters, id, (uint16_t)p, (uint16_t)p);
+        sum.items += count.items;
+        sum.size_bytes += count.size_bytes;
+    }
+    return sum;
+}
+
 void pl_ownership_put(const uint32_t *epochs, uint32_t partition_count, uint16_t partition, uint32_t epoch,
                       struct pl_buf *change)
 {

@@ -2,6 +2,7 @@
 #ifndef PL_PARTITION_OWNERSHIP_H
 #define PL_PARTITION_OWNERSHIP_H
 
+#include "partition/counters.h"
 #include "store/state.h"
 
 /**
@@ -35,6 +36,13 @@ static inline uint32_t pl_ownership_epoch(const struct pl_ownership *ownership, 
     return partition < ownership->epochs.len / 4 ? pl_get_le32(ownership->epochs.data + 4 * (size_t)partition)
                                                  : 0;
 }
+
+/** True if the group owns every partition. */
+bool pl_ownership_is_complete(const struct pl_ownership *ownership);
+
+/** As pl_counters_total(), but only over the partitions that the group owns. */
+struct pl_count pl_ownership_count(const struct pl_ownership *ownership, struct pl_counters *counters,
+                                   uint32_t id);
 
 /** Append the effect that stores `epochs`, but with `epoch` for `partition`. Failures show in pl_buf_status(). */
 void pl_ownership_put(const uint32_t *epochs, uint32_t partition_count, uint16_t partition, uint32_t epoch,

@@ -1,6 +1,7 @@
 add_library(pl_shard STATIC
   applier.c
   backup.c
+  barrier.c
   batch.c
   catalog_state.c
   catalog_sync.c

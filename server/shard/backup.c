@@ -2,6 +2,7 @@
 #include "shard/backup.h"
 
 #include "catalog/catalog.h"
+#include "partition/ownership.h"
 #include "script/pack.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
@@ -16,6 +17,9 @@ enum { BLOCK_BYTES = 256 << 10, MODULES_BYTES_MAX = 64 << 20, HASH_BYTES = 8 };
 
 struct pl_backup {
     struct pl_snapshot *snapshot;
+    struct pl_ownership ownership;
+    bool is_part;
+    uint16_t position;        /* of a part: only records of this partition are read next */
     struct pl_keyspace items; /* of the one table; id 0: everything is read */
     uint16_t partition;       /* in which the walk over that table is */
     /* Records that the snapshot lacks: the current heads, and the modules of a single server. */
@@ -28,7 +32,8 @@ struct pl_backup {
 
 /* ---- the manifest ----------------------------------------------------------------------------------- */
 
-static int describe_table(struct pl_shard *shard, const struct pl_table *table, struct pl_buf *out)
+static int describe_table(const struct pl_backup *backup, struct pl_shard *shard,
+                          const struct pl_table *table, struct pl_buf *out)
 {
     cJSON *json = pl_table_to_json(table);
     char *definition = json == NULL ? NULL : cJSON_PrintUnformatted(json);
@@ -37,14 +42,15 @@ static int describe_table(struct pl_shard *shard, const struct pl_table *table, 
     if (definition == NULL)
         return PL_ENOMEM;
     pl_buf_append_format(out, "{\"id\":%u,\"items\":%lld,\"has_module\":%s,\"definition\":%s}", table->id,
-                         (long long)pl_counters_total(shard->counters, table->id).items,
+                         (long long)pl_ownership_count(&backup->ownership, shard->counters, table->id).items,
                          table->module.len > 0 ? "true" : "false", definition);
     cJSON_free(definition);
     return 0;
 }
 
-static int write_manifest(struct pl_shard *shard, struct pl_table *const *tables, uint32_t count,
-                          uint32_t features, struct pl_buf *out)
+static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard,
+                          struct pl_table *const *tables, uint32_t count, uint32_t features,
+                          struct pl_buf *out)
 {
     int rc = 0;
 
@@ -60,7 +66,7 @@ static int write_manifest(struct pl_shard *shard, struct pl_table *const *tables
     for (uint32_t i = 0; i < count && rc == 0; i++) {
         if (i > 0)
             pl_buf_append_byte(out, ',');
-        rc = describe_table(shard, tables[i], out);
+        rc = describe_table(backup, shard, tables[i], out);
     }
     pl_buf_append_bytes(out, pl_str("]}"));
     return rc != 0 ? rc : pl_buf_status(out);
@@ -106,21 +112,39 @@ static uint32_t features_of_modules(struct pl_bytes packed)
 
 /* ---- opening ---------------------------------------------------------------------------------------- */
 
+static bool owns(const struct pl_backup *backup, uint16_t partition)
+{
+    return pl_ownership_epoch(&backup->ownership, partition) != 0;
+}
+
+static int add_owned_heads(struct pl_backup *backup, struct pl_shard *shard)
+{
+    struct pl_heads heads = pl_shard_heads(shard);
+    struct pl_buf all = { 0 };
+    int rc = pl_heads_pack(&heads, &all);
+    struct pl_bytes rest = pl_buf_view(&all), key, value;
+
+    while (rc == 0 && pl_state_transfer_take_record(&rest, &key, &value) == 1)
+        if (owns(backup, pl_get_be16(key.data)))
+            pl_state_transfer_add_record(&backup->extra, key, value);
+    pl_buf_deinit(&all);
+    return rc != 0 ? rc : pl_buf_status(&backup->extra);
+}
+
 static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_catalog *catalog,
                       struct pl_buf *manifest)
 {
-    struct pl_heads heads = pl_shard_heads(shard);
     struct pl_bytes modules = pl_shard_packed_modules(shard);
     uint32_t features = catalog->features | features_of_modules(modules);
-    int rc = pl_heads_pack(&heads, &backup->extra);
+    int rc = add_owned_heads(backup, shard);
 
-    if (rc == 0)
+    if (rc == 0 && shard->is_meta)
         rc = pl_backup_add_modules(&backup->extra, modules);
     backup->extra_left = pl_buf_view(&backup->extra);
     backup->items.partition_count = shard->partition_count;
-    return rc != 0
-               ? rc
-               : write_manifest(shard, catalog->tables->tables, catalog->tables->count, features, manifest);
+    return rc != 0 ? rc
+                   : write_manifest(backup, shard, catalog->tables->tables, catalog->tables->count, features,
+                                    manifest);
 }
 
 static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct pl_table *table,
@@ -129,7 +153,7 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
     if (table == NULL)
         return PL_ENOTABLE;
     backup->items = (struct pl_keyspace){ PL_KIND_ITEM, table->id, shard->partition_count };
-    return write_manifest(shard, &table, 1, pl_table_features(table), manifest);
+    return write_manifest(backup, shard, &table, 1, pl_table_features(table), manifest);
 }
 
 /* The shard's own catalog may be ahead of what is applied, so the snapshot's is read. */
@@ -148,8 +172,17 @@ static int choose(struct pl_backup *backup, struct pl_shard *shard, struct pl_by
     return rc;
 }
 
-int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
-                   struct pl_backup **out, struct pl_reason *why)
+/* A node may not have heard yet that the data has spread, so the snapshot itself is asked. */
+static int read_ownership(struct pl_backup *backup, const struct pl_shard *shard, bool is_part)
+{
+    int rc = pl_ownership_read(backup->snapshot, (uint16_t)shard->options.number, &backup->ownership);
+
+    backup->is_part = is_part;
+    return rc != 0 || is_part || pl_ownership_is_complete(&backup->ownership) ? rc : PL_EMOVED;
+}
+
+static int open_backup(struct pl_shard *shard, struct pl_bytes table, bool is_part, struct pl_buf *manifest,
+                       struct pl_backup **out, struct pl_reason *why)
 {
     struct pl_backup *backup;
     struct pl_key first;
@@ -164,6 +197,8 @@ int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf 
     if (rc == 0)
         rc = pl_snapshot_renew(backup->snapshot);
     if (rc == 0)
+        rc = read_ownership(backup, shard, is_part);
+    if (rc == 0)
         rc = choose(backup, shard, table, manifest, why);
     if (rc != 0) {
         pl_backup_close(backup);
@@ -174,6 +209,18 @@ int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf 
     backup->walk_rc = pl_snapshot_seek(backup->snapshot, pl_key_view(&first), &backup->key, &backup->value);
     *out = backup;
     return 0;
+}
+
+int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+                   struct pl_backup **out, struct pl_reason *why)
+{
+    return open_backup(shard, table, false, manifest, out, why);
+}
+
+int pl_backup_open_part(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+                        struct pl_backup **out, struct pl_reason *why)
+{
+    return open_backup(shard, table, true, manifest, out, why);
 }
 
 void pl_backup_close(struct pl_backup *backup)
@@ -197,12 +244,29 @@ static int enter_next_partition(struct pl_backup *backup)
     return pl_snapshot_skip_to(backup->snapshot, pl_key_view(&first), &backup->key, &backup->value);
 }
 
-static int step(struct pl_backup *backup, struct pl_buf *block)
+/* Of a partition that is incoming, handed off or elsewhere, only the jobs' records count. */
+static int skip_foreign(struct pl_backup *backup)
 {
-    if (backup->items.id != 0 && !pl_key_in_partition(backup->key, &backup->items, backup->partition))
-        return enter_next_partition(backup);
-    if (!pl_heads_is_in(backup->key) && !pl_shard_is_ring_key(backup->key))
-        pl_state_transfer_add_record(block, backup->key, backup->value);
+    bool is_past_jobs = (uint8_t)backup->key.data[2] > PL_KIND_JOB;
+    uint8_t next[3] = { 0, 0, is_past_jobs ? 0 : PL_KIND_JOB };
+
+    pl_put_be16(next, (uint16_t)(pl_get_be16(backup->key.data) + is_past_jobs));
+    return pl_snapshot_skip_to(backup->snapshot, pl_bytes(next, sizeof next), &backup->key, &backup->value);
+}
+
+/* Returns 1 if the walk stands on a record of the backup. Otherwise it takes a step towards the next one. */
+static int approach(struct pl_backup *backup)
+{
+    struct pl_bytes key = backup->key;
+
+    if (backup->items.id != 0)
+        return owns(backup, backup->partition) && pl_key_in_partition(key, &backup->items, backup->partition)
+                   ? 1
+                   : enter_next_partition(backup);
+    if (key.len > 2 && key.data[2] != PL_KIND_JOB && !owns(backup, pl_get_be16(key.data)))
+        return skip_foreign(backup);
+    if (!pl_heads_is_in(key) && !pl_shard_is_ring_key(key))
+        return 1;
     return pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
 }
 
@@ -211,22 +275,57 @@ static bool has_room(const struct pl_buf *block)
     return block->len < BLOCK_BYTES && !block->failed;
 }
 
-int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last)
+static void add_walked(struct pl_backup *backup, struct pl_buf *block)
+{
+    while (backup->walk_rc == 0) {
+        int rc = approach(backup);
+
+        if (rc == 1) {
+            if (!has_room(block) || (backup->is_part && pl_get_be16(backup->key.data) != backup->position))
+                return;
+            pl_state_transfer_add_record(block, backup->key, backup->value);
+            rc = pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
+        }
+        backup->walk_rc = rc;
+    }
+}
+
+/* The caller fills in the header. */
+static int fill(struct pl_backup *backup, size_t header_bytes, struct pl_buf *block)
 {
     static const char header[PL_BACKUP_HEADER_BYTES];
     struct pl_bytes key, value;
 
     pl_buf_clear(block);
-    pl_buf_append(block, header, sizeof header);
-    while (has_room(block) && backup->walk_rc == 0)
-        backup->walk_rc = step(backup, block);
+    pl_buf_append(block, header, header_bytes);
+    add_walked(backup, block);
     if (backup->walk_rc != 0 && backup->walk_rc != PL_ENOTFOUND)
         return backup->walk_rc;
-    while (has_room(block) && pl_state_transfer_take_record(&backup->extra_left, &key, &value) == 1)
+    while (backup->walk_rc != 0 && has_room(block) &&
+           pl_state_transfer_take_record(&backup->extra_left, &key, &value) == 1)
         pl_state_transfer_add_record(block, key, value);
-    if (pl_buf_status(block) != 0)
-        return PL_ENOMEM;
+    return pl_buf_status(block);
+}
+
+int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last)
+{
+    int rc = fill(backup, PL_BACKUP_HEADER_BYTES, block);
+
+    if (rc != 0)
+        return rc;
     pl_backup_block_seal(block, &backup->chain);
-    *last = block->len == sizeof header;
+    *last = block->len == PL_BACKUP_HEADER_BYTES;
+    return 0;
+}
+
+int pl_backup_read_part(struct pl_backup *backup, struct pl_buf *out, bool *last)
+{
+    int rc = fill(backup, sizeof backup->position, out);
+
+    if (rc != 0)
+        return rc;
+    backup->position = backup->walk_rc == 0 ? pl_get_be16(backup->key.data) : 0;
+    pl_put_le16(out->data, backup->position);
+    *last = backup->walk_rc != 0 && backup->extra_left.len == 0;
     return 0;
 }

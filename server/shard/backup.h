@@ -18,13 +18,28 @@ struct pl_backup;
 
 /**
  * Shard's thread. With a `table`, only the items of that table are read. The manifest is appended to `manifest`.
- * PL_ENOTABLE. PL_ENOTLEADER: the state is still copied from another node.
+ * PL_ENOTABLE. PL_ENOTLEADER: the state is still copied from another node. PL_EMOVED: other groups own some partitions.
  */
 int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
                    struct pl_backup **out, struct pl_reason *why);
 
 /** Replace `block` with the next one. Any thread, one at a time. PL_ECORRUPT: a stored value is damaged. */
 int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last);
+
+/*
+ * In a ring with several groups, each gives a part: the partitions that it owns, and a manifest with their counts. The jobs'
+ * records are in the meta group's part.
+ */
+
+/** As pl_backup_open(), but the group may own any number of partitions. */
+int pl_backup_open_part(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+                        struct pl_backup **out, struct pl_reason *why);
+
+/**
+ * As pl_backup_read(), but `out` gets: position u16 ▸ records, perhaps none. The position is the partition of the next
+ * records. Whoever always reads the part with the lowest one gets the keys in order, which a restore stores most compactly.
+ */
+int pl_backup_read_part(struct pl_backup *backup, struct pl_buf *out, bool *last);
 
 /** Any thread, before the shard is closed. NULL is allowed. */
 void pl_backup_close(struct pl_backup *backup);

@@ -24,9 +24,10 @@ struct pl_shard {
     bool is_meta;  /* it makes the catalog. Only the further groups of a ring do not */
 
     /* A leader's, in a ring. Each write looks at them. */
-    bool is_spread;      /* there are several groups (ring.c) */
-    bool holds_writes;   /* for this turn (rebalance.c) */
-    uint64_t ring_batch; /* with a change of the metadata that was not announced yet (ring.c) */
+    bool is_spread;                    /* there are several groups (ring.c) */
+    bool holds_writes;                 /* for this turn (rebalance.c) */
+    uint64_t ring_batch;               /* with a change of the metadata that was not announced yet (ring.c) */
+    struct pl_shard_barrier *barriers; /* that block it now (barrier.h) */
 
     /* The data. */
     struct pl_recovered files;

@@ -4,6 +4,7 @@
 #include "partition/change.h"
 #include "partition/ownership.h"
 #include "shard/applier.h"
+#include "shard/barrier.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
@@ -138,6 +139,7 @@ static void step_mover(struct pl_shard *shard)
                                   .applied_entry = pl_shard_applied(shard)->entry,
                                   .now_ns = pl_shard_now_ns(shard),
                                   .is_full = pl_shard_check_space(shard) == PL_EFULL,
+                                  .is_blocked = shard->barriers != NULL,
                                   .has_memory =
                                       pl_shard_memory_has_room(shard) && pl_shard_pipeline_has_room(shard) };
 
@@ -157,13 +159,13 @@ void pl_shard_rebalance(struct pl_shard *shard)
 {
     struct pl_rebalance *rebalance = shard->rebalance;
 
-    shard->holds_writes = false;
+    shard->holds_writes = shard->barriers != NULL && pl_shard_keep_barriers(shard);
     if (!shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
         return;
     if (pl_mover_has_work(&rebalance->mover) && is_applied(shard, rebalance->move_batch))
         step_mover(shard);
     shard->holds_writes =
-        !pl_shard_has_modules(shard) ||
+        shard->holds_writes || !pl_shard_has_modules(shard) ||
         pl_mover_throttles(&rebalance->mover, pl_shard_applied(shard)->position, pl_shard_now_ns(shard));
 }
 
@@ -268,8 +270,10 @@ struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
         report.version = 0;
     list_whole(shard, report.members.voters, report.members.voter_count, &whole);
     list_whole(shard, report.members.learners, report.members.learner_count, &whole);
+    /* A report from the middle of a move says nothing about the partition that was gained at its end. */
     report.is_maintained = shard->is_spread && pl_shard_catalog_is_applied(shard) &&
                            is_applied(shard, shard->rebalance->move_batch) &&
+                           pl_move_is_over(&shard->rebalance->mover.move) &&
                            pl_maintenance_has_finished(shard->maintenance, pl_shard_applied_batch(shard));
     return report;
 }

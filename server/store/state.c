@@ -177,7 +177,9 @@ struct pl_snapshot {
     struct pl_cursor *cursor; /* opened with the first transaction */
     struct pl_txn *txn;       /* NULL: reset */
     struct pl_memtable *tables[TABLES];
-    uint64_t freezes; /* before it was renewed */
+    uint64_t freezes;                  /* before it was renewed */
+    const _Atomic uint64_t *published; /* the state's, or `pinned` */
+    _Atomic uint64_t pinned;
 
     /* The walk: each source stands on the next key that it has. */
     bool down;
@@ -196,6 +198,7 @@ int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out)
     if (snapshot == NULL)
         return PL_ENOMEM;
     snapshot->state = state;
+    snapshot->published = &state->published;
     rc = pl_reader_open(state->store, &snapshot->reader);
     if (rc != 0) {
         free(snapshot);
@@ -222,6 +225,7 @@ void pl_snapshot_reset(struct pl_snapshot *snapshot)
         return;
     pl_reader_reset(snapshot->reader);
     snapshot->txn = NULL;
+    snapshot->published = &snapshot->state->published;
     for (int i = 0; i < TABLES; i++) {
         pl_memtable_unref(snapshot->tables[i]);
         snapshot->tables[i] = NULL;
@@ -285,7 +289,13 @@ int pl_snapshot_renew(struct pl_snapshot *snapshot)
 /* All values of this version are in the tables. */
 static uint64_t published_version(const struct pl_snapshot *snapshot)
 {
-    return atomic_load_explicit(&snapshot->state->published, memory_order_acquire);
+    return atomic_load_explicit(snapshot->published, memory_order_acquire);
+}
+
+void pl_snapshot_pin(struct pl_snapshot *snapshot)
+{
+    atomic_store(&snapshot->pinned, published_version(snapshot));
+    snapshot->published = &snapshot->pinned;
 }
 
 int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out)

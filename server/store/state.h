@@ -73,6 +73,8 @@ int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out);
 void pl_snapshot_close(struct pl_snapshot *snapshot); /* NULL is allowed */
 int pl_snapshot_renew(struct pl_snapshot *snapshot);
 void pl_snapshot_reset(struct pl_snapshot *snapshot); /* twice is allowed */
+/** Until it is reset, a renewed snapshot sees no version that is published later. Call it on the writer's thread. */
+void pl_snapshot_pin(struct pl_snapshot *snapshot);
 bool pl_snapshot_is_renewed(const struct pl_snapshot *snapshot);
 /**
  * True when it is renewed and nothing was frozen since, so that it sees what is set now. Ask this before each

@@ -2,6 +2,7 @@
 #include "transfer/database.h"
 
 #include "format/cancel.h"
+#include "front/ring_snapshot.h"
 #include "transfer/progress.h"
 
 #include <stdio.h>
@@ -69,6 +70,8 @@ static int read_error(struct pl_bytes text, struct pl_reason *why)
     /* The dash takes the place of the leader's address, and means nothing to a person. */
     if (rc == PL_ENOTLEADER && pl_bytes_has_prefix(sentence, pl_str("- ")))
         sentence = pl_bytes(sentence.data + 2, sentence.len - 2);
+    if (rc == PL_ECLOSED && pl_bytes_has_prefix(sentence, pl_str(PL_NO_SNAPSHOT)))
+        rc = PL_EIO; /* the server has tried for long enough */
     if (rc == PL_ENEEDAUTH)
         return pl_reason_set(why, rc, "the server asks for an access key: add --user ID");
     return pl_reason_set(why, rc, "%.*s", (int)sentence.len, sentence.data);

@@ -2,7 +2,9 @@
 #include "standin.h"
 
 #include "model/json/json.h"
-#include "node/backup.h"
+#include "node/snapshot_part.h"
+#include "node/relay.h"
+#include "node/stats.h"
 #include "node/stream_reader.h"
 
 #include <stdio.h>
@@ -281,6 +283,24 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes table, stru
     pl_buf_append_bytes(out, pl_str("{\"writes\":0}"));
 }
 
+void pl_node_spread_table_stats(struct pl_node *node, const struct pl_description *description,
+                                struct pl_buf *out)
+{
+    (void)node;
+    pl_buf_append_format(out, "{\"items\":%lld}", (long long)description->sizes[0].items);
+}
+
+void pl_node_count_order_wait(struct pl_node *node)
+{
+    (void)node;
+}
+
+struct pl_relay *pl_node_relay(struct pl_node *node)
+{
+    (void)node;
+    return NULL;
+}
+
 /* ---- the stream --- */
 
 enum { TAIL_READ_RECORDS = 10 };
@@ -494,6 +514,24 @@ bool pl_node_has_newest_state(struct pl_node *node)
 void pl_node_backup_allow_follower(struct pl_node_backup *backup)
 {
     (void)backup;
+}
+
+int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part_options *options,
+                          pl_node_backup_fn done, void *state, struct pl_snapshot_part **out)
+{
+    (void)attachment, (void)options, (void)done, (void)state, (void)out;
+    return PL_EOVERLOAD;
+}
+
+int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step)
+{
+    (void)part, (void)step;
+    return PL_EOVERLOAD;
+}
+
+void pl_snapshot_part_close(struct pl_snapshot_part *part)
+{
+    (void)part;
 }
 
 int pl_node_backup_read(struct pl_node_backup *backup)
