@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/connection.h"
 
+#include "node/stats.h"
+
 static struct pl_connection *of_client(struct pl_client *client)
 {
     return pl_container_of(client, struct pl_connection, client);
@@ -290,8 +292,10 @@ static bool may_leave(struct pl_request *request)
         return true;
     if (pl_order_add(&c->order, request) && c->running == 0 && c->forwarded.first == NULL && !c->has_refused)
         return true;
-    if (!pl_order_may_leave(c->first, request))
+    if (!pl_order_may_leave(c->first, request)) {
         c->held = request;
+        pl_node_count_order_wait(loop_of(c)->options.node);
+    }
     return c->held == NULL;
 }
 

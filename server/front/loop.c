@@ -3,6 +3,7 @@
 
 #include "front/connection.h"
 #include "front/http_shared.h"
+#include "front/relayed.h"
 #include "front/rpc_server.h"
 
 #include <stdlib.h>
@@ -154,6 +155,7 @@ static void join_cluster(struct pl_loop *loop)
     loop->is_spread = atomic_load(&loop->routing->is_spread);
     loop->meta.role = loop->role;
     pl_rpc_client_open(&loop->meta.rpc_client, &loop->meta);
+    pl_relayed_listen(loop, wake);
 }
 
 const struct pl_tables *pl_loop_tables(struct pl_loop *loop)
@@ -316,6 +318,7 @@ static void begin_stop(struct pl_loop *loop)
     struct pl_client *c, *next;
 
     loop->stopping = true;
+    pl_relayed_listen(loop, NULL);
     loop->stop_deadline_ms = now_ms() + loop->options.settings.drain_timeout_ms;
     for (c = loop->clients; c != NULL; c = next) {
         next = c->links.next;
@@ -422,6 +425,7 @@ static bool serve_cluster(struct pl_loop *loop)
 {
     bool more;
 
+    pl_relayed_turn(loop);
     pl_ports_flush(loop);
     pl_rpc_client_end_turn(&loop->meta.rpc_client);
     pl_ports_end_turn(loop);

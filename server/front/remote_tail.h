@@ -7,25 +7,38 @@
 #include "node/stream_reader.h"
 
 /**
- * Reads a stream at the leader, for a TAIL on a node without a replica. It sends one long poll at a time, and the next only
- * when the reply was read. Each poll carries the position, so the leader keeps nothing between two, and a new leader goes on.
+ * Reads a stream at the leaders of a ring, for a TAIL on a node that has no replica with all partitions. Each partition is in
+ * one long poll at a time, together with the others of its group, and the next poll is sent only when the reply was read. Each
+ * poll carries the position, so a leader keeps nothing between two, and a new leader or a new owner goes on.
  *
- *     request   head: may wait u8 ▸ table     body: position
- *     reply     for each record: length u32 ▸ JSON; then 0 u32 ▸ more u8 ▸ ended u8 ▸ position
+ *     request   head: may wait u8 ▸ table ▸ 0 ▸ partitions     body: position
+ *     reply     for each record: length u32 ▸ JSON; then 0 u32 ▸ more u8 ▸ ended u8 ▸ partitions ▸ position
+ *
+ * `partitions` has a byte for each, which is 1 for those that are asked for, and in the reply for those that the group owns
+ * and has read. The others are asked for again, by the routing table.
  *
  * The functions are like those of node/stream_reader.h, and belong to the loop's thread.
  */
 struct pl_remote_tail;
 
-/** `options->ready` is required. PL_ENOMEM. Other failures come from the first read that is not pending. */
-int pl_remote_tail_open(struct pl_loop *loop, const struct pl_stream_reader_options *options,
+/** How long a running TAIL waits for a leader: long enough for other nodes to restart or reconnect. */
+enum { PL_TAIL_WAIT_MS_MAX = 10000 };
+#define PL_TAIL_CUT_OFF                                                                                      \
+    "this node is cut off from its cluster: continue from the last position at another node"
+
+/**
+ * `options->ready` is required. `is_running`: it continues a TAIL that has read from a replica. PL_ENOMEM. Other failures come
+ * from the first read that is not pending.
+ */
+int pl_remote_tail_open(struct pl_loop *loop, const struct pl_stream_reader_options *options, bool is_running,
                         struct pl_remote_tail **out);
-/** A poll that is under way ends by itself. */
+/** Polls that are under way end by themselves. */
 void pl_remote_tail_close(struct pl_remote_tail *tail);
 
 /**
- * `progress->pending` is true while a poll is under way. With `is_last`, `progress->more` stays true until all records up to
- * that moment are given. PL_ENOTLEADER: no leader was found; it may be called again.
+ * Call it after `ready`, and at least once a second. `progress->pending` is true if no poll was answered, and until all
+ * partitions have begun. With `is_last`, `progress->more` stays true until all records up to that moment are given. While a
+ * partition cannot be read the others go on, and after PL_TAIL_WAIT_MS_MAX it fails. After a failure it can only be closed.
  */
 int pl_remote_tail_read_json(struct pl_remote_tail *tail, bool is_last,
                              int (*give)(void *state, struct pl_bytes json), void *state,

@@ -213,6 +213,7 @@ static int describe(struct walk *walk, struct pl_operation *op, struct pl_table 
     pl_table_unref(op->plan.table);
     op->plan.table = pl_table_ref(table);
     op->reply = walk->sum;
+    op->reply.unprocessed = walk->is_incomplete;
     pl_buf_clear(&op->bytes);
     rc = pl_describe_table(&description, &op->bytes);
     op->reply.text = pl_buf_view(&op->bytes);

@@ -5,8 +5,6 @@
 
 #include <stdlib.h>
 
-enum { ISOLATED_MS_MAX = 10000 }; /* long enough for the other nodes to restart or reconnect */
-
 static struct pl_loop *loop_of(const struct pl_tail *tail)
 {
     return tail->connection->client.loop;
@@ -50,6 +48,12 @@ static void free_tail(struct pl_tail *tail)
     free(tail);
 }
 
+/* The node has no replica, or its replica does not have all partitions. */
+static bool is_elsewhere(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EMOVED;
+}
+
 static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, struct pl_reason *why)
 {
     struct pl_stream_reader_options options = {
@@ -58,7 +62,9 @@ static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remot
     int rc = is_remote ? PL_ENOTLEADER
                        : pl_stream_reader_open(loop_of(tail)->attachment, &options, &tail->reader, why);
 
-    return rc == PL_ENOTLEADER ? pl_remote_tail_open(loop_of(tail), &options, &tail->remote) : rc;
+    return is_elsewhere(rc)
+               ? pl_remote_tail_open(loop_of(tail), &options, tail->reader != NULL, &tail->remote)
+               : rc;
 }
 
 int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes table, struct pl_bytes from,
@@ -75,7 +81,8 @@ int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes 
     pl_buf_append_bytes(&tail->table, table);
     rc = pl_buf_status(&tail->tag) != 0 ? PL_ENOMEM : pl_buf_status(&tail->table);
     if (rc == 0)
-        rc = open_reader(tail, from, pl_role_is_ring(role) && !pl_role_is_whole(role), why);
+        rc = open_reader(
+            tail, from, c->client.loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)), why);
     if (rc != 0) {
         free_tail(tail);
         return rc;
@@ -184,8 +191,8 @@ static bool has_room(const struct pl_tail *tail)
     return pl_link_unsent(&tail->connection->client.link) < loop_of(tail)->options.unsent_bytes_max;
 }
 
-/* The replica was retired, so the leader's is read from the same position. */
-static int move_to_leader(struct pl_tail *tail)
+/* The replica was retired or has lost a partition, so the leaders are read from the same position. */
+static int move_to_leaders(struct pl_tail *tail)
 {
     struct pl_buf position = { 0 };
     int rc;
@@ -200,23 +207,15 @@ static int move_to_leader(struct pl_tail *tail)
     return 0;
 }
 
-/* Once it has begun, it outlasts a time without a leader: pl_tail_tick() tries again. */
 static int read_remotely(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
 {
     struct pl_client *client = &tail->connection->client;
     int rc = pl_remote_tail_read_json(tail->remote, client->ending, tell_record, tail, progress);
 
-    if (progress->pending)
-        return rc;
-    if (rc == PL_ENOTLEADER && !tail->opening && !client->ending) {
-        tail->cut_ms = tail->cut_ms != 0 ? tail->cut_ms : uv_now(&loop_of(tail)->uv);
-        progress->pending = true;
-        return 0;
-    }
-    if (tail->opening)
+    if (tail->opening && !progress->pending) {
+        tail->opening = false;
         pl_client_defer(client);
-    tail->opening = false;
-    tail->cut_ms = 0;
+    }
     return rc;
 }
 
@@ -224,8 +223,8 @@ static int read_records(struct pl_tail *tail, struct pl_stream_reader_progress *
 {
     int rc = tail->reader == NULL ? 0 : pl_stream_reader_read_json(tail->reader, tell_record, tail, progress);
 
-    if (rc == PL_ENOTLEADER)
-        rc = move_to_leader(tail);
+    if (is_elsewhere(rc))
+        rc = move_to_leaders(tail);
     return rc == 0 && tail->reader == NULL ? read_remotely(tail, progress) : rc;
 }
 
@@ -235,7 +234,7 @@ static void read_on(struct pl_tail *tail)
     uint64_t before = tail->count;
     int rc = read_records(tail, &progress);
 
-    if (rc == 0 && progress.pending)
+    if (rc == 0 && progress.pending && tail->count == before)
         return;
     if (tail->count > before)
         pl_client_mark_dirty(&tail->connection->client);
@@ -247,7 +246,7 @@ static void read_on(struct pl_tail *tail)
         end(tail, true);
     else if (progress.more)
         enlist(tail);
-    else if (tail->connection->client.ending)
+    else if (tail->connection->client.ending && !progress.pending)
         end(tail, false);
 }
 
@@ -278,16 +277,14 @@ void pl_tail_resume(struct pl_tail *tail)
 void pl_tail_tick(struct pl_tail *tail, uint64_t now_ms)
 {
     const struct pl_role *role = loop_of(tail)->role;
-    bool is_cut_off = tail->remote != NULL ? tail->cut_ms != 0 : role != NULL && pl_role_is_isolated(role);
 
-    if (!is_cut_off)
+    if (tail->remote != NULL)
+        ready(tail);
+    else if (role == NULL || !pl_role_is_isolated(role))
         tail->cut_ms = 0;
     else if (tail->cut_ms == 0)
         tail->cut_ms = now_ms;
-    else if (now_ms >= tail->cut_ms + ISOLATED_MS_MAX && !tail->listed && !tail->waits &&
+    else if (now_ms >= tail->cut_ms + PL_TAIL_WAIT_MS_MAX && !tail->listed && !tail->waits &&
              pl_client_is_open(&tail->connection->client))
-        fail(tail, PL_ECLOSED,
-             "this node is cut off from its cluster: continue from the last position at another node");
-    else if (tail->remote != NULL)
-        ready(tail);
+        fail(tail, PL_ECLOSED, PL_TAIL_CUT_OFF);
 }

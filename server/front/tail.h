@@ -23,17 +23,16 @@ struct pl_connection;
 struct pl_tail {
     struct pl_connection *connection;
     struct pl_tail *next;            /* on the loop's list */
-    struct pl_stream_reader *reader; /* NULL: the node has no replica, and `remote` reads */
+    struct pl_stream_reader *reader; /* NULL: no replica here has all partitions, and `remote` reads */
     struct pl_remote_tail *remote;
     struct pl_buf tag, table;
-    bool opening;   /* the leader has not answered yet, so the client's next line must wait */
-    uint64_t count; /* records told */
-    uint64_t
-        cut_ms; /* when it found the node isolated, or no leader to read from, by the loop's clock; 0: it is not */
-    bool listed; /* on the loop's list */
-    bool told;   /* the client knows the position */
-    bool over;   /* it ended while on the list, and is freed in its turn */
-    bool waits;  /* until the client has taken what it was sent */
+    bool opening;    /* the leaders have not answered yet, so the client's next line must wait */
+    uint64_t count;  /* records told */
+    uint64_t cut_ms; /* when `reader` found the node isolated; 0: it is not */
+    bool listed;     /* on the loop's list */
+    bool told;       /* the client knows the position */
+    bool over;       /* it ended while on the list, and is freed in its turn */
+    bool waits;      /* until the client has taken what it was sent */
 };
 
 /** On failure no TAIL has begun, and nothing was written. */

@@ -374,6 +374,8 @@ int pl_attachment_feed_source(struct pl_attachment *attachment, struct pl_feed_s
     if (rc == 0)
         *out = (struct pl_feed_source){ .snapshot = attachment->stream_snapshot,
                                         .sequences = attachment->replica->sequences,
-                                        .partition_count = source->partition_count };
+                                        .partition_count = source->partition_count,
+                                        .is_member = attachment->replica->lease != NULL,
+                                        .group = attachment->replica->group };
     return rc;
 }

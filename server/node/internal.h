@@ -7,6 +7,7 @@
 #include "multiraft/replica_set.h"
 #include "node/host.h"
 #include "node/placement.h"
+#include "node/relay.h"
 
 struct pl_group_role {
     struct pl_group_role *next;
@@ -49,6 +50,8 @@ struct pl_node {
     struct pl_role role;                   /* in group 0 */
     _Atomic(struct pl_group_role *) roles; /* in the others. The list only grows, under `lock` */
     struct pl_routing_table routing;
+    struct pl_relay relay;
+    atomic_uint_fast64_t order_waits; /* see pl_node_count_order_wait() */
 
     pthread_mutex_t lock;                 /* of the next four */
     struct pl_buf applied_ring;           /* see pl_node_take_applied_ring() */

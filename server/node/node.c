@@ -127,6 +127,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     pl_watchers_init(&node->watchers);
     pl_replica_set_init(&node->replicas);
     pl_role_init(&node->role);
+    pl_relay_init(&node->relay);
     rc = open_parts(node, why);
     if (rc != 0) {
         pl_node_close(node);
@@ -164,6 +165,7 @@ void pl_node_close(struct pl_node *node)
     pl_watchers_deinit(&node->watchers);
     pl_replica_set_deinit(&node->replicas);
     pl_role_deinit(&node->role);
+    pl_relay_deinit(&node->relay);
     for (struct pl_group_role *role = node->roles, *next; role != NULL; role = next) {
         next = role->next;
         pl_role_deinit(&role->role);
@@ -182,6 +184,11 @@ void pl_node_tick_log(struct pl_node *node)
 uint32_t pl_node_partition_count(const struct pl_node *node)
 {
     return node->partition_count;
+}
+
+struct pl_relay *pl_node_relay(struct pl_node *node)
+{
+    return &node->relay;
 }
 
 int pl_node_failed(struct pl_node *node)

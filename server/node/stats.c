@@ -1,38 +1,108 @@
 /* SPDX-License-Identifier: MIT */
-#include "node/internal.h"
+#include "node/stats.h"
 
+#include "node/internal.h"
 #include "route/table_stats.h"
 #include "stream/feed.h"
 
 #include <cjson/cJSON.h>
 
-static void add_store_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
+/* ---- the node ----------------------------------------------------------------------------------------- */
+
+/* Of all replicas on the node: amounts are summed, and of delays the longest counts. Without a replica they are zeroes. */
+struct totals {
+    uint32_t replica_count;
+    struct pl_shard_stats shard; /* positions in the log, its term and its lease are those of group 0 */
+    uint64_t lag_entries, lag_ms, log_kept_bytes;
+    uint64_t store_bytes, disk_free_bytes, readers, oldest_reader_lag;
+    int room_rc; /* not 0: the sizes of store and disk are not known */
+};
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void sum_shard(struct pl_shard_stats *sum, const struct pl_shard_stats *shard)
+{
+    sum->writes += shard->writes;
+    sum->transactions += shard->transactions;
+    sum->conditions_failed += shard->conditions_failed;
+    sum->batches += shard->batches;
+    sum->changes += shard->changes;
+    sum->checkpoints += shard->checkpoints;
+    sum->queued += shard->queued;
+    sum->inflight_keys += shard->inflight_keys;
+    sum->script_bytes += shard->script_bytes;
+    sum->full = sum->full || shard->full;
+    sum->maintenance.background_done += shard->maintenance.background_done;
+    sum->maintenance.expired += shard->maintenance.expired;
+    sum->maintenance.expiry_lag_ms = larger(sum->maintenance.expiry_lag_ms, shard->maintenance.expiry_lag_ms);
+    if (sum->maintenance.background == PL_BACKGROUND_IDLE)
+        sum->maintenance.background = shard->maintenance.background;
+}
+
+static void sum_store(struct totals *totals, struct pl_store *store)
 {
     struct pl_store_room room = { 0 };
     struct pl_store_lag lag = { 0 };
-    int rc = replica != NULL
-                 ? pl_store_room(replica->store, &room)
-                 : pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &room.disk_free_bytes, NULL);
+    int rc = pl_store_room(store, &room);
 
-    if (rc == 0) {
-        cJSON_AddNumberToObject(json, "store_bytes", (double)room.file_bytes);
-        cJSON_AddNumberToObject(json, "disk_free_bytes", (double)room.disk_free_bytes);
+    if (rc != 0)
+        totals->room_rc = rc;
+    totals->store_bytes += room.file_bytes;
+    totals->disk_free_bytes = room.disk_free_bytes;
+    pl_store_lag(store, &lag);
+    totals->readers += lag.reader_count;
+    totals->oldest_reader_lag = larger(totals->oldest_reader_lag, lag.last_txn_id - lag.oldest_txn_id);
+}
+
+static void sum_replica(struct totals *totals, struct pl_replica *replica, bool is_first)
+{
+    struct pl_shard_stats shard = pl_driver_stats(replica->driver);
+
+    if (is_first)
+        totals->shard = shard;
+    else
+        sum_shard(&totals->shard, &shard);
+    totals->replica_count++;
+    totals->lag_entries += shard.last_entry - shard.applied_entry;
+    totals->log_kept_bytes += shard.journal_end - shard.journal_start;
+    if (replica->lease != NULL)
+        totals->lag_ms = larger(totals->lag_ms, pl_driver_behind_ms(replica->driver));
+    sum_store(totals, replica->store);
+}
+
+/* `meta` is the replica of group 0, or NULL. */
+static struct totals totals_of(struct pl_node *node, struct pl_replica *meta)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    struct totals totals = { 0 };
+
+    if (meta != NULL)
+        sum_replica(&totals, meta, true);
+    for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
+        if (hosts[left]->group != PL_META_GROUP)
+            sum_replica(&totals, hosts[left]->replica, false);
+    if (totals.replica_count == 0)
+        totals.room_rc =
+            pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &totals.disk_free_bytes, NULL);
+    return totals;
+}
+
+static void add_store_stats(cJSON *json, const struct totals *totals)
+{
+    if (totals->room_rc == 0) {
+        cJSON_AddNumberToObject(json, "store_bytes", (double)totals->store_bytes);
+        cJSON_AddNumberToObject(json, "disk_free_bytes", (double)totals->disk_free_bytes);
     }
-    if (replica != NULL)
-        pl_store_lag(replica->store, &lag);
-    cJSON_AddNumberToObject(json, "readers", lag.reader_count);
-    cJSON_AddNumberToObject(json, "oldest_reader_lag", (double)(lag.last_txn_id - lag.oldest_txn_id));
+    cJSON_AddNumberToObject(json, "readers", (double)totals->readers);
+    cJSON_AddNumberToObject(json, "oldest_reader_lag", (double)totals->oldest_reader_lag);
 }
 
-/* A node without a replica has the same fields, with zeroes. */
-static struct pl_shard_stats shard_stats(struct pl_replica *replica)
+static void add_stats(cJSON *json, struct pl_node *node, const struct totals *totals)
 {
-    return replica == NULL ? (struct pl_shard_stats){ 0 } : pl_driver_stats(replica->driver);
-}
-
-static void add_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
-{
-    struct pl_shard_stats shard = shard_stats(replica);
+    struct pl_shard_stats shard = totals->shard;
     const struct {
         const char *name;
         double value;
@@ -63,7 +133,7 @@ static void add_stats(cJSON *json, struct pl_node *node, struct pl_replica *repl
                             : shard.maintenance.background == PL_BACKGROUND_FILLING ? "backfill"
                                                                                     : "sweep");
     cJSON_AddBoolToObject(json, "full", shard.full);
-    add_store_stats(json, node, replica);
+    add_store_stats(json, totals);
 }
 
 /* -1: it has no end, because nobody else votes. */
@@ -74,14 +144,15 @@ static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
     return until_ns == UINT64_MAX ? -1 : until_ns > now_ns ? (double)((until_ns - now_ns) / 1000000) : 0;
 }
 
-static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
+static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica,
+                             const struct totals *totals)
 {
     const struct pl_node_roster *roster = &node->cluster.roster;
-    struct pl_shard_stats shard = shard_stats(replica);
+    struct pl_shard_stats shard = totals->shard;
     struct pl_leader leader = pl_role_leader(&node->role);
 
     cJSON_AddStringToObject(json, "role",
-                            replica == NULL                            ? "spare"
+                            totals->replica_count == 0                 ? "spare"
                             : leader.node == pl_node_facts(node)->node ? "leader"
                                                                        : "follower");
     cJSON_AddBoolToObject(json, "has_leader", leader.node != 0);
@@ -89,16 +160,41 @@ static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replic
     cJSON_AddNumberToObject(json, "elections",
                             replica == NULL ? 0 : (double)(shard.term - replica->opened_term));
     cJSON_AddNumberToObject(json, "applied_entry", (double)shard.applied_entry);
-    cJSON_AddNumberToObject(json, "lag_entries", (double)(shard.last_entry - shard.applied_entry));
-    cJSON_AddNumberToObject(json, "lag_ms",
-                            replica == NULL ? 0 : (double)pl_driver_behind_ms(replica->driver));
+    cJSON_AddNumberToObject(json, "lag_entries", (double)totals->lag_entries);
+    cJSON_AddNumberToObject(json, "lag_ms", (double)totals->lag_ms);
     cJSON_AddNumberToObject(json, "lease_ms", lease_left_ms(node, shard.lease_ns));
-    cJSON_AddNumberToObject(json, "log_kept_bytes", (double)(shard.journal_end - shard.journal_start));
+    cJSON_AddNumberToObject(json, "log_kept_bytes", (double)totals->log_kept_bytes);
     if (roster->copies != NULL)
         cJSON_AddNumberToObject(json, "copies_under_way", roster->copies(roster->state));
     if (node->cluster.clock_in_doubt != NULL)
         cJSON_AddBoolToObject(json, "clock_in_doubt", atomic_load(node->cluster.clock_in_doubt));
+    if (!pl_role_is_ring(&node->role))
+        return;
+    cJSON_AddNumberToObject(json, "replicas", totals->replica_count);
+    cJSON_AddNumberToObject(json, "order_waits", (double)atomic_load(&node->order_waits));
 }
+
+void pl_node_count_order_wait(struct pl_node *node)
+{
+    atomic_fetch_add_explicit(&node->order_waits, 1, memory_order_relaxed);
+}
+
+static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
+{
+    struct totals totals = totals_of(node, replica);
+    struct pl_host *host = replica == NULL ? NULL : replica->owner;
+    int rc;
+
+    add_stats(json, node, &totals);
+    if (node->options.cluster != NULL)
+        add_member_stats(json, node, replica, &totals);
+    if (host == NULL)
+        return 0;
+    rc = pl_tasks_stats(host->tasks, json);
+    return rc != 0 ? rc : pl_procedures_stats(host->procedures, json);
+}
+
+/* ---- a table ------------------------------------------------------------------------------------------ */
 
 /* A list of JSON objects. Without memory, later ones are left out. */
 struct list {
@@ -164,33 +260,45 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
     return rc;
 }
 
-static int add_worker_stats(cJSON *json, struct pl_host *host)
+/* ---- the reply ---------------------------------------------------------------------------------------- */
+
+/* Frees `json`. */
+static void print(cJSON *json, int rc, struct pl_buf *out)
 {
-    int rc = pl_tasks_stats(host->tasks, json);
+    char *text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
 
-    return rc != 0 ? rc : pl_procedures_stats(host->procedures, json);
-}
-
-void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struct pl_buf *out)
-{
-    struct pl_node *node = pl_attachment_node(attachment);
-    struct pl_replica *replica = pl_attachment_replica(attachment);
-    cJSON *json = cJSON_CreateObject();
-    char *text;
-    int rc = 0;
-
-    if (name.len == 0)
-        add_stats(json, node, replica);
-    if (name.len == 0 && node->options.cluster != NULL)
-        add_member_stats(json, node, replica);
-    if (replica != NULL)
-        rc = name.len == 0 ? add_worker_stats(json, replica->owner)
-                           : add_table_stats(json, attachment, replica->owner, name);
-    text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
     if (text != NULL)
         pl_buf_append_bytes(out, pl_str(text));
     else
         out->failed = true;
     cJSON_free(text);
     cJSON_Delete(json);
+}
+
+void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struct pl_buf *out)
+{
+    struct pl_replica *replica = pl_attachment_replica(attachment);
+    cJSON *json = cJSON_CreateObject();
+    int rc = 0;
+
+    if (name.len == 0)
+        rc = add_node_stats(json, pl_attachment_node(attachment), replica);
+    else if (replica != NULL)
+        rc = add_table_stats(json, attachment, replica->owner, name);
+    print(json, rc, out);
+}
+
+void pl_node_spread_table_stats(struct pl_node *node, const struct pl_description *description,
+                                struct pl_buf *out)
+{
+    cJSON *json = cJSON_CreateObject(), *this_node = cJSON_CreateObject();
+    int rc = pl_table_stats_summed(description, &node->hot_keys, json, this_node);
+
+    if (rc == 0)
+        rc = add_errors(this_node, node, description->table->name);
+    if (!cJSON_AddItemToObject(json, "this_node", this_node)) {
+        cJSON_Delete(this_node);
+        rc = PL_ENOMEM;
+    }
+    print(json, rc, out);
 }

@@ -51,7 +51,7 @@ static struct pl_table *find_closed(const struct pl_tables *tables, struct pl_by
     const struct pl_closed_stream *closed = NULL;
     uint32_t stream_id;
 
-    if (pl_feed_position_stream(position, &stream_id))
+    if (pl_position_stream(position, &stream_id))
         closed = pl_tables_find_closed(tables, stream_id);
     return closed != NULL && pl_bytes_equal(closed->table->name, name) ? closed->table : NULL;
 }
@@ -91,6 +91,7 @@ static int begin(struct pl_stream_reader *reader, const struct pl_stream_reader_
 
     if (rc == 0)
         rc = pl_attachment_feed_source(reader->attachment, &source);
+    source.partitions = options->partitions;
     if (rc == 0)
         rc = pl_feed_open(&source, table->stream_id, options->from, &reader->feed, why);
     if (rc == 0)
@@ -116,7 +117,7 @@ static bool may_be_early(int rc, struct pl_bytes from)
 
     return (rc == PL_ENOTABLE || rc == PL_EINVALID) &&
            (pl_bytes_equal(from, pl_str("oldest")) || pl_bytes_equal(from, pl_str("latest")) ||
-            pl_feed_position_stream(from, &stream_id));
+            pl_position_stream(from, &stream_id));
 }
 
 static int begin_pending(struct pl_stream_reader *reader, const struct pl_stream_reader_options *options,
@@ -129,6 +130,7 @@ static int begin_pending(struct pl_stream_reader *reader, const struct pl_stream
         return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
     pending->options.table_name = pl_bytes(memcpy(pending->words, name.data, name.len), name.len);
     pending->options.from = pl_bytes(memcpy(pending->words + name.len, from.data, from.len), from.len);
+    pending->options.partitions = options->partitions;
     pending->since_ns = pl_clock_monotonic_ns(&reader->node->options.clock);
     reader->pending = pending;
     atomic_fetch_add(&reader->node->pending_readers, 1);

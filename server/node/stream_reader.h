@@ -17,7 +17,8 @@ struct pl_stream_reader;
 
 struct pl_stream_reader_options {
     struct pl_bytes table_name;
-    struct pl_bytes from; /* "oldest", "latest" or a position */
+    struct pl_bytes from;      /* "oldest", "latest" or a position */
+    struct pl_buf *partitions; /* as in struct pl_feed_source; lent until the reader is closed */
     /**
      * There may be more to read, or the stream may have ended. Called from within pl_attachment_deliver().
      * NULL: the caller asks when it likes.
@@ -42,7 +43,7 @@ struct pl_stream_reader_progress {
     const char *sentence; /* why a pending reader has failed, until it is closed; else NULL */
 };
 
-/** As pl_feed_read(). PL_ENOTLEADER: the replica was retired. The position is still good at another node. */
+/** As pl_feed_read(). PL_ENOTLEADER: the replica was retired. Then, as after PL_EMOVED, the position is still good at another node. */
 int pl_stream_reader_read(struct pl_stream_reader *reader, pl_stream_reader_give_fn give, void *state,
                           struct pl_stream_reader_progress *progress);
 

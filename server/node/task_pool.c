@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task_pool.h"
 
+#include "model/wire.h"
+#include "node/relay.h"
 #include "node/triggers.h"
 #include "task/task.h"
 
@@ -158,6 +160,18 @@ static int check_may_run(void *state)
     return is_leader && !is_stopping(worker) ? 0 : refusal(worker->pool);
 }
 
+static bool run_in_groups(void *state, struct pl_operation *op)
+{
+    const struct worker *worker = state;
+    const struct pl_attachment_source *source = worker->pool->base.options.attachments;
+    struct pl_relay_request request = { .op = op, .check = check_may_run, .state = state };
+
+    if (!atomic_load(&source->replica->routing->is_spread) || !pl_wire_carries(op))
+        return false;
+    pl_relay_run(pl_node_relay(source->node), &request);
+    return true;
+}
+
 /* Run the first work in the queue. The caller holds the lock, which is released meanwhile. */
 static void run_next(struct worker *worker)
 {
@@ -200,6 +214,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,
+                                    .run_elsewhere = run_in_groups,
                                     .state = worker };
     int rc =
         base->attachment != NULL ? 0 : pl_worker_attach(base, NULL, NULL); /* an earlier attempt may have */

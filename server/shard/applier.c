@@ -111,6 +111,8 @@ static void note_put(struct pl_shard *shard, struct pl_bytes key)
 {
     if (pl_expiry_is_in(key))
         pl_maintenance_note_expiry(shard->maintenance, key);
+    else if (key.len > 2 && key.data[2] == PL_KIND_OWNER)
+        shard->applier->streamed = true; /* a partition may have left */
     else
         shard->applier->streamed = pl_sequences_note(&shard->sequences, key) || shard->applier->streamed;
 }

@@ -1,157 +1,63 @@
 /* SPDX-License-Identifier: MIT */
 #include "stream/feed.h"
 
-#include "model/base64.h"
-#include "model/key.h"
+#include "partition/ownership.h"
 
 #include <stdlib.h>
 
-enum {
-    POSITION_FORMAT = 1,
-    POSITION_HEAD_BYTES = 1 + 4 + 2,
-    CHECK_BYTES = 4,
-    POSITION_TEXT_MAX = 64 << 10, /* far more than 4096 partitions need */
-    READ_RECORDS = 256,
-    WALK_RECORDS = 64,
-};
+enum { READ_RECORDS = 256, WALK_RECORDS = 64 };
 
 struct pl_feed {
     struct pl_feed_source source;
-    uint32_t stream_id;
-    uint32_t next; /* the partition where the next read begins, so that all get their turn */
+    struct pl_position position; /* all records up to here have been given */
+    uint32_t next;               /* the partition where the next read begins, so that all get their turn */
     struct pl_feed_place {
-        uint64_t seen;    /* all records up to here have been given */
         uint64_t applied; /* when this read began */
+        uint32_t epoch; /* in which the group owned it when the feed was opened; 0: the feed leaves it out */
     } places[];
 };
 
-/* ---- positions -------------------------------------------------------------------------------------- */
+/* ---- ownership -------------------------------------------------------------------------------------- */
 
-static void append_number(struct pl_buf *out, uint64_t number)
+static int read_ownership(const struct pl_feed *feed, struct pl_ownership *out)
 {
-    while (number >= 0x80) {
-        pl_buf_append_byte(out, (uint8_t)(number | 0x80));
-        number >>= 7;
-    }
-    pl_buf_append_byte(out, (uint8_t)number);
+    *out = (struct pl_ownership){ .default_epoch = 1 };
+    return feed->source.is_member ? pl_ownership_read(feed->source.snapshot, feed->source.group, out) : 0;
 }
 
-static bool take_number(struct pl_bytes *in, uint64_t *out)
+static int choose_partitions(struct pl_feed *feed)
 {
-    uint64_t number = 0;
+    struct pl_buf *wanted = feed->source.partitions;
+    struct pl_ownership ownership;
+    int rc = read_ownership(feed, &ownership);
 
-    for (unsigned shift = 0; shift < 64 && in->len > 0; shift += 7) {
-        uint8_t byte = (uint8_t)in->data[0];
+    for (uint32_t p = 0; p < feed->source.partition_count && rc == 0; p++) {
+        uint32_t epoch = pl_ownership_epoch(&ownership, p);
 
-        in->data++;
-        in->len--;
-        number |= (uint64_t)(byte & 0x7F) << shift;
-        if (byte < 0x80) {
-            *out = number;
-            return true;
-        }
-    }
-    return false;
-}
-
-static uint32_t check_of(struct pl_bytes bytes)
-{
-    return (uint32_t)pl_key_hash(bytes);
-}
-
-static void append_places(const struct pl_feed *feed, struct pl_buf *out)
-{
-    uint32_t count = feed->source.partition_count, zeros;
-
-    for (uint32_t p = 0; p<count; p += zeros> 0 ? zeros : 1) {
-        for (zeros = 0; p + zeros < count && feed->places[p + zeros].seen == 0;)
-            zeros++;
-        append_number(out, zeros > 0 ? 0 : feed->places[p].seen);
-        if (zeros > 0)
-            append_number(out, zeros);
-    }
-}
-
-void pl_feed_position(const struct pl_feed *feed, struct pl_buf *out)
-{
-    struct pl_buf bytes = { 0 };
-    uint8_t head[POSITION_HEAD_BYTES] = { POSITION_FORMAT }, check[CHECK_BYTES];
-
-    pl_put_le32(head + 1, feed->stream_id);
-    pl_put_be16(head + 5, (uint16_t)feed->source.partition_count);
-    pl_buf_append(&bytes, head, sizeof head);
-    append_places(feed, &bytes);
-    if (pl_buf_status(&bytes) == 0) {
-        pl_put_le32(check, check_of(pl_buf_view(&bytes)));
-        pl_buf_append(&bytes, check, sizeof check);
-    }
-    if (pl_buf_status(&bytes) == 0)
-        pl_base64_write(out, pl_buf_view(&bytes));
-    else
-        out->failed = true;
-    pl_buf_deinit(&bytes);
-}
-
-/* The fields of a position before its sequence numbers, and the bytes of these. */
-struct position {
-    uint32_t stream_id;
-    uint32_t partition_count;
-    struct pl_bytes places; /* views into `bytes` */
-    struct pl_buf bytes;
-};
-
-/* PL_EINVALID: it is no position. The caller must free `out` in every case. */
-static int read_position(struct pl_bytes text, struct position *out)
-{
-    struct pl_bytes all;
-    size_t end;
-
-    *out = (struct position){ 0 };
-    if (text.len == 0 || text.len > POSITION_TEXT_MAX)
-        return PL_EINVALID;
-    if (!pl_base64_read(text, &out->bytes))
-        return pl_buf_status(&out->bytes) != 0 ? PL_ENOMEM : PL_EINVALID;
-    all = pl_buf_view(&out->bytes);
-    if (all.len < POSITION_HEAD_BYTES + CHECK_BYTES || all.data[0] != POSITION_FORMAT)
-        return PL_EINVALID;
-    end = all.len - CHECK_BYTES;
-    if (pl_get_le32(all.data + end) != check_of(pl_bytes(all.data, end)))
-        return PL_EINVALID;
-    out->stream_id = pl_get_le32(all.data + 1);
-    out->partition_count = pl_get_be16(all.data + 5);
-    out->places = pl_bytes(all.data + POSITION_HEAD_BYTES, end - POSITION_HEAD_BYTES);
-    return 0;
-}
-
-bool pl_feed_position_stream(struct pl_bytes text, uint32_t *stream_id)
-{
-    struct position position;
-    int rc = read_position(text, &position);
-
-    if (rc == 0)
-        *stream_id = position.stream_id;
-    pl_buf_deinit(&position.bytes);
-    return rc == 0;
-}
-
-static bool take_places(struct pl_feed *feed, struct pl_bytes in)
-{
-    uint32_t p = 0, count = feed->source.partition_count;
-
-    while (p < count) {
-        uint64_t number, zeros;
-
-        if (!take_number(&in, &number))
-            return false;
-        if (number != 0) {
-            feed->places[p++].seen = number;
+        if (wanted != NULL && (p >= wanted->len || wanted->data[p] == 0))
             continue;
-        }
-        if (!take_number(&in, &zeros) || zeros == 0 || zeros > count - p)
-            return false;
-        p += (uint32_t)zeros;
+        feed->places[p].epoch = epoch;
+        if (wanted != NULL)
+            wanted->data[p] = (char)(epoch != 0);
+        else if (epoch == 0)
+            rc = PL_EMOVED;
     }
-    return in.len == 0;
+    return rc;
+}
+
+/*
+ * A snapshot also shows what is applied after it was renewed, such as the cleanup after a move. So only a look afterwards
+ * proves that a partition was whole while it was read. An epoch never comes back.
+ */
+static int check_owner(const struct pl_feed *feed, uint32_t first, uint32_t end)
+{
+    struct pl_ownership ownership;
+    int rc = read_ownership(feed, &ownership);
+
+    for (uint32_t p = first; p < end && rc == 0; p++)
+        if (feed->places[p].epoch != 0 && feed->places[p].epoch != pl_ownership_epoch(&ownership, p))
+            rc = PL_EMOVED;
+    return rc;
 }
 
 /* ---- opening ---------------------------------------------------------------------------------------- */
@@ -159,101 +65,99 @@ static bool take_places(struct pl_feed *feed, struct pl_bytes in)
 static struct pl_stream_walk walk_of(const struct pl_feed *feed, uint32_t p)
 {
     return (struct pl_stream_walk){ .snapshot = feed->source.snapshot,
-                                    .stream_id = feed->stream_id,
+                                    .stream_id = feed->position.stream_id,
                                     .partition = (uint16_t)p };
 }
 
 static int begin_latest(struct pl_feed *feed)
 {
     for (uint32_t p = 0; p < feed->source.partition_count; p++)
-        feed->places[p].seen = pl_sequences_applied(feed->source.sequences, (uint16_t)p);
+        feed->position.seen[p] = pl_sequences_applied(feed->source.sequences, (uint16_t)p);
     return 0;
 }
 
 static int begin_oldest(struct pl_feed *feed)
 {
-    int rc = pl_snapshot_renew(feed->source.snapshot);
+    int rc = 0;
 
     for (uint32_t p = 0; p < feed->source.partition_count && rc == 0; p++) {
         struct pl_stream_walk walk = walk_of(feed, p);
 
-        rc = pl_stream_trimmed(&walk, &feed->places[p].seen);
+        if (feed->places[p].epoch != 0)
+            rc = pl_stream_trimmed(&walk, &feed->position.seen[p]);
     }
-    pl_snapshot_reset(feed->source.snapshot);
-    return rc;
-}
-
-static int trimmed(struct pl_reason *why)
-{
-    return pl_reason_set(why, PL_ETRIMMED,
-                         "records after that position are kept no longer: start from oldest");
+    return rc != 0 ? rc : check_owner(feed, 0, feed->source.partition_count);
 }
 
 /*
  * The applied sequence numbers never fall. So a higher position comes from another database, or the disk has
  * lost data, or this is a follower that lags: then the caller tries again.
  */
-static int check_places(struct pl_feed *feed, struct pl_reason *why)
+static int check_place(struct pl_feed *feed, uint32_t p, struct pl_reason *why)
 {
-    int rc = pl_snapshot_renew(feed->source.snapshot);
+    struct pl_stream_walk walk = walk_of(feed, p);
+    uint64_t gone;
+    int rc = pl_stream_trimmed(&walk, &gone);
 
-    for (uint32_t p = 0; p < feed->source.partition_count && rc == 0; p++) {
-        struct pl_stream_walk walk = walk_of(feed, p);
-        uint64_t gone;
-
-        rc = pl_stream_trimmed(&walk, &gone);
-        if (rc == 0 && gone > feed->places[p].seen)
-            rc = trimmed(why);
-        else if (rc == 0 && feed->places[p].seen > pl_sequences_applied(feed->source.sequences, (uint16_t)p))
-            rc = pl_reason_set(
-                why, PL_EINVALID,
-                "the position is ahead of the stream: it comes from another data directory, or from "
-                "writes that were lost; start from oldest");
-    }
-    pl_snapshot_reset(feed->source.snapshot);
+    if (rc == 0 && gone > feed->position.seen[p])
+        return pl_reason_set(why, PL_ETRIMMED,
+                             "records after that position are kept no longer: start from oldest");
+    if (rc == 0 && feed->position.seen[p] > pl_sequences_applied(feed->source.sequences, (uint16_t)p))
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "the position is ahead of the stream: it comes from another data directory, or from "
+            "writes that were lost; start from oldest");
     return rc;
 }
 
 static int begin_after(struct pl_feed *feed, struct pl_bytes text, struct pl_reason *why)
 {
-    struct position position;
-    int rc = read_position(text, &position);
+    uint32_t stream_id = feed->position.stream_id;
+    int rc = pl_position_read(text, &feed->position);
 
-    if (rc == 0 &&
-        (position.stream_id != feed->stream_id || position.partition_count != feed->source.partition_count))
-        rc = pl_reason_set(
+    if (rc == PL_EINVALID)
+        return pl_reason_set(why, rc, "expected oldest, latest or a position that TAIL gave, found '%.*s'",
+                             (int)pl_bytes_shortened(text, 64).len, text.data);
+    if (rc == PL_ENOTFOUND || (rc == 0 && feed->position.stream_id != stream_id))
+        return pl_reason_set(
             why, PL_EINVALID,
             "the position is of another stream, as when the stream was switched off and on again, or "
             "the table was made anew: start from oldest");
-    else if (rc == 0 && !take_places(feed, position.places))
-        rc = PL_EINVALID;
-    else if (rc == 0)
-        rc = check_places(feed, why);
-    if (rc == PL_EINVALID && why != NULL && why->text[0] == '\0')
-        pl_reason_set(why, rc, "expected oldest, latest or a position that TAIL gave, found '%.*s'",
-                      (int)pl_bytes_shortened(text, 64).len, text.data);
-    pl_buf_deinit(&position.bytes);
+    for (uint32_t p = 0; p < feed->source.partition_count && rc == 0; p++)
+        if (feed->places[p].epoch != 0)
+            rc = check_place(feed, p, why);
     return rc;
+}
+
+/* Ownership is read first: a group has applied a partition's last sequence by the time it owns it. */
+static int begin(struct pl_feed *feed, struct pl_bytes from, struct pl_reason *why)
+{
+    int rc = pl_snapshot_renew(feed->source.snapshot);
+
+    if (rc == 0)
+        rc = choose_partitions(feed);
+    if (rc != 0)
+        return rc;
+    if (pl_bytes_equal(from, pl_str("latest")))
+        return begin_latest(feed);
+    return pl_bytes_equal(from, pl_str("oldest")) ? begin_oldest(feed) : begin_after(feed, from, why);
 }
 
 int pl_feed_open(const struct pl_feed_source *source, uint32_t stream_id, struct pl_bytes from,
                  struct pl_feed **out, struct pl_reason *why)
 {
-    struct pl_feed *feed = calloc(1, sizeof *feed + source->partition_count * sizeof feed->places[0]);
+    uint32_t count = source->partition_count;
+    struct pl_feed *feed = calloc(1, sizeof *feed + count * (sizeof feed->places[0] + sizeof(uint64_t)));
     int rc;
 
     if (feed == NULL)
         return PL_ENOMEM;
     feed->source = *source;
-    feed->stream_id = stream_id;
+    feed->position = (struct pl_position){ stream_id, count, (uint64_t *)&feed->places[count] };
     if (why != NULL)
         why->text[0] = '\0';
-    if (pl_bytes_equal(from, pl_str("latest")))
-        rc = begin_latest(feed);
-    else if (pl_bytes_equal(from, pl_str("oldest")))
-        rc = begin_oldest(feed);
-    else
-        rc = begin_after(feed, from, why);
+    rc = begin(feed, from, why);
+    pl_snapshot_reset(source->snapshot);
     if (rc != 0) {
         free(feed);
         return rc;
@@ -265,6 +169,11 @@ int pl_feed_open(const struct pl_feed_source *source, uint32_t stream_id, struct
 void pl_feed_close(struct pl_feed *feed)
 {
     free(feed);
+}
+
+void pl_feed_position(const struct pl_feed *feed, struct pl_buf *out)
+{
+    pl_position_write(&feed->position, out);
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
@@ -287,15 +196,14 @@ static size_t bytes_of(const struct pl_stream_record *record)
     return record->keys.bytes.len + record->new.bytes.len + record->old.bytes.len;
 }
 
-static int give_one(struct reading *reading, struct pl_feed_place *place,
-                    const struct pl_stream_record *record)
+static int give_one(struct reading *reading, uint64_t *seen, const struct pl_stream_record *record)
 {
     size_t len = bytes_of(record);
     int rc = reading->give(reading->state, record);
 
     if (rc != 0)
         return rc;
-    place->seen = record->sequence;
+    *seen = record->sequence;
     reading->records_left--;
     reading->bytes_left -= len < reading->bytes_left ? len : reading->bytes_left;
     return 0;
@@ -305,13 +213,13 @@ static int give_one(struct reading *reading, struct pl_feed_place *place,
  * The next records of a partition, as views. PL_ENOTFOUND: it ends after these. Records that are being
  * applied right now wait for the next call, so that no position is ever beyond what is known to be applied.
  */
-static int gather(const struct pl_stream_walk *walk, const struct pl_feed_place *place,
+static int gather(const struct pl_stream_walk *walk, uint64_t seen, uint64_t applied,
                   struct pl_stream_record *records, size_t *count)
 {
-    int rc = pl_stream_seek(walk, place->seen + 1, &records[0]);
+    int rc = pl_stream_seek(walk, seen + 1, &records[0]);
 
     *count = 0;
-    while (rc == 0 && records[*count].sequence <= place->applied) {
+    while (rc == 0 && records[*count].sequence <= applied) {
         if (++*count == WALK_RECORDS)
             return 0;
         rc = pl_stream_next(walk, &records[*count]);
@@ -326,53 +234,55 @@ static int gather(const struct pl_stream_walk *walk, const struct pl_feed_place 
 static int read_some(struct reading *reading, uint32_t p, bool *ended)
 {
     struct pl_stream_record records[WALK_RECORDS];
-    struct pl_feed_place *place = &reading->feed->places[p];
-    struct pl_stream_walk walk = walk_of(reading->feed, p);
-    uint64_t gone;
+    struct pl_feed *feed = reading->feed;
+    struct pl_stream_walk walk = walk_of(feed, p);
+    uint64_t gone, *seen = &feed->position.seen[p];
     size_t count, given = 0;
-    int found = gather(&walk, place, records, &count), rc;
+    int found = gather(&walk, *seen, feed->places[p].applied, records, &count), rc;
 
     if (found != 0 && found != PL_ENOTFOUND && count == 0)
         return found;
     rc = pl_stream_trimmed(&walk, &gone);
-    if (rc == 0 && gone > place->seen)
+    if (rc == 0)
+        rc = check_owner(feed, p, p + 1);
+    if (rc == 0 && gone > *seen)
         rc = PL_ETRIMMED;
     while (rc == 0 && given < count && !is_over(reading))
-        rc = give_one(reading, place, &records[given++]);
+        rc = give_one(reading, seen, &records[given++]);
     *ended = rc == 0 && given == count && found == PL_ENOTFOUND;
     return rc != 0 || given < count || found == PL_ENOTFOUND ? rc : found;
 }
 
+static bool is_behind_in(const struct pl_feed *feed, uint32_t p)
+{
+    return feed->places[p].epoch != 0 && feed->places[p].applied > feed->position.seen[p];
+}
+
 static int read_partition(struct reading *reading, uint32_t p)
 {
-    struct pl_feed_place *place = &reading->feed->places[p];
+    struct pl_feed *feed = reading->feed;
     bool ended = false;
     int rc = 0;
 
     while (rc == 0 && !ended && !is_over(reading))
         rc = read_some(reading, p, &ended);
     /* The sequence numbers up to there are gaps, or of other streams. */
-    if (ended && place->applied > place->seen)
-        place->seen = place->applied;
+    if (ended && is_behind_in(feed, p))
+        feed->position.seen[p] = feed->places[p].applied;
     return rc;
 }
 
 /* Ask before the snapshot is renewed: then the snapshot has all of it. */
-static bool note_applied(struct pl_feed *feed)
+static void note_applied(struct pl_feed *feed)
 {
-    bool behind = false;
-
-    for (uint32_t p = 0; p < feed->source.partition_count; p++) {
+    for (uint32_t p = 0; p < feed->source.partition_count; p++)
         feed->places[p].applied = pl_sequences_applied(feed->source.sequences, (uint16_t)p);
-        behind = behind || feed->places[p].applied > feed->places[p].seen;
-    }
-    return behind;
 }
 
 static bool is_behind(const struct pl_feed *feed)
 {
     for (uint32_t p = 0; p < feed->source.partition_count; p++)
-        if (feed->places[p].applied > feed->places[p].seen)
+        if (is_behind_in(feed, p))
             return true;
     return false;
 }
@@ -384,14 +294,17 @@ int pl_feed_read(struct pl_feed *feed, size_t bytes_max, pl_feed_give_fn give, v
     int rc;
 
     *more = false;
-    if (!note_applied(feed) || pl_sequences_are_suspended(feed->source.sequences))
+    note_applied(feed);
+    if (pl_sequences_are_suspended(feed->source.sequences) || (!feed->source.is_member && !is_behind(feed)))
         return 0;
     rc = pl_snapshot_renew(feed->source.snapshot);
+    if (rc == 0)
+        rc = check_owner(feed, 0, count); /* a partition without new records here may have them elsewhere */
     for (uint32_t i = 0; i < count && rc == 0 && !is_over(&reading); i++) {
         uint32_t p = feed->next;
 
         feed->next = (p + 1) % count;
-        if (feed->places[p].applied > feed->places[p].seen)
+        if (is_behind_in(feed, p))
             rc = read_partition(&reading, p);
     }
     pl_snapshot_reset(feed->source.snapshot);
@@ -401,6 +314,6 @@ int pl_feed_read(struct pl_feed *feed, size_t bytes_max, pl_feed_give_fn give, v
 
 void pl_feed_give_back(struct pl_feed *feed, uint16_t partition, uint64_t sequence)
 {
-    if (feed->places[partition].seen >= sequence)
-        feed->places[partition].seen = sequence - 1;
+    if (feed->position.seen[partition] >= sequence)
+        feed->position.seen[partition] = sequence - 1;
 }

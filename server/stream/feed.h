@@ -3,6 +3,7 @@
 #define PL_STREAM_FEED_H
 
 #include "partition/stream.h"
+#include "stream/position.h"
 
 /**
  * A reader of a whole stream: all its partitions, from a position on, a bounded amount at a time.
@@ -14,12 +15,10 @@
  * only when something was applied to it since the last read. Between two calls a feed holds no snapshot, so a
  * slow reader pins nothing.
  *
- * A position is the last sequence seen in each partition. A feed that is opened at a position gives exactly
- * the records that follow it. As text it is base64 of
+ * A feed that is opened at a position (position.h) gives exactly the records that follow it.
  *
- *     format u8 (1) ▸ stream id u32 ▸ partitions u16 ▸ sequences ▸ check u32
- *
- * with a varint for each partition's sequence, and for a run of zeros a 0 and its length.
+ * In a ring it reads only partitions that the replica's group has owned since it was opened, because an incoming or
+ * half-deleted copy has gaps. Once one of them has left, it fails with PL_EMOVED, and its position is good at the new owner.
  */
 struct pl_feed;
 
@@ -28,6 +27,13 @@ struct pl_feed_source {
     struct pl_snapshot *snapshot;
     const struct pl_sequences *sequences;
     uint32_t partition_count;
+    bool is_member; /* of a cluster, so partitions may leave its `group` */
+    uint16_t group;
+    /**
+     * A byte for each partition, which is not 0 if it is to be read. Opening clears those that the group does not own. The
+     * position is good only for the others. NULL: all of them, or PL_EMOVED.
+     */
+    struct pl_buf *partitions;
 };
 
 /**
@@ -38,9 +44,6 @@ struct pl_feed_source {
 int pl_feed_open(const struct pl_feed_source *source, uint32_t stream_id, struct pl_bytes from,
                  struct pl_feed **out, struct pl_reason *why);
 void pl_feed_close(struct pl_feed *feed); /* NULL is allowed */
-
-/** The stream that a position belongs to. False: it is no position. */
-bool pl_feed_position_stream(struct pl_bytes position, uint32_t *stream_id);
 
 /**
  * The record is good until this returns. A result that is not 0 ends the reading, and the record counts as

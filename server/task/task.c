@@ -7,7 +7,7 @@
 
 bool pl_task_is_interrupted(int rc)
 {
-    return rc == PL_ENOTLEADER || rc == PL_EUNSURE || rc == PL_ECLOSED;
+    return rc == PL_ENOTLEADER || rc == PL_EUNSURE || rc == PL_ECLOSED || rc == PL_EMOVED;
 }
 
 static void note_interruption(struct pl_task *task, int rc)
@@ -41,7 +41,9 @@ static int run_request(void *state, struct pl_operation *op, struct pl_call_site
     if (pl_task_check(task) != 0)
         return pl_operation_fail(op, task->failure, &task->why);
     pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);
-    if (pl_executor_run(task->options.executor, op) == 0 && op->reply.unprocessed > 0)
+    if (task->options.run_elsewhere == NULL || !task->options.run_elsewhere(task->options.state, op))
+        pl_executor_run(task->options.executor, op);
+    if (op->reply.rc == 0 && op->reply.unprocessed > 0)
         op->reply.rc = PL_ETHROUGHPUT; /* the rest of the batch would be lost, or look absent */
     task->request_error = cause_of(op, op->reply.rc);
     note_interruption(task, task->request_error);

@@ -22,6 +22,8 @@ struct pl_task_options {
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */
     int (*check)(void *state);
+    /** Run a request that the executor cannot reach, and wait for its reply. False: it is the executor's. May be NULL. */
+    bool (*run_elsewhere)(void *state, struct pl_operation *op);
     void *state;
 };
 
@@ -53,7 +55,7 @@ int pl_task_check(struct pl_task *task);
 /** Finish a run whose function returned `rc`. Returns the run's result, and may replace `why`. */
 int pl_task_end(struct pl_task *task, int rc, struct pl_reason *why);
 
-/** True for the result of a run that a failover or a shutdown ended. It does not count as a failure. */
+/** True for the result of a run that a failover, a shutdown or an unreachable partition ended. It does not count as a failure. */
 bool pl_task_is_interrupted(int rc);
 
 #endif

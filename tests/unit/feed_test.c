@@ -3,6 +3,7 @@
 
 #include "model/json/json.h"
 #include "node/stream_reader.h"
+#include "partition/ownership.h"
 
 #include "failing_allocation.h"
 #include "scratch_tree.h"
@@ -582,6 +583,64 @@ static void a_reader_neither_moves_nor_ends_while_streams_are_suspended(void)
     end(&r);
 }
 
+/* All others stay in epoch 1. */
+static void set_epoch(struct rig *r, uint16_t partition, uint32_t epoch)
+{
+    uint8_t epochs[4 * PARTITIONS];
+
+    for (size_t p = 0; p < PARTITIONS; p++)
+        pl_put_le32(epochs + 4 * p, p == partition ? epoch : 1);
+    CHECK(pl_state_set(pl_attachment_replica(r->attachment)->state, pl_owner_key(PL_OWNER_EPOCHS),
+                       pl_bytes(epochs, sizeof epochs), false) == 0);
+}
+
+static int take_and_lose_last_partition(void *state, const struct pl_stream_record *record)
+{
+    set_epoch(state, PARTITIONS - 1, 0);
+    return take(state, record);
+}
+
+static void a_partition_that_leaves_during_a_read_is_left_to_its_new_owner(void)
+{
+    struct pl_feed *feed;
+    char position[512];
+    struct rig r;
+    bool more;
+
+    start(&r);
+    r.source.is_member = true;
+    put_some(&r, 1, 40);
+    feed = open_feed(&r, "oldest");
+    CHECK(pl_feed_read(feed, 1 << 20, take_and_lose_last_partition, &r, &more) == PL_EMOVED);
+    CHECK(r.given_count > 0 && r.given[r.given_count - 1].shard < PARTITIONS - 1);
+    position_of(feed, position);
+    set_epoch(&r, PARTITIONS - 1, 5); /* it may have been half deleted meanwhile */
+    CHECK(pl_feed_read(feed, 1 << 20, take, &r, &more) == PL_EMOVED);
+    pl_feed_close(feed);
+    CHECK(read_from(&r, position) > 0 && r.given_count == 40);
+    end(&r);
+}
+
+static void a_feed_reads_only_the_partitions_that_are_wanted_and_owned(void)
+{
+    struct pl_buf partitions = { 0 };
+    struct pl_feed *feed;
+    struct rig r;
+
+    start(&r);
+    r.source.is_member = true;
+    put_some(&r, 1, 40);
+    set_epoch(&r, 2, 0);
+    CHECK(pl_feed_open(&r.source, stream_id(&r, "Tab"), pl_str("oldest"), &feed, &r.why) == PL_EMOVED);
+    pl_buf_append(&partitions, "\0\1\1\0", PARTITIONS);
+    r.source.partitions = &partitions;
+    CHECK(read_from(&r, "oldest") > 0 && memcmp(partitions.data, "\0\1\0\0", PARTITIONS) == 0);
+    for (size_t i = 0; i < r.given_count; i++)
+        CHECK(r.given[i].shard == 1);
+    pl_buf_deinit(&partitions);
+    end(&r);
+}
+
 static void a_stream_that_is_switched_on_again_is_another(void)
 {
     struct rig r;
@@ -684,6 +743,8 @@ int main(void)
     RUN(numbers_go_on_after_everything_was_trimmed);
     RUN(a_stream_that_ends_is_read_to_its_end_and_kept_for_the_retention);
     RUN(a_reader_neither_moves_nor_ends_while_streams_are_suspended);
+    RUN(a_partition_that_leaves_during_a_read_is_left_to_its_new_owner);
+    RUN(a_feed_reads_only_the_partitions_that_are_wanted_and_owned);
     RUN(a_stream_that_is_switched_on_again_is_another);
     RUN(another_view_goes_on_in_the_same_stream);
     RUN(without_memory_a_reader_fails_cleanly_and_goes_on);
