@@ -384,8 +384,9 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
             heard_ms = pl_admin_now_ms();
         } else if (!may_pass(rc, why) || pl_admin_now_ms() - heard_ms >= PATIENCE_MS) {
             return rc;
+        } else {
+            usleep(RETRY_MS * 1000);
         }
-        usleep(RETRY_MS * 1000);
     }
 }
 

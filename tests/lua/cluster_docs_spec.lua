@@ -7,10 +7,15 @@ local page = markdown.read "docs/cluster.md"
 local network = ("127.%d.%d."):format(math.random(1, 254), math.random(1, 254))
 local folder
 
---- What differs from run to run in a row of `node list`: the role, and all behind the state.
+--- What differs from run to run in a row of `node list`: the role, and all behind the state. In a ring, where the
+-- partitions are, and how long it takes them to get there.
 ---@param text string
 ---@return string
 local function steady(text)
+  text = text:gsub("\n  g%d+  [^\n]*", "\n  g"):gsub("^partition %d+, group g%d+: [^\n]*follow\n", "partition\n")
+  text = text:gsub("^.-balanced: each node holds %d+ to %d+", function(before)
+    return (before:match "^The ring.*\n" or "") .. "balanced: each node holds some"
+  end)
   return (text:gsub("(  n%d) +%l+ +(%l+)[^\n]*", "%1 %2"))
 end
 
