@@ -71,7 +71,8 @@ end
 ---@return string[] keys sorted
 ---@return string last line
 function follower:read(count)
-  local keys, line, position = {}, nil, nil
+  local keys = {}
+  local line, position
   repeat
     line = assert(self.client.from:read "l")
     position = line:match '"position":"(.-)"'
@@ -107,7 +108,8 @@ local JOBS = [[return { table = "Sorted", partition_key = "P:S", sort_key = "S:S
     local page = db:scan_page("Things", { limit = 5 })
     assert(db:scan_page("Things", { after = page.last_key }).count == db:count("Things") - 5)
     local last = db:query_page("Sorted", { P = "copies" }, { descending = true, limit = 1 }).items[1]
-    db:transact { { put = "Sorted", item = { P = "result", S = last.S, Count = db:count("Sorted", { P = "copies" }) } } }
+    local result = { P = "result", S = last.S, Count = db:count("Sorted", { P = "copies" }) }
+    db:transact { { put = "Sorted", item = result } }
   end },
   misspelt = { cron = "@yearly", run = function(db) db:batch_write { Thing = { put = { { P = "a" } } } } end },
   tick = { cron = "* * * * * *", run = function(db, _, due)
