@@ -17,7 +17,7 @@ struct pl_router {
     struct pl_router_replica replica; /* zeroes: none */
     struct pl_tables *tables;         /* NULL: at rest */
     struct pl_read_context read_context;
-    struct pl_ownership ownership; /* in the snapshot, if `has_ownership` */
+    struct pl_ownership ownership; /* as the snapshot had it at the last look, if `has_ownership` */
     bool has_ownership;
     struct pl_hot_keys *hot_keys;
     struct pl_operation *deferred_first, *deferred_last; /* GETs, prepared */
@@ -116,8 +116,9 @@ static uint32_t asked_epoch(const struct pl_asked_run *run, uint32_t partition)
     return partition >= run->first && at < run->epochs.len ? pl_get_le32(run->epochs.data + at) : 0;
 }
 
-/* The snapshot says who owns its data, so a read needs no second look afterwards. */
-static int check_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span)
+/* `*epochs` gets their sum. A group never owns a partition in an older epoch again, so any move changes that. */
+static int look_up_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span,
+                         uint64_t *epochs)
 {
     int rc = router->has_ownership ? 0
                                    : pl_ownership_read(router->read_context.snapshot, router->replica.group,
@@ -128,14 +129,38 @@ static int check_owner(struct pl_router *router, struct pl_operation *op, struct
     router->has_ownership = true;
     if (op->asked.run.epochs.len > 0 && span.first != op->asked.run.first)
         return PL_EMOVED;
+    *epochs = 0;
     for (uint32_t p = span.first; p <= span.last; p++) {
         uint32_t epoch = pl_ownership_epoch(&router->ownership, p);
 
         if (epoch == 0 || epoch < asked_epoch(&op->asked.run, p))
             return PL_EMOVED;
+        *epochs += epoch;
     }
     op->reply.epoch = pl_ownership_epoch(&router->ownership, span.first);
     return 0;
+}
+
+/* It is cheap to repeat a GET, so for that the look after the last read will do. */
+static int check_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span,
+                       uint64_t *epochs)
+{
+    if (op->name == PL_OP_GET && router->has_ownership && look_up_owner(router, op, span, epochs) == 0)
+        return 0;
+    router->has_ownership = false;
+    return look_up_owner(router, op, span, epochs);
+}
+
+/* A snapshot also sees what is applied later, so a partition may have been handed off and cleaned up during a read. */
+static int check_same_owner(struct pl_router *router, struct pl_operation *op, struct pl_span span,
+                            uint64_t before)
+{
+    uint64_t after;
+    int rc;
+
+    router->has_ownership = false;
+    rc = look_up_owner(router, op, span, &after);
+    return rc == 0 && after != before ? PL_EMOVED : rc;
 }
 
 /* ---- reads ------------------------------------------------------------------------------------------ */
@@ -159,6 +184,31 @@ static int refuse_without_lead(struct pl_router *router, struct pl_operation *op
     return pl_operation_fail(op, PL_ENOTLEADER, NULL);
 }
 
+static int read_span(struct pl_router *router, struct pl_operation *op)
+{
+    if (op->name == PL_OP_RECORDS)
+        return pl_records_read(router->read_context.snapshot, router->replica.sequences, op);
+    return pl_read(&router->read_context, op);
+}
+
+/* Only PL_ENOTLEADER takes back the rows that were given. */
+static int read_owned(struct pl_router *router, struct pl_operation *op, struct pl_span span)
+{
+    uint64_t epochs;
+    int rc = check_owner(router, op, span, &epochs), owner_rc;
+
+    if (rc != 0)
+        return rc;
+    rc = read_span(router, op);
+    owner_rc = check_same_owner(router, op, span, epochs);
+    if (owner_rc == 0)
+        return rc;
+    op->reply.has_item = false;
+    if (owner_rc != PL_EMOVED || (op->name == PL_OP_GET && op->parent == NULL))
+        return owner_rc;
+    return refuse_without_lead(router, op);
+}
+
 /* Look at the lease before, so that no rows are shown in vain, and afterwards, because only that proves anything. */
 static int read_since(struct pl_router *router, struct pl_operation *op, uint64_t term)
 {
@@ -166,9 +216,8 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 
     if (op->asked.consistent && !is_newest(router, term))
         return refuse_without_lead(router, op);
-    rc = is_in_ring(router) ? check_owner(router, op, pl_read_span(op, router->options.partition_count)) : 0;
-    if (rc == 0)
-        rc = pl_read(&router->read_context, op);
+    rc = is_in_ring(router) ? read_owned(router, op, pl_read_span(op, router->options.partition_count))
+                            : pl_read(&router->read_context, op);
     if (rc == PL_ECORRUPT && !is_newest(router, term))
         return refuse_without_lead(router, op); /* the leader has another copy */
     if (rc != 0 || !op->asked.consistent || is_newest(router, term))
@@ -191,13 +240,6 @@ static int read_here(struct pl_router *router, struct pl_operation *op)
     return rc;
 }
 
-static int check_owner_now(struct pl_router *router, struct pl_operation *op, struct pl_span span)
-{
-    int rc = is_in_ring(router) ? take_snapshot(router) : 0;
-
-    return rc != 0 || !is_in_ring(router) ? rc : check_owner(router, op, span);
-}
-
 static struct pl_keyspace_size size_of(struct pl_router *router, uint32_t id, struct pl_span span)
 {
     struct pl_count count = pl_counters_sum(router->replica.counters, id, span.first, span.last);
@@ -213,15 +255,20 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
         run->epochs.len > 0 ? run->epochs.len / PL_RUN_EPOCH_BYTES : router->options.partition_count;
     struct pl_span span = { run->first, (uint16_t)(run->first + count - 1) };
     struct pl_keyspace_size *sizes = pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *sizes);
-    int rc = sizes == NULL ? PL_ENOMEM : check_owner_now(router, op, span);
+    bool has_owner = is_in_ring(router);
+    int rc = sizes == NULL ? PL_ENOMEM : has_owner ? take_snapshot(router) : 0;
+    uint64_t epochs = 0;
 
+    if (rc == 0 && has_owner)
+        rc = check_owner(router, op, span, &epochs);
     if (rc != 0)
         return rc;
     for (uint32_t i = 0; i <= table->index_count; i++)
         sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
     op->reply.keyspace_sizes = sizes;
     op->reply.keyspace_count = 1 + table->index_count;
-    return check_owner_now(router, op, span);
+    rc = has_owner ? take_snapshot(router) : 0;
+    return rc != 0 || !has_owner ? rc : check_same_owner(router, op, span, epochs);
 }
 
 static int describe_table(struct pl_router *router, struct pl_operation *op)
@@ -329,8 +376,8 @@ static int read_records(struct pl_router *router, struct pl_operation *op)
     op->plan.table = pl_table_ref(table);
     rc = take_snapshot(router);
     if (rc == 0 && is_in_ring(router) && partition < router->options.partition_count)
-        rc = check_owner(router, op, (struct pl_span){ partition, partition });
-    return rc != 0 ? rc : pl_records_read(router->read_context.snapshot, router->replica.sequences, op);
+        return read_owned(router, op, (struct pl_span){ partition, partition });
+    return rc != 0 ? rc : read_span(router, op);
 }
 
 /* ---- batches ---------------------------------------------------------------------------------------- */
