@@ -40,7 +40,8 @@ bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64
     return true;
 }
 
-int pl_leg_prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy)
+/* `op` must stay as it is. */
+static int prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy)
 {
     const struct pl_tables *tables = pl_loop_tables(loop);
     struct pl_buf bytes = { 0 };
@@ -54,7 +55,7 @@ int pl_leg_prepare_copy(struct pl_loop *loop, const struct pl_operation *op, str
         return rc;
     if (is_transaction(op))
         return pl_prepare_transaction(copy, tables, partition_count(loop));
-    if (op->name == PL_OP_BATCH_GET || op->name == PL_OP_BATCH_WRITE)
+    if (pl_leg_is_batch(op))
         return pl_prepare_batch(copy, tables, partition_count(loop));
     return pl_prepare(copy, tables, partition_count(loop));
 }
@@ -73,7 +74,8 @@ static int locate_copy(struct pl_leg *leg, struct pl_span *out)
     int rc;
 
     pl_operation_init(&copy, PL_OP_GET);
-    rc = pl_leg_prepare_copy(leg->loop, leg->op, &copy);
+    rc = prepare_copy(leg->loop, leg->op, &copy);
+    leg->is_valid_batch = rc == 0 && pl_leg_is_batch(&copy) && copy.child_count > 0;
     if (rc == 0)
         *out = pl_read_span(&copy, partition_count(leg->loop));
     if (rc == 0 && is_transaction(&copy))
@@ -91,6 +93,7 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
 
     *out = (struct pl_span){ 0 };
     leg->partitions = NULL;
+    leg->is_valid_batch = false;
     if (pl_leg_hash_key(leg->loop, op, &hash))
         out->first = out->last = pl_key_partition(hash, count);
     else if (op->name == PL_OP_RECORDS)
@@ -165,7 +168,7 @@ static int aim(struct pl_leg *leg)
     struct pl_route route;
     int rc = locate(leg, &span);
 
-    if (rc != 0)
+    if (rc != 0 || leg->is_valid_batch)
         return rc;
     route = route_of(leg, span.first);
     leg->partition = span.first;
@@ -203,8 +206,11 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
 static bool try_to_send(struct pl_leg *leg)
 {
     int rc = aim(leg);
-    struct pl_port *port = rc == 0 ? pl_port_of(leg->loop, leg->group) : NULL;
+    struct pl_port *port;
 
+    if (leg->is_valid_batch)
+        return false;
+    port = rc == 0 ? pl_port_of(leg->loop, leg->group) : NULL;
     if (rc == 0)
         rc = port == NULL ? PL_ENOMEM : write_request(leg, port);
     leg->op->asked.run = (struct pl_asked_run){ 0 };

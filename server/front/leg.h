@@ -19,6 +19,9 @@ struct pl_leg {
     void (*done)(struct pl_leg *leg);
     void *owner;
 
+    /** It was not sent, and has no reply: each child needs a leg. Newer tables may show that only after a refusal. */
+    bool is_valid_batch;
+
     /* Where it was sent last. */
     uint16_t group;
     uint32_t partition,
@@ -32,7 +35,7 @@ struct pl_leg {
     uint64_t begun_ms;
 };
 
-/** False: it has failed at once, and `op` has its reply. It may be sent again afterwards, or after `done`. */
+/** False: `op` has failed at once, or `is_valid_batch`. It may be sent again afterwards, or after `done`. */
 bool pl_leg_send(struct pl_leg *leg);
 
 void pl_leg_deinit(struct pl_leg *leg);
@@ -40,7 +43,9 @@ void pl_leg_deinit(struct pl_leg *leg);
 /** The hash of the partition key of a PUT, GET, UPDATE or DELETE. False: it is another, or its table or key is not valid. */
 bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64_t *out);
 
-/** Prepare `copy`, which is fresh, in place of `op`, which must stay as it is. Returns the failure, and the caller deinits `copy`. */
-int pl_leg_prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy);
+static inline bool pl_leg_is_batch(const struct pl_operation *op)
+{
+    return op->name == PL_OP_BATCH_GET || op->name == PL_OP_BATCH_WRITE;
+}
 
 #endif

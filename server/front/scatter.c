@@ -119,18 +119,20 @@ static bool send_children(struct scatter *scatter)
     return scatter->pending > 0;
 }
 
-/* One mistake fails the whole batch before anything is done. Then it is sent in one piece, for its error. */
-static bool is_valid_batch(struct pl_loop *loop, const struct pl_operation *op)
+static void batch_done(struct pl_leg *leg)
 {
-    struct pl_operation copy;
-    int rc;
+    if (!leg->is_valid_batch || !send_children(leg->owner))
+        finish(leg->owner);
+}
 
-    if (op->name != PL_OP_BATCH_GET && op->name != PL_OP_BATCH_WRITE)
-        return false;
-    pl_operation_init(&copy, PL_OP_GET);
-    rc = pl_leg_prepare_copy(loop, op, &copy);
-    pl_operation_deinit(&copy);
-    return rc == 0 && op->child_count > 0;
+/* One mistake fails the whole batch before anything is done. Then it is sent in one piece, for its error. */
+static bool send_batch(struct scatter *scatter)
+{
+    struct pl_leg *leg = &scatter->legs[0];
+
+    leg->op = scatter->op;
+    leg->done = batch_done;
+    return pl_leg_send(leg) || (leg->is_valid_batch && send_children(scatter));
 }
 
 /* ---- walks -------------------------------------------------------------------------------------------- */
@@ -273,7 +275,7 @@ static bool send_whole(struct scatter *scatter)
 bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct pl_link *client,
                     bool needs_plan)
 {
-    bool has_children = is_valid_batch(loop, op);
+    bool has_children = pl_leg_is_batch(op) && op->child_count > 0;
     uint32_t count = has_children ? op->child_count : 1;
     struct scatter *scatter =
         pl_arena_zalloc(&op->arena, 1, sizeof *scatter + count * sizeof scatter->legs[0]);
@@ -290,7 +292,7 @@ bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct 
         leg->owner = scatter;
     }
     loop->scatters++;
-    if (has_children ? send_children(scatter) : send_whole(scatter))
+    if (has_children ? send_batch(scatter) : send_whole(scatter))
         return false;
     end(scatter);
     return true;
