@@ -23,12 +23,12 @@ static bool is_transaction(const struct pl_operation *op)
 
 /* ---- which partitions it needs ------------------------------------------------------------------------ */
 
-bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64_t *out)
+bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
+                     uint64_t *out)
 {
     bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
                    op->name == PL_OP_DELETE;
-    const struct pl_table *table =
-        has_key ? pl_tables_find(pl_loop_tables(loop), op->asked.table_name) : NULL;
+    const struct pl_table *table = has_key ? pl_tables_find(tables, op->asked.table_name) : NULL;
     struct pl_buf *pk = &loop->key_parts[0], *tail = &loop->key_parts[1];
 
     pl_buf_clear(pk);
@@ -41,9 +41,9 @@ bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_operation *op, uint64
 }
 
 /* `op` must stay as it is. */
-static int prepare_copy(struct pl_loop *loop, const struct pl_operation *op, struct pl_operation *copy)
+static int prepare_copy(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
+                        struct pl_operation *copy)
 {
-    const struct pl_tables *tables = pl_loop_tables(loop);
     struct pl_buf bytes = { 0 };
     struct pl_reason why;
     int rc;
@@ -74,7 +74,7 @@ static int locate_copy(struct pl_leg *leg, struct pl_span *out)
     int rc;
 
     pl_operation_init(&copy, PL_OP_GET);
-    rc = prepare_copy(leg->loop, leg->op, &copy);
+    rc = prepare_copy(leg->loop, leg->tables, leg->op, &copy);
     leg->is_valid_batch = rc == 0 && pl_leg_is_batch(&copy) && copy.child_count > 0;
     if (rc == 0)
         *out = pl_read_span(&copy, partition_count(leg->loop));
@@ -94,7 +94,7 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
     *out = (struct pl_span){ 0 };
     leg->partitions = NULL;
     leg->is_valid_batch = false;
-    if (pl_leg_hash_key(leg->loop, op, &hash))
+    if (pl_leg_hash_key(leg->loop, leg->tables, op, &hash))
         out->first = out->last = pl_key_partition(hash, count);
     else if (op->name == PL_OP_RECORDS)
         out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
@@ -188,8 +188,6 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
 {
     int rc;
 
-    pl_tables_unref(leg->tables);
-    leg->tables = pl_tables_ref((struct pl_tables *)pl_loop_tables(leg->loop));
     leg->forward = (struct pl_forward){
         .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
     };
@@ -203,11 +201,15 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     return rc;
 }
 
+/* The node may get newer tables at any moment. The group must compare its own with those that chose the partitions. */
 static bool try_to_send(struct pl_leg *leg)
 {
-    int rc = aim(leg);
     struct pl_port *port;
+    int rc;
 
+    pl_tables_unref(leg->tables);
+    leg->tables = pl_tables_ref((struct pl_tables *)pl_loop_tables(leg->loop));
+    rc = aim(leg);
     if (leg->is_valid_batch)
         return false;
     port = rc == 0 ? pl_port_of(leg->loop, leg->group) : NULL;

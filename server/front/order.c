@@ -9,7 +9,8 @@ bool pl_order_add(struct pl_order *order, struct pl_request *request)
     uint8_t *count;
 
     own->is_eventual = !pl_rpc_client_needs_leader(&request->op);
-    own->has_key = order->by_key && pl_leg_hash_key(request->loop, &request->op, &own->key);
+    own->has_key = order->by_key &&
+                   pl_leg_hash_key(request->loop, pl_loop_tables(request->loop), &request->op, &own->key);
     if (!own->has_key) {
         order->keyless++;
         return false;
