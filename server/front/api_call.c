@@ -129,7 +129,7 @@ static void done(struct pl_operation *op)
     struct pl_api_call *call = op->owner;
 
     call->loop->touched = true;
-    if (call->loop->is_spread)
+    if (call->loop->is_spread || call->was_sent)
         pl_api_call_resume(call);
     else
         go_on(call, advance(call));

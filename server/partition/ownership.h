@@ -6,8 +6,8 @@
 #include "store/state.h"
 
 /**
- * Which partitions a group of a ring owns. This is the truth; the ring metadata only follows it. It is one record, so a
- * snapshot always shows it together with the data that it describes:
+ * Which partitions a group of a ring owns. This is the truth; the ring metadata only follows it. It changes in the same
+ * log as the data. A snapshot also sees later changes, so a reader looks at it before and after:
  *
  *     key     partition 0 ▸ OWNER ▸ 0 u32
  *     value   for each partition: the epoch in which the group owns it, u32; 0: it does not

@@ -209,6 +209,12 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
     return refuse_without_lead(router, op);
 }
 
+/* Its node knows of one group only. When the data has just gathered there, a follower may not own all of it yet. */
+static bool is_unrouted(const struct pl_operation *op, int rc)
+{
+    return rc == PL_EMOVED && op->asked.run.epochs.len == 0;
+}
+
 /* Look at the lease before, so that no rows are shown in vain, and afterwards, because only that proves anything. */
 static int read_since(struct pl_router *router, struct pl_operation *op, uint64_t term)
 {
@@ -218,7 +224,7 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
         return refuse_without_lead(router, op);
     rc = is_in_ring(router) ? read_owned(router, op, pl_read_span(op, router->options.partition_count))
                             : pl_read(&router->read_context, op);
-    if (rc == PL_ECORRUPT && !is_newest(router, term))
+    if ((rc == PL_ECORRUPT || is_unrouted(op, rc)) && !is_newest(router, term))
         return refuse_without_lead(router, op); /* the leader has another copy */
     if (rc != 0 || !op->asked.consistent || is_newest(router, term))
         return rc;
@@ -527,7 +533,7 @@ static bool run(struct pl_router *router, struct pl_operation *op)
 /* A table or an index that is not there: who follows may hear of it a moment after it was made. */
 static bool misses_something(const struct pl_operation *op)
 {
-    return op->reply.rc == PL_ENOTABLE ||
+    return op->reply.rc == PL_ENOTABLE || is_unrouted(op, op->reply.rc) ||
            (op->reply.rc == PL_EINVALID && op->asked.walk.index_name.len > 0 && op->plan.index == NULL);
 }
 
