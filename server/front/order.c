@@ -11,19 +11,21 @@ bool pl_order_add(struct pl_order *order, struct pl_request *request)
     own->is_eventual = !pl_rpc_client_needs_leader(&request->op);
     own->has_key = order->by_key &&
                    pl_leg_hash_key(request->loop, pl_loop_tables(request->loop), &request->op, &own->key);
+    order->strict += !own->is_eventual;
     if (!own->has_key) {
         order->keyless++;
-        return false;
+        return order->strict == 0;
     }
     count = &order->keyed[own->key % sizeof order->keyed];
     *count += *count < UINT8_MAX;
-    return *count == 1 && order->keyless == 0;
+    return order->strict == 0 || (*count == 1 && order->keyless == 0);
 }
 
 void pl_order_remove(struct pl_order *order, const struct pl_request *request)
 {
     uint8_t *count = &order->keyed[request->order.key % sizeof order->keyed];
 
+    order->strict -= !request->order.is_eventual;
     if (request->order.has_key)
         *count -= *count < UINT8_MAX;
     else

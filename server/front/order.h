@@ -13,6 +13,7 @@
 /** What a connection has under way. Zeroes are a new one. */
 struct pl_order {
     bool by_key;
+    uint32_t strict;  /* requests without a tag that are no eventual reads */
     uint32_t keyless; /* requests without a tag whose `order` has no key */
     uint8_t
         keyed[256]; /* the others, by the hash's low bits. A count that has reached its limit stays there */
