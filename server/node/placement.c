@@ -202,8 +202,10 @@ void pl_node_follow_ring(struct pl_node *node)
 
 /* ---- opening and closing ------------------------------------------------------------------------------ */
 
+/* With one group, reads name no epochs. So the watermark must keep them from a replica that lacks a partition. */
 static void update_routing(struct pl_placement *placement)
 {
+    pl_role_acknowledge(&placement->node->role, placement->local.ring.gathered_entry);
     pl_routing_table_update(&placement->node->routing, &placement->before, &placement->local.ring);
     if (placement->local.ring.version != 0)
         placement->before = placement->local.ring;

@@ -152,6 +152,11 @@ static void put_partitions(struct pl_buf *out, const struct pl_ring *ring)
     }
 }
 
+static bool is_gathered(const struct pl_ring *ring)
+{
+    return ring->group_count == 1 && ring->last_group != 0;
+}
+
 void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
 {
     pl_fields_put(out, PL_RING_REVISION, 1);
@@ -171,6 +176,8 @@ void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
     for (uint32_t i = 0; i < ring->group_count; i++)
         put_group(out, &ring->groups[i]);
     put_partitions(out, ring);
+    if (is_gathered(ring))
+        pl_fields_put(out, ring->gathered_entry, 8);
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
@@ -296,6 +303,8 @@ int pl_ring_decode(struct pl_bytes bytes, struct pl_ring *out, struct pl_reason 
     while (out->group_count < group_count)
         take_group(&in, out);
     take_partitions(&in, out);
+    if (is_gathered(out))
+        out->gathered_entry = pl_fields_take_u64(&in);
     pl_fields_require(&in, in.rest.len == 0 && out->version != 0);
     return in.failed ? pl_reason_set(why, PL_ECORRUPT, "the ring metadata is damaged") : 0;
 }

@@ -90,6 +90,8 @@ struct pl_ring {
     uint32_t last_epoch;
     uint16_t groups_wanted; /* by `ring groups`; 0: as the nodes say */
     bool is_paused;         /* by `ring pause`: the planner founds no group and begins no move */
+    /* If the ring had several groups and has one again: from this entry of its log on, that owns all partitions. */
+    uint64_t gathered_entry;
     uint16_t old_ids[PL_RING_OLD_IDS_MAX]; /* of the members before `ring on`, which were node numbers */
     struct pl_ring_node nodes[PL_RING_SLOTS];
     struct pl_ring_group groups[PL_RING_GROUPS_MAX]; /* ordered by id, so the meta group is the first */

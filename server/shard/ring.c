@@ -2,6 +2,7 @@
 #include "shard/ring.h"
 
 #include "partition/change.h"
+#include "shard/applier.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/health.h"
@@ -86,13 +87,15 @@ static int give_catalog_version(struct pl_shard *shard, struct pl_reason *why)
 }
 
 /* It may use the journal's reserve, so that a node with a full disk can still be replaced. */
-static int store(struct pl_shard *shard, const struct pl_ring *ring, struct pl_reason *why)
+static int store(struct pl_shard *shard, struct pl_ring *ring, struct pl_reason *why)
 {
     bool is_spread = ring->group_count > 1;
     struct pl_buf change = { 0 };
     size_t begun = pl_change_begin_put(&change, pl_shard_ring_key());
     int rc;
 
+    if (shard->is_spread && !is_spread)
+        ring->gathered_entry = pl_shard_applied(shard)->entry;
     pl_ring_encode(ring, &change);
     pl_change_end_put(&change, begun);
     rc = pl_buf_status(&change);
