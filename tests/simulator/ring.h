@@ -9,6 +9,7 @@
 #include "multiraft/role.h"
 #include "rebalance/move.h"
 #include "route/router.h"
+#include "shard/barrier.h"
 #include "shard/ring.h"
 
 #include <stdlib.h>
@@ -21,6 +22,7 @@
  *     ring_server.c    a node's routers, which run the operations that it is sent
  *     ring_clients.c   clients on all nodes, and how they route
  *     ring_schema.c    changes of tables
+ *     ring_barrier.c   barriers for backups
  *     ring_truth.c     what the groups have committed, and what must be true of it
  *     ring_run.c       faults and operators
  *     ring_rest.c      what must be true in the end
@@ -31,6 +33,7 @@ enum {
     RING_COUNTERS = 4 * RING_CLIENTS,
     RING_RECORDS_MAX = 16, /* in one reply */
     RING_OLD_RPCS = 64,
+    RING_PARTS_MAX = 2 * RING_PARTITIONS,
     RING_GROUPS_MAX = 256,
     RING_VERSIONS_MAX = 4096,
     RING_VOTERS = 3,
@@ -74,6 +77,9 @@ enum ring_note { RING_STATUS, RING_METADATA, RING_GROUP_RPC, RING_REQUEST, RING_
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
     X(SCHEMA_IN_MOVES, "schema changes during a move")                                                       \
     X(BACKFILLS, "backfills that several groups have ended")                                                 \
+    X(BARRIERS, "barriers that were accepted")                                                               \
+    X(BARRIERS_IN_MOVES, "barriers that were accepted during a move")                                        \
+    X(BROKEN_BARRIERS, "barriers that failed")                                                               \
     X(GONE, "nodes that no longer counted as missing")                                                       \
     X(RETURNS, "nodes that returned after that")                                                             \
     X(CRASHES, "crashes")                                                                                    \
@@ -99,6 +105,7 @@ struct ring_port {
     struct pl_group_report lead; /* that was announced last */
     struct pl_router *router;    /* NULL until there is a replica */
     uint64_t release_ms;         /* until then the router keeps its snapshot, as in a long turn of a loop */
+    uint64_t watched[RING_COUNTERS]; /* what ring_clients_watch_source() has read from this replica */
     struct ring_served *served, *dropped;
 };
 
@@ -155,6 +162,7 @@ struct ring_client {
     uint32_t counter;    /* the key that it asks about */
     uint16_t first, end; /* the partitions that it was sent for last */
     uint64_t request;    /* 0: it waits to be sent again */
+    uint64_t version;    /* of the metadata that it was routed by */
     uint64_t due_ms;
     uint32_t refusals;
     bool is_routed, is_nearby;
@@ -175,6 +183,25 @@ struct ring_schema {
     uint32_t stream_id; /* of the counters; 0: they are not created yet */
 };
 
+/** One at a time is under way. */
+struct ring_barrier {
+    struct ring_part {
+        enum ring_part_state { RING_PART_ASKED, RING_PART_BLOCKED, RING_PART_READY, RING_PART_OVER } state;
+        uint16_t group, leader;
+        struct replica *replica; /* that keeps `barrier` */
+        struct pl_shard_barrier barrier;
+        uint64_t due_ms, catalog_version;
+    } parts[RING_PARTS_MAX];
+    uint32_t count; /* 0: none is under way */
+    struct {
+        uint16_t group, claims;
+        uint64_t effects;
+    } taken[RING_PARTITIONS];
+    bool is_compared, is_mixed, has_failed;
+    uint64_t due_ms;
+    uint32_t pause_ms; /* at most, between two; 0: there is only the last one */
+};
+
 /** As of the newest entry that any replica has applied. */
 struct ring_group {
     uint64_t entry, term;
@@ -187,6 +214,7 @@ struct ring_partition {
     uint16_t owner; /* or RING_NOBODY */
     uint32_t epoch;
     uint64_t sequence, catalog_version;
+    uint64_t effects;     /* that its owners have applied to it */
     uint64_t digest;      /* at the handoff; 0: not taken yet */
     uint32_t whole_epoch; /* of the last move whose target had all of that */
     uint64_t position;    /* of the clients, in the counters' stream */
@@ -199,22 +227,25 @@ struct ring {
     struct ring_client clients[RING_CLIENTS];
     struct ring_counter counters[RING_COUNTERS];
     struct ring_schema schema;
+    struct ring_barrier barrier;
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     uint32_t long_turn_ms; /* see struct ring_port */
     uint32_t torn;         /* of 1000 changes of the metadata or a replica, the power goes in so many */
     bool is_resting;       /* clients only verify */
+    bool has_backup;       /* a barrier was accepted since then */
     uint64_t runs, requests;
     struct pl_buf old_rpcs[RING_OLD_RPCS];
     /* For so long no RPC between groups arrives, and one client fills the log of a move's source. */
     uint64_t flood_until_ms;
-    uint16_t flooded;
+    uint16_t flooded;    /* or RING_NOBODY */
     uint16_t last_moved; /* a partition */
     uint16_t stepped;    /* a group whose move has just taken a step, or RING_NOBODY */
     uint64_t events[RING_EVENTS];
 
     /* What all nodes together have seen. */
     struct pl_ring newest;
+    uint64_t catalogs[RING_VERSIONS_MAX]; /* the digests of their tables */
     struct {
         uint16_t node, group;
         bool is_retired;
@@ -297,6 +328,8 @@ void ring_clients_deinit(struct ring *ring);
 void ring_clients_end(struct ring_node *node);
 void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *envelope, struct pl_bytes reply);
 void ring_clients_pass_ms(struct ring *ring);
+/** Its replica has applied more. If that gives a partition away, read from it directly. */
+void ring_clients_watch_source(struct ring_port *port);
 
 /* ring_schema.c */
 
@@ -304,6 +337,11 @@ void ring_schema_pass_ms(struct ring *ring);
 void ring_schema_answered(struct ring *ring, const struct pl_operation *op);
 /** What was acknowledged holds at each owner. */
 void ring_schema_check(struct ring *ring);
+
+/* ring_barrier.c */
+
+void ring_barrier_pass_ms(struct ring *ring);
+void ring_barrier_closing(struct replica *replica);
 
 /* ring_truth.c */
 

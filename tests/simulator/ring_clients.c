@@ -73,7 +73,8 @@ void ring_clients_end(struct ring_node *node)
 
 static bool floods(const struct ring *ring, const struct ring_client *client)
 {
-    return client == ring->clients && ring->machines.now_ms < ring->flood_until_ms;
+    return client == ring->clients && ring->flooded != RING_NOBODY &&
+           ring->machines.now_ms < ring->flood_until_ms;
 }
 
 /* ---- what an answer must be --------------------------------------------------------------------------- */
@@ -244,12 +245,45 @@ void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *enve
     if (client->is_routed && (rc == 0 || rc == PL_EUNSURE))
         pl_routing_table_learn(&client->home->machine->routing, client->first, envelope->group,
                                op->reply.epoch);
+    if (rc == PL_EMOVED && !client->is_routed && client->version == ring->newest.version)
+        RING_FAIL(ring, "a partition is not found in a ring of one group"); /* a server would not try again */
     if (rc == 0 || rc == PL_ETRIMMED)
         check_answer(ring, client, envelope);
     else if (!is_refusal(client, rc) && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ENOMEM &&
              rc != PL_ENOTABLE)
         RING_FAIL(ring, "a client gets %s: %s", pl_error_name(rc), pl_reply_sentence(&op->reply));
     finish(ring, client, rc);
+}
+
+/* ---- a reader that stays ------------------------------------------------------------------------------ */
+
+/* Its snapshot sees the handoff and the cleanup, which must not make an item go back or vanish. */
+void ring_clients_watch_source(struct ring_port *port)
+{
+    struct ring *ring = ring_of(port->node->machine);
+    const struct pl_ring_move *move = pl_ring_move_of(&ring->newest, port->group);
+    struct pl_operation op;
+    uint32_t counter = 0;
+    uint64_t value;
+
+    if (move == NULL || move->from != port->group || !pl_role_is_whole(&port->role))
+        return;
+    while (counter < RING_COUNTERS &&
+           (ring->counters[counter].partition != move->partition || ring->counters[counter].least == 0))
+        counter++;
+    if (counter == RING_COUNTERS)
+        return;
+    pl_operation_init(&op, PL_OP_GET);
+    op.asked.table_name = pl_str(RING_COUNTERS_TABLE);
+    read_key(&op, counter);
+    if (pl_router_run(port->router, &op) && op.reply.rc == 0) {
+        value = op.reply.has_item ? number_in(op.reply.item, "V") : 0;
+        if (value < port->watched[counter])
+            RING_FAIL(ring, "counter %u goes back to %llu at a replica of g%u", counter,
+                      (unsigned long long)value, port->group);
+        port->watched[counter] = value;
+    }
+    pl_operation_deinit(&op);
 }
 
 /* ---- routing, as in front/leg.c ----------------------------------------------------------------------- */
@@ -283,6 +317,7 @@ static uint16_t aim(struct ring *ring, struct ring_client *client, uint8_t *epoc
     client->first = ring->counters[client->counter].partition;
     client->end = client->first + 1;
     client->is_routed = atomic_load(&routing->is_spread);
+    client->version = client->home->machine->local.ring.version;
     client->op.asked.run = (struct pl_asked_run){ 0 };
     if (!client->is_routed && client->doing == RING_SCANNING) {
         client->first = 0;

@@ -102,6 +102,7 @@ void ring_node_begin(struct ring_node *node)
     memcpy(roster->each[0].directory, pl_datadir_facts(machine->dir)->id, PL_DATADIR_ID_BYTES);
     pl_roster_set_ring(roster, &machine->local.ring);
     pl_board_follow(&roster->board, &machine->local.ring, now_ms(node));
+    pl_role_acknowledge(role_in(node, PL_META_GROUP), machine->local.ring.gathered_entry);
     pl_hot_keys_set_init(&node->hot_keys);
     for (struct replica *replica = &machine->meta; replica != NULL; replica = replica->next)
         if (replica->shard != NULL)
@@ -177,11 +178,14 @@ void ring_node_turned(struct replica *replica)
     struct ring_node *node = ring_node_of(replica->machine);
     struct ring_port *port = ring_port_of(node, replica->group);
     struct pl_shard_role role = pl_shard_role(replica->shard);
+    bool has_applied = role.applied_entry != pl_role_applied(&port->role);
     struct pl_group_report lead;
 
     ring_truth_follow(replica, &role);
     role.leader = pl_routing_table_node_of(&replica->machine->routing, role.leader);
     pl_role_publish(&port->role, &role);
+    if (has_applied)
+        ring_clients_watch_source(port);
     if (role.lead_term == 0 && port->lead.term == 0)
         return;
     send_rpcs(node, replica);
@@ -304,6 +308,7 @@ static bool adopt(struct ring_node *node, struct pl_bytes bytes)
     if (rc == PL_ENOTFOUND && !ring->may_leave[machine->number])
         RING_FAIL(ring, "node %u believes that it was removed", machine->number);
     node->is_excluded = rc == PL_ENOTFOUND;
+    pl_role_acknowledge(role_in(node, PL_META_GROUP), machine->local.ring.gathered_entry);
     pl_routing_table_update(&machine->routing, &node->roster.ring, &machine->local.ring);
     pl_roster_set_ring(&node->roster, &machine->local.ring);
     pl_board_follow(&node->roster.board, &machine->local.ring, now_ms(node));

@@ -208,6 +208,11 @@ static void flood(struct run *run, const struct pl_move *move)
     run->ring.flooded = move->other;
 }
 
+static bool is_handed_off(const struct ring *ring)
+{
+    return ring->partitions[ring->last_moved].owner == RING_NOBODY;
+}
+
 /* The steps of a move take only moments, which faults at random times would seldom hit. */
 static void disturb_move(struct run *run, uint16_t group)
 {
@@ -230,6 +235,12 @@ static void disturb_move(struct run *run, uint16_t group)
         (void)pl_shard_leave(leader->shard);
 }
 
+/* A replica that lags then may lack partitions when reads are no longer routed. */
+static bool is_gathering(const struct pl_ring *newest)
+{
+    return newest->group_count == 2 && newest->groups[1].is_dissolving;
+}
+
 static void strike(struct run *run)
 {
     struct machines *machines = &run->ring.machines;
@@ -246,11 +257,13 @@ static void strike(struct run *run)
         crash(run, choose_victim(run));
     for (uint16_t i = strikes(run, BLACKOUT) ? machines->count : 0; i > 0; i--)
         crash(run, &run->ring.nodes[i]);
+    if (is_gathering(&run->ring.newest) && machines->now_ms % 100 == 0 && chance(run, 2) == 0)
+        choose_victim(run)->machine->slow_until_ms = machines->now_ms + 200;
     if (strikes(run, DEAFNESS))
         ring_any_node(&run->ring)->deaf_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, OLD_RPC))
         ring_repeat_old_rpc(&run->ring);
-    if (run->ring.stepped != RING_NOBODY && chance(run, 1000) < run->aimed)
+    if (run->ring.stepped != RING_NOBODY && chance(run, is_handed_off(&run->ring) ? 400 : 1000) < run->aimed)
         disturb_move(run, run->ring.stepped);
     if (run->ring.stepped != RING_NOBODY && chance(run, 1000) < run->floods)
         flood(run, &run->ring.groups[run->ring.stepped].move);
@@ -280,6 +293,7 @@ static void pass_ms(struct run *run)
     if (run->ring.newest.is_paused && machines->now_ms >= run->resume_ms && machines->now_ms % 20 == 0)
         ring_order(&run->ring, (struct pl_planner_order){ PL_PLANNER_RESUME });
     ring_schema_pass_ms(&run->ring);
+    ring_barrier_pass_ms(&run->ring);
     ring_clients_pass_ms(&run->ring);
 }
 
@@ -331,7 +345,7 @@ static bool is_verified(const struct ring *ring)
          counter++)
         if (!counter->is_verified || (counter->streamed < counter->least && !counter->may_skip))
             return false;
-    return true;
+    return ring->has_backup;
 }
 
 /* No acknowledged write is lost or done twice, in the table or in its stream. */
@@ -349,7 +363,9 @@ static void verify(struct run *run)
         ring->counters[i].is_verified = false;
     for (int waited_ms = 0; !failed(run) && !is_verified(ring); pass_ms(run))
         if (++waited_ms == REST_MS)
-            RING_FAIL(ring, "the counters, or their stream, cannot be read to the end within %d ms", REST_MS);
+            RING_FAIL(ring,
+                      "the counters or their stream cannot be read, or no barrier succeeds, within %d ms",
+                      REST_MS);
 }
 
 /* ---- the run ------------------------------------------------------------------------------------------ */
@@ -404,6 +420,7 @@ static void draw_settings(struct run *run)
     ring->think_ms = 20 + (uint32_t)chance(run, 130);
     ring->scribble_bytes = chance(run, 3) == 0 ? 2000 : 100;
     ring->schema.pause_ms = chance(run, 5) == 0 ? 0 : 100 + (uint32_t)chance(run, 1500);
+    ring->barrier.pause_ms = chance(run, 2) == 0 ? 0 : 50 + (uint32_t)chance(run, 600);
     run->zones = (uint32_t)chance(run, 5);
 }
 

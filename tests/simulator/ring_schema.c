@@ -19,8 +19,8 @@ static const struct ring_schema_change changes[] = {
     { PL_OP_DROP, RING_SCRATCH_TABLE, "", NULL, false },
     { PL_OP_CREATE, RING_SCRATCH_TABLE,
       "{\"table\":\"Scratch\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"ttl\":\"E\","
-      "\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"}}}",
-      "E", false },
+      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"}}}",
+      "E", true },
 };
 
 enum { CHANGES = sizeof changes / sizeof changes[0] };
@@ -97,5 +97,10 @@ void ring_schema_pass_ms(struct ring *ring)
     schema->change = change;
     schema->node = node;
     schema->is_acknowledged = false;
+    if (ring->newest.group_count > 1 && ring_chance(ring, 8) == 0) {
+        ring->flood_until_ms =
+            ring->machines.now_ms + ring_chance(ring, 500); /* the others hear of it late */
+        ring->flooded = RING_NOBODY;
+    }
     ring_server_change_schema(node, change->name, change->table, change->definition);
 }

@@ -112,9 +112,11 @@ void ring_server_closing(struct replica *replica)
 
     if (replica->group == PL_META_GROUP && schema->node == port->node)
         schema->node = NULL;
+    ring_barrier_closing(replica);
     free_dropped(port);
     port->dropped = port->served;
     port->served = NULL;
+    memset(port->watched, 0, sizeof port->watched);
     (void)pl_router_set_replica(port->router, NULL);
     pl_role_retire(&port->role);
     pl_role_clear(&port->role);

@@ -2,6 +2,7 @@
 #include "ring.h"
 
 #include "maintenance/verify.h"
+#include "model/wire.h"
 #include "partition/change.h"
 #include "partition/ownership.h"
 #include "partition/stream.h"
@@ -141,9 +142,13 @@ static void note_metadata(struct ring *ring, struct pl_bytes bytes)
 {
     static struct pl_ring next;
 
-    if (pl_ring_decode(bytes, &next, NULL) != 0 || next.version != ring->newest.version + 1) {
-        RING_FAIL(ring, "version %llu of the metadata follows version %llu",
-                  (unsigned long long)pl_ring_version_of(bytes), (unsigned long long)ring->newest.version);
+    if (pl_ring_decode(bytes, &next, NULL) != 0) {
+        RING_FAIL(ring, "the metadata contradicts itself");
+        return;
+    }
+    if (next.version != ring->newest.version + 1) {
+        RING_FAIL(ring, "version %llu of the metadata follows version %llu", (unsigned long long)next.version,
+                  (unsigned long long)ring->newest.version);
         return;
     }
     compare_groups(ring, &ring->newest, &next);
@@ -258,6 +263,8 @@ static void note_effect(struct ring *ring, uint16_t group, const struct pl_effec
     else if (effect->kind == PL_EFFECT_PUT && effect->key.data[2] == PL_KIND_STREAM &&
              ring->partitions[p].owner == group)
         note_stream_record(ring, p, effect->key);
+    ring->partitions[p].effects +=
+        ring->partitions[p].owner == group && !is_count && !is_group_local(effect->key);
 }
 
 static void note_entry(struct ring *ring, struct replica *replica, uint64_t index)
@@ -354,12 +361,24 @@ static bool is_filling(const struct pl_tables *tables)
     return table != NULL && table->expiry_filling;
 }
 
+static void check_catalog(struct ring *ring, const struct replica *replica)
+{
+    uint64_t *known = &ring->catalogs[replica->tables->catalog_version % RING_VERSIONS_MAX];
+
+    if (*known == 0 && replica->group == PL_META_GROUP)
+        *known = pl_wire_tables_digest(replica->tables);
+    if (*known != pl_wire_tables_digest(replica->tables))
+        RING_FAIL(ring, "g%u has a catalog that the meta group has not made", replica->group);
+}
+
 static void note_tables(struct ring *ring, struct replica *replica)
 {
     struct ring_group *group = &ring->groups[replica->group];
 
     if (group->tables != NULL && replica->tables->catalog_version < group->tables->catalog_version)
         RING_FAIL(ring, "the catalog version of g%u falls", replica->group);
+    if (replica->tables->catalog_version != 0)
+        check_catalog(ring, replica);
     ring->events[RING_BACKFILLS] += replica->group == PL_META_GROUP && ring->newest.group_count > 1 &&
                                     is_filling(group->tables) && !is_filling(replica->tables);
     pl_tables_unref(group->tables);
