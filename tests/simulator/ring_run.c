@@ -208,11 +208,6 @@ static void flood(struct run *run, const struct pl_move *move)
     run->ring.flooded = move->other;
 }
 
-static bool is_handed_off(const struct ring *ring)
-{
-    return ring->partitions[ring->last_moved].owner == RING_NOBODY;
-}
-
 /* The steps of a move take only moments, which faults at random times would seldom hit. */
 static void disturb_move(struct run *run, uint16_t group)
 {
@@ -233,6 +228,23 @@ static void disturb_move(struct run *run, uint16_t group)
         leader->machine->full_until_ms = machines->now_ms + chance(run, 1000);
     else
         (void)pl_shard_leave(leader->shard);
+}
+
+static void disturb_step(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    uint16_t group = ring->stepped;
+    bool is_handed_off = ring->partitions[ring->last_moved].owner == RING_NOBODY;
+
+    if (group == RING_NOBODY)
+        return;
+    ring->stepped = RING_NOBODY;
+    if (chance(run, is_handed_off ? 400 : 1000) < run->aimed)
+        disturb_move(run, group);
+    if (chance(run, 1000) < run->floods)
+        flood(run, &ring->groups[group].move);
+    if (is_handed_off && chance(run, 8) == 0)
+        ring->schema.due_ms = 0;
 }
 
 /* A replica that lags then may lack partitions when reads are no longer routed. */
@@ -263,11 +275,7 @@ static void strike(struct run *run)
         ring_any_node(&run->ring)->deaf_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, OLD_RPC))
         ring_repeat_old_rpc(&run->ring);
-    if (run->ring.stepped != RING_NOBODY && chance(run, is_handed_off(&run->ring) ? 400 : 1000) < run->aimed)
-        disturb_move(run, run->ring.stepped);
-    if (run->ring.stepped != RING_NOBODY && chance(run, 1000) < run->floods)
-        flood(run, &run->ring.groups[run->ring.stepped].move);
-    run->ring.stepped = RING_NOBODY;
+    disturb_step(run);
     disturb_leader(run);
     disturb_ring(run);
     give_orders(run);

@@ -75,6 +75,8 @@ static void compare_groups(struct ring *ring, const struct pl_ring *last, const 
         for (uint32_t i = 0; i < is->replica_count; i++)
             check_replica(ring, is->id, &is->replicas[i]);
     }
+    if (next->group_count == 1 && next->gathered_entry < ring->groups[PL_META_GROUP].gained_entry)
+        RING_FAIL(ring, "reads may go to a replica of the only group that lacks a partition");
     ring->events[RING_GATHERED] += last->group_count > 1 && next->group_count == 1;
 }
 
@@ -174,6 +176,7 @@ static void note_gain(struct ring *ring, uint16_t group, int p, uint32_t epoch)
         RING_FAIL(ring, "g%u takes partition %d without having all of it", group, p);
     partition->owner = group;
     partition->epoch = epoch;
+    ring->groups[group].gained_entry = ring->groups[group].entry;
     ring->events[RING_MOVES]++;
 }
 

@@ -92,6 +92,16 @@ static void a_copy_whose_node_is_lost_goes_elsewhere(void)
     CHECK(pl_ring_replica_on(meta, 4) == NULL);
 }
 
+static void a_learner_is_retired_only_when_the_group_has_let_go_of_it(void)
+{
+    begin("-----");
+    is_copying = true;
+    lose(2, REPLACE_AFTER_MS);
+    ((struct pl_ring_replica *)pl_ring_replica_on(meta, 4))->is_leaving = true;
+    pl_planner_next(&ring, &view, &step);
+    CHECK(pl_ring_replica_on(meta, 4) != NULL);
+}
+
 static void seven_nodes_shrink_to_three_one_at_a_time(void)
 {
     begin("-------");
@@ -215,6 +225,7 @@ int main(void)
     RUN(a_lost_replica_is_rebuilt_in_its_zone_after_the_delay);
     RUN(a_replica_gets_its_vote_only_when_it_has_all_data);
     RUN(a_copy_whose_node_is_lost_goes_elsewhere);
+    RUN(a_learner_is_retired_only_when_the_group_has_let_go_of_it);
     RUN(seven_nodes_shrink_to_three_one_at_a_time);
     RUN(repair_pauses_while_a_third_of_the_nodes_is_missing);
     RUN(a_node_that_returns_gets_a_replica_with_a_new_id);
