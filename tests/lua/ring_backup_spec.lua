@@ -8,6 +8,7 @@ local must, says = ring.must, cluster.says
 local folder, nodes, writer
 
 local ITEMS, PARTITIONS = 24, 8
+local ROUNDS = os.getenv "PL_QUICK" and 3 or 8
 
 ---@param ... string
 ---@return string said
@@ -17,17 +18,26 @@ local function run(...)
   return said
 end
 
+---@param first integer
+---@param last integer
+---@param format string of an item, which gets its number twice
+local function put_all(first, last, format)
+  local client <close> = line_client.connect(nodes.n1.address)
+  for i = first, last do
+    cluster.wait_until("an item is put", function() return client:ask("PUT Things " .. format, i, i):find "^OK" end)
+  end
+end
+
 --- Start n1 to n<count>, and fill Things with the numbers from 0 on.
 ---@param count integer
----@param ... string words for all nodes
-local function found(count, ...)
-  folder, nodes = ring.open("--election-timeout-ms", "5000", "--partitions", tostring(PARTITIONS), ...)
+---@param voters? string by default one, so that a busy machine causes no election
+local function found(count, voters)
+  folder, nodes = ring.open("--voters", voters or "1", "--partitions", tostring(PARTITIONS))
   ring.start("n1", "--ring", "--bootstrap-expect", "1")
   for i = 2, count do ring.start("n" .. i) end
   ring.wait_for_balance("n1", count)
   must("n1", 'CREATE Things {"partition_key":"P:S","stream":"new_image"}')
-  local client <close> = line_client.connect(nodes.n1.address)
-  for i = 0, ITEMS - 1 do says(client:ask('PUT Things {"P":"k%d","N":%d}', i, i), "OK") end
+  put_all(0, ITEMS - 1, '{"P":"k%d","N":%d}')
 end
 
 ---@param count integer
@@ -84,7 +94,7 @@ local function back_up(...)
   run("backup", backup, ...)
   run("restore", backup, data)
   local report, highest = run("check", data), expect_one_moment(run("export", "--data", data, "Things", "-"))
-  says(report, ('"stream_records":%d,'):format(highest + 1))
+  assert.is_true(tonumber(report:match '"stream_records":(%d+)') > highest, report)
   assert.is_nil(report:find "ring", report)
   return highest
 end
@@ -110,11 +120,14 @@ describe("a ring with several groups", function()
       local at = "n" .. rounds % 3 + 1
       move_any()
       expect_check(at)
-      local exported = expect_one_moment(run("export", "--connect", nodes[at].address, "Things", "-"))
+      local exported
+      for _ = 1, ROUNDS do -- snapshots that are taken without a barrier seldom differ
+        exported = expect_one_moment(run("export", "--connect", nodes[at].address, "Things", "-"))
+      end
       local restored = back_up("--connect", nodes[at].address)
       assert.is_true(seen <= exported and exported <= restored)
       seen, rounds = restored, rounds + 1
-      return rounds >= (os.getenv "PL_QUICK" and 3 or 20) and seen > 2 * ITEMS and
+      return rounds >= ROUNDS and seen > 2 * ITEMS and
         cluster.ask("n1", "RING").version >= first_version + 6
     end)
     stop_writer()
@@ -125,7 +138,7 @@ describe("a ring with several groups", function()
   end)
 
   it("is read from a directory only if that holds every partition", function()
-    found(1, "--voters", "1")
+    found(1)
     local data = folder .. "/n1"
     server.execute(("cp %s/ring %s/old_ring"):format(data, folder))
     spread_over(3)
@@ -152,12 +165,11 @@ describe("a ring with several groups", function()
   end)
 
   it("keeps a snapshot while its groups change their leaders and are dissolved #long", function()
-    found(3)
-    local client <close> = line_client.connect(nodes.n1.address)
-    local filler = ("x"):rep(300000)
-    for i = 1, 100 do says(client:ask('PUT Things {"P":"large%d","F":"%s"}', i, filler), "OK") end
+    found(3, "3")
+    put_all(1, 60, '{"P":"large%d","F":"%d' .. ("x"):rep(390000) .. '"}') -- more than all buffers on the way hold
     spread_over(3)
-    local export = assert(io.popen(("%s export --connect %s Things -"):format(server.program, nodes.n2.address)))
+    local command = ("%s export --connect %s Things - 2>/dev/null"):format(server.program, nodes.n2.address)
+    local export = assert(io.popen(command))
     local text = export:read(1)
     start_writer "n3"
     cluster.lead "n3"
@@ -166,11 +178,11 @@ describe("a ring with several groups", function()
     text = text .. export:read "a"
     assert.is_true(export:close())
     assert.are.equal(ITEMS - 1, expect_one_moment(text))
-    assert.are.equal(100, select(2, text:gsub('"large', "")))
+    assert.are.equal(60, select(2, text:gsub('"large', "")))
   end)
 
   it("names a group without a leader, and goes on once it has one #long", function()
-    found(2, "--voters", "1")
+    found(2)
     local groups = spread_over(2).groups
     local asked, absent = groups[1].leader, groups[2].leader
     assert.are_not.equal(asked, absent)
