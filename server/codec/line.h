@@ -5,6 +5,9 @@
 #include "codec/verbs.h"
 #include "model/tables.h"
 
+/** Which requests without a tag keep their order: all, or those with the same partition key, or those for the same item. */
+enum pl_line_order { PL_LINE_ORDER_ALL, PL_LINE_ORDER_KEY, PL_LINE_ORDER_ITEM };
+
 /**
  * The line protocol: bytes ⇄ operations.
  *
@@ -49,7 +52,7 @@ struct pl_line {
         uint16_t partition, group; /* of MOVE */
         uint16_t count;            /* of GROUPS; 0: AUTO */
     } ring;
-    bool orders_by_key; /* of ORDER: KEY, and not ALL */
+    enum pl_line_order order; /* of ORDER */
 };
 
 enum { PL_LINE_TAG_MAX = 64, PL_LINE_BATCH_GET_MAX = 100, PL_LINE_BATCH_WRITE_MAX = 25 };

@@ -401,8 +401,15 @@ static int take_node(struct pl_line_parser *p)
 
 static int take_order(struct pl_line_parser *p)
 {
-    p->line->orders_by_key = take_this(p, "KEY");
-    return p->line->orders_by_key || take_this(p, "ALL") ? 0 : pl_line_expected(p, "KEY or ALL");
+    if (take_this(p, "KEY"))
+        p->line->order = PL_LINE_ORDER_KEY;
+    else if (take_this(p, "ITEM"))
+        p->line->order = PL_LINE_ORDER_ITEM;
+    else if (take_this(p, "ALL"))
+        p->line->order = PL_LINE_ORDER_ALL;
+    else
+        return pl_line_expected(p, "ALL, KEY or ITEM");
+    return 0;
 }
 
 /* A word that is `prefix` and a number from `least` to 65535. */

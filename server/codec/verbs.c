@@ -240,8 +240,8 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_ORDER] = {
         .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER },
-        .grammar = "ORDER KEY | ALL",
-        .summary = "in a ring, keep this connection's requests in order for each partition key, or all of them",
+        .grammar = "ORDER ALL | KEY | ITEM",
+        .summary = "in a ring, keep all requests of this connection in order, or those for one partition key or item",
         .example = "ORDER KEY",
     },
     [PL_VERB_QUIT] = {

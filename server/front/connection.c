@@ -391,7 +391,7 @@ static void control(struct pl_connection *c, struct pl_line *line)
         quit(c, line->tag);
         break;
     case PL_VERB_ORDER:
-        c->order.by_key = line->orders_by_key;
+        c->order.scope = line->order;
         pl_line_write_ok(out(c), line->tag, pl_str(""));
         break;
     case PL_VERB_NODES:

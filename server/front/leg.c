@@ -24,7 +24,7 @@ static bool is_transaction(const struct pl_operation *op)
 /* ---- which partitions it needs ------------------------------------------------------------------------ */
 
 bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
-                     uint64_t *out)
+                     bool with_sort_key, uint64_t *out)
 {
     bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
                    op->name == PL_OP_DELETE;
@@ -34,9 +34,9 @@ bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const
     pl_buf_clear(pk);
     pl_buf_clear(tail);
     if (table == NULL || pl_key_schema_encode(&table->keys, op->asked.item, pk, tail, NULL) != PL_KEY_WHOLE ||
-        pl_buf_status(pk) != 0)
+        pl_buf_status(pk) != 0 || pl_buf_status(tail) != 0)
         return false;
-    *out = pl_key_hash(pl_buf_view(pk));
+    *out = pl_key_hash(pl_buf_view(pk)) + (with_sort_key ? 3 * pl_key_hash(pl_buf_view(tail)) : 0);
     return true;
 }
 
@@ -94,7 +94,7 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
     *out = (struct pl_span){ 0 };
     leg->partitions = NULL;
     leg->is_valid_batch = false;
-    if (pl_leg_hash_key(leg->loop, leg->tables, op, &hash))
+    if (pl_leg_hash_key(leg->loop, leg->tables, op, false, &hash))
         out->first = out->last = pl_key_partition(hash, count);
     else if (op->name == PL_OP_RECORDS)
         out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;

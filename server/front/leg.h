@@ -40,9 +40,12 @@ bool pl_leg_send(struct pl_leg *leg);
 
 void pl_leg_deinit(struct pl_leg *leg);
 
-/** The hash of the partition key of a PUT, GET, UPDATE or DELETE. False: it is another, or its table or key is not valid. */
+/**
+ * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation, or
+ * its table or key is not valid.
+ */
 bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
-                     uint64_t *out);
+                     bool with_sort_key, uint64_t *out);
 
 static inline bool pl_leg_is_batch(const struct pl_operation *op)
 {

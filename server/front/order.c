@@ -9,8 +9,9 @@ bool pl_order_add(struct pl_order *order, struct pl_request *request)
     uint8_t *count;
 
     own->is_eventual = !pl_rpc_client_needs_leader(&request->op);
-    own->has_key = order->by_key &&
-                   pl_leg_hash_key(request->loop, pl_loop_tables(request->loop), &request->op, &own->key);
+    own->has_key = order->scope != PL_LINE_ORDER_ALL &&
+                   pl_leg_hash_key(request->loop, pl_loop_tables(request->loop), &request->op,
+                                   order->scope == PL_LINE_ORDER_ITEM, &own->key);
     order->strict += !own->is_eventual;
     if (!own->has_key) {
         order->keyless++;

@@ -7,12 +7,12 @@
 /**
  * With several groups, requests of one connection go different ways, and any may be sent again. So one without a tag leaves
  * only when the earlier ones that it must not overtake are answered. Only eventual reads may pass each other. After ORDER KEY,
- * so may requests for different partition keys.
+ * so may requests for different partition keys, and after ORDER ITEM those for different items.
  */
 
 /** What a connection has under way. Zeroes are a new one. */
 struct pl_order {
-    bool by_key;
+    enum pl_line_order scope;
     uint32_t strict;  /* requests without a tag that are no eventual reads */
     uint32_t keyless; /* requests without a tag whose `order` has no key */
     uint8_t

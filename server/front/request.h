@@ -36,7 +36,7 @@ struct pl_request {
     bool written;            /* that reply is the bytes of `reply` */
 
     struct pl_request_order {
-        uint64_t key; /* the hash of its partition key */
+        uint64_t key; /* the hash of its partition key, or of its whole key */
         bool has_key, is_eventual;
     } order; /* see order.h */
 

@@ -67,13 +67,13 @@ static size_t read_entry(const struct pl_loader *loader, size_t offset, struct p
 }
 
 /* In a ring, rows with different keys need not wait for each other. An older server answers with an error. */
-static void order_by_key(struct pl_loader *loader)
+static void order_by_item(struct pl_loader *loader)
 {
     struct pl_reply_line reply;
 
-    if (pl_shell_client_queue(&loader->db->client, pl_str("ORDER KEY"), NULL) == 0)
+    if (pl_shell_client_queue(&loader->db->client, pl_str("ORDER ITEM"), NULL) == 0)
         (void)pl_shell_client_receive(&loader->db->client, &reply, NULL);
-    loader->orders_by_key = true;
+    loader->orders_by_item = true;
 }
 
 /* A failure closes the client, and so shows when the next reply is waited for. */
@@ -83,8 +83,8 @@ static void send_waiting(struct pl_loader *loader)
     struct pl_bytes clause = loader->lacks_count ? pl_str(" RETURN ALL_OLD") : pl_str(" COUNT"), request;
     struct pl_row row;
 
-    if (!loader->orders_by_key && loader->next < loader->queue.len)
-        order_by_key(loader);
+    if (!loader->orders_by_item && loader->next < loader->queue.len)
+        order_by_item(loader);
     while (loader->next < loader->queue.len && loader->in_flight <= loader->window) {
         loader->next = read_entry(loader, loader->next, &row, &request);
         if (row.kind == PL_ROW_REJECTED)
@@ -127,7 +127,7 @@ static void go_back(struct pl_loader *loader, size_t offset, int rc)
     loader->lost_replies |= rc == PL_EUNSURE || rc == PL_ENOTLEADER || loader->db->client.fd < 0;
     loader->next = loader->first;
     loader->in_flight = loader->window = 0;
-    loader->orders_by_key = false; /* the next connection may be a new one */
+    loader->orders_by_item = false; /* the next connection may be a new one */
 }
 
 static bool concerns_the_row(int rc)

@@ -28,7 +28,7 @@ struct pl_loader {
     size_t first, next; /* offsets */
     uint32_t in_flight, window;
     bool failed;
-    bool orders_by_key; /* ORDER KEY was sent on this connection */
+    bool orders_by_item; /* ORDER ITEM was sent on this connection */
     bool lacks_count;  /* the server is of a release without PUT ... COUNT, and has to return the old items */
     bool lost_replies; /* so a row that is sent again may be reported as replacing its own item */
 };
