@@ -388,9 +388,9 @@ static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node
         pl_replica_report_decode(&in, &report);
         if (in.failed)
             break;
-        /* Its HELLO speaks only of group 0. No HELLO can reach this mark, so the next tick excludes the node. */
+        /* Its HELLO speaks only of group 0. The next tick excludes this run of the node. */
         if (report.group != PL_META_GROUP && pl_board_is_forgetful(&roster->board, &report)) {
-            from->mark = (struct pl_mark){ .entry = INT64_MAX };
+            from->forgetful_run = from->run;
             return true;
         }
         if (pl_board_hear(&roster->board, from->node, &report, now_ms(neighbours)) >= urgent)

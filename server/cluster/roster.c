@@ -290,6 +290,8 @@ enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node,
 
     if (!pl_roster_is_ring(roster) && pl_members_has_removed(&roster->standing.members, node))
         return PL_EXCLUDED_REMOVED;
+    if (known != NULL && run != 0 && known->forgetful_run == run)
+        return PL_EXCLUDED_FORGETFUL;
     if (known != NULL && known->mark.run != run && start_entry < known->mark.entry)
         return PL_EXCLUDED_FORGETFUL;
     return PL_NOT_EXCLUDED;

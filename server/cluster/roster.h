@@ -27,6 +27,7 @@ struct pl_roster_node {
     bool connected;
     bool named; /* it may replace a member that has its name */
     uint64_t run, start_entry;
+    uint64_t forgetful_run; /* in which a replica of another group lacked entries; 0: none */
     uint8_t directory[PL_HELLO_ID_BYTES];
     char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
     char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */

@@ -1,5 +1,6 @@
 --- What operators do with a ring of several groups and see of it: `perilune ring` and `perilune node`.
 local cluster = require "cluster"
+local line_client = require "line_client"
 local ring = require "ring"
 local server = require "server"
 
@@ -174,6 +175,41 @@ describe("a ring of six nodes #long", function()
     expect(at, "node remove " .. leader, "OK\n")
     assert.are.equal(78, cluster.wait_for_end(leader))
     says(cluster.refusal_of(leader), "Other nodes have its data, so its directory can be deleted")
+  end)
+
+  it("serves a new table at once at a node outside g0, and keeps an old copy of that node out", function()
+    local meta, name = members_of(groups[1]), nil
+    for other in pairs(nodes) do name = meta[other] and name or other end
+    local client <close> = line_client.connect(nodes[name].address)
+    local puts = {}
+    for i = 1, 25 do puts[i] = ('{"P":"k%d","S":1}'):format(i) end
+    says(client:ask 'CREATE Sorted {"partition_key":"P:S","sort_key":"S:N"}', "OK")
+    says(client:ask('BATCH WRITE {"Sorted":{"put":[%s]}}', table.concat(puts, ",")), "OK")
+    says(client:ask "COUNT Sorted", '"count":25')
+
+    for i = 1, 25 do puts[i] = ('PUT Sorted {"P":"one","S":%d}'):format(i) end
+    for _, scope in ipairs { "ITEM", "KEY" } do
+      says(client:ask("ORDER " .. scope), "OK")
+      client:send("%s", table.concat(puts, "\n"))
+      for _ = 1, #puts do says(client:reply(), "OK") end
+      assert.are.equal(scope == "KEY", cluster.ask(name, "STATS").order_waits > 0)
+    end
+
+    cluster.stop(name)
+    server.execute(("cd %s && cp -r %s old"):format(folder, name))
+    ring.start(name)
+    ring.wait_for_balance(name, 6)
+    for i = 1, 40 do must(name, ('PUT Things {"P":"k%d"}'):format(i)) end
+    cluster.wait_until_safe(name) -- all have heard from it since
+    cluster.stop(name)
+    server.execute(("cd %s && mv %s new && mv old %s"):format(folder, name, name))
+    ring.start(name)
+    assert.are.equal(78, cluster.wait_for_end(name))
+    cluster.wait_for(name, "as if an old copy of its directory had been put back")
+    server.execute(("cd %s && rm -r %s && mv new %s"):format(folder, name, name))
+    ring.start(name)
+    cluster.wait_until_safe(name)
+    says(must(name, "COUNT Things CONSISTENT"), '"count":40')
   end)
 
   --- A node and a group of it, and another node that it needs only in a third group.
