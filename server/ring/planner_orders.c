@@ -80,6 +80,10 @@ static int check_drain(const struct pl_plan *plan, const struct pl_plan_group *g
                              node->name);
     if (!is_voter)
         return 0;
+    if (missing != NULL && !missing->is_up && !replica->is_up)
+        return pl_reason_set(why, PL_EINVALID,
+                             "g%u has no majority without %s and %s: start one of them, or restore a backup",
+                             group->listed->id, node->name, missing->name);
     if (missing != NULL)
         return pl_reason_set(
             why, PL_EINVALID,
