@@ -282,7 +282,8 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
 
 /**
  * Compare all stored data with each other, as `perilune check` does; `report` receives a JSON object. Runs on
- * a worker. PL_ENOTLEADER: the node has no replica.
+ * a worker. PL_ENOTLEADER: the node has no replica. PL_EMOVED: other groups own partitions too. A node without threads
+ * checks all of its replicas.
  */
 typedef void (*pl_node_report_fn)(void *state, int rc, struct pl_bytes report);
 int pl_node_check(struct pl_attachment *attachment, pl_node_report_fn done, void *state);
