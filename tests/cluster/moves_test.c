@@ -22,10 +22,13 @@
 enum {
     NODES = 5, /* so each node lacks a replica of some groups */
     TAME_ROUNDS = 9,
-    TRIES_MAX = 20, /* of one round */
+    MOVES_IN_ROUND = 3, /* at least, on average */
+    TRIES_MAX = 20,     /* of one round */
     FAULT_MS_MIN = 300,
     FAULT_MS_MAX = 2000,
     SECOND_FAULT_ONE_IN = 4,
+    SLOW_SYNC_US =
+        15000, /* of two nodes: some groups commit more slowly than others, and some followers lag */
     WAIT_MS = 120000,
     STEP_MS = 50,
     PATIENCE_MS = 5000,
@@ -43,6 +46,9 @@ static const char *const flags[] = {
     "--ring", "yes", "--groups", "1", "--copy-bytes-per-second", "4000000", "--election-timeout-ms",
     "500",    NULL
 };
+
+/* A node without a replica of a group reads from the one in its zone. */
+static const char *const zones[NODES] = { "a", "b", "c", "a", "b" };
 
 static const char *program, *library;
 static struct trio trio;
@@ -188,6 +194,9 @@ static void begin(void)
     CHECK(parties_init(&parties, &trio, true, &seed));
     CHECK(trio_init_many(&trio, program, flags, NODES));
     CHECK(world_open(&world, &trio, library) && world_lay_cables(&world, &trio));
+    for (int i = 0; i < NODES; i++)
+        trio_add_flag(&trio.nodes[i], "--zone", zones[i]);
+    world.nodes[0].around->sync_us = world.nodes[2].around->sync_us = SLOW_SYNC_US;
     caller_init(&onlooker, &trio, PATIENCE_MS);
     CHECK(trio_found(&trio, TRIO_RING) && await_balance());
     CHECK_MSG(cables_are_used(world.cables), "%s has no effect", library);
@@ -195,10 +204,18 @@ static void begin(void)
     CHECK(witnesses_start(&trio, test_random(&seed)) && shuffler_start(&trio, test_random(&seed)));
 }
 
+static bool has_moved_enough(void)
+{
+    return shuffler_moves() >= MOVES_IN_ROUND * round_count;
+}
+
 static void end(void)
 {
-    struct witness_tally seen = witnesses_finish();
+    struct witness_tally seen;
 
+    for (uint64_t begun_ns = caller_now_ns(); !has_moved_enough() && !is_overdue(begun_ns);)
+        usleep(STEP_MS * 1000);
+    seen = witnesses_finish();
     shuffler_stop();
     printf("%u moves, %u of them across one of %u faults; %zu histories, %zu calls, %zu of them of unknown "
            "outcome; "
@@ -206,7 +223,7 @@ static void end(void)
            shuffler_moves(), round_count, fault_count, tally.histories, tally.calls, tally.unknown,
            seen.additions, seen.own_reads, seen.records, seen.scans);
     CHECK(witnesses_mistakes() == 0);
-    CHECK(shuffler_moves() >= 2 * round_count);
+    CHECK(has_moved_enough());
     CHECK(seen.additions > 0 && seen.own_reads > 0 && seen.records >= seen.additions && seen.scans > 0);
     CHECK(caller_insist(&trio, "RING GROUPS AUTO\n") && caller_insist(&trio, "RING RESUME\n"));
     CHECK(await_balance());

@@ -49,7 +49,7 @@ static uint16_t find_port(void)
     return 0;
 }
 
-static void add_flag(struct trio_node *node, const char *flag, const char *value)
+void trio_add_flag(struct trio_node *node, const char *flag, const char *value)
 {
     size_t count = 0;
 
@@ -81,11 +81,11 @@ bool trio_init_many(struct trio *trio, const char *program, const char *const *f
         node->peer_port = find_port();
         snprintf(node->peer, sizeof node->peer, "127.0.0.1:%u", node->peer_port);
         memcpy(node->join, trio->nodes[0].peer, sizeof node->join);
-        add_flag(node, "--peer", node->peer);
+        trio_add_flag(node, "--peer", node->peer);
         for (const char *const *flag = flags; flag != NULL && *flag != NULL; flag += 2)
-            add_flag(node, flag[0], flag[1]);
+            trio_add_flag(node, flag[0], flag[1]);
         if (i > 0)
-            add_flag(node, "--join", node->join);
+            trio_add_flag(node, "--join", node->join);
     }
     return true;
 }
@@ -117,9 +117,9 @@ bool trio_replace(struct trio *trio, int node)
 
     served_put_data(&lost->served, "again");
     if (node == 0)
-        add_flag(lost, "--join", lost->join);
+        trio_add_flag(lost, "--join", lost->join);
     memcpy(lost->join, trio->nodes[other].peer, sizeof lost->join);
-    add_flag(lost, "--name", lost->name);
+    trio_add_flag(lost, "--name", lost->name);
     return trio_start(trio, node);
 }
 

@@ -31,6 +31,9 @@ struct trio {
 bool trio_init(struct trio *trio, const char *program, const char *const *flags);
 bool trio_init_many(struct trio *trio, const char *program, const char *const *flags, int count);
 
+/** Before the node's start. Both texts outlive the struct. */
+void trio_add_flag(struct trio_node *node, const char *flag, const char *value);
+
 /** Starts the first node and lets the others join it. Returns when so many vote. */
 bool trio_found(struct trio *trio, int voters);
 

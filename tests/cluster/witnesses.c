@@ -21,6 +21,7 @@ enum {
     TOUCHED = 64,
     PAGE_MAX = 100,
     REST_US = 100000,
+    WATCH_DELAY_US = 20000,
     PATIENCE_MS = 20000,
     FINISH_MS = 60000,
     MISTAKES_TOLD = 20,
@@ -90,8 +91,8 @@ struct round {
         bool writes;
         long made; /* by an addition that was acknowledged; otherwise 0 */
     } steps[PIPELINE];
-    /* Read at another node while the steps are under way, from the last step to the first. -1: it failed. */
-    long seen[PIPELINE];
+    /* The keys of the first steps, read backwards at another node while those are under way. -1: it failed. */
+    long seen[KEYS];
 };
 
 static unsigned id_of(const struct witness *writer, unsigned key)
@@ -107,13 +108,17 @@ static long value_in(const char *reply)
     return value == -1 ? 0 : value;
 }
 
+/* The first steps write to different keys, where only the order between partitions holds them back. */
 static bool send_steps(struct witness *writer, struct counter *counters, struct round *round)
 {
+    unsigned first = choose(writer, KEYS);
     size_t len = 0;
 
-    for (struct step *step = round->steps; step < round->steps + PIPELINE; step++) {
-        *step = (struct step){ .key = choose(writer, KEYS) };
-        step->writes = choose(writer, 3) != 0;
+    for (unsigned i = 0; i < PIPELINE; i++) {
+        struct step *step = &round->steps[i];
+
+        *step = (struct step){ .key = i < KEYS ? (first + i) % KEYS : choose(writer, KEYS) };
+        step->writes = i < KEYS || choose(writer, 3) == 0;
         counters[step->key].most += step->writes;
         len += (size_t)snprintf(writer->line + len, LINE_BYTES - len, "%s Counters {\"K\":%u}%s\n",
                                 step->writes ? "UPDATE" : "GET", id_of(writer, step->key),
@@ -136,10 +141,10 @@ static long read_consistently(struct witness *writer, unsigned key)
 
 static void watch_steps(struct witness *writer, struct round *round, bool is_wanted)
 {
-    for (int i = PIPELINE - 1; i >= 0; i--) {
-        round->seen[i] =
-            is_wanted && round->steps[i].writes ? read_consistently(writer, round->steps[i].key) : -1;
-        is_wanted = is_wanted && (round->seen[i] != -1 || !round->steps[i].writes);
+    usleep(choose(writer, WATCH_DELAY_US));
+    for (int i = KEYS - 1; i >= 0; i--) {
+        round->seen[i] = is_wanted ? read_consistently(writer, round->steps[i].key) : -1;
+        is_wanted = round->seen[i] != -1;
     }
 }
 
@@ -166,7 +171,7 @@ static void check_order(struct witness *writer, const struct round *round)
 {
     bool saw_later = false;
 
-    for (int i = PIPELINE - 1; i >= 0; i--) {
+    for (int i = KEYS - 1; i >= 0; i--) {
         if (round->steps[i].made == 0 || round->seen[i] == -1)
             continue;
         if (saw_later && round->seen[i] < round->steps[i].made)
@@ -303,7 +308,10 @@ static void follow(struct witness *tail, struct progress *kept)
         if (tail->number > 0 && choose(tail, 200) == 0)
             break;
     }
-    start_over(tail, &tail->caller, begins(row, "ROW ") ? NULL : row);
+    /* A node that stops ends its tails in good order. */
+    if (begins(row, "END ") && sscanf(row, "END {\"count\":%*d,\"position\":\"%1000[^\"]", now.position) == 1)
+        *kept = now;
+    start_over(tail, &tail->caller, begins(row, "ROW ") || begins(row, "END ") ? NULL : row);
 }
 
 static void run_tail(struct witness *tail)

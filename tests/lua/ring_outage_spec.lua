@@ -59,10 +59,10 @@ local function outage_of(a, b)
   return outage
 end
 
---- Kill two nodes, and wait until all others report it. Partition 0 is the meta group's.
+--- Partition 0 is the meta group's.
 ---@param loses_meta_group boolean
 ---@return Outage
-local function cause_outage(loses_meta_group)
+local function choose_outage(loses_meta_group)
   local outage
   layout = ring.wait_for_balance("n1", #ZONES)
   for a = 1, #ZONES do
@@ -71,7 +71,14 @@ local function cause_outage(loses_meta_group)
       if one.lost[1] and one.kept[1] and (one.lost[1] == 0) == loses_meta_group then outage = outage or one end
     end
   end
-  assert.is_table(outage)
+  return (assert(outage))
+end
+
+--- Kill two nodes, and wait until all others report it.
+---@param loses_meta_group boolean
+---@return Outage
+local function cause_outage(loses_meta_group)
+  local outage = choose_outage(loses_meta_group)
   for _, name in ipairs(outage.names) do cluster.kill(name) end
   outage.error = ("has no leader: %s are missing"):format(table.concat(outage.names, ", "))
   for _, at in ipairs(outage.others) do
@@ -162,6 +169,30 @@ local function expect_only_its_partitions_to_fail(outage)
   end
 end
 
+--- While the two nodes are paused, a write to one of their partitions cannot succeed, so the next one must not be done yet.
+local function expect_a_pipeline_to_wait()
+  local outage = choose_outage(false)
+  local at, pids = outage.others[1], nodes[outage.names[1]].pid .. " " .. nodes[outage.names[2]].pid
+  local client <close> = line_client.connect(nodes[at].address)
+  local later = keys[outage.kept[1]]
+  for _, group in ipairs(layout.groups) do
+    local is_paused = group.leader == outage.names[1] or group.leader == outage.names[2]
+    for _, partition in ipairs(is_paused and {} or outage.kept) do
+      if partition == group.partitions[1] then later = keys[partition] end
+    end
+  end
+  server.execute("kill -STOP " .. pids)
+  cluster.wait_until("all their threads are paused", function()
+    return not server.execute(("cat %s"):format(pids:gsub("%d+", "/proc/%0/task/*/stat"))):find "%) [^T] "
+  end)
+  client:send('PUT Things {"P":"%s","V":1}\nPUT Things {"P":"%s","V":"later"}', keys[outage.lost[1]], later)
+  server.execute "sleep 0.3"
+  local seen = nodes[at]:shell("-c", ('GET Things {"P":"%s"} CONSISTENT'):format(later))
+  server.execute("kill -CONT " .. pids)
+  assert.is_false(client:reply() == "OK" and seen:find "later" ~= nil, "a write has overtaken an earlier one")
+  assert.is_string((client:reply()))
+end
+
 ---@param outage Outage
 local function expect_recovery(outage)
   for _, name in ipairs(outage.names) do ring.start(name) end
@@ -185,7 +216,8 @@ describe("a ring in which a group has no majority #long", function()
   end)
   after_each(ring.close)
 
-  it("fails only the requests for its partitions, and names the missing nodes", function()
+  it("keeps the order of a pipeline, fails only the requests for its partitions, and names the missing nodes", function()
+    expect_a_pipeline_to_wait()
     local outage = cause_outage(false)
     expect_only_its_partitions_to_fail(outage)
     expect_recovery(outage)
@@ -204,7 +236,9 @@ describe("a ring in which a group has no majority #long", function()
     local restarted = outage.others[#outage.others]
     cluster.kill(restarted)
     ring.start(restarted)
-    for _, partition in ipairs(outage.kept) do must(restarted, ('PUT Things {"P":"%s"}'):format(keys[partition])) end
+    for _, partition in ipairs(outage.kept) do
+      must(restarted, ('PUT Things {"P":"%s","V":2}'):format(keys[partition]))
+    end
     expect_recovery(outage)
     must(restarted, 'CREATE Others {"partition_key":"P:S"}')
   end)
