@@ -13,8 +13,8 @@ local folder
 ---@return string
 local function steady(text)
   text = text:gsub("\n  g%d+  [^\n]*", "\n  g"):gsub("^partition %d+, group g%d+: [^\n]*follow\n", "partition\n")
-  text = text:gsub("^.-balanced: each node holds %d+ to %d+", function(before)
-    return (before:match "^The ring.*\n" or "") .. "balanced: each node holds some"
+  text = text:gsub("^.-balanced: each node holds [%d to]+f", function(before)
+    return (before:match "^The ring.*\n" or "") .. "balanced: each node holds some of"
   end)
   return (text:gsub("(  n%d) +%l+ +(%l+)[^\n]*", "%1 %2"))
 end

@@ -2,8 +2,8 @@
 #include "standin.h"
 
 #include "model/json/json.h"
-#include "node/snapshot_part.h"
 #include "node/relay.h"
+#include "node/snapshot_part.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
 

@@ -68,7 +68,8 @@ static void the_leader_of_the_highest_term_counts_until_it_resigns_or_is_silent(
 
     begin();
     CHECK(!pl_board_has_leader(group, 1) && hear(3, 9, 1) == PL_BOARD_NOTHING);
-    CHECK(hear(2, 5, 1) == PL_BOARD_FOR_ALL && hear(2, 5, 1) == PL_BOARD_NOTHING);
+    CHECK(hear(2, 5, 1) == PL_BOARD_FOR_ALL);
+    CHECK(hear(2, 5, 1) == PL_BOARD_NOTHING);
     CHECK(hear(2, 5, 2) == PL_BOARD_FOR_PLANNER && hear(1, 4, 3) == PL_BOARD_NOTHING);
     CHECK(group->leader == 2 && pl_board_has_leader(group, 200) && !pl_board_has_leader(group, 10000));
     CHECK(hear(2, 0, 0) == PL_BOARD_FOR_ALL && !pl_board_has_leader(group, 200) &&

@@ -245,7 +245,7 @@ static inline void check_moves(void)
         REQUIRE(groups[move->to].truth.members.voter_count > 1 || view.voters == 1 ||
                 groups[0].truth.members.voter_count == 1);
     }
-    for (uint16_t p = 0; p < PARTITIONS; p++) {
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
         const struct pl_ring_move *move = pl_ring_move_of(&ring, true_owners[p]);
 
         REQUIRE(ring.owners[p].group == true_owners[p] || (move != NULL && move->partition == p));
