@@ -5,7 +5,7 @@
  * Barriers for backups, as in front/ring_snapshot.c. When the last group is ready, what each has taken is compared with what
  * the ring has committed. If they differ, the barrier must not be accepted.
  */
-enum { SLOW_MS = 700, QUICK_MS = 15 };
+enum { SLOW_MS = 1100, QUICK_MS = 15 };
 
 static struct ring_barrier *barrier_of(const struct replica *replica)
 {

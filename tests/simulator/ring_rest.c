@@ -129,9 +129,9 @@ static void check_keyspaces(struct ring *ring, struct replica *replica)
 
 static void check_replica(struct ring *ring, struct replica *replica)
 {
-    for (uint16_t p = 0; p < RING_PARTITIONS; p++)
-        if (ring->partitions[p].owner != replica->group && ring_truth_digest(replica, p) != 0)
-            RING_FAIL(ring, "g%u keeps records or counts of partition %u", replica->group, p);
+    for (int p = 0; p < RING_PARTITIONS; p++)
+        if (ring->partitions[p].owner != replica->group && ring_truth_digest(replica, (uint16_t)p) != 0)
+            RING_FAIL(ring, "g%u keeps records or counts of partition %d", replica->group, p);
     check_keyspaces(ring, replica);
     ring_truth_verify(replica);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* What the simulator of the ring is too small to show: the journal's reserve, and throttling. */
+/* What the simulator of the ring shows seldom, or is too small to show. */
 #include "rebalance/mover.h"
 
 #include "catalog/catalog.h"
@@ -84,6 +84,14 @@ static void an_answer_to_another_cursor_is_ignored(void)
     pl_mover_deinit(&mover);
 }
 
+static void after_a_trimmed_log_the_target_wipes_what_it_has(void)
+{
+    begin();
+    answer(10, 10, PL_MOVE_TRIMMED);
+    CHECK(mover.move.must_wipe);
+    pl_mover_deinit(&mover);
+}
+
 static void writes_wait_for_a_target_that_lags_and_still_pulls(void)
 {
     struct pl_mover source = { .answered_ns = 1000 * MS, .answered_position = 100 };
@@ -99,6 +107,7 @@ int main(void)
         return 1;
     RUN(a_handoff_ends_on_a_full_disk);
     RUN(an_answer_to_another_cursor_is_ignored);
+    RUN(after_a_trimmed_log_the_target_wipes_what_it_has);
     RUN(writes_wait_for_a_target_that_lags_and_still_pulls);
     pl_catalog_deinit(&catalog);
     return test_summary();
