@@ -197,14 +197,11 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.cascade_depth), .max = UINT8_MAX },
     { MEMBER(asked.unvalidated), .max = 1 },
     { MEMBER(features), .max = UINT32_MAX },
-    { MEMBER(asked.run.epochs), PL_WIRE_BYTES },
-    { MEMBER(asked.run.first), .max = UINT16_MAX },
 
     { MEMBER(asked.walk.index_name), PL_WIRE_TEXT },
     { MEMBER(asked.walk.select), .max = PL_SELECT_COUNT },
     { MEMBER(asked.walk.limit), .max = UINT32_MAX },
     { MEMBER(asked.walk.page_bytes), .max = UINT32_MAX },
-    { MEMBER(asked.walk.read_bytes), .max = UINT32_MAX },
     { MEMBER(asked.walk.descending), .max = 1 },
     { MEMBER(asked.walk.has_start_key), .max = 1 },
     { MEMBER(asked.walk.start_key), PL_WIRE_ITEM },
@@ -233,6 +230,10 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.records.partition), .max = UINT16_MAX, .operations = OP(RECORDS) },
     { MEMBER(asked.records.from), .max = PL_RECORDS_AFTER, .operations = OP(RECORDS) },
     { MEMBER(asked.records.after), .max = UINT64_MAX, .operations = OP(RECORDS) },
+
+    { MEMBER(asked.run.epochs), PL_WIRE_BYTES },
+    { MEMBER(asked.run.first), .max = UINT16_MAX },
+    { MEMBER(asked.walk.read_bytes), .max = UINT32_MAX },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 

@@ -635,7 +635,8 @@ static void malformed_requests_are_refused(void)
 #define CONDITION "\0\x80\x80\x80\x80\x80\4" /* a PUT with only plan.condition */
 #define UPDATE    "\2\x80\x80\x80\x80\x80\x10"
     static const struct refusal refusals[] = {
-        { BYTES("\x0c\0"), "out of range" },
+        { BYTES("\x0d\0"), "out of range" },
+        { BYTES("\x0c\0"), "names no partitions" },
         { BYTES("\x0a\0"), "not allowed there" },
         { BYTES("\6\0\1\0\0\0"), "not allowed there" },
         { BYTES("\7\0\x1a"), "out of range" },
