@@ -172,6 +172,9 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
         options.shard.number = host->group;
         options.shard.founders = (struct pl_members){ 0 };
         options.shard.joins = !founds;
+        /* A node has several of these journals, and each fills its next segment with zeroes ahead of need. */
+        if (options.shard.recovery.journal.segment_bytes == 0)
+            options.shard.recovery.journal.segment_bytes = MEMBER_FIRST_SEGMENT_BYTES;
     }
     rc = options.role == NULL ? PL_ENOMEM : pl_replica_open(&options, &host->replica, why);
     if (rc == 0)
