@@ -11,6 +11,7 @@
 
 enum {
     SPARES_MAX = 1024,
+    SPREAD_SPARES_MAX = 4096, /* with several groups, a loop also serves the requests of other nodes */
     KEPT_BYTES_MAX = 64 * 1024,
     KEPT_REPLY_BYTES_MAX = 4096,
     FORGOTTEN_AT = offsetof(struct pl_request, line)
@@ -50,8 +51,8 @@ void pl_request_release(struct pl_request *request)
     struct pl_loop *loop = request->loop;
 
     /* Memory that a large request needed is not kept for small ones. */
-    if (loop->spare_count == SPARES_MAX || request->op.bytes.capacity > KEPT_BYTES_MAX ||
-        request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
+    if (loop->spare_count >= (loop->is_spread ? SPREAD_SPARES_MAX : SPARES_MAX) ||
+        request->op.bytes.capacity > KEPT_BYTES_MAX || request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
         request_free(request);
         return;
     }
