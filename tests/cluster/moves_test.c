@@ -209,6 +209,20 @@ static bool has_moved_enough(void)
     return shuffler_moves() >= MOVES_IN_ROUND * round_count;
 }
 
+/* Among other things, each partition's counts have moved with its items. */
+static void check_stored(void)
+{
+    const char *reply = NULL;
+
+    for (uint64_t begun_ns = caller_now_ns(); !is_overdue(begun_ns); caller_lose(&onlooker)) {
+        reply = caller_ask_once(&onlooker, "CHECK\n");
+        if (reply != NULL && !caller_finds_no_owner(reply))
+            break;
+    }
+    CHECK_MSG(reply != NULL && strstr(reply, "\"ok\":true") != NULL, "%s",
+              reply != NULL ? reply : "no answer");
+}
+
 static void end(void)
 {
     struct witness_tally seen;
@@ -227,6 +241,7 @@ static void end(void)
     CHECK(seen.additions > 0 && seen.own_reads > 0 && seen.records >= seen.additions && seen.scans > 0);
     CHECK(caller_insist(&trio, "RING GROUPS AUTO\n") && caller_insist(&trio, "RING RESUME\n"));
     CHECK(await_balance());
+    check_stored();
     CHECK(trio_stop(&trio));
 }
 
