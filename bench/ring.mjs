@@ -17,6 +17,7 @@ import { Writers } from "./writers.mjs";
 const PARTS = { cpu: measureSpreading, pause: measurePauses, etcd: compareWithEtcd };
 const words = process.argv.slice(2).filter((word) => word !== "--quick");
 const quick = process.argv.includes("--quick");
+process.setMaxListeners(0); // each server adds one
 const directory = `${words.find((word) => !(word in PARTS)) ?? "build/bench"}/ring`;
 
 const KEYS = quick ? 3000 : 100000;
