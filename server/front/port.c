@@ -7,9 +7,11 @@
 
 struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group)
 {
-    struct pl_port *port = &loop->meta;
+    struct pl_port *port = loop->meta.next;
     struct pl_role *role;
 
+    if (group == PL_META_GROUP)
+        return &loop->meta;
     while (port != NULL && (port->group != group || port->node != 0 || port->is_closing))
         port = port->next;
     if (port != NULL)
