@@ -1,4 +1,4 @@
---- A ring of real nodes grows and shrinks under load. The clients of the nodes that stay get no error and lose no write.
+--- A ring of real nodes grows and shrinks under load. Clients of the nodes that stay get no error and lose no write.
 local cluster = require "cluster"
 local ring = require "ring"
 

@@ -140,8 +140,8 @@ local function expect_batches(at, outage)
   local function list(partitions, format) return table.concat(each_key(partitions, format), ",") end
   local refused = list(outage.lost, '{"P":"%s","V":"refused"}')
   expect_unprocessed(('BATCH WRITE {"Things":{"put":[%s,%s]}}'):format(refused, list(outage.kept, '{"P":"%s"}')))
-  assert.are.same(kept, expect_unprocessed(
-    ('BATCH GET {"Things":[%s,%s]} CONSISTENT'):format(list(outage.lost, '{"P":"%s"}'), list(outage.kept, '{"P":"%s"}'))))
+  local all = list(outage.lost, '{"P":"%s"}') .. "," .. list(outage.kept, '{"P":"%s"}')
+  assert.are.same(kept, expect_unprocessed(('BATCH GET {"Things":[%s]} CONSISTENT'):format(all)))
   says(ask(at, 'BATCH WRITE {"Things":{"put":[%s]}}', refused), outage.error)
 end
 
@@ -169,7 +169,7 @@ local function expect_only_its_partitions_to_fail(outage)
   end
 end
 
---- While the two nodes are paused, a write to one of their partitions cannot succeed, so the next one must not be done yet.
+--- While both nodes are paused, a write to a lost partition cannot succeed, so the next one must not be done yet.
 local function expect_a_pipeline_to_wait()
   local outage = choose_outage(false)
   local at, pids = outage.others[1], nodes[outage.names[1]].pid .. " " .. nodes[outage.names[2]].pid
@@ -216,7 +216,7 @@ describe("a ring in which a group has no majority #long", function()
   end)
   after_each(ring.close)
 
-  it("keeps the order of a pipeline, fails only the requests for its partitions, and names the missing nodes", function()
+  it("keeps a pipeline's order, fails only the requests for its partitions, and names the missing nodes", function()
     expect_a_pipeline_to_wait()
     local outage = cause_outage(false)
     expect_only_its_partitions_to_fail(outage)
