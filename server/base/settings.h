@@ -51,7 +51,7 @@
     CLUSTER(cluster_secret, TEXT, "cluster-secret", "", 0, 0, "FILE",                                        \
             "file with the secret that all nodes share, created by perilune secret")                         \
     CLUSTER(voters, CHOICE, "voters", "3", 0, 0, "1|3", "number of voting nodes once enough have joined")    \
-    CLUSTER(ring, CHOICE, "ring", "no", 0, 0, "no|yes", "create the cluster with the ring on; experimental") \
+    CLUSTER(ring, CHOICE, "ring", "no", 0, 0, "no|yes", "create the cluster with the ring on")               \
     CLUSTER(replace_after_ms, SECONDS, "replace-after-s", "600", 1, 31536000, "S",                           \
             "seconds before a ring rebuilds a missing node's replica elsewhere")                             \
     CLUSTER(groups, TEXT, "groups", "", 0, 0, "N",                                                           \

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cluster/cluster.h"
 
-#include "base/experimental.h"
 #include "base/text.h"
 #include "cluster/discovery.h"
 #include "cluster/neighbours.h"
@@ -234,8 +233,6 @@ int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason 
     if (settings->join.count > 0 && settings->found)
         return pl_reason_set(why, PL_ECONFIG,
                              "a node founds a cluster or joins one: leave out --found or --join");
-    if (settings->ring && !pl_ring_is_allowed())
-        return pl_reason_set(why, PL_ECONFIG, "ring: %s", PL_RING_EXPERIMENTAL);
     if (settings->bootstrap_expect > PL_MEMBERS_MAX && !settings->ring)
         return pl_reason_set(why, PL_ECONFIG,
                              "bootstrap-expect: expected a number from 0 to %d, or more with --ring",

@@ -464,8 +464,8 @@ static int take_ring(struct pl_line_parser *p)
         return take_move(p);
     if (ring->action == PL_LINE_RING_GROUPS && !take_this(p, "AUTO"))
         return take_number(p, "", 1, "AUTO, or a number of groups from 1 on", &ring->count);
-    if (ring->action == PL_LINE_RING_ON && !take_this(p, "EXPERIMENTAL"))
-        return pl_line_expected(p, "EXPERIMENTAL, because later builds may not open a ring's data");
+    if (ring->action == PL_LINE_RING_ON)
+        (void)take_this(p, "EXPERIMENTAL"); /* older clients send this word */
     return 0;
 }
 

@@ -61,7 +61,7 @@ enum pl_argument {
     PL_ARGUMENT_JOB,          /* a job's name */
     PL_ARGUMENT_NODE,         /* LEAD or REMOVE, and a node's name */
     PL_ARGUMENT_ORDER,        /* KEY or ALL */
-    PL_ARGUMENT_RING,         /* ON EXPERIMENTAL; may be left out */
+    PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */
 };

@@ -14,7 +14,7 @@
  * loses a replica and gets one again is a new member. Ids of groups and replicas, and epochs, are never used again.
  */
 enum {
-    PL_RING_REVISION = 2, /* of the stored form. While the ring is experimental, a build reads only its own */
+    PL_RING_REVISION = 2, /* of the stored form */
     PL_RING_NODES_MAX = 128,
     PL_RING_SLOTS = PL_RING_NODES_MAX + 8, /* a node that drains leaves room for its replacement */
     PL_RING_GROUPS_MAX = 192,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "shell/ring.h"
 
-#include "base/experimental.h"
 #include "shell/admin.h"
 #include "shell/flag.h"
 #include "shell/ring_drawing.h"
@@ -108,11 +107,8 @@ static int set_groups(struct command *command, struct pl_reason *why)
 static int turn_on(struct command *command, struct pl_reason *why)
 {
     cJSON *ring = NULL;
-    int rc;
+    int rc = order(command, why);
 
-    if (!pl_ring_is_allowed())
-        return pl_reason_set(why, PL_EINVALID, "%s", PL_RING_EXPERIMENTAL);
-    rc = order(command, why);
     if (rc != 0 && pl_admin_has_code(why, PL_ESYNTAX))
         return pl_reason_set(why, rc,
                              "the node that was asked runs an older release: upgrade all nodes first");
@@ -252,7 +248,7 @@ static const struct action actions[] = {
     { "groups", "GROUPS", 1, "N|auto", set_groups, "OK: perilune ring wait shows the progress." },
     { "pause", "PAUSE", 0, NULL, order, "OK: no partition moves by itself until perilune ring resume." },
     { "resume", "RESUME", 0, NULL, order, "OK" },
-    { "on", "ON EXPERIMENTAL", 0, NULL, turn_on,
+    { "on", "ON", 0, NULL, turn_on,
       "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
       "directories any "
       "more.\nA global index, a trigger, a procedure or enforced throughput keeps a database in one group.\n"

@@ -260,7 +260,6 @@ int main(int count, char **args)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0); /* long runs are watched */
-    setenv("PL_EXPERIMENTAL_RING", "1", 1);
     program = args[1];
     library = args[2];
     seed = test_seed();

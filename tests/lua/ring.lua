@@ -5,7 +5,7 @@ local line_client = require "line_client"
 local server = require "server"
 local trio = require "trio"
 
-local ring = { ALLOWED = "env PL_EXPERIMENTAL_RING=1 " }
+local ring = {}
 local folder, nodes, common, words_of, writers, written
 
 ---@type table<string, string> another server than this build's, by the node's name
@@ -23,7 +23,7 @@ function ring.open(...)
   ring.writer = "ring_writer"
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
-    return "exec " .. ring.ALLOWED .. server.quote(ring.programs[name] or server.program) .. flags
+    return "exec " .. server.quote(ring.programs[name] or server.program) .. flags
   end)
   return folder, nodes
 end
@@ -105,7 +105,7 @@ end
 function ring.wait_for_answer(at, words, sentence)
   local said, code
   cluster.wait_until(("%s says %q"):format(words, sentence), function()
-    said, code = server.execute(("%s%s %s --connect %s"):format(ring.ALLOWED, server.program, words, nodes[at].address))
+    said, code = server.execute(("%s %s --connect %s"):format(server.program, words, nodes[at].address))
     return said:find(sentence, 1, true), said
   end)
   return code

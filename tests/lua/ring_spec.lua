@@ -171,10 +171,6 @@ describe("perilune ring on #long", function()
       folder, nodes = ring.open()
       start_three()
       ring.start_writers "n3"
-      local said, code = server.execute("env -u PL_EXPERIMENTAL_RING " .. server.program .. " ring on --connect " ..
-        nodes.n3.address)
-      says(said, "set PL_EXPERIMENTAL_RING=1")
-      assert.are.equal(1, code)
       cluster.stop "n2"
       assert.are.equal(1, ring.wait_for_answer("n3", "ring on", "while node n2 is missing: start, replace or remove"))
       start("n2", "--ring")
@@ -183,9 +179,9 @@ describe("perilune ring on #long", function()
 
       cluster.wait_until_safe "n3"
       cluster.lead "n1"
-      server.execute(([[cd %s; (until %s%s ring on --connect %s || [ -e killed ]; do sleep 0.1; done) &
+      server.execute(([[cd %s; (until %s ring on --connect %s || [ -e killed ]; do sleep 0.1; done) &
         timeout 120 sh -c 'until grep -qw ring n?/format; do sleep 0.01; done'; kill -KILL %d; touch killed; wait]])
-        :format(folder, ring.ALLOWED, server.program, nodes.n3.address, nodes[victim].pid))
+        :format(folder, server.program, nodes.n3.address, nodes[victim].pid))
       cluster.wait_for_end(victim)
       must("n3", "COUNT Things CONSISTENT")
       start(victim)

@@ -165,7 +165,7 @@ function server.start_spare(log_path, zone, ...)
       "--peer", "127.0.0.1:0", ... }
     if #nodes == 0 then path, log = data, log_path else os.remove(log) end
     table.move(words, 1, #words, #all + 1, all)
-    local node, code = start("exec env PL_EXPERIMENTAL_RING=1", log, "--data", path, table.unpack(all))
+    local node, code = start("exec", log, "--data", path, table.unpack(all))
     if node then nodes[#nodes + 1] = node else stop_all(nodes) end
     return node, code
   end

@@ -80,7 +80,6 @@ const waitForHolders = (node, flags) => waitForRing(node, flags, (ring) => ring.
  * @param {string[]} flags
  */
 export async function startGroups(flags) {
-  process.env.PL_EXPERIMENTAL_RING = "1";
   const node = await startCluster(["--ring", "--groups", "4", "--partitions", "8", ...flags], ["a"]);
   await waitForRing(node, flags, (ring) => ring.groups?.length === 4 && ring.balanced);
   return node;
@@ -94,7 +93,6 @@ const startFollower = (flags) => startCluster(flags, ["a", "b"]);
  * @param {string[]} flags
  */
 async function startSpare(flags) {
-  process.env.PL_EXPERIMENTAL_RING = "1";
   const spare = await startCluster(["--ring", "--groups", "0", ...flags], ["a", "b", "c"], "b");
   // Until the spare has heard of a schema change it forwards the client's bytes, which is not what these tests are for.
   spare.client.middlewareStack.add((next, { commandName }) => async (args) => {
