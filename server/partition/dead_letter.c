@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { FORMAT = 1, HEAD_BYTES = 1 + 4 + 8 + 2, ID_AT = 3, SEQUENCE_AT = 7, LIST_DEFAULT = 100 };
+enum { FORMAT = 1, HEAD_BYTES = 1 + 4 + 8 + 2, ID_AT = 3, SEQUENCE_AT = 7 };
 
 /* ---- as stored -------------------------------------------------------------------------------------- */
 
@@ -264,29 +264,35 @@ static int give_row(struct pl_read_context *context, struct pl_operation *op, co
     return op->row == NULL ? 0 : op->row(op, item);
 }
 
-/* {"id":"12-4711"} */
-static int name_last(struct pl_operation *op, const struct pl_dead_letter *letter)
+int pl_dead_letters_set_last_key(struct pl_operation *op, struct pl_bytes name)
 {
     struct pl_builder b;
-    char name[PL_DEAD_LETTER_NAME_BYTES];
     int rc;
 
-    pl_dead_letter_name(letter, name);
     pl_builder_init(&b, &op->bytes, &op->arena);
     pl_builder_begin_item(&b);
-    add_string(&b, "id", pl_str(name));
+    add_string(&b, "id", name);
     pl_builder_end(&b);
     rc = pl_builder_finish_item(&b, &op->reply.last_key, NULL);
     op->reply.has_last_key = rc == 0;
     return rc;
 }
 
-/* FROM an id, or AFTER the id that an earlier page ended with. */
-static int take_start(struct pl_operation *op, uint16_t *partition, uint64_t *sequence)
+static int name_last(struct pl_operation *op, const struct pl_dead_letter *letter)
+{
+    char name[PL_DEAD_LETTER_NAME_BYTES];
+
+    pl_dead_letter_name(letter, name);
+    return pl_dead_letters_set_last_key(op, pl_str(name));
+}
+
+int pl_dead_letters_start(struct pl_operation *op, uint16_t *partition, uint64_t *sequence)
 {
     struct pl_bytes name = op->asked.dead_letter;
     struct pl_value id;
 
+    *partition = 0;
+    *sequence = 1;
     if (op->asked.walk.has_start_key) {
         if (!pl_item_find(op->asked.walk.start_key, pl_str("id"), &id) || id.type != PL_TYPE_S)
             return pl_operation_refuse(op, PL_EINVALID, "AFTER: expected {\"id\":\"12-4711\"}");
@@ -296,32 +302,38 @@ static int take_start(struct pl_operation *op, uint16_t *partition, uint64_t *se
         return pl_operation_refuse(op, PL_EINVALID, "%s: expected a dead letter's id, as in 12-4711",
                                    op->asked.walk.has_start_key ? "AFTER" : "FROM");
     *sequence += op->asked.walk.has_start_key;
+    if (*partition < op->asked.run.first) {
+        *partition = op->asked.run.first;
+        *sequence = 1;
+    }
     return 0;
 }
 
 int pl_dead_letters_list(struct pl_read_context *context, struct pl_operation *op,
                          const struct pl_tables *tables)
 {
-    uint32_t limit = op->asked.walk.limit == 0 ? LIST_DEFAULT : op->asked.walk.limit;
+    uint32_t limit = op->asked.walk.limit == 0 ? PL_DEAD_LETTERS_PAGE_DEFAULT : op->asked.walk.limit;
     const struct pl_table *table;
     const struct pl_trigger *trigger;
     struct pl_dead_letter letter, last = { 0 };
+    uint32_t end = pl_run_span(&op->asked.run, context->partition_count).last + 1U;
     uint16_t partition = 0;
-    uint64_t sequence = 1, page_bytes = 0;
+    uint64_t sequence = 1;
     int rc = pl_dead_letters_find_trigger(op, tables, &table, &trigger);
 
     if (rc == 0)
-        rc = take_start(op, &partition, &sequence);
+        rc = pl_dead_letters_start(op, &partition, &sequence);
+    op->reply.page_bytes = op->asked.walk.page_bytes;
     while (rc == 0) {
-        rc = pl_dead_letter_find(context->snapshot, context->partition_count, trigger->id, partition,
-                                 sequence, &letter);
+        rc = pl_dead_letter_find(context->snapshot, end, trigger->id, partition, sequence, &letter);
         if (rc == PL_ENOTFOUND)
             return 0;
-        if (rc == 0 && (op->reply.count == limit || page_bytes >= PL_READ_PAGE_BYTES_MAX))
+        if (rc == 0 && (op->reply.count == limit || op->reply.page_bytes >= PL_READ_PAGE_BYTES_MAX))
             return name_last(op, &last);
-        if (rc == 0)
-            rc = give_row(context, op, table, &letter);
-        page_bytes += letter.record.len;
+        if (rc != 0)
+            return rc;
+        rc = give_row(context, op, table, &letter);
+        op->reply.page_bytes += (uint32_t)letter.record.len;
         last = letter;
         partition = letter.partition;
         sequence = letter.sequence + 1;

@@ -27,7 +27,8 @@ struct pl_dead_letter {
 enum {
     PL_DEAD_LETTER_KEY_BYTES = 2 + 1 + 4 + 8,
     PL_DEAD_LETTER_NAME_BYTES = 32,
-    PL_DEAD_LETTER_ERROR_MAX = 1000
+    PL_DEAD_LETTER_ERROR_MAX = 1000,
+    PL_DEAD_LETTERS_PAGE_DEFAULT = 100
 };
 
 /** Append the effect that stores the dead letter. A lack of memory shows in both buffers. */
@@ -57,10 +58,19 @@ int pl_dead_letter_find(struct pl_snapshot *snapshot, uint32_t partition_count, 
  * Run a PL_OP_DEAD_LETTERS. Each row is an item with a dead letter's record and its failure. The rows begin
  * at `asked.dead_letter` (empty: at the first) or after the one of `asked.walk.start_key`. A page has at most
  * `asked.walk.limit` rows (0: 100), and at most PL_PAGE_BYTES_MAX bytes. When there are more, the reply's last
- * key is the id of the last row.
+ * key is the id of the last row. One that is routed lists only its run, on a page that has `asked.walk.page_bytes` already.
  */
 int pl_dead_letters_list(struct pl_read_context *context, struct pl_operation *op,
                          const struct pl_tables *tables);
+
+/**
+ * The place of the first dead letter that the operation asks for: by its id, or after its start key, but not before its run.
+ * PL_EINVALID with a sentence.
+ */
+int pl_dead_letters_start(struct pl_operation *op, uint16_t *partition, uint64_t *sequence);
+
+/** Set the reply's last key to a dead letter's name, as in {"id":"12-4711"}. It is stored in `op->bytes`. PL_ENOMEM. */
+int pl_dead_letters_set_last_key(struct pl_operation *op, struct pl_bytes name);
 
 /** The trigger that an operation names by table and `index_name`. PL_ENOTABLE, PL_ENOTFOUND with a sentence. */
 int pl_dead_letters_find_trigger(struct pl_operation *op, const struct pl_tables *tables,

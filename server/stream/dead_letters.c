@@ -11,24 +11,29 @@ struct work {
     const struct pl_trigger_source *source;
     struct pl_operation *op;
     bool alone;
+    struct pl_span span;
+    uint64_t epochs;    /* of the span at the beginning */
     uint16_t partition; /* the next dead letter is at this place or after it */
     uint64_t sequence;
     struct pl_dead_letter letter;
     struct pl_buf bytes; /* a copy of the dead letter, because no snapshot is held while the function runs */
     uint64_t done, failed;
-    struct pl_reason why; /* the first failure's */
+    struct pl_dead_letter last; /* the place of the last of those */
+    struct pl_reason why;       /* the first failure's */
 };
 
 static int begin(struct work *work)
 {
     struct pl_bytes name = work->op->asked.dead_letter;
+    int rc;
 
-    work->sequence = 1;
+    work->span = pl_run_span(&work->op->asked.run, work->context->partition_count);
     work->alone = name.len > 0;
     if (work->alone && !pl_dead_letter_parse_name(name, &work->partition, &work->sequence))
         return pl_operation_refuse(work->op, PL_EINVALID,
                                    "expected a dead letter's id, as in 12-4711, or ALL");
-    return 0;
+    rc = pl_dead_letters_start(work->op, &work->partition, &work->sequence);
+    return rc != 0 ? rc : pl_trigger_read_epochs(work->context, work->span, &work->epochs);
 }
 
 static int copy(struct work *work)
@@ -49,10 +54,10 @@ static int find(struct work *work)
 {
     struct pl_trigger_context *context = work->context;
     uint64_t asked = work->sequence;
-    int rc = pl_snapshot_renew(context->snapshot);
+    int rc = pl_snapshot_renew(context->snapshot), owner_rc;
 
     if (rc == 0)
-        rc = pl_dead_letter_find(context->snapshot, context->partition_count, work->source->trigger.id,
+        rc = pl_dead_letter_find(context->snapshot, work->span.last + 1U, work->source->trigger.id,
                                  work->partition, work->sequence, &work->letter);
     if (rc == 0 && work->alone &&
         (work->letter.partition != work->partition || work->letter.sequence != asked))
@@ -60,6 +65,9 @@ static int find(struct work *work)
     if (rc == 0)
         rc = copy(work);
     pl_snapshot_reset(context->snapshot);
+    owner_rc = pl_trigger_check_epochs(context, work->span, work->epochs);
+    if (owner_rc != 0)
+        return owner_rc;
     if (rc == 0) {
         work->partition = work->letter.partition;
         work->sequence = work->letter.sequence + 1;
@@ -75,13 +83,12 @@ static int replay_one(struct work *work)
     struct pl_reason why = { .text = "" };
     int rc = pl_trigger_replay(work->context, work->source, &work->letter, &why);
 
-    if (rc == 0) {
-        work->done++;
-        return 0;
-    }
-    if (!pl_trigger_is_failure(rc))
+    if (rc != 0 && !pl_trigger_is_failure(rc))
         return pl_operation_refuse(work->op, rc, "%s", pl_reason_text(&why, rc));
-    if (work->failed++ == 0)
+    work->last = work->letter;
+    if (rc == 0)
+        work->done++;
+    else if (work->failed++ == 0)
         pl_reason_set(&work->why, rc, "%s", pl_reason_text(&why, rc));
     return 0;
 }
@@ -104,12 +111,14 @@ static int replay(struct work *work)
 
 /* ---- purging ---------------------------------------------------------------------------------------- */
 
-static int commit(struct work *work, uint16_t partition, uint64_t count)
+static int commit(struct work *work, const struct pl_dead_letter *last, uint64_t count)
 {
-    int rc = count == 0 ? 0 : pl_trigger_change(work->context, work->source, partition, NULL);
+    int rc = count == 0 ? 0 : pl_trigger_change(work->context, work->source, last->partition, NULL);
 
-    if (rc == 0)
+    if (rc == 0 && count > 0) {
         work->done += count;
+        work->last = *last;
+    }
     pl_buf_clear(&work->context->effects);
     return rc;
 }
@@ -117,25 +126,25 @@ static int commit(struct work *work, uint16_t partition, uint64_t count)
 static int purge(struct work *work)
 {
     struct pl_buf *effects = &work->context->effects;
-    uint16_t partition = 0;
+    struct pl_dead_letter last = { 0 };
     uint64_t count = 0;
     int rc = 0, found;
 
     pl_buf_clear(effects);
     while ((found = find(work)) == 0 && rc == 0) {
-        if (work->letter.partition != partition || count == PURGE_LETTERS_MAX ||
+        if (work->letter.partition != last.partition || count == PURGE_LETTERS_MAX ||
             effects->len > PURGE_BYTES_MAX) {
-            rc = commit(work, partition, count);
-            partition = work->letter.partition;
+            rc = commit(work, &last, count);
             count = 0;
         }
         pl_trigger_delete_dead_letter(effects, work->source, &work->letter);
+        last = work->letter;
         count++;
         if (work->alone)
             break;
     }
     if (rc == 0)
-        rc = commit(work, partition, count);
+        rc = commit(work, &last, count);
     return rc != 0 ? rc : found;
 }
 
@@ -146,6 +155,7 @@ static int answer(struct work *work)
     struct pl_operation *op = work->op;
     struct pl_buf *out = &op->bytes;
 
+    op->reply.count = work->done;
     pl_buf_clear(out);
     pl_buf_append_format(out,
                          op->name == PL_OP_PURGE_DEAD_LETTERS ? "{\"purged\":%llu" : "{\"replayed\":%llu",
@@ -161,11 +171,28 @@ static int answer(struct work *work)
     return pl_buf_status(out);
 }
 
-/* Another node leads, or has led meanwhile. The request may be sent on only if nothing of it was done. */
-static int tell_of_failover(struct work *work)
+/* The reply's text needs the operation's buffer afterwards. */
+static int name_last(struct work *work)
+{
+    struct pl_operation *op = work->op;
+    char name[PL_DEAD_LETTER_NAME_BYTES];
+    int rc;
+
+    pl_dead_letter_name(&work->last, name);
+    rc = pl_dead_letters_set_last_key(op, pl_str(name));
+    if (rc != 0)
+        return rc;
+    op->reply.last_key.bytes = pl_arena_copy(&op->arena, op->reply.last_key.bytes);
+    return op->reply.last_key.bytes.data == NULL ? PL_ENOMEM : 0;
+}
+
+/* Another node leads, or has led meanwhile. The request may be sent on as it is only if nothing of it was done. */
+static int interrupt(struct work *work, int rc)
 {
     if (work->done + work->failed == 0)
-        return PL_ENOTLEADER;
+        return rc == PL_EMOVED ? PL_EMOVED : PL_ENOTLEADER;
+    if (work->op->asked.run.epochs.len > 0)
+        return name_last(work);
     return pl_operation_refuse(
         work->op, PL_ECLOSED, "the leader has changed: %llu were %s, ask again for the others",
         (unsigned long long)work->done, work->op->name == PL_OP_PURGE_DEAD_LETTERS ? "purged" : "replayed");
@@ -184,8 +211,8 @@ void pl_dead_letters_run(struct pl_trigger_context *context, const struct pl_tri
                             op->asked.dead_letter.data);
     else if (rc == PL_ENOTFOUND)
         rc = 0;
-    else if (rc == PL_ENOTLEADER || rc == PL_EINUSE)
-        rc = tell_of_failover(&work);
+    else if (rc == PL_ENOTLEADER || rc == PL_EINUSE || rc == PL_EMOVED)
+        rc = interrupt(&work, rc);
     op->reply.rc = rc == 0 ? answer(&work) : rc;
     pl_buf_deinit(&work.bytes);
 }
