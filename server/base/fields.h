@@ -15,6 +15,26 @@ static inline void pl_fields_put(struct pl_buf *out, uint64_t number, size_t len
     pl_buf_append(out, bytes, len);
 }
 
+/** length u32 ▸ bytes */
+static inline void pl_fields_put_sized(struct pl_buf *out, struct pl_bytes bytes)
+{
+    pl_fields_put(out, bytes.len, 4);
+    pl_buf_append_bytes(out, bytes);
+}
+
+/** The same for bytes that are appended between these two calls. The second takes what the first has returned. */
+static inline size_t pl_fields_begin_sized(struct pl_buf *out)
+{
+    pl_fields_put(out, 0, 4);
+    return out->len;
+}
+
+static inline void pl_fields_end_sized(struct pl_buf *out, size_t begun)
+{
+    if (pl_buf_status(out) == 0)
+        pl_put_le32(out->data + begun - 4, (uint32_t)(out->len - begun));
+}
+
 /** After the first failure it gives zeroes and empty views, so the caller checks only once, at the end. */
 struct pl_fields {
     struct pl_bytes rest;
@@ -67,6 +87,17 @@ static inline uint32_t pl_fields_take_u32(struct pl_fields *in)
 static inline uint64_t pl_fields_take_u64(struct pl_fields *in)
 {
     return pl_fields_take(in, 8, UINT64_MAX);
+}
+
+static inline struct pl_bytes pl_fields_take_sized(struct pl_fields *in)
+{
+    return pl_fields_take_bytes(in, pl_fields_take_u32(in));
+}
+
+/** True while there is more to read. */
+static inline bool pl_fields_remain(const struct pl_fields *in)
+{
+    return !in->failed && in->rest.len > 0;
 }
 
 #endif

@@ -282,7 +282,9 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
                                   .arena = &arena,
                                   .scratch = &scratch,
                                   .change = &change,
-                                  .capacity = &capacity };
+                                  .capacity = &capacity,
+                                  .routes = writer->evaluator->routes,
+                                  .partition = (uint16_t)job->walk.partition };
     const struct pl_index *index = index_by_id(table, job->fill_id);
     int rc;
 

@@ -4,6 +4,7 @@
 #include "catalog/catalog.h"
 #include "model/record.h"
 #include "partition/expiry.h"
+#include "partition/lock_table.h"
 #include "partition/prepare.h"
 
 /*
@@ -77,6 +78,8 @@ static int expire(struct step *step, struct pl_item keys)
     struct pl_writer *writer = step->writer;
     int rc = prepare(step, keys);
 
+    if (rc == 0 && writer->locks != NULL && pl_lock_table_holds(writer->locks, &step->op.plan.place))
+        rc = PL_ELOCKED;
     if (rc == 0)
         rc = evaluate(step);
     if (rc == 0)
@@ -99,13 +102,13 @@ static void look_again_at(struct step *step, uint64_t second)
 /* Which results of a deletion let the walk continue. */
 static int pass_over(struct step *step, uint64_t second, int rc)
 {
-    /* The item was given a later expiry, or it and its entry are gone. Or it expires within this very second. */
-    if (rc == PL_ECONDITION && second == step->now_s)
+    /* The item was given a later expiry, or it and its entry are gone. Or it expires within this very second, or is locked. */
+    if ((rc == PL_ECONDITION && second == step->now_s) || rc == PL_ELOCKED)
         look_again_at(step, second);
     /* An item that cannot be read does not prevent the deletion of others. */
     if (rc == PL_ECORRUPT)
         step->reaper->failure = rc;
-    return rc == PL_ECONDITION || rc == PL_ECORRUPT ? 0 : rc;
+    return rc == PL_ECONDITION || rc == PL_ELOCKED || rc == PL_ECORRUPT ? 0 : rc;
 }
 
 static int expire_record(struct step *step, struct pl_bytes key, struct pl_bytes record)

@@ -143,7 +143,8 @@ static bool step_background_work(struct pl_maintenance *m, struct pl_writer *wri
     int rc;
 
     if (m->background_batch > conditions->applied_batch || !conditions->has_memory ||
-        !choose_background_work(m, writer, conditions))
+        !choose_background_work(m, writer, conditions) ||
+        (m->background == PL_BACKGROUND_FILLING && conditions->has_undelivered))
         return false;
     rc = writer->renew_view(writer);
     if (rc == 0)

@@ -31,6 +31,7 @@ struct pl_maintenance_conditions {
     bool is_full;            /* the store must not grow */
     bool has_memory;         /* background work may run */
     bool allows_timed_work;  /* memory is plentiful, and the wall clock can be trusted */
+    bool has_undelivered;    /* index entries of a backfill are still on their way to other groups */
     bool has_clients;        /* their writes are queued or on their way to the disk */
     bool joins_client_batch; /* a change made now would share a client's sync */
 };

@@ -48,6 +48,11 @@ enum pl_key_kind {
     PL_KIND_TOKEN = 24,       /* a transaction's ClientRequestToken */
     PL_KIND_TOKEN_AGE = 25,   /* the same by the time it was used */
     PL_KIND_COLLECTION = 26,  /* the size of what shares one partition key value */
+    /* Only in a ring. */
+    PL_KIND_OUTBOX = 27, /* index entries on their way to another partition */
+    PL_KIND_INBOX = 28,  /* how many of those have arrived */
+    PL_KIND_LOCK = 29,   /* a partition's share of a prepared transaction */
+    PL_KIND_COMMIT = 30, /* a committed transaction that may still hold locks */
 };
 
 struct pl_key {

@@ -128,6 +128,11 @@ struct pl_asked {
     bool consistent;
     bool deferrable;
     bool unvalidated; /* in a function transaction: the read does not join the read set */
+    /* Reads that are sent to another group. The first two apply to consistent reads in any case. */
+    bool needs_lease;     /* only the leader may answer */
+    bool waits_for_locks; /* on its item or partition key; this implies the lease */
+    bool is_free;         /* it is neither throttled nor charged */
+    bool wants_metrics;   /* DESCRIBE: `reply.text` gets those of its run (route/metrics_sum.h) */
 
     enum pl_capacity_report report;
 
@@ -165,6 +170,8 @@ struct pl_asked {
 
     /* Of one operation each. */
     union {
+        /* GET, QUERY of a function transaction on another node: the seed for `reply.reads`. 0: none is wanted. */
+        uint64_t read_seed;
         /* CREATE: JSON text in the form of table.h. ALTER: a patch of it. */
         struct pl_bytes definition;
         /* DEAD_LETTERS: where to begin. REPLAY_, PURGE_DEAD_LETTERS: which one. Empty: all. */
@@ -216,7 +223,8 @@ struct pl_plan {
     uint16_t partition;       /* a write goes to its shard */
 
     /* Function transactions: see partition/commit.h. */
-    bool is_final; /* a write whose item came from a dry run, so before_write has run already */
+    bool is_final;   /* a write whose item came from a dry run, so before_write has run already */
+    bool has_waited; /* a read that the shard has held back for locks */
     union {
         struct pl_commit *commit;     /* CALL, COMMIT, DRY_RUN, UPDATE_PROGRESS */
         struct pl_read_set *read_set; /* GET, QUERY: receives what is read. NULL outside a transaction */
@@ -239,6 +247,13 @@ struct pl_plan {
 struct pl_keyspace_size {
     int64_t items;
     int64_t size_bytes;
+};
+
+/** The read set of one GET or QUERY (partition/read_set.h). */
+struct pl_reply_reads {
+    struct pl_bytes entries;
+    uint32_t item_count;
+    uint64_t size_bytes;
 };
 
 /**
@@ -266,6 +281,8 @@ struct pl_reply {
         *keyspace_sizes; /* DESCRIBE: of the operation's table and then of its indexes, in their order */
     uint32_t keyspace_count;
     struct pl_capacity capacity;
+    const struct pl_reply_reads *reads; /* see `asked.read_seed` */
+    bool crosses_groups;                /* other groups than the one that replies may have been written to */
     bool has_collection; /* a write to a table with local indexes: what shares the item's partition key */
     uint64_t collection_bytes;
 };
@@ -324,6 +341,7 @@ struct pl_operation {
     void *owner;     /* a connection's request, a Lua call */
 
     /* While it travels. */
+    uint32_t holds; /* besides its batch, how many things its reply waits for (shard/pipeline.h) */
     struct pl_operation *next;
     void *origin; /* the way back: set and read by the code that carries it to its shard */
 

@@ -139,6 +139,7 @@ int pl_replica_open(const struct pl_replica_options *options, struct pl_replica 
                                        .left_out = pl_shard_left_out(shard),
                                        .sequences = pl_shard_sequences(shard),
                                        .lease = pl_shard_lease(shard),
+                                       .locks = pl_shard_locks(shard),
                                        .role = options->role,
                                        .routing = options->routing,
                                        .dir = options->shard.dir,

@@ -42,7 +42,8 @@ struct pl_replica {
     struct pl_counters *counters;
     struct pl_left_out *left_out;
     const struct pl_sequences *sequences;
-    const struct pl_lease *lease; /* NULL on a single server */
+    const struct pl_lease *lease; /* NULL on a single server, as is the next */
+    const struct pl_lock_table *locks;
     struct pl_role *role;
     const struct pl_routing_table *routing;
     const struct pl_datadir *dir;

@@ -111,6 +111,11 @@ void pl_role_acknowledge(struct pl_role *role, uint64_t entry)
     raise_to(&role->acknowledged_entry, entry);
 }
 
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings)
+{
+    raise_to(&role->crossings, crossings);
+}
+
 uint64_t pl_role_watermark(const struct pl_role *role)
 {
     uint64_t applied = pl_role_applied(role), acknowledged = atomic_load(&role->acknowledged_entry);

@@ -20,6 +20,7 @@ struct pl_role {
     atomic_bool whole, lags, corrupt, isolated;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
+    atomic_uint_fast64_t crossings;    /* those of the routing table that the watermark covers */
     atomic_bool is_dissolved;          /* the group has left the ring */
     atomic_uint_fast64_t heard_leader; /* like `leader` */
     atomic_uint_fast64_t nearby;       /* the entry that it has applied, and in the lowest 16 bits the node */
@@ -74,6 +75,9 @@ uint64_t pl_role_applied(const struct pl_role *role);
 
 /** A client of this node is about to be told of a write that the log has up to `entry`. */
 void pl_role_acknowledge(struct pl_role *role, uint64_t entry);
+
+/** A read under the leader's lease has raised the watermark. It was sent when the routing table had so many crossings. */
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings);
 
 /** Each eventual read that this node sends to another carries it. It covers the writes that it has made as a leader. */
 uint64_t pl_role_watermark(const struct pl_role *role);

@@ -11,7 +11,11 @@ add_library(pl_partition STATIC
   dead_letter.c
   job_record.c
   left_out.c
-  ownership.c place.c
+  lock.c
+  lock_table.c
+  outbox.c
+  ownership.c
+  place.c
   prepare.c
   prepare_request.c
   prepare_transaction.c
@@ -23,5 +27,6 @@ add_library(pl_partition STATIC
   stream.c
   token.c
   transact.c
+  transit.c
   write_view.c)
 target_link_libraries(pl_partition PUBLIC pl_store pl_script)

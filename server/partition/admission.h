@@ -11,8 +11,8 @@
  *
  *     read, or write of the table ─▸ evaluate ─▸ write of each global index that changes ─▸ commit ─▸ charge
  *
- * A rate that is only described refuses no request. A table on demand costs one comparison. All of it runs
- * where the partition's leader is.
+ * A rate that is only described refuses no request. A table on demand costs one comparison. A read is
+ * admitted where it runs, and a write at its partition's leader.
  */
 
 /** `index` is NULL for the table itself. 0, or PL_ETHROUGHPUT with DynamoDB's sentence in `why`. Any thread. */

@@ -2,6 +2,7 @@
 #ifndef PL_PARTITION_COMMIT_H
 #define PL_PARTITION_COMMIT_H
 
+#include "partition/lock.h"
 #include "partition/read_set.h"
 
 /**
@@ -20,6 +21,15 @@ struct pl_commit {
     const char *message; /* of `failure` */
     struct pl_dry_run *dry_run;
     bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
+
+    /* With several groups. */
+    bool awaits_indexes; /* answer only when the index entries that this group has queued are delivered */
+    /* The caller counts the conflicts, and hands the rest from one run's commit to the next. Zeroes for the first run. */
+    struct pl_commit_history {
+        uint32_t conflicts;
+        struct pl_priority priority;
+        struct pl_lock_id reservation; /* of what the last run has read (lock_table.h) */
+    } history;
 };
 
 struct pl_dry_run {
@@ -33,6 +43,8 @@ struct pl_dry_run {
     /* Out, if the request writes: each part's item afterwards, in that part's arena. NULL bytes: absent. */
     struct pl_item *images;
     struct pl_read_set *read_set;
+    /* With several groups: each part's item as its owner has it, with NULL bytes if it is absent. Otherwise NULL. */
+    const struct pl_item *stored;
 };
 
 /** The operations on single items that `request` consists of: its children, or else itself. */

@@ -34,7 +34,8 @@ struct write {
     struct pl_table_script *script;
     bool has_old, has_new;
     struct pl_item old, new;
-    struct pl_capacity used; /* by the table's indexes */
+    struct pl_capacity used;        /* by the table's indexes */
+    const struct pl_intent *intent; /* that is resolved; usually NULL */
 };
 
 /* ---- capacity --------------------------------------------------------------------------------------- */
@@ -271,7 +272,7 @@ static struct pl_collection_work collection_work(struct write *w)
     return (struct pl_collection_work){ .view = &e->view,
                                         .partition_count = e->partition_count,
                                         .table = w->table,
-                                        .bytes_max = e->collection_bytes_max,
+                                        .bytes_max = w->intent == NULL ? e->collection_bytes_max : 0,
                                         .arena = &e->arena,
                                         .scratch = &e->scratch,
                                         .change = &e->change };
@@ -284,6 +285,8 @@ static int update_collection(struct write *w)
 
     if (w->table->collection_id == 0)
         return 0;
+    if (w->evaluator->routes != NULL && w->evaluator->routes->epochs[w->op->plan.partition] == 0)
+        return 0; /* a dry run of another group's item */
     rc = pl_collection_update(&work, w->op->plan.pk, &w->op->reply.collection_bytes);
     w->op->reply.has_collection = rc == 0;
     return rc == PL_COLLECTION_UNCOUNTED ? 0 : rc;
@@ -313,7 +316,11 @@ static int write_effects(struct write *w)
                                   .arena = &e->arena,
                                   .scratch = &e->scratch,
                                   .change = &e->change,
-                                  .capacity = &w->used };
+                                  .capacity = &w->used,
+                                  .routes = e->routes,
+                                  .partition = w->op->plan.partition,
+                                  .results = e->intents,
+                                  .resolved = w->intent != NULL ? &w->intent->results : NULL };
     int64_t old_bytes = w->has_old ? w->old.size_bytes : 0, new_bytes = w->has_new ? w->new.size_bytes : 0;
     struct pl_index_local_bytes local;
     int rc;
@@ -326,9 +333,9 @@ static int write_effects(struct write *w)
     if (w->table->index_count > 0) {
         rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
                              &w->evaluator->why);
-        if (rc == 0)
+        if (rc == 0 && w->intent == NULL)
             rc = check_size_with_entries(w, local);
-        if (rc == 0)
+        if (rc == 0 && w->intent == NULL)
             rc = admit_to_indexes(w);
         if (rc == 0)
             rc = update_collection(w);
@@ -342,6 +349,17 @@ static int write_effects(struct write *w)
     }
     tell_stream(w);
     return pl_buf_status(&e->change);
+}
+
+/* The effects of a prepare are dropped. They only show that the write keeps all limits. */
+static int write_intent(struct write *w)
+{
+    struct pl_buf *intents = w->evaluator->intents;
+    size_t begun = pl_intent_begin(intents, w->op, w->table->id, w->has_new ? &w->new : NULL);
+    int rc = write_effects(w);
+
+    pl_fields_end_sized(intents, begun);
+    return rc != 0 ? rc : pl_buf_status(intents);
 }
 
 /* ---- the reply -------------------------------------------------------------------------------------- */
@@ -398,9 +416,9 @@ static int judge(struct write *w)
         rc = check_size(w);
     if (rc == 0)
         rc = return_values(w);
-    if (rc == 0)
-        rc = changes_nothing(w) ? tell_collection(w) : write_effects(w);
-    return rc;
+    if (rc != 0 || changes_nothing(w))
+        return rc != 0 ? rc : tell_collection(w);
+    return w->evaluator->intents == NULL ? write_effects(w) : write_intent(w);
 }
 
 /*
@@ -446,6 +464,30 @@ int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const s
         return 0;
     pl_buf_clear(&evaluator->change);
     return pl_operation_fail(op, rc, &evaluator->why);
+}
+
+int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *intent,
+                       const struct pl_table *table, struct pl_table_script *script)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, table->id, evaluator->partition_count };
+    struct pl_operation op = { .name = intent->has_item ? PL_OP_PUT : PL_OP_DELETE,
+                               .asked = { .actor = intent->actor, .cascade_depth = intent->cascade_depth },
+                               .plan = { .pk = intent->pk, .partition = intent->partition } };
+    struct write w = { .evaluator = evaluator,
+                       .op = &op,
+                       .table = table,
+                       .script = script,
+                       .has_new = intent->has_item,
+                       .new = intent->item,
+                       .intent = intent };
+    int rc;
+
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    rc = pl_place_make(&op.plan.place, &space, intent->pk, intent->tail, &evaluator->arena);
+    if (rc == 0)
+        rc = find_old(&w);
+    return rc != 0 || changes_nothing(&w) ? rc : write_effects(&w);
 }
 
 int pl_evaluate_find(struct pl_evaluator *evaluator, const struct pl_operation *op, struct pl_item *out)

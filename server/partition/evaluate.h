@@ -4,6 +4,8 @@
 
 #include "base/clock.h"
 #include "model/operation.h"
+#include "partition/lock.h"
+#include "partition/outbox.h"
 #include "partition/sequence.h"
 #include "partition/write_view.h"
 #include "script/script.h"
@@ -18,11 +20,13 @@
 struct pl_evaluator {
     struct pl_write_view view;
     uint32_t partition_count;
-    struct pl_sequences *sequences; /* of the partitions' stream records */
-    struct pl_clock clock;          /* for the expiry of items and the capacity of the table */
-    uint64_t collection_bytes_max;  /* partition/collection.h */
-    struct pl_arena arena;          /* emptied before each write */
-    struct pl_buf new_bytes;        /* of the item an update or a script makes */
+    struct pl_sequences *sequences;        /* of the partitions' stream records */
+    struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */
+    uint64_t collection_bytes_max;         /* partition/collection.h */
+    const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
+    struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
+    struct pl_arena arena;                 /* emptied before each write */
+    struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;
     struct pl_buf scratch;
     struct pl_buf change;                                   /* the result; empty: nothing changes */
@@ -42,6 +46,13 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator);
  */
 int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const struct pl_table *table,
                 struct pl_table_script *script);
+
+/**
+ * Put the effects of a committed intent into `evaluator->change`. No condition or limit applies any more, so it fails only
+ * with PL_ENOMEM, PL_EIO or PL_ECORRUPT.
+ */
+int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *intent,
+                       const struct pl_table *table, struct pl_table_script *script);
 
 /** The item that a prepared operation names, as the next write would see it; a view. PL_ENOTFOUND: none. */
 int pl_evaluate_find(struct pl_evaluator *evaluator, const struct pl_operation *op, struct pl_item *out);

@@ -93,8 +93,9 @@ static void add_computed(struct pl_builder *b, const struct pl_index_work *work,
     }
 }
 
-static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                   struct pl_buf *buf, struct pl_item *out, struct pl_reason *why)
+static int call_function(const struct pl_index_work *work, const struct pl_index *index,
+                         const struct pl_item *item, struct pl_buf *buf, struct pl_item *out,
+                         struct pl_reason *why)
 {
     const struct pl_table *definition;
     bool skipped;
@@ -113,6 +114,28 @@ static int compute(const struct pl_index_work *work, const struct pl_index *inde
     }
     return pl_reason_set(why, PL_ESCRIPT, "indexes.%.*s: the loaded module has no project function for it",
                          (int)index->name.len, index->name.data);
+}
+
+/* PL_ENOTFOUND: the function gives the item no entry. */
+static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
+                   struct pl_buf *buf, struct pl_item *out, struct pl_reason *why)
+{
+    struct pl_fields known = { .rest = work->resolved != NULL ? *work->resolved : pl_str("") };
+    int rc;
+
+    while (pl_fields_remain(&known)) {
+        uint32_t id = pl_fields_take_u32(&known);
+        bool has_entry = pl_item_field_take(&known, out);
+
+        if (id == index->id && !known.failed)
+            return has_entry ? 0 : PL_ENOTFOUND;
+    }
+    rc = known.failed ? PL_ECORRUPT : call_function(work, index, item, buf, out, why);
+    if (work->results != NULL) {
+        pl_fields_put(work->results, index->id, 4);
+        pl_item_field_put(work->results, rc == 0 ? out : NULL);
+    }
+    return rc;
 }
 
 /* Copy the bytes of a built item into the arena, which lives as long as the evaluation. */
@@ -227,6 +250,7 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
     struct pl_buf pk = { 0 }, tail = { 0 }, base = { 0 };
     int rc = entry_item(work, index, item, &out->item, why);
 
+    out->has_only_keys = false;
     if (rc == 0)
         rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, why);
     pl_buf_deinit(&pk);
@@ -299,19 +323,18 @@ static int forget(const struct pl_index_work *work, const struct pl_index *index
     return rc != 0 ? rc : pl_place_set(&memory, work->view, NULL, work->scratch, work->change);
 }
 
-/* PL_ENOTFOUND: the function has no entry for this item. */
+/* Gives the entry's place and keys. PL_ENOTFOUND: the function has no entry for this item. */
 static int recall(const struct pl_index_work *work, const struct pl_index *index, struct pl_item item,
-                  struct pl_place *out)
+                  struct pl_index_entry *out)
 {
     struct pl_buf pk = { 0 }, tail = { 0 }, base = { 0 };
     struct pl_place memory;
-    struct pl_item keys;
     int rc = memory_of(work, index, item, &memory);
 
     if (rc == 0)
-        rc = pl_place_get(&memory, work->view, &keys);
+        rc = pl_place_get(&memory, work->view, &out->item);
     if (rc == 0) {
-        rc = encode_place(work, index, keys, &pk, &tail, &base, out, NULL);
+        rc = encode_place(work, index, out->item, &pk, &tail, &base, &out->place, NULL);
         if (rc == PL_ENOTFOUND || rc == PL_ESCRIPT)
             rc = PL_ECORRUPT;
     }
@@ -323,72 +346,63 @@ static int recall(const struct pl_index_work *work, const struct pl_index *index
 
 /* ---- the effects ------------------------------------------------------------------------------------ */
 
-static void count_entry(const struct pl_index_work *work, const struct pl_index *index,
-                        const struct pl_index_entry *entry, int sign)
+/* 1 if the entry is not written or read here, but queued. A dry run may evaluate an item of another group. */
+static int is_queued(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_place *place)
 {
-    pl_change_count(work->change, pl_get_be16(entry->place.key.data), index->id, sign,
-                    sign * (int64_t)entry->item.size_bytes);
+    struct pl_outbox_pair pair = { work->partition, pl_get_be16(place->key.data) };
+
+    if (work->routes == NULL)
+        return 0;
+    if (work->routes->epochs[pair.source] == 0)
+        return 1;
+    return index->global ? pl_outbox_is_needed(work->routes, work->view, pair) : 0;
 }
 
-static int remove_entry(const struct pl_index_work *work, const struct pl_index *index,
-                        const struct pl_index_entry *entry)
+/* Either entry may be NULL. If neither is, they have the same place. */
+static int set_entry(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_index_entry *before, const struct pl_index_entry *after)
 {
-    count_entry(work, index, entry, -1);
+    const struct pl_place *place = after != NULL ? &after->place : &before->place;
+    const struct pl_item *item = after != NULL ? &after->item : NULL;
+    uint32_t old_bytes = before != NULL ? before->item.size_bytes : 0,
+             new_bytes = item != NULL ? item->size_bytes : 0;
+    int queued = is_queued(work, index, place), rc = 0;
+
+    if (queued < 0)
+        return queued;
+    if (!queued)
+        pl_change_count(work->change, pl_get_be16(place->key.data), index->id,
+                        (after != NULL) - (before != NULL), (int64_t)new_bytes - old_bytes);
     pl_capacity_add_index(work->capacity, index->name, index->global,
-                          pl_capacity_write(entry->item.size_bytes, 0));
-    if (is_computed(index)) {
-        int rc = forget(work, index, entry->item);
-
-        if (rc != 0)
-            return rc;
-    }
-    return pl_place_set(&entry->place, work->view, NULL, work->scratch, work->change);
+                          pl_capacity_write(old_bytes, new_bytes));
+    if (is_computed(index) && (before == NULL || after == NULL))
+        rc = after != NULL ? remember(work, index, after->item) : forget(work, index, before->item);
+    if (rc != 0 || !queued)
+        return rc != 0 ? rc : pl_place_set(place, work->view, item, work->scratch, work->change);
+    pl_outbox_put_entry(work->queued, place, item);
+    return 0;
 }
 
-static int add_entry(const struct pl_index_work *work, const struct pl_index *index,
-                     const struct pl_index_entry *entry)
-{
-    count_entry(work, index, entry, 1);
-    pl_capacity_add_index(work->capacity, index->name, index->global,
-                          pl_capacity_write(0, entry->item.size_bytes));
-    if (is_computed(index)) {
-        int rc = remember(work, index, entry->item);
-
-        if (rc != 0)
-            return rc;
-    }
-    return pl_place_set(&entry->place, work->view, &entry->item, work->scratch, work->change);
-}
-
-static int replace_entry(const struct pl_index_work *work, const struct pl_index *index,
-                         const struct pl_index_entry *before, const struct pl_index_entry *after)
-{
-    pl_change_count(work->change, pl_get_be16(after->place.key.data), index->id, 0,
-                    (int64_t)after->item.size_bytes - (int64_t)before->item.size_bytes);
-    pl_capacity_add_index(work->capacity, index->name, index->global,
-                          pl_capacity_write(before->item.size_bytes, after->item.size_bytes));
-    return pl_place_set(&after->place, work->view, &after->item, work->scratch, work->change);
-}
-
+/* A queued entry is assumed to be there: deleting one that is not does no harm. */
 int pl_index_entry_stored(const struct pl_index_work *work, const struct pl_index *index,
                           const struct pl_item *item, struct pl_index_entry *out)
 {
     struct pl_reason unheard;
-    int rc;
+    int rc = is_computed(index) ? recall(work, index, *item, out)
+                                : pl_index_entry_of(work, index, item, out, &unheard);
 
-    if (is_computed(index)) {
-        rc = recall(work, index, *item, &out->place);
-        if (rc != 0)
-            return rc;
-        rc = pl_place_get(&out->place, work->view, &out->item);
-        return rc == PL_ENOTFOUND ? PL_ECORRUPT : rc;
-    }
-    rc = pl_index_entry_of(work, index, item, out, &unheard);
-    if (rc == PL_EINVALID)
+    if (rc == PL_EINVALID && !is_computed(index))
         return PL_ENOTFOUND; /* written before the index existed, which could not take it when it was filled */
     /* While an index is being filled, an entry may still be missing: only what is stored counts. */
-    return rc == 0 && index->state == PL_INDEX_BACKFILLING ? pl_place_get(&out->place, work->view, &out->item)
-                                                           : rc;
+    if (rc != 0 || (!is_computed(index) && index->state != PL_INDEX_BACKFILLING))
+        return rc;
+    rc = is_queued(work, index, &out->place);
+    out->has_only_keys = rc == 1 && is_computed(index);
+    if (rc != 0)
+        return rc == 1 ? 0 : rc;
+    rc = pl_place_get(&out->place, work->view, &out->item);
+    return rc == PL_ENOTFOUND && is_computed(index) ? PL_ECORRUPT : rc;
 }
 
 /*
@@ -406,7 +420,7 @@ static int move_in_bucket(const struct pl_index_work *work, const struct pl_inde
     struct pl_index_work second = *work;
     int rc;
 
-    rc = remove_entry(work, index, before);
+    rc = set_entry(work, index, before, NULL);
     if (rc != 0)
         return rc;
     rc = pl_inflight_new(0, &own);
@@ -420,7 +434,7 @@ static int move_in_bucket(const struct pl_index_work *work, const struct pl_inde
     view.inflight = own;
     second.view = &view;
     if (rc == 0)
-        rc = add_entry(&second, index, after);
+        rc = set_entry(&second, index, NULL, after);
     pl_inflight_free(own);
     return rc;
 }
@@ -457,8 +471,10 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
     struct pl_index_entry old, new;
     int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
 
+    if (work->resolved != NULL && (has == PL_EINVALID || has == PL_ESCRIPT))
+        has = PL_ENOTFOUND; /* the index was defined after the prepare, and its backfill does the same */
     if (has == 0 && stays(work, index, before, after)) {
-        old.place = new.place;
+        old = new;
         had = entry_item(work, index, before, &old.item, why);
     } else {
         had = before == NULL ? PL_ENOTFOUND : pl_index_entry_stored(work, index, before, &old);
@@ -472,49 +488,90 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
     if (has == 0 && !index->global)
         local->after += new.item.size_bytes;
     if (had != 0)
-        return has != 0 ? 0 : add_entry(work, index, &new);
+        return has != 0 ? 0 : set_entry(work, index, NULL, &new);
     if (has != 0)
-        return remove_entry(work, index, &old);
+        return set_entry(work, index, &old, NULL);
     if (pl_place_equal(&old.place, &new.place))
-        return pl_bytes_equal(old.item.bytes, new.item.bytes) ? 0 : replace_entry(work, index, &old, &new);
+        return !old.has_only_keys && pl_bytes_equal(old.item.bytes, new.item.bytes)
+                   ? 0
+                   : set_entry(work, index, &old, &new);
     if (pl_bytes_equal(old.place.key, new.place.key))
         return move_in_bucket(work, index, &old, &new);
-    rc = remove_entry(work, index, &old);
-    return rc != 0 ? rc : add_entry(work, index, &new);
+    rc = set_entry(work, index, &old, NULL);
+    return rc != 0 ? rc : set_entry(work, index, NULL, &new);
+}
+
+/* Deletes and resolves are never throttled. Frees `work->queued`. */
+static int push_queued(const struct pl_index_work *work, bool may_throttle, int rc, struct pl_reason *why)
+{
+    struct pl_bytes entries = pl_buf_view(work->queued);
+
+    if (rc == 0)
+        rc = pl_buf_status(work->queued);
+    if (rc == 0 && may_throttle && pl_outbox_is_full(work->routes, entries))
+        rc = pl_reason_set(
+            why, PL_ETHROUGHPUT,
+            "a global index of %.*s is too far behind, because its group is slow or has no leader: "
+            "see perilune ring",
+            (int)work->table->name.len, work->table->name.data);
+    if (rc == 0)
+        rc = pl_outbox_push(work->view, work->partition, work->table->id, entries, work->change);
+    pl_buf_deinit(work->queued);
+    return rc;
+}
+
+static int update_all(const struct pl_index_work *work, const struct pl_item *before,
+                      const struct pl_item *after, struct pl_index_local_bytes *local, struct pl_reason *why)
+{
+    int rc = 0;
+
+    *local = (struct pl_index_local_bytes){ 0 };
+    for (uint32_t i = 0; i < work->table->index_count && rc == 0; i++)
+        rc = update_one(work, &work->table->indexes[i], before, after, local, why);
+    return rc;
 }
 
 int pl_index_update(const struct pl_index_work *work, const struct pl_item *before,
                     const struct pl_item *after, struct pl_index_local_bytes *local, struct pl_reason *why)
 {
-    *local = (struct pl_index_local_bytes){ 0 };
-    for (uint32_t i = 0; i < work->table->index_count; i++) {
-        int rc = update_one(work, &work->table->indexes[i], before, after, local, why);
+    struct pl_buf queued = { 0 };
+    struct pl_index_work routed;
 
-        if (rc != 0)
-            return rc;
-    }
-    return 0;
+    if (work->routes == NULL)
+        return update_all(work, before, after, local, why);
+    routed = *work;
+    routed.queued = &queued;
+    return push_queued(&routed, after != NULL && work->resolved == NULL,
+                       update_all(&routed, before, after, local, why), why);
 }
 
-int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
-                  struct pl_reason *why)
+static int fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
+                struct pl_reason *why)
 {
     struct pl_index_entry entry;
     struct pl_item there;
     int rc;
 
     if (is_computed(index)) {
-        rc = recall(work, index, *item, &entry.place);
+        rc = recall(work, index, *item, &entry);
         if (rc != PL_ENOTFOUND)
             return rc; /* a write has filled it already */
     }
     rc = pl_index_entry_of(work, index, item, &entry, why);
-    if (rc == PL_ENOTFOUND)
-        return 0;
     if (rc != 0)
-        return rc;
-    rc = pl_place_get(&entry.place, work->view, &there);
-    if (rc != PL_ENOTFOUND)
-        return rc;
-    return add_entry(work, index, &entry);
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    rc = is_queued(work, index, &entry.place);
+    if (rc == 0)
+        rc = pl_place_get(&entry.place, work->view, &there);
+    return rc == 1 || rc == PL_ENOTFOUND ? set_entry(work, index, NULL, &entry) : rc;
+}
+
+int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
+                  struct pl_reason *why)
+{
+    struct pl_buf queued = { 0 };
+    struct pl_index_work routed = *work;
+
+    routed.queued = &queued;
+    return push_queued(&routed, false, fill(&routed, index, item, why), why);
 }

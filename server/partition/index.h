@@ -3,7 +3,7 @@
 #define PL_PARTITION_INDEX_H
 
 #include "model/operation.h"
-#include "partition/place.h"
+#include "partition/outbox.h"
 #include "script/script.h"
 
 /**
@@ -28,6 +28,14 @@ struct pl_index_work {
     struct pl_buf *scratch;
     struct pl_buf *change;        /* receives the effects */
     struct pl_capacity *capacity; /* the sum that receives what they cost */
+
+    /* In a ring. Zeroes: every entry is written directly, and every function is called. */
+    const struct pl_outbox_routes *routes;
+    uint16_t partition;     /* of the item */
+    struct pl_buf *results; /* a prepare: receives the results of the functions (lock.h) */
+    const struct pl_bytes
+        *resolved;         /* a resolve: those results. An index that cannot take the item leaves it out */
+    struct pl_buf *queued; /* private */
 };
 
 /** The size of the entries that an item has in its table's local indexes, before and after a write. */
@@ -53,6 +61,7 @@ int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index
 struct pl_index_entry {
     struct pl_place place;
     struct pl_item item;
+    bool has_only_keys; /* a function has made it, and the rest is in another group */
 };
 
 /**

@@ -63,3 +63,8 @@ bool pl_key_moves_with_partition(struct pl_bytes key)
 {
     return key.len > 2 && (uint8_t)key.data[2] >= PL_KIND_ITEM && key.data[2] != PL_KIND_JOB;
 }
+
+bool pl_key_is_between_groups(struct pl_bytes key)
+{
+    return key.len > 2 && key.data[2] >= PL_KIND_OUTBOX && key.data[2] <= PL_KIND_COMMIT;
+}

@@ -51,4 +51,7 @@ void pl_ownership_put(const uint32_t *epochs, uint32_t partition_count, uint16_t
 /** False for a record that stays with its group although its key begins with a partition. Jobs stay with group 0. */
 bool pl_key_moves_with_partition(struct pl_bytes key);
 
+/** True for the records of queues and transactions between groups, which no backup has. */
+bool pl_key_is_between_groups(struct pl_bytes key);
+
 #endif

@@ -391,6 +391,13 @@ static int scan_partition(struct walk *walk, struct pl_bytes from, const struct 
     return rc == PL_ENOTFOUND ? GO_ON : rc;
 }
 
+struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_count)
+{
+    size_t count = run->epochs.len > 0 ? run->epochs.len / PL_RUN_EPOCH_BYTES : partition_count;
+
+    return (struct pl_span){ run->first, (uint16_t)(run->first + count - 1) };
+}
+
 struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count)
 {
     const struct pl_asked_run *run = &op->asked.run;
@@ -504,12 +511,15 @@ static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
 int pl_read(struct pl_read_context *context, struct pl_operation *op)
 {
     struct pl_reason why;
-    int rc = pl_admission_read(op->plan.table, op->plan.index, &context->clock, &why);
+    /* A page is admitted once, by the first group that reads for it. */
+    bool is_admitted = op->asked.is_free || (op->name == PL_OP_SCAN && op->asked.walk.read_bytes > 0);
+    int rc = is_admitted ? 0 : pl_admission_read(op->plan.table, op->plan.index, &context->clock, &why);
 
     if (rc != 0)
         return pl_operation_fail(op, rc, &why);
     rc = op->name == PL_OP_GET ? read_one(context, op) : walk_pages(context, op);
-    pl_admission_charge(op->plan.table, &op->reply.capacity, &context->clock);
+    if (!op->asked.is_free)
+        pl_admission_charge(op->plan.table, &op->reply.capacity, &context->clock);
     op->reply.rc = rc;
     return rc;
 }

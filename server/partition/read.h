@@ -40,6 +40,9 @@ struct pl_span {
     uint16_t first, last;
 };
 
+/** The partitions that an operation is sent for: those of its run, or all if it is not routed. */
+struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_count);
+
 /** The partitions that a prepared GET, QUERY or SCAN may read. Of a SCAN, only those within its run count. */
 struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count);
 

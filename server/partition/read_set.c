@@ -40,14 +40,31 @@ static bool take_entry(struct pl_bytes *entries, struct entry *out)
     const char *head = entries->data;
     size_t len;
 
-    if (entries->len == 0)
+    if (entries->len < HEAD_BYTES)
+        return false;
+    len = HEAD_BYTES + (size_t)pl_get_le16(head + 17) + pl_get_le16(head + 19);
+    if (len > entries->len)
         return false;
     out->kind = (enum kind)head[0];
     out->digest = (struct pl_digest){ pl_get_le64(head + 1), pl_get_le64(head + 9) };
     out->first = pl_bytes(head + HEAD_BYTES, pl_get_le16(head + 17));
     out->second = pl_bytes(out->first.data + out->first.len, pl_get_le16(head + 19));
-    len = HEAD_BYTES + out->first.len + out->second.len;
     *entries = pl_bytes(head + len, entries->len - len);
+    return true;
+}
+
+bool pl_read_set_take(struct pl_bytes *entries, struct pl_read *out)
+{
+    struct pl_bytes rest = *entries;
+    struct entry entry;
+
+    if (!take_entry(&rest, &entry) || entry.first.len < PL_KEY_PREFIX_BYTES ||
+        entry.first.len > PL_KEY_BYTES_MAX + (size_t)(entry.kind == RANGE))
+        return false;
+    *out = (struct pl_read){ .is_range = entry.kind != ITEM,
+                             .place = { entry.first, entry.second },
+                             .whole = pl_bytes(entries->data, entries->len - rest.len) };
+    *entries = rest;
     return true;
 }
 
@@ -65,22 +82,49 @@ static bool digests_equal(struct pl_digest a, struct pl_digest b)
     return a.high == b.high && a.low == b.low;
 }
 
+static bool has_item(const struct pl_read_set *set, struct entry entry)
+{
+    struct pl_bytes rest = pl_buf_view(&set->entries);
+    struct entry other;
+
+    while (take_entry(&rest, &other))
+        if (other.kind == ITEM && digests_equal(other.digest, entry.digest) &&
+            pl_bytes_equal(other.first, entry.first) && pl_bytes_equal(other.second, entry.second))
+            return true;
+    return false;
+}
+
 void pl_read_set_add_item(struct pl_read_set *set, const struct pl_place *place, const struct pl_item *item)
 {
-    struct entry entry = { .kind = ITEM, .first = place->key, .second = place->full }, other;
-    struct pl_bytes rest = pl_buf_view(&set->entries);
+    struct entry entry = { .kind = ITEM, .first = place->key, .second = place->full };
 
     if (pl_buf_status(&set->entries) != 0 || set->item_count > PL_READ_SET_ITEMS_MAX)
         return;
     if (item != NULL)
         add_to_digest(&entry.digest, item->bytes, set->seed);
-    while (take_entry(&rest, &other))
-        if (other.kind == ITEM && digests_equal(other.digest, entry.digest) &&
-            pl_bytes_equal(other.first, entry.first) && pl_bytes_equal(other.second, entry.second))
-            return;
+    if (has_item(set, entry))
+        return;
     append_entry(set, entry);
     set->item_count++;
     set->size_bytes += item != NULL ? item->size_bytes : 0;
+}
+
+/* Entries have no sizes, so an item that a query fetches again is counted once, but its bytes twice. */
+bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *reads)
+{
+    struct pl_bytes rest = reads->entries;
+    size_t len = set->entries.len;
+    struct entry entry;
+
+    set->item_count += reads->item_count;
+    while (take_entry(&rest, &entry))
+        if (entry.kind == ITEM && has_item(set, entry))
+            set->item_count--;
+        else
+            append_entry(set, entry);
+    if (set->entries.len > len)
+        set->size_bytes += reads->size_bytes;
+    return rest.len == 0 && reads->entries.len > 0;
 }
 
 /* ---- ranges ----------------------------------------------------------------------------------------- */

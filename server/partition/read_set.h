@@ -57,6 +57,19 @@ void pl_read_range_end(const struct pl_read_range *range);
 /** Whether the newest entry, which must be a range, contains the store key. */
 bool pl_read_set_last_range_contains(const struct pl_read_set *set, struct pl_bytes key);
 
+/** One entry of a set. Of a range, `place` has the two bounds. */
+struct pl_read {
+    bool is_range;
+    struct pl_place place;
+    struct pl_bytes whole;
+};
+
+/** Take the entry at the front of `*entries`, as views. False at the end, or if it is malformed: then it stays there. */
+bool pl_read_set_take(struct pl_bytes *entries, struct pl_read *out);
+
+/** Add what another node has read with the same seed. False if its entries are malformed. */
+bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *reads);
+
 /** Compare a set's entries with the shard's own view. PL_ECONFLICT if they differ, or an error of the store. */
 int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl_write_view *view);
 

@@ -21,6 +21,7 @@ void pl_transact_deinit(struct pl_transact *transact)
 enum {
     STAGE = 1, /* the overlay's only batch */
     KEPT_BYTES_MAX = 1 << 20,
+    RESOLVE_BYTES = 4 << 20, /* the last write and the remaining intents must still fit into the change */
 };
 
 static int clear(struct pl_transact *transact)
@@ -123,15 +124,16 @@ static int evaluate_in_time(struct pl_transact *transact, struct pl_evaluator *e
     return rc;
 }
 
+static struct pl_table_script *functions_of(struct pl_script *script, const struct pl_table *table)
+{
+    return script != NULL && table->module.len > 0 ? pl_script_table(script, table->name) : NULL;
+}
+
 static int judge_child(struct pl_transact *transact, struct pl_evaluator *evaluator,
                        struct pl_operation *child, struct pl_script *script, uint32_t times)
 {
-    struct pl_table_script *functions = NULL;
-    int rc;
+    int rc = evaluate_in_time(transact, evaluator, child, functions_of(script, child->plan.table));
 
-    if (script != NULL && child->plan.table->module.len > 0)
-        functions = pl_script_table(script, child->plan.table->name);
-    rc = evaluate_in_time(transact, evaluator, child, functions);
     child->reply.capacity.table_halves *= times;
     if (rc == 0 && evaluator->change.len > 0)
         rc = stage(transact, pl_buf_view(&evaluator->change));
@@ -209,11 +211,46 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
     evaluator->view = staged_view(transact, &view);
     rc = judge_children(transact, evaluator, op, script);
     evaluator->view = view;
-    if (rc == PL_ECANCELLED)
+    if (rc == PL_ECANCELLED && evaluator->intents == NULL)
         pl_transact_charge(evaluator, op);
     if (rc != 0)
         pl_buf_clear(&transact->change);
     return rc;
+}
+
+/* ---- across groups ------------------------------------------------------------------------------------ */
+
+int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count && op->plan.commit == NULL; i++)
+        if (op->children[i].reply.rc == PL_EINVALID)
+            tell_only(op, &op->children[i]);
+    if (op->name != PL_OP_TRANSACT_GET)
+        pl_transact_charge(evaluator, op);
+    return pl_prepare_cancelled(op);
+}
+
+int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_bytes *intents, const struct pl_tables *tables, struct pl_script *script)
+{
+    struct pl_write_view view = evaluator->view;
+    struct pl_fields in = { .rest = *intents };
+    struct pl_intent intent;
+    int rc = clear(transact);
+
+    evaluator->view = staged_view(transact, &view);
+    while (rc == 0 && transact->change.len < RESOLVE_BYTES && pl_intent_take(&in, &intent)) {
+        const struct pl_table *table = pl_tables_find_id(tables, intent.table_id);
+
+        if (table == NULL)
+            continue; /* it was dropped */
+        rc = pl_evaluate_intent(evaluator, &intent, table, functions_of(script, table));
+        if (rc == 0 && evaluator->change.len > 0)
+            rc = stage(transact, pl_buf_view(&evaluator->change));
+    }
+    evaluator->view = view;
+    *intents = in.rest;
+    return in.failed ? PL_ECORRUPT : rc;
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
@@ -265,6 +302,12 @@ static int admit(const struct pl_evaluator *evaluator, struct pl_operation *op)
     return throttled ? pl_prepare_cancelled(op) : 0;
 }
 
+static int refuse_size(struct pl_operation *op)
+{
+    return pl_operation_refuse(op, PL_EINVALID,
+                               "Transaction payload size cannot exceed 4MB: ask for fewer items");
+}
+
 int pl_transact_get(struct pl_evaluator *evaluator, struct pl_operation *op)
 {
     uint64_t size_bytes = 0;
@@ -283,13 +326,27 @@ int pl_transact_get(struct pl_evaluator *evaluator, struct pl_operation *op)
             return rc;
         size_bytes += item.size_bytes;
         if (size_bytes > PL_TRANSACTION_BYTES_MAX)
-            return pl_operation_refuse(op, PL_EINVALID,
-                                       "Transaction payload size cannot exceed 4MB: ask for fewer items");
+            return refuse_size(op);
         rc = answer_child(child, item);
         if (rc != 0)
             return rc;
         op->reply.count++;
     }
+    if (evaluator->intents == NULL)
+        pl_transact_charge(evaluator, op);
+    return 0;
+}
+
+int pl_transact_conclude_get(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    uint64_t size_bytes = 0;
+
+    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
+        op->reply.count += child->reply.has_item;
+        size_bytes += child->reply.has_item ? child->reply.item.size_bytes : 0;
+    }
+    if (size_bytes > PL_TRANSACTION_BYTES_MAX)
+        return refuse_size(op);
     pl_transact_charge(evaluator, op);
     return 0;
 }
@@ -390,6 +447,26 @@ static int add_to_read_set(struct pl_evaluator *evaluator, struct pl_dry_run *dr
     return 0;
 }
 
+/* The items are laid over whatever this group has of their partitions. */
+static int stage_stored(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_dry_run *dry_run)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        const struct pl_item *item = dry_run->stored[i].bytes.data != NULL ? &dry_run->stored[i] : NULL;
+
+        pl_buf_clear(&evaluator->change);
+        rc = pl_place_set(&parts[i].plan.place, &evaluator->view, item, &evaluator->scratch,
+                          &evaluator->change);
+        if (rc == 0)
+            rc = stage(transact, pl_buf_view(&evaluator->change));
+    }
+    return rc;
+}
+
 int pl_transact_dry_run(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
                         struct pl_script *script)
 {
@@ -398,9 +475,11 @@ int pl_transact_dry_run(struct pl_transact *transact, struct pl_evaluator *evalu
     struct pl_write_view view = evaluator->view;
     int rc = clear(transact);
 
+    evaluator->view = staged_view(transact, &view);
+    if (rc == 0 && dry_run->stored != NULL)
+        rc = stage_stored(transact, evaluator, dry_run);
     if (rc == 0)
         rc = add_to_read_set(evaluator, dry_run);
-    evaluator->view = staged_view(transact, &view);
     for (uint32_t i = 0; i < dry_run->write_count && rc == 0; i++) {
         struct pl_operation *write = dry_run->writes[i];
 

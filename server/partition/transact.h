@@ -2,6 +2,7 @@
 #ifndef PL_PARTITION_TRANSACT_H
 #define PL_PARTITION_TRANSACT_H
 
+#include "model/tables.h"
 #include "partition/evaluate.h"
 
 /**
@@ -36,10 +37,20 @@ void pl_transact_deinit(struct pl_transact *transact);
  * the journal. With a failure there are no effects.
  *
  * A cancelled transaction is charged here, because nothing of it follows. Others are charged when they are
- * committed.
+ * committed. Nothing is charged during a prepare (`evaluator->intents`): the coordinator does that.
  */
 int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
                       struct pl_script *script);
+
+/** The children's replies have come from several groups, and some are refusals. Charges, and returns PL_ECANCELLED. */
+int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation *op);
+
+/**
+ * Put the effects of committed intents into `transact->change`, and take those off the front of `*intents`. Some are left
+ * if the change gets large. Fails as pl_evaluate_intent().
+ */
+int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_bytes *intents, const struct pl_tables *tables, struct pl_script *script);
 
 /** Charge what the children have used to their tables, and add it up in the reply. Call it once, after the commit. */
 void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operation *op);
@@ -49,6 +60,9 @@ void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operatio
  * they have more than 4 MB.
  */
 int pl_transact_get(struct pl_evaluator *evaluator, struct pl_operation *op);
+
+/** The same as the end of pl_transact_get(), for replies that have come from several groups. */
+int pl_transact_conclude_get(const struct pl_evaluator *evaluator, struct pl_operation *op);
 
 /** A retry of a TRANSACT_WRITE that is done already: it costs the reading of its items. */
 int pl_transact_repeat(struct pl_evaluator *evaluator, struct pl_operation *op);

@@ -6,6 +6,7 @@
 #include "store/journal.h"
 
 struct pl_catalog;
+struct pl_lock_table;
 
 /**
  * What a leader lends to work that makes its own changes, such as a backfill or expiry. That work knows nothing of
@@ -21,8 +22,9 @@ struct pl_writer {
     const uint32_t *epochs; /* by partition, as in partition/ownership.h; NULL: the group owns all */
     bool
         shares_catalog; /* with other groups, so a backfill or cleanup is not over when this group has done its part */
-    bool copies_catalog; /* from the meta group, so it must not change it */
-    uint64_t last_batch; /* the batch with this writer's last change; 0: it has made none */
+    bool copies_catalog;               /* from the meta group, so it must not change it */
+    const struct pl_lock_table *locks; /* NULL: no transaction across groups holds any */
+    uint64_t last_batch;               /* the batch with this writer's last change; 0: it has made none */
 
     /** Call this before reading `view`. PL_ENOMEM, PL_EIO. */
     int (*renew_view)(struct pl_writer *writer);

@@ -4,12 +4,6 @@
 #include "partition/change.h"
 #include "partition/ownership.h"
 
-void pl_group_rpc_write_head(struct pl_buf *out, enum pl_group_rpc_kind kind, uint16_t from)
-{
-    pl_fields_put(out, kind, 1);
-    pl_fields_put(out, from, 2);
-}
-
 bool pl_move_cursor_equal(const struct pl_move_cursor *a, const struct pl_move_cursor *b)
 {
     return a->index == b->index && a->has_pages == b->has_pages &&

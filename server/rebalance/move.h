@@ -4,6 +4,7 @@
 
 #include "model/key.h"
 #include "ring/board.h"
+#include "ring/rpc.h"
 
 /**
  * A partition moves from a source group to a target group. The target's leader pulls, and the source keeps nothing between
@@ -27,16 +28,6 @@
  *              partition bytes u64 ▸ page bytes u32 ▸ effects (partition/change.h)
  */
 
-/** An RPC between the leaders of two groups. It may be lost, doubled or late. Its head is: kind u8 ▸ the sender's group u16. */
-enum pl_group_rpc_kind {
-    PL_GROUP_RPC_PULL = 1,
-    PL_GROUP_RPC_ANSWER,
-    PL_GROUP_RPC_ASK_CATALOG,
-    PL_GROUP_RPC_CATALOG
-};
-
-void pl_group_rpc_write_head(struct pl_buf *out, enum pl_group_rpc_kind kind, uint16_t from);
-
 /** What the target has: all records up to `after`, as of the source's log entry `index`. Zeroes: nothing. */
 struct pl_move_cursor {
     uint64_t index;
@@ -51,8 +42,8 @@ struct pl_move {
     uint32_t epoch;
     uint16_t partition, other;
     enum pl_move_state state;
+    bool must_wipe; /* it is deleting what it has of the partition. A target then begins again */
     /* Of the target. */
-    bool must_wipe;           /* it deletes what it has, and then begins again */
     uint64_t catalog_version; /* that the source has had */
     uint64_t copied_bytes;    /* in pages */
     struct pl_move_cursor cursor;

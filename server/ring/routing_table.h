@@ -13,7 +13,9 @@
  */
 struct pl_routing_table {
     atomic_bool is_ring;
-    atomic_bool is_spread;                        /* the ring has more than one group */
+    atomic_bool is_spread; /* the ring has more than one group */
+    atomic_ullong
+        crossings; /* counts this node's writes that may have reached other groups than the one that replied */
     atomic_ushort nodes[UINT16_MAX + 1];          /* by replica id; 0: not known */
     atomic_ullong owners[PL_RING_PARTITIONS_MAX]; /* epoch << 16 | group */
     atomic_uint targets[PL_RING_PARTITIONS_MAX];  /* 1 + the group that it moves to; 0: none */

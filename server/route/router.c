@@ -188,7 +188,27 @@ static int read_span(struct pl_router *router, struct pl_operation *op)
 {
     if (op->name == PL_OP_RECORDS)
         return pl_records_read(router->read_context.snapshot, router->replica.sequences, op);
+    if (op->name == PL_OP_DEAD_LETTERS)
+        return pl_dead_letters_list(&router->read_context, op, pl_router_tables(router));
     return pl_read(&router->read_context, op);
+}
+
+static bool needs_lease(const struct pl_operation *op)
+{
+    return op->asked.consistent || op->asked.needs_lease || op->asked.waits_for_locks;
+}
+
+/* A lock that is gone by now was resolved, so a snapshot from now on has its writes. */
+static int check_locks(struct pl_router *router, const struct pl_operation *op)
+{
+    bool has_key = op->name == PL_OP_GET ||
+                   (op->name == PL_OP_QUERY && (op->plan.index == NULL || !op->plan.index->global));
+
+    if (!has_key || !(op->asked.consistent || op->asked.waits_for_locks) || router->replica.locks == NULL)
+        return 0;
+    if (!op->plan.has_waited && pl_lock_table_may_block(router->replica.locks, pl_key_hash(op->plan.pk)))
+        return PL_ELOCKED;
+    return take_snapshot(router);
 }
 
 /* Only PL_ENOTLEADER takes back the rows that were given. */
@@ -197,6 +217,10 @@ static int read_owned(struct pl_router *router, struct pl_operation *op, struct 
     uint64_t epochs;
     int rc = check_owner(router, op, span, &epochs), owner_rc;
 
+    if (rc == 0)
+        rc = check_locks(router, op);
+    if (rc == PL_ELOCKED && op->asked.run.epochs.len == 0)
+        return refuse_without_lead(router, op); /* it is sent again */
     if (rc != 0)
         return rc;
     rc = read_span(router, op);
@@ -220,13 +244,13 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 {
     int rc;
 
-    if (op->asked.consistent && !is_newest(router, term))
+    if (needs_lease(op) && !is_newest(router, term))
         return refuse_without_lead(router, op);
     rc = is_in_ring(router) ? read_owned(router, op, pl_read_span(op, router->options.partition_count))
                             : pl_read(&router->read_context, op);
     if ((rc == PL_ECORRUPT || is_unrouted(op, rc)) && !is_newest(router, term))
         return refuse_without_lead(router, op); /* the leader has another copy */
-    if (rc != 0 || !op->asked.consistent || is_newest(router, term))
+    if (rc != 0 || !needs_lease(op) || is_newest(router, term))
         return rc;
     op->reply.has_item = false;
     return refuse_without_lead(router, op);
@@ -235,14 +259,16 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 static int read_here(struct pl_router *router, struct pl_operation *op)
 {
     uint64_t term = begin_to_read(router);
-    int rc = pl_prepare(op, pl_router_tables(router), router->options.partition_count);
+    int rc =
+        op->plan.has_waited ? 0 : pl_prepare(op, pl_router_tables(router), router->options.partition_count);
 
     if (rc == 0)
         rc = take_snapshot(router);
     if (rc == 0)
         rc = read_since(router, op, term);
     op->reply.rc = rc;
-    pl_hot_keys_note(router->hot_keys, op);
+    if (rc != PL_ELOCKED)
+        pl_hot_keys_note(router->hot_keys, op);
     return rc;
 }
 
@@ -256,10 +282,8 @@ static struct pl_keyspace_size size_of(struct pl_router *router, uint32_t id, st
 /* Counters are not part of a snapshot, so the partitions must be owned before and after. */
 static int measure(struct pl_router *router, struct pl_operation *op, const struct pl_table *table)
 {
-    const struct pl_asked_run *run = &op->asked.run;
-    size_t count =
-        run->epochs.len > 0 ? run->epochs.len / PL_RUN_EPOCH_BYTES : router->options.partition_count;
-    struct pl_span span = { run->first, (uint16_t)(run->first + count - 1) };
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_span span = pl_run_span(&op->asked.run, router->options.partition_count);
     struct pl_keyspace_size *sizes = pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *sizes);
     bool has_owner = is_in_ring(router);
     int rc = sizes == NULL ? PL_ENOMEM : has_owner ? take_snapshot(router) : 0;
@@ -273,7 +297,10 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
         sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
     op->reply.keyspace_sizes = sizes;
     op->reply.keyspace_count = 1 + table->index_count;
-    rc = has_owner ? take_snapshot(router) : 0;
+    if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)
+        rc = callbacks->metrics(callbacks->state, table->name, span, &op->bytes);
+    if (rc == 0 && has_owner)
+        rc = take_snapshot(router);
     return rc != 0 || !has_owner ? rc : check_same_owner(router, op, span, epochs);
 }
 
@@ -455,6 +482,25 @@ static bool complete(struct pl_operation *op, int rc)
     return true;
 }
 
+static bool read_or_wait(struct pl_router *router, struct pl_operation *op)
+{
+    if (read_here(router, op) != PL_ELOCKED)
+        return true;
+    op->reply.rc = 0;
+    op->plan.has_waited = true;
+    op->plan.partition = pl_read_span(op, router->options.partition_count).first;
+    submit(router, op);
+    return false;
+}
+
+void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
+{
+    if (op->reply.rc == 0 && router->replica.state == NULL)
+        refuse_without_lead(router, op);
+    else if (op->reply.rc == 0)
+        read_here(router, op);
+}
+
 static int read_batch(struct pl_router *router, struct pl_operation *batch)
 {
     int rc = begin_batch(router, batch);
@@ -464,10 +510,11 @@ static int read_batch(struct pl_router *router, struct pl_operation *batch)
 
 static int list_dead_letters(struct pl_router *router, struct pl_operation *op)
 {
-    const struct pl_tables *tables = pl_router_tables(router);
     int rc = take_snapshot(router);
 
-    return rc != 0 ? rc : pl_dead_letters_list(&router->read_context, op, tables);
+    if (rc == 0 && is_in_ring(router))
+        return read_owned(router, op, pl_run_span(&op->asked.run, router->options.partition_count));
+    return rc != 0 ? rc : read_span(router, op);
 }
 
 static bool call(struct pl_router *router, struct pl_operation *op)
@@ -485,10 +532,10 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     case PL_OP_GET:
         if (op->asked.deferrable)
             return put_off(router, op);
-        return complete(op, read_here(router, op));
+        return read_or_wait(router, op);
     case PL_OP_QUERY:
     case PL_OP_SCAN:
-        return complete(op, read_here(router, op));
+        return read_or_wait(router, op);
     case PL_OP_TABLES:
     case PL_OP_DESCRIBE:
         return complete(op, describe(router, op));
@@ -547,7 +594,8 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op)
         return true;
     }
     complete = run(router, op);
-    if (complete && op->reply.rc != 0 && misses_something(op) && !is_newest(router, term))
+    if (complete && (op->reply.rc != 0 ? misses_something(op) : op->asked.needs_lease) &&
+        !is_newest(router, term))
         refuse_without_lead(router, op);
     return complete;
 }
@@ -578,7 +626,8 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
     pl_router_release_snapshot(router);
     if (op->reply.rc != 0 && op->name == PL_OP_CALL && !call(router, op))
         return;
-    note(router, op);
+    if (!op->plan.has_waited)
+        note(router, op);
     if (op->reply.rc == PL_ENOTLEADER)
         refuse_without_lead(router, op);
     if (batch == NULL) {

@@ -6,6 +6,8 @@
 #include "model/operation.h"
 #include "model/tables.h"
 #include "partition/counters.h"
+#include "partition/lock_table.h"
+#include "partition/read.h"
 #include "replica/lease.h"
 #include "route/hot_keys.h"
 #include "store/datadir.h"
@@ -19,7 +21,8 @@
  * In a cluster a consistent read is answered only under a lease. Without one it fails with PL_ENOTLEADER, perhaps after
  * some of its rows. So does what asks for a table or an index that is not known here: the node that leads may know it.
  *
- * In a ring, whatever needs a partition that the replica's group does not own fails with PL_EMOVED.
+ * In a ring, whatever needs a partition that the replica's group does not own fails with PL_EMOVED. A consistent
+ * GET or QUERY must not pass the lock of a transaction. If it is routed, it waits at the shard; otherwise it fails with PL_ENOTLEADER.
  *
  * The router is told where the shards are and how to reach them. It knows nothing of sockets, so the line
  * protocol, HTTP and the embedded engine all use it.
@@ -34,6 +37,8 @@ struct pl_router_callbacks {
     struct pl_tables *(*tables)(void *state);
     /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
     uint64_t (*filled)(void *state, uint32_t id);
+    /** Append the table's metrics for these partitions, as a part of a sum (metrics_sum.h). */
+    int (*metrics)(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out);
     /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: the code that runs triggers owns `op` until pl_router_returned(). */
     void (*dead_letters)(void *state, struct pl_operation *op);
     /** A new CALL, or one that came back with an error. True: it is complete. False: pl_router_returned() follows. */
@@ -59,6 +64,7 @@ struct pl_router_replica {
     const struct pl_sequences *sequences; /* for RECORDS */
     const struct pl_datadir *dir;         /* says whether the ring is on; NULL on a single server */
     uint16_t group;
+    const struct pl_lock_table *locks; /* for consistent reads in a ring */
 };
 
 /** It begins without a replica, and then fails all operations with PL_ENOTLEADER. */
@@ -82,6 +88,9 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op);
  * their memory can be prefetched together. Calls `done` of each.
  */
 void pl_router_flush(struct pl_router *router);
+
+/** `done` of a routed read calls this if `op->plan.has_waited`. Then the read is complete, as after pl_router_run(). */
+void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op);
 
 /** A write came back from its shard: completes it (or its batch) by calling `done`. */
 void pl_router_returned(struct pl_router *router, struct pl_operation *op);

@@ -1,12 +1,15 @@
 add_library(pl_shard STATIC
   applier.c
   backup.c
+  backup_overlay.c
+  backup_survey.c
   barrier.c
   batch.c
   catalog_state.c
   catalog_sync.c
   checkpoint.c
   commit.c
+  cross_group.c
   dispatch.c
   features.c
   heads.c
@@ -24,4 +27,4 @@ add_library(pl_shard STATIC
   state_source.c
   transaction.c
   turn.c)
-target_link_libraries(pl_shard PUBLIC pl_maintenance pl_rebalance)
+target_link_libraries(pl_shard PUBLIC pl_maintenance pl_rebalance pl_transaction)

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/backup.h"
 
-#include "catalog/catalog.h"
-#include "partition/ownership.h"
+#include "catalog/schema.h"
+#include "catalog/sync.h"
+#include "partition/transit.h"
 #include "script/pack.h"
+#include "shard/backup_overlay.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/ring.h"
@@ -18,11 +20,12 @@ enum { BLOCK_BYTES = 256 << 10, MODULES_BYTES_MAX = 64 << 20, HASH_BYTES = 8 };
 struct pl_backup {
     struct pl_snapshot *snapshot;
     struct pl_ownership ownership;
-    bool is_part;
+    struct pl_backup_overlay overlay;
+    bool is_part, is_mixed, rebuilds_indexes;
     uint16_t position;        /* of a part: only records of this partition are read next */
     struct pl_keyspace items; /* of the one table; id 0: everything is read */
     uint16_t partition;       /* in which the walk over that table is */
-    /* Records that the snapshot lacks: the current heads, and the modules of a single server. */
+    /* Records that the snapshot lacks: the current heads, the overlay's, and the modules of a single server. */
     struct pl_buf extra;
     struct pl_bytes extra_left;
     struct pl_bytes key, value; /* where the walk stands, if `walk_rc` is 0 */
@@ -32,8 +35,7 @@ struct pl_backup {
 
 /* ---- the manifest ----------------------------------------------------------------------------------- */
 
-static int describe_table(const struct pl_backup *backup, struct pl_shard *shard,
-                          const struct pl_table *table, struct pl_buf *out)
+static int describe_table(const struct pl_backup *backup, const struct pl_table *table, struct pl_buf *out)
 {
     cJSON *json = pl_table_to_json(table);
     char *definition = json == NULL ? NULL : cJSON_PrintUnformatted(json);
@@ -41,9 +43,10 @@ static int describe_table(const struct pl_backup *backup, struct pl_shard *shard
     cJSON_Delete(json);
     if (definition == NULL)
         return PL_ENOMEM;
-    pl_buf_append_format(out, "{\"id\":%u,\"items\":%lld,\"has_module\":%s,\"definition\":%s}", table->id,
-                         (long long)pl_ownership_count(&backup->ownership, shard->counters, table->id).items,
-                         table->module.len > 0 ? "true" : "false", definition);
+    pl_buf_append_format(
+        out, "{\"id\":%u,\"items\":%lld,\"has_module\":%s,\"definition\":%s}", table->id,
+        (long long)pl_ownership_count(&backup->ownership, backup->overlay.counters, table->id).items,
+        table->module.len > 0 ? "true" : "false", definition);
     cJSON_free(definition);
     return 0;
 }
@@ -62,11 +65,15 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
         pl_features_write_json(features, out);
         pl_buf_append_byte(out, ',');
     }
+    if (backup->rebuilds_indexes)
+        pl_buf_append_bytes(out, pl_str("\"rebuilds_indexes\":true,"));
+    if (backup->is_mixed)
+        pl_buf_append_bytes(out, pl_str("\"mixed\":true,"));
     pl_buf_append_bytes(out, pl_str("\"tables\":["));
     for (uint32_t i = 0; i < count && rc == 0; i++) {
         if (i > 0)
             pl_buf_append_byte(out, ',');
-        rc = describe_table(backup, shard, tables[i], out);
+        rc = describe_table(backup, tables[i], out);
     }
     pl_buf_append_bytes(out, pl_str("]}"));
     return rc != 0 ? rc : pl_buf_status(out);
@@ -117,13 +124,31 @@ static bool owns(const struct pl_backup *backup, uint16_t partition)
     return pl_ownership_epoch(&backup->ownership, partition) != 0;
 }
 
+static bool is_left_out(struct pl_bytes key)
+{
+    return pl_heads_is_in(key) || pl_shard_is_ring_key(key) || pl_key_is_between_groups(key);
+}
+
+static void add_overlaid(void *state, struct pl_bytes key, struct pl_bytes value)
+{
+    struct pl_backup *backup = state;
+
+    if (backup->items.id == 0 ? !is_left_out(key)
+                              : pl_key_in_partition(key, &backup->items, pl_get_be16(key.data)))
+        pl_state_transfer_add_record(&backup->extra, key, value);
+}
+
 static int add_owned_heads(struct pl_backup *backup, struct pl_shard *shard)
 {
     struct pl_heads heads = pl_shard_heads(shard);
     struct pl_buf all = { 0 };
-    int rc = pl_heads_pack(&heads, &all);
-    struct pl_bytes rest = pl_buf_view(&all), key, value;
+    struct pl_bytes rest, key, value;
+    int rc;
 
+    heads.counters = backup->overlay.counters;
+    heads.sequences = &backup->overlay.sequences;
+    rc = pl_heads_pack(&heads, &all);
+    rest = pl_buf_view(&all);
     while (rc == 0 && pl_state_transfer_take_record(&rest, &key, &value) == 1)
         if (owns(backup, pl_get_be16(key.data)))
             pl_state_transfer_add_record(&backup->extra, key, value);
@@ -138,9 +163,8 @@ static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const st
     uint32_t features = catalog->features | features_of_modules(modules);
     int rc = add_owned_heads(backup, shard);
 
-    if (rc == 0 && shard->is_meta)
+    if (rc == 0 && owns(backup, 0))
         rc = pl_backup_add_modules(&backup->extra, modules);
-    backup->extra_left = pl_buf_view(&backup->extra);
     backup->items.partition_count = shard->partition_count;
     return rc != 0 ? rc
                    : write_manifest(backup, shard, catalog->tables->tables, catalog->tables->count, features,
@@ -157,32 +181,62 @@ static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct
 }
 
 /* The shard's own catalog may be ahead of what is applied, so the snapshot's is read. */
-static int choose(struct pl_backup *backup, struct pl_shard *shard, struct pl_bytes table,
+static int load_catalog(struct pl_backup *backup, const struct pl_backup_plan *plan,
+                        struct pl_catalog *catalog, struct pl_reason *why)
+{
+    struct pl_buf change = { 0 };
+    int rc = plan->catalog.len > 0 ? pl_catalog_sync(plan->catalog, backup->snapshot, catalog, &change, why)
+                                   : pl_catalog_load(catalog, backup->snapshot, why);
+    size_t synced_len = change.len;
+
+    if (rc == 0 && plan->rebuilds_indexes && plan->table.len == 0)
+        rc = pl_schema_rebuild_indexes(catalog, plan->catalog.len > 0, &change);
+    backup->rebuilds_indexes = change.len > synced_len;
+    if (rc == 0 && owns(backup, 0))
+        rc = pl_backup_overlay_apply(&backup->overlay, pl_buf_view(&change));
+    pl_buf_deinit(&change);
+    return rc;
+}
+
+static int choose(struct pl_backup *backup, struct pl_shard *shard, const struct pl_backup_plan *plan,
                   struct pl_buf *manifest, struct pl_reason *why)
 {
     struct pl_catalog catalog;
     int rc = pl_catalog_init(&catalog);
 
+    backup->is_mixed = plan->is_mixed;
     if (rc == 0)
-        rc = pl_catalog_load(&catalog, backup->snapshot, why);
+        rc = load_catalog(backup, plan, &catalog, why);
     if (rc == 0)
-        rc = table.len == 0 ? choose_all(backup, shard, &catalog, manifest)
-                            : choose_table(backup, shard, pl_tables_find(catalog.tables, table), manifest);
+        rc = plan->table.len == 0
+                 ? choose_all(backup, shard, &catalog, manifest)
+                 : choose_table(backup, shard, pl_tables_find(catalog.tables, plan->table), manifest);
     pl_catalog_deinit(&catalog);
-    return rc;
+    pl_inflight_each(backup->overlay.records, add_overlaid, backup);
+    backup->extra_left = pl_buf_view(&backup->extra);
+    return rc != 0 ? rc : pl_buf_status(&backup->extra);
 }
 
 /* A node may not have heard yet that the data has spread, so the snapshot itself is asked. */
-static int read_ownership(struct pl_backup *backup, const struct pl_shard *shard, bool is_part)
+static int read_ownership(struct pl_backup *backup, const struct pl_shard *shard,
+                          const struct pl_backup_plan *plan, bool is_part)
 {
+    struct pl_transit transit;
     int rc = pl_ownership_read(backup->snapshot, (uint16_t)shard->options.number, &backup->ownership);
 
     backup->is_part = is_part;
-    return rc != 0 || is_part || pl_ownership_is_complete(&backup->ownership) ? rc : PL_EMOVED;
+    if (plan->epochs.len > 0)
+        backup->ownership.epochs = plan->epochs;
+    if (rc != 0 || is_part)
+        return rc;
+    if (!pl_ownership_is_complete(&backup->ownership))
+        return PL_EMOVED;
+    rc = pl_transit_count(backup->snapshot, &backup->ownership, shard->partition_count, &transit);
+    return rc == 0 && pl_transit_is_unsettled(transit) ? PL_EMOVED : rc;
 }
 
-static int open_backup(struct pl_shard *shard, struct pl_bytes table, bool is_part, struct pl_buf *manifest,
-                       struct pl_backup **out, struct pl_reason *why)
+static int open_backup(struct pl_shard *shard, const struct pl_backup_plan *plan, bool is_part,
+                       struct pl_buf *manifest, struct pl_backup **out, struct pl_reason *why)
 {
     struct pl_backup *backup;
     struct pl_key first;
@@ -197,9 +251,14 @@ static int open_backup(struct pl_shard *shard, struct pl_bytes table, bool is_pa
     if (rc == 0)
         rc = pl_snapshot_renew(backup->snapshot);
     if (rc == 0)
-        rc = read_ownership(backup, shard, is_part);
+        rc = read_ownership(backup, shard, plan, is_part);
     if (rc == 0)
-        rc = choose(backup, shard, table, manifest, why);
+        rc = pl_backup_overlay_init(&backup->overlay, shard);
+    if (rc == 0 && plan->prepares.len > 0)
+        rc = pl_backup_overlay_resolve(&backup->overlay, shard, backup->snapshot, &backup->ownership,
+                                       plan->prepares);
+    if (rc == 0)
+        rc = choose(backup, shard, plan, manifest, why);
     if (rc != 0) {
         pl_backup_close(backup);
         return rc;
@@ -214,13 +273,13 @@ static int open_backup(struct pl_shard *shard, struct pl_bytes table, bool is_pa
 int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
                    struct pl_backup **out, struct pl_reason *why)
 {
-    return open_backup(shard, table, false, manifest, out, why);
+    return open_backup(shard, &(struct pl_backup_plan){ .table = table }, false, manifest, out, why);
 }
 
-int pl_backup_open_part(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+int pl_backup_open_part(struct pl_shard *shard, const struct pl_backup_plan *plan, struct pl_buf *manifest,
                         struct pl_backup **out, struct pl_reason *why)
 {
-    return open_backup(shard, table, true, manifest, out, why);
+    return open_backup(shard, plan, true, manifest, out, why);
 }
 
 void pl_backup_close(struct pl_backup *backup)
@@ -228,6 +287,7 @@ void pl_backup_close(struct pl_backup *backup)
     if (backup == NULL)
         return;
     pl_snapshot_close(backup->snapshot);
+    pl_backup_overlay_deinit(&backup->overlay);
     pl_buf_deinit(&backup->extra);
     free(backup);
 }
@@ -254,18 +314,26 @@ static int skip_foreign(struct pl_backup *backup)
     return pl_snapshot_skip_to(backup->snapshot, pl_bytes(next, sizeof next), &backup->key, &backup->value);
 }
 
+static bool is_overlaid(const struct pl_backup *backup, struct pl_bytes key)
+{
+    struct pl_bytes value;
+
+    return pl_inflight_count(backup->overlay.records) > 0 &&
+           pl_inflight_get(backup->overlay.records, key, &value) != PL_INFLIGHT_UNKNOWN;
+}
+
 /* Returns 1 if the walk stands on a record of the backup. Otherwise it takes a step towards the next one. */
 static int approach(struct pl_backup *backup)
 {
     struct pl_bytes key = backup->key;
 
-    if (backup->items.id != 0)
-        return owns(backup, backup->partition) && pl_key_in_partition(key, &backup->items, backup->partition)
-                   ? 1
-                   : enter_next_partition(backup);
+    if (backup->items.id != 0 &&
+        !(owns(backup, backup->partition) && pl_key_in_partition(key, &backup->items, backup->partition)))
+        return enter_next_partition(backup);
     if (key.len > 2 && key.data[2] != PL_KIND_JOB && !owns(backup, pl_get_be16(key.data)))
         return skip_foreign(backup);
-    if (!pl_heads_is_in(key) && !pl_shard_is_ring_key(key))
+    if (!is_left_out(key) && !is_overlaid(backup, key) &&
+        (key.len <= 2 || key.data[2] != PL_KIND_JOB || owns(backup, 0)))
         return 1;
     return pl_snapshot_next(backup->snapshot, &backup->key, &backup->value);
 }

@@ -12,13 +12,15 @@
  *     manifest   {"format":1,"version":"0.1.0","at_ms":..,"partitions":64,
  *                 "tables":[{"id":1,"items":4,"has_module":true,"definition":{..}}]}
  *
- * If a reader needs features, the format is 4 and the manifest lists them: "features":["procedures"].
+ * If a reader needs features, the format is 4 and the manifest lists them: "features":["procedures"]. A ring may add
+ * "rebuilds_indexes":true and "mixed":true, which readers need not know: see struct pl_backup_plan.
  */
 struct pl_backup;
 
 /**
  * Shard's thread. With a `table`, only the items of that table are read. The manifest is appended to `manifest`.
- * PL_ENOTABLE. PL_ENOTLEADER: the state is still copied from another node. PL_EMOVED: other groups own some partitions.
+ * PL_ENOTABLE. PL_ENOTLEADER: the state is still copied from another node. PL_EMOVED: other groups own some partitions,
+ * or have left a transaction or index entries unfinished.
  */
 int pl_backup_open(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
                    struct pl_backup **out, struct pl_reason *why);
@@ -31,8 +33,22 @@ int pl_backup_read(struct pl_backup *backup, struct pl_buf *block, bool *last);
  * records are in the meta group's part.
  */
 
+/** The views must last until the backup is closed. */
+struct pl_backup_plan {
+    struct pl_bytes table;
+    bool
+        rebuilds_indexes; /* entries may be missing, so the backup's global indexes are new ones that are to be filled */
+
+    /* Only for replicas at rest (backup_survey.h). Zeroes: the replica's own partitions and catalog, as they are. */
+    struct pl_bytes epochs;   /* which partitions to read, as in partition/ownership.h */
+    struct pl_bytes prepares; /* the locks to resolve */
+    struct pl_bytes
+        catalog; /* the newest, if the parts' catalogs differ. Local indexes and expiries are filled again */
+    bool is_mixed; /* the parts are not of one moment */
+};
+
 /** As pl_backup_open(), but the group may own any number of partitions. */
-int pl_backup_open_part(struct pl_shard *shard, struct pl_bytes table, struct pl_buf *manifest,
+int pl_backup_open_part(struct pl_shard *shard, const struct pl_backup_plan *plan, struct pl_buf *manifest,
                         struct pl_backup **out, struct pl_reason *why);
 
 /**

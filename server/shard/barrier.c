@@ -5,6 +5,7 @@
 #include "base/fields.h"
 #include "partition/ownership.h"
 #include "shard/catalog_state.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
@@ -20,17 +21,22 @@ static uint64_t catalog_version(const struct pl_shard *shard)
 
 int pl_shard_block(struct pl_shard *shard, struct pl_shard_barrier *barrier)
 {
-    const struct pl_batch *gathering = pl_shard_gathering(shard);
-
     if (!pl_shard_leads(shard) || pl_shard_has_failed(shard))
         return PL_ENOTLEADER;
     *barrier = (struct pl_shard_barrier){ .ready = barrier->ready,
                                           .next = shard->barriers,
                                           .term = pl_shard_lead_term(shard),
                                           .since_ns = pl_shard_now_ns(shard),
-                                          .batch = gathering->number - pl_batch_is_empty(gathering) };
+                                          .is_waiting = true };
     shard->barriers = barrier;
     return 0;
+}
+
+int pl_shard_catch_up(struct pl_shard_barrier *barrier)
+{
+    barrier->is_waiting = barrier->failure == 0;
+    barrier->is_quiet = false;
+    return barrier->failure;
 }
 
 /* RELOAD and the copying of the catalog do not pass through the queue of writes, so they are detected instead of held back. */
@@ -38,7 +44,7 @@ static int check_unchanged(const struct pl_shard *shard, const struct pl_shard_b
 {
     if (!pl_shard_leads(shard) || pl_shard_lead_term(shard) != barrier->term || pl_shard_has_failed(shard))
         return PL_ENOTLEADER;
-    return barrier->is_ready && catalog_version(shard) != barrier->catalog_version ? PL_EINUSE : 0;
+    return barrier->is_blocked && catalog_version(shard) != barrier->catalog_version ? PL_EINUSE : 0;
 }
 
 int pl_shard_unblock(struct pl_shard *shard, struct pl_shard_barrier *barrier)
@@ -53,10 +59,18 @@ int pl_shard_unblock(struct pl_shard *shard, struct pl_shard_barrier *barrier)
     return pl_shard_may_answer(shard) ? check_unchanged(shard, barrier) : PL_ENOTLEADER;
 }
 
-static bool is_all_applied(const struct pl_shard *shard, const struct pl_shard_barrier *barrier)
+/* What has ended the wait may itself be a change that is not applied yet. */
+static bool is_round_over(struct pl_shard *shard, struct pl_shard_barrier *barrier)
 {
-    return barrier->batch <= pl_shard_applied_batch(shard) && pl_shard_catalog_is_applied(shard) &&
-           !pl_shard_is_stuck(shard);
+    struct pl_cross_group_stats stats = pl_shard_cross_group_stats(shard);
+    const struct pl_batch *gathering = pl_shard_gathering(shard);
+
+    if (!barrier->is_quiet)
+        barrier->batch = gathering->number - pl_batch_is_empty(gathering);
+    barrier->is_quiet = stats.unresolved == 0 && !(barrier->is_blocked && stats.outbox.is_delivering);
+    barrier->is_lagging = barrier->is_lagging || (barrier->is_blocked && stats.outbox.is_lagging);
+    return barrier->is_quiet && barrier->batch <= pl_shard_applied_batch(shard) &&
+           pl_shard_catalog_is_applied(shard) && !pl_shard_is_stuck(shard);
 }
 
 bool pl_shard_keep_barriers(struct pl_shard *shard)
@@ -69,9 +83,10 @@ bool pl_shard_keep_barriers(struct pl_shard *shard)
             *at = barrier->next;
         else
             at = &barrier->next;
-        if (barrier->is_ready || (barrier->failure == 0 && !is_all_applied(shard, barrier)))
+        if (!barrier->is_waiting || (barrier->failure == 0 && !is_round_over(shard, barrier)))
             continue;
-        barrier->is_ready = true;
+        barrier->is_waiting = false;
+        barrier->is_blocked = true;
         barrier->catalog_version = catalog_version(shard);
         barrier->ready(shard, barrier, barrier->failure);
     }

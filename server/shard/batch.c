@@ -77,7 +77,8 @@ void pl_batch_fail_after_lost_lead(struct pl_batch *batch, int rc)
 {
     for (struct pl_operation *op = batch->first; op != NULL; op = op->next) {
         bool only_validates = (op->name == PL_OP_CALL || op->name == PL_OP_COMMIT) && op->child_count == 0;
-        bool changed = op->reply.rc == 0 && op->name != PL_OP_TRANSACT_GET && !only_validates;
+        bool changed =
+            op->reply.rc == 0 && pl_operation_kind(op->name) != PL_OPERATION_READ && !only_validates;
 
         op->reply.has_item = false;
         op->reply.why = NULL;

@@ -42,7 +42,7 @@ const struct pl_catalog *pl_shard_catalog(const struct pl_shard *shard)
 /* Set the capacity of all tables as the catalog and the settings say. */
 static void provision(struct pl_shard *shard)
 {
-    pl_catalog_provision(&shard->catalog_state->newest,
+    pl_catalog_provision(&shard->catalog_state->newest, shard->options.number,
                          shard->options.settings.provisioned_throughput == PL_THROUGHPUT_ENFORCED,
                          pl_shard_now_ns(shard));
 }
@@ -123,6 +123,7 @@ int pl_shard_reload_catalog(struct pl_shard *shard, struct pl_reason *why)
     rc = pl_catalog_init(&fresh);
     if (rc != 0)
         return rc;
+    fresh.limiters = shard->options.limiters;
     pl_shard_drop_view(shard);
     rc = pl_shard_renew_view(shard);
     if (rc == 0)

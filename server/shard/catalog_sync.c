@@ -65,7 +65,7 @@ static void ask_for_newest(struct pl_shard *shard, const struct pl_planner_view 
     sync->asked_version = version;
     sync->asked_ns = pl_shard_now_ns(shard);
     pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_ASK_CATALOG, (uint16_t)shard->options.number);
-    pl_shard_send_rpc(shard, newest->id, &rpc);
+    pl_rpc_queue_add(&shard->rpcs, newest->id, &rpc);
 }
 
 void pl_shard_send_catalog(struct pl_shard *shard, uint16_t to)
@@ -77,7 +77,7 @@ void pl_shard_send_catalog(struct pl_shard *shard, uint16_t to)
     rc = pl_shard_renew_view(shard);
     pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_CATALOG, (uint16_t)shard->options.number);
     if (rc == 0 && pl_catalog_pack(shard->evaluator.view.snapshot, &rpc) == 0)
-        pl_shard_send_rpc(shard, to, &rpc);
+        pl_rpc_queue_add(&shard->rpcs, to, &rpc);
     else
         pl_buf_deinit(&rpc);
 }
@@ -92,6 +92,7 @@ void pl_shard_take_catalog(struct pl_shard *shard, struct pl_bytes packed)
 
     if (shard->is_meta || !pl_shard_catalog_is_applied(shard) || pl_catalog_init(&next) != 0)
         return;
+    next.limiters = shard->options.limiters;
     pl_shard_drop_view(shard);
     rc = pl_shard_renew_view(shard);
     if (rc == 0)
@@ -105,30 +106,6 @@ void pl_shard_take_catalog(struct pl_shard *shard, struct pl_bytes packed)
 }
 
 /* ---- changing it -------------------------------------------------------------------------------------- */
-
-bool pl_shard_needs_one_group(const struct pl_shard *shard, const struct pl_catalog *catalog,
-                              const struct pl_script *script, struct pl_reason *why)
-{
-    bool all_enforced = shard->options.settings.provisioned_throughput == PL_THROUGHPUT_ENFORCED;
-
-    if (script == NULL || pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) == NULL)
-        return pl_catalog_needs_one_group(catalog, all_enforced, why);
-    pl_reason_set(why, 0, "a Lua module has a procedure");
-    return true;
-}
-
-int pl_shard_check_spreadable(const struct pl_shard *shard, const struct pl_catalog *catalog,
-                              const struct pl_script *script, struct pl_reason *why)
-{
-    struct pl_reason obstacle;
-
-    if (!shard->is_spread || !shard->is_meta || !pl_shard_needs_one_group(shard, catalog, script, &obstacle))
-        return 0;
-    return pl_reason_set(why, PL_EINVALID,
-                         "%s, which does not work yet while the data is spread over several groups: run "
-                         "perilune ring groups 1 and perilune ring wait first",
-                         obstacle.text);
-}
 
 int pl_shard_check_groups(const struct pl_shard *shard, struct pl_reason *why)
 {

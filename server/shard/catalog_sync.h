@@ -24,14 +24,6 @@ void pl_shard_compare_catalogs(struct pl_shard *shard, const struct pl_ring *rin
 void pl_shard_send_catalog(struct pl_shard *shard, uint16_t to);
 void pl_shard_take_catalog(struct pl_shard *shard, struct pl_bytes packed);
 
-/** True if the catalog, or a procedure of `script`, keeps the data in one group. `why` gets the reason. `script` may be NULL. */
-bool pl_shard_needs_one_group(const struct pl_shard *shard, const struct pl_catalog *catalog,
-                              const struct pl_script *script, struct pl_reason *why);
-
-/** 0, or PL_EINVALID with the remedy if there are several groups and the function above is true. */
-int pl_shard_check_spreadable(const struct pl_shard *shard, const struct pl_catalog *catalog,
-                              const struct pl_script *script, struct pl_reason *why);
-
 /** 0, or PL_ECLOSED with a sentence while a group has no leader, and so could not take a schema change. */
 int pl_shard_check_groups(const struct pl_shard *shard, struct pl_reason *why);
 

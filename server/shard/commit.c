@@ -16,26 +16,40 @@ static int refresh_table(struct pl_shard *shard, struct pl_operation *write)
     return pl_shard_refresh_table(shard, write) == 0 ? 0 : PL_ECONFLICT;
 }
 
+int pl_shard_refresh_writes(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < op->child_count && rc == 0; i++)
+        rc = refresh_table(shard, &op->children[i]);
+    return rc;
+}
+
+int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time)
+{
+    const struct pl_operation *refused = pl_commit_find_refused(op, rc);
+
+    /* A final write has passed alone. It can still fail together with others, such as in a full collection. */
+    if (op->plan.commit != NULL)
+        op->plan.commit->exceeds_limit = rc == PL_ELIMIT || out_of_time || refused->plan.is_final;
+    if (rc != PL_ECANCELLED)
+        return rc;
+    return pl_commit_explain(refused, refused->asked.site, refused->reply.rc, pl_operation_why(op));
+}
+
 int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_commit *commit = op->plan.commit;
-    const struct pl_operation *refused;
     int rc = commit == NULL ? 0 : pl_read_set_validate(commit->reads, commit->seed, &shard->evaluator.view);
 
     if (rc == 0 && commit != NULL && commit->failure != 0)
         return pl_operation_refuse(op, commit->failure, "%s", commit->message);
-    for (uint32_t i = 0; i < op->child_count && rc == 0; i++)
-        rc = refresh_table(shard, &op->children[i]);
+    if (rc == 0)
+        rc = pl_shard_refresh_writes(shard, op);
     if (rc != 0)
         return rc;
     rc = pl_transact_write(&shard->transact, &shard->evaluator, op, pl_shard_script(shard));
-    refused = pl_commit_find_refused(op, rc);
-    /* A final write has passed alone. It can still fail together with others, such as in a full collection. */
-    if (commit != NULL)
-        commit->exceeds_limit = rc == PL_ELIMIT || shard->transact.out_of_time || refused->plan.is_final;
-    if (rc != PL_ECANCELLED)
-        return rc;
-    return pl_commit_explain(refused, refused->asked.site, refused->reply.rc, pl_operation_why(op));
+    return pl_shard_explain_commit(op, rc, shard->transact.out_of_time);
 }
 
 int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op)

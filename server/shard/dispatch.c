@@ -5,11 +5,11 @@
 #include "partition/admission.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
-#include "shard/rebalance.h"
 
 bool pl_shard_grows(const struct pl_operation *op)
 {
@@ -108,8 +108,6 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
         return rc;
     rc = pl_schema_request_apply(&next, op, pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
                                  &change);
-    if (rc == 0 && op->name != PL_OP_DROP)
-        rc = pl_shard_check_spreadable(shard, &next, NULL, pl_operation_why(op));
     return pl_shard_adopt_catalog(shard, rc, &next, &change,
                                   pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));
@@ -119,6 +117,8 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
 {
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         return evaluate_schema(shard, op);
+    if (op->plan.has_waited)
+        return 0; /* its router reads */
     if (op->plan.table != NULL)
         return evaluate_write(shard, op);
     if (op->name == PL_OP_UPDATE_PROGRESS)
@@ -141,14 +141,8 @@ static int enable_features(struct pl_shard *shard, struct pl_operation *op)
     return pl_shard_adopt_catalog(shard, 0, &next, &change, PL_JOURNAL_GROW, pl_operation_why(op));
 }
 
-void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
+void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
 {
-    int rc = (op->features & ~pl_shard_catalog(shard)->features) == 0 ? 0 : enable_features(shard, op);
-
-    if (rc == 0 && shard->is_spread)
-        rc = pl_shard_check_owner(shard, op);
-    if (rc == 0)
-        rc = pl_shard_renew_view(shard);
     if (rc == 0)
         rc = evaluate(shard, op);
     if (rc != 0 && rc != PL_ECONDITION)
@@ -158,7 +152,21 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
         pl_shard_finish(shard, op);
         return;
     }
-    if (op->name != PL_OP_TRANSACT_GET)
+    if (op->name != PL_OP_TRANSACT_GET && !op->plan.has_waited)
         shard->stats.writes++;
+    if (rc == 0 && shard->crosses_groups)
+        pl_shard_await_entries(shard, op);
     pl_shard_finish_when_durable(shard, op);
+}
+
+void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = (op->features & ~pl_shard_catalog(shard)->features) == 0 ? 0 : enable_features(shard, op);
+
+    if (rc == 0)
+        rc = pl_shard_renew_view(shard);
+    if (rc == 0 && shard->crosses_groups)
+        rc = pl_shard_admit(shard, op);
+    if (rc != 1)
+        pl_shard_evaluate(shard, op, rc);
 }

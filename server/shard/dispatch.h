@@ -9,6 +9,9 @@
 /** Evaluate the operation, and finish it with its reply. */
 void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op);
 
+/** The same for one that is admitted (cross_group.h). If `rc` is not 0, it fails with that instead. */
+void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc);
+
 /** True for operations that make the store larger. They are refused early, so that deletes still find space. */
 bool pl_shard_grows(const struct pl_operation *op);
 
@@ -23,12 +26,23 @@ int pl_shard_refresh_table(struct pl_shard *shard, struct pl_operation *op);
 /** transaction.c: TRANSACT_GET, TRANSACT_WRITE, and the commit of a procedure. */
 int pl_shard_transact(struct pl_shard *shard, struct pl_operation *op);
 
+/** The same, and a trigger's step, across groups: see struct pl_coordinator_callbacks. */
+int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op);
+int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record);
+int pl_shard_refuse_attempt(struct pl_shard *shard, struct pl_operation *op, int rc, bool out_of_time);
+
 /** progress.c: a trigger's checkpoint with its writes (partition/progress.h), and a job's record. */
 int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op);
+/** Its first and last step. The last appends `shard->transact.change` with the checkpoint. */
+int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op);
+int pl_shard_commit_progress(struct pl_shard *shard, struct pl_operation *op);
 int pl_shard_update_job(struct pl_shard *shard, struct pl_operation *op);
 
 /** commit.c: validate the read set, if `op` has one, and evaluate the children into `shard->transact.change`. */
 int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op);
+/** What comes before and after the evaluation of its children, which has returned `rc`. */
+int pl_shard_refresh_writes(struct pl_shard *shard, struct pl_operation *op);
+int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time);
 int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op);
 
 #endif

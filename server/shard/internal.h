@@ -26,6 +26,8 @@ struct pl_shard {
     /* A leader's, in a ring. Each write looks at them. */
     bool is_spread;                    /* there are several groups (ring.c) */
     bool holds_writes;                 /* for this turn (rebalance.c) */
+    bool is_paused;                    /* the same without barriers, so also for other groups' messages */
+    bool crosses_groups;               /* cross_group.h */
     uint64_t ring_batch;               /* with a change of the metadata that was not announced yet (ring.c) */
     struct pl_shard_barrier *barriers; /* that block it now (barrier.h) */
 
@@ -58,6 +60,8 @@ struct pl_shard {
     struct pl_maintenance *maintenance;     /* maintenance/scheduler.h */
     struct pl_rebalance *rebalance;         /* rebalance.h */
     struct pl_catalog_sync *catalog_sync;   /* catalog_sync.h */
+    struct pl_cross_group *cross_group;     /* cross_group.h; NULL on a single server */
+    struct pl_rpc_queue rpcs;               /* for other groups */
 };
 
 uint64_t pl_shard_now_ns(const struct pl_shard *shard);

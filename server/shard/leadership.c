@@ -5,6 +5,7 @@
 #include "replica/leader_clock.h"
 #include "shard/applier.h"
 #include "shard/catalog_state.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
@@ -65,13 +66,15 @@ static void lose_lead(struct pl_shard *shard)
     pl_maintenance_reset(shard->maintenance);
     pl_shard_drop_view(shard);
     pl_shard_lose_batches(shard);
+    pl_shard_lose_cross_group(shard);
 }
 
 bool pl_shard_prepare_lead(struct pl_shard *shard)
 {
     if (pl_group_lead_term(shard->group) == 0 ||
         pl_shard_applied(shard)->entry < pl_group_lead_index(shard->group) ||
-        pl_shard_reload_catalog(shard, NULL) != 0 || pl_shard_load_ownership(shard) != 0)
+        pl_shard_reload_catalog(shard, NULL) != 0 || pl_shard_load_ownership(shard) != 0 ||
+        pl_shard_load_cross_group(shard) != 0)
         return false;
     for (uint32_t p = 0; p < shard->partition_count; p++)
         shard->heads[p].last = shard->heads[p].applied;

@@ -4,6 +4,7 @@
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
@@ -47,6 +48,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .epochs = pl_shard_epochs(shard),
                                .shares_catalog = shard->is_spread,
                                .copies_catalog = !shard->is_meta,
+                               .locks = shard->crosses_groups ? pl_shard_locks(shard) : NULL,
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,
@@ -74,12 +76,18 @@ bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
 {
     struct pl_maintenance_conditions conditions;
     struct pl_writer writer;
+    bool may_fill, more;
 
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || shard->holds_writes)
         return false;
     writer = pl_shard_writer(shard);
     conditions = conditions_of(shard, has_queued_operations);
-    return pl_maintenance_step(shard->maintenance, &writer, &conditions);
+    may_fill = shard->crosses_groups && pl_maintenance_is_pending(shard->maintenance);
+    conditions.has_undelivered = may_fill && !pl_shard_begin_backfill_step(shard);
+    more = pl_maintenance_step(shard->maintenance, &writer, &conditions);
+    if (may_fill && !conditions.has_undelivered)
+        pl_shard_end_backfill_step(shard);
+    return more;
 }
 
 bool pl_shard_has_background_work(const struct pl_shard *shard)
@@ -94,4 +102,5 @@ void pl_shard_stop_background_work(struct pl_shard *shard)
 {
     pl_maintenance_stop(shard->maintenance);
     pl_shard_end_schema_waits(shard, true);
+    pl_shard_stop_cross_group(shard);
 }

@@ -120,8 +120,6 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc != 0)
         return rc;
     rc = define_tables(shard, script, &next, &change, why);
-    if (rc == 0)
-        rc = pl_shard_check_spreadable(shard, &next, script, why);
     if (rc == 0 && shard->member) {
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);

@@ -5,6 +5,7 @@
 #include "partition/change.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
@@ -107,6 +108,10 @@ void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_pipeline *pipeline = shard->pipeline;
 
+    if (op->holds > 0) {
+        op->holds--;
+        return;
+    }
     op->next = NULL;
     if (pipeline->finished_last == NULL)
         pipeline->finished_first = op;
@@ -180,6 +185,8 @@ int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes 
 
     if (rc == 0)
         rc = pl_inflight_reserve(shard->inflight, effect_count(change));
+    if (rc == 0 && shard->crosses_groups)
+        rc = pl_shard_reserve_queues(shard, change);
     if (rc == 0)
         rc = pl_batch_copy_change(shard->pipeline->gathering, change, &copy);
     if (rc == 0)
@@ -189,6 +196,8 @@ int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes 
     pl_batch_add_change(shard->pipeline->gathering, copy, partition, ++head->last);
     rc = show_in_overlay(shard, copy);
     PL_ASSERT(rc == 0); /* room was reserved, and the bytes were made here */
+    if (shard->crosses_groups)
+        pl_shard_note_queues(shard, copy);
     shard->stats.changes++;
     return 0;
 }
@@ -482,7 +491,8 @@ static void fail_batch(struct pl_shard *shard, struct pl_batch *batch, int rc)
         if (op->reply.rc != 0 && !refused)
             continue;
         op->reply.has_item = false;
-        pl_operation_fail(op, refused || op->name == PL_OP_TRANSACT_GET ? PL_EREADONLY : rc, NULL);
+        pl_operation_fail(op, refused || pl_operation_kind(op->name) == PL_OPERATION_READ ? PL_EREADONLY : rc,
+                          NULL);
         if (refused)
             op->reply.why = NULL;
     }

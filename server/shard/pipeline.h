@@ -33,7 +33,10 @@ int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes 
 /** Publish `tables` when the gathering batch is applied. Takes a reference of its own, and returns the batch's number. */
 uint64_t pl_shard_attach_tables(struct pl_shard *shard, struct pl_tables *tables);
 
-/** The operation has its reply, and pl_shard_take() may return it at once. */
+/**
+ * The operation has its reply, and pl_shard_take() may return it at once. Whoever has raised `op->holds` calls this once more,
+ * and only the last call counts.
+ */
 void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 
 /** The operation has its reply, which must wait until everything that it may have read is applied. */

@@ -26,18 +26,20 @@ static int check_size(const struct pl_buf *change)
     return rc == 0 && change->len > PL_JOURNAL_PAYLOAD_MAX ? PL_ELIMIT : rc;
 }
 
-int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
+int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
 {
-    struct pl_buf *change = &shard->transact.change;
     int rc = check_room(shard, op);
 
-    if (rc == 0)
-        rc = pl_progress_update_check(op->asked.progress_update, op->plan.partition,
-                                      pl_shard_catalog(shard)->tables, &shard->evaluator.view);
-    if (rc == 0)
-        rc = pl_shard_evaluate_commit(shard, op);
-    if (rc != 0)
-        return rc;
+    return rc != 0 ? rc
+                   : pl_progress_update_check(op->asked.progress_update, op->plan.partition,
+                                              pl_shard_catalog(shard)->tables, &shard->evaluator.view);
+}
+
+int pl_shard_commit_progress(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_buf *change = &shard->transact.change;
+    int rc;
+
     pl_progress_update_append(op->asked.progress_update, op->plan.partition, change);
     rc = check_size(change);
     if (rc == 0 && change->len > 0)
@@ -46,6 +48,15 @@ int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
     if (rc == 0)
         pl_transact_charge(&shard->evaluator, op);
     return rc;
+}
+
+int pl_shard_update_progress(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = pl_shard_check_progress(shard, op);
+
+    if (rc == 0)
+        rc = pl_shard_evaluate_commit(shard, op);
+    return rc != 0 ? rc : pl_shard_commit_progress(shard, op);
 }
 
 /* A record keeps its size, so a job that deletes old items can still start when the disk is full. */

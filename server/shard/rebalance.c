@@ -8,6 +8,7 @@
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
+#include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
 #include "shard/leadership.h"
@@ -22,7 +23,6 @@ struct pl_rebalance {
     uint64_t move_batch; /* with the mover's last change */
     uint64_t members_version, members_batch;
     struct pl_group_report applied; /* the parts of the report that may have newer values in flight */
-    struct pl_group_rpc *rpcs;
 };
 
 struct pl_rebalance *pl_rebalance_new(const struct pl_shard_options *options, uint32_t partition_count)
@@ -40,20 +40,10 @@ struct pl_rebalance *pl_rebalance_new(const struct pl_shard_options *options, ui
     return NULL;
 }
 
-void pl_group_rpc_free(struct pl_group_rpc *rpc)
-{
-    pl_buf_deinit(&rpc->bytes);
-    free(rpc);
-}
-
 void pl_rebalance_free(struct pl_rebalance *rebalance)
 {
     if (rebalance == NULL)
         return;
-    for (struct pl_group_rpc *rpc = rebalance->rpcs, *next; rpc != NULL; rpc = next) {
-        next = rpc->next;
-        pl_group_rpc_free(rpc);
-    }
     pl_mover_deinit(&rebalance->mover);
     free(rebalance);
 }
@@ -96,29 +86,14 @@ int pl_shard_load_ownership(struct pl_shard *shard)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+const uint32_t *pl_shard_own_epochs(const struct pl_shard *shard)
+{
+    return shard->rebalance->mover.epochs;
+}
+
 const uint32_t *pl_shard_epochs(const struct pl_shard *shard)
 {
     return shard->is_spread ? shard->rebalance->mover.epochs : NULL;
-}
-
-int pl_shard_check_owner(struct pl_shard *shard, struct pl_operation *op)
-{
-    const uint32_t *epochs = shard->rebalance->mover.epochs;
-    bool owns_all;
-
-    if (op->name == PL_OP_UPDATE_JOB)
-        return 0;
-    if (op->plan.commit != NULL)
-        return pl_operation_refuse(op, PL_EINVALID,
-                                   "a function transaction cannot run while the data is spread over several "
-                                   "groups: run perilune ring groups 1");
-    op->reply.epoch = epochs[op->plan.partition];
-    owns_all = op->reply.epoch != 0;
-    for (struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
-        child->reply.epoch = epochs[child->plan.partition];
-        owns_all = owns_all && child->reply.epoch != 0;
-    }
-    return owns_all ? 0 : PL_EMOVED;
 }
 
 /* ---- moves -------------------------------------------------------------------------------------------- */
@@ -148,9 +123,10 @@ static void step_mover(struct pl_shard *shard)
     if (writer.last_batch != 0)
         rebalance->move_batch = writer.last_batch;
     if (step.rpc.len > 0 || step.rpc.failed)
-        pl_shard_send_rpc(shard, step.rpc_to, &step.rpc);
+        pl_rpc_queue_add(&shard->rpcs, step.rpc_to, &step.rpc);
     if (!step.has_changed_owner)
         return;
+    pl_shard_change_owner(shard, rebalance->mover.move.partition);
     pl_maintenance_reset(shard->maintenance);
     pl_maintenance_wake(shard->maintenance);
 }
@@ -160,46 +136,38 @@ void pl_shard_rebalance(struct pl_shard *shard)
     struct pl_rebalance *rebalance = shard->rebalance;
 
     shard->holds_writes = shard->barriers != NULL && pl_shard_keep_barriers(shard);
+    shard->is_paused = false;
     if (!shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
         return;
-    if (pl_mover_has_work(&rebalance->mover) && is_applied(shard, rebalance->move_batch))
+    if (pl_mover_has_work(&rebalance->mover) && pl_shard_has_loaded(shard) &&
+        is_applied(shard, rebalance->move_batch))
         step_mover(shard);
-    shard->holds_writes =
-        shard->holds_writes || !pl_shard_has_modules(shard) ||
+    shard->is_paused =
+        !pl_shard_has_modules(shard) ||
         pl_mover_throttles(&rebalance->mover, pl_shard_applied(shard)->position, pl_shard_now_ns(shard));
+    shard->holds_writes = shard->holds_writes || shard->is_paused;
 }
 
 /* ---- RPCs --------------------------------------------------------------------------------------------- */
 
-void pl_shard_send_rpc(struct pl_shard *shard, uint16_t group, struct pl_buf *bytes)
-{
-    struct pl_group_rpc *rpc = pl_buf_status(bytes) == 0 ? malloc(sizeof *rpc) : NULL;
-
-    if (rpc == NULL) {
-        pl_buf_deinit(bytes);
-        return;
-    }
-    *rpc = (struct pl_group_rpc){ .next = shard->rebalance->rpcs, .group = group, .bytes = *bytes };
-    shard->rebalance->rpcs = rpc;
-}
-
 struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 {
-    struct pl_group_rpc *first = shard->rebalance->rpcs;
-
-    shard->rebalance->rpcs = NULL;
-    return first;
+    return pl_rpc_queue_take(&shard->rpcs, pl_shard_applied_batch(shard));
 }
 
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_CATALOG);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_MESSAGES);
     uint16_t from = pl_fields_take_u16(&in);
 
-    if (in.failed || !shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
+    if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
         return;
-    if (kind == PL_GROUP_RPC_PULL || kind == PL_GROUP_RPC_ANSWER)
+    if (kind == PL_GROUP_RPC_MESSAGES)
+        pl_shard_receive_messages(shard, from, in.rest);
+    else if (!shard->is_spread)
+        return;
+    else if (kind == PL_GROUP_RPC_PULL || kind == PL_GROUP_RPC_ANSWER)
         pl_mover_hear(&shard->rebalance->mover, kind, from, in.rest);
     else if (kind == PL_GROUP_RPC_ASK_CATALOG)
         pl_shard_send_catalog(shard, from);
@@ -274,6 +242,7 @@ struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
     report.is_maintained = shard->is_spread && pl_shard_catalog_is_applied(shard) &&
                            is_applied(shard, shard->rebalance->move_batch) &&
                            pl_move_is_over(&shard->rebalance->mover.move) &&
+                           !pl_shard_cross_group_stats(shard).outbox.is_gated &&
                            pl_maintenance_has_finished(shard->maintenance, pl_shard_applied_batch(shard));
     return report;
 }

@@ -22,20 +22,14 @@ int pl_shard_load_ownership(struct pl_shard *shard);
 /** For struct pl_writer. */
 const uint32_t *pl_shard_epochs(const struct pl_shard *shard);
 
-/**
- * With several groups: 0 if this one owns all partitions of the operation, and the replies then have their epochs. Otherwise
- * PL_EMOVED, or PL_EINVALID for what needs one group.
- */
-int pl_shard_check_owner(struct pl_shard *shard, struct pl_operation *op);
+/** The same, but never NULL. The array lives as long as the shard. */
+const uint32_t *pl_shard_own_epochs(const struct pl_shard *shard);
 
 /** See pl_mover_follow(). */
 void pl_shard_follow_move(struct pl_shard *shard, const struct pl_ring_move *planned);
 
-/** At the beginning of each turn of a member: take the next step of a move, and set `holds_writes`. */
+/** At the beginning of each turn of a member: take the next step of a move, and set `is_paused` and `holds_writes`. */
 void pl_shard_rebalance(struct pl_shard *shard);
-
-/** Takes `bytes`. Without memory they are lost, which RPCs between groups may be. */
-void pl_shard_send_rpc(struct pl_shard *shard, uint16_t group, struct pl_buf *bytes);
 
 /**
  * 0 if the members may be changed by metadata in which the group has this version. PL_EINUSE: not yet, or that is outdated.

@@ -132,11 +132,11 @@ static void complete_view(struct pl_shard *shard, struct pl_ring_request *reques
     pl_board_follow(&view->board, &request->ring, view->now_ms);
     known = pl_board_find_replica(pl_board_find(&view->board, own.group), own.id);
     own.health.store_bytes = known == NULL ? 0 : known->health.store_bytes;
+    own.health.live_bytes = known == NULL ? 0 : known->health.live_bytes;
     pl_board_hear(&view->board, pl_datadir_facts(shard->options.dir)->node, &own, view->now_ms);
-    view->why_one_group.text[0] = '\0';
+    view->wall_s = (uint32_t)(pl_clock_wall_ms(&shard->options.clock) / 1000);
     view->needs_maintenance =
         pl_finished_count_missing(&(struct pl_finished){ 0 }, pl_shard_catalog(shard)) > 0;
-    pl_shard_needs_one_group(shard, pl_shard_catalog(shard), pl_shard_script(shard), &view->why_one_group);
 }
 
 /* What cannot be done now is tried again with the next request. */

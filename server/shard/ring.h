@@ -3,6 +3,7 @@
 #define PL_SHARD_RING_H
 
 #include "ring/planner.h"
+#include "ring/rpc.h"
 #include "shard/shard.h"
 
 /**
@@ -54,16 +55,8 @@ int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struc
 struct pl_replica_report pl_shard_report(struct pl_shard *shard);
 struct pl_group_report pl_shard_report_lead(struct pl_shard *shard);
 
-/** For the leader of another group (rebalance/move.h). It may be lost. */
-struct pl_group_rpc {
-    struct pl_group_rpc *next;
-    uint16_t group;
-    struct pl_buf bytes;
-};
-
 /** The list is the caller's now. NULL: there are none. */
 struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard);
-void pl_group_rpc_free(struct pl_group_rpc *rpc);
 
 /** `bytes` are lent during the call. They are ignored if they are malformed, or this replica does not lead. */
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes);

@@ -5,6 +5,7 @@
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
+#include "shard/cross_group.h"
 #include "shard/features.h"
 #include "shard/health.h"
 #include "shard/leadership.h"
@@ -106,7 +107,10 @@ static int new_parts(struct pl_shard *shard)
         shard->modules == NULL || shard->leadership == NULL || shard->receiver == NULL ||
         shard->maintenance == NULL || shard->rebalance == NULL || shard->catalog_sync == NULL)
         return PL_ENOMEM;
-    return 0;
+    shard->rpcs.group = (uint16_t)shard->options.number;
+    shard->rpcs.routing = shard->options.routing;
+    shard->cross_group = shard->member ? pl_cross_group_new(shard) : NULL;
+    return shard->member && shard->cross_group == NULL ? PL_ENOMEM : 0;
 }
 
 static int open_memory(struct pl_shard *shard)
@@ -261,6 +265,8 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
     if (transfer->under_way && transfer->after.len >= 2)
         stats.copied_percent = pl_get_be16(transfer->after.data) * 100 / shard->partition_count;
     stats.maintenance = pl_maintenance_stats(shard->maintenance);
+    if (shard->member)
+        stats.cross_group = pl_shard_cross_group_stats(shard);
     pl_shard_add_leadership_stats(shard, &stats);
     return stats;
 }
@@ -269,6 +275,8 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
 
 static void free_parts(struct pl_shard *shard)
 {
+    pl_cross_group_free(shard->cross_group);
+    pl_rpc_queue_clear(&shard->rpcs);
     pl_catalog_sync_free(shard->catalog_sync);
     pl_rebalance_free(shard->rebalance);
     pl_maintenance_free(shard->maintenance);

@@ -8,6 +8,8 @@
 #include "maintenance/scheduler.h"
 #include "model/operation.h"
 #include "model/tables.h"
+#include "outbox/sender.h"
+#include "partition/lock_table.h"
 #include "partition/sequence.h"
 #include "replica/group.h"
 #include "replica/lease.h"
@@ -62,12 +64,14 @@ struct pl_shard_options {
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
     const atomic_bool *clock_in_doubt; /* timed work rests, every known token is alive; NULL: never */
-    uint16_t member_id;                /* of its replica; 0: the number of the directory's node */
-    struct pl_members founders;        /* when it begins a log; none: this node alone */
+    struct pl_limiters *limiters; /* the node's, which outlive the shard; NULL: it has its own allowances */
+    uint16_t member_id;           /* of its replica; 0: the number of the directory's node */
+    struct pl_members founders;   /* when it begins a log; none: this node alone */
     bool joins;              /* a new directory begins no log, but waits for a copy of its cluster's state */
     uint64_t keep_log_bytes; /* of the journal, for members that lag; 0: 256 MiB */
-    uint64_t copy_bytes_per_second; /* that this node takes; 0: 64 MiB */
-    uint32_t copy_page_bytes;       /* 0: 1 MiB, and half of that in a move */
+    uint64_t copy_bytes_per_second;         /* that this node takes; 0: 64 MiB */
+    uint32_t copy_page_bytes;               /* 0: 1 MiB, and half of that in a move */
+    const struct pl_routing_table *routing; /* of a ring; outlives the shard */
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
 };
@@ -88,6 +92,7 @@ struct pl_state *pl_shard_state(struct pl_shard *shard);
 struct pl_counters *pl_shard_counters(struct pl_shard *shard);
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard);
 struct pl_left_out *pl_shard_left_out(struct pl_shard *shard);
+const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard); /* NULL on a single server */
 
 /** What recovery found. */
 struct pl_shard_start {
@@ -310,6 +315,16 @@ int pl_shard_read_modules(struct pl_shard *shard, struct pl_buf *packed);
 bool pl_shard_take_modules(struct pl_shard *shard, uint64_t hash, struct pl_script *script);
 void pl_shard_fail_modules(struct pl_shard *shard, uint64_t hash, const char *sentence);
 
+/** A leader's work between the groups of a ring. */
+struct pl_cross_group_stats {
+    struct pl_outbox_stats outbox;
+    uint32_t locks;      /* LOCK records */
+    uint32_t unresolved; /* transactions that have committed here, and may still hold locks */
+    uint32_t waiting;    /* requests and replies, for locks or for other groups */
+    uint64_t lock_waits, attempts, retries; /* since the start */
+    bool is_idle;
+};
+
 struct pl_shard_stats {
     uint64_t writes, transactions, conditions_failed, batches, changes, checkpoints;
     uint64_t journal_start, journal_end, journal_durable, applied_position;
@@ -329,6 +344,7 @@ struct pl_shard_stats {
     bool lacks_modules;  /* those of the cluster's catalog do not load here */
     uint64_t current_ns; /* a follower has applied all that it knew to be committed at this time */
     struct pl_maintenance_stats maintenance;
+    struct pl_cross_group_stats cross_group;
     uint32_t features; /* enabled (base/feature.h) */
 };
 /** Shard's thread. */

@@ -5,6 +5,7 @@
 #include "shard/applier.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
+#include "shard/cross_group.h"
 #include "shard/dispatch.h"
 #include "shard/health.h"
 #include "shard/internal.h"
@@ -137,8 +138,10 @@ bool pl_shard_turn(struct pl_shard *shard)
     bool more;
 
     pl_shard_seal(shard);
-    if (shard->member)
+    if (shard->member) {
         pl_shard_rebalance(shard);
+        pl_shard_step_cross_group(shard);
+    }
     queue->looked_ahead = 0;
     while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
         if (queue->looked_ahead == 0)
@@ -181,5 +184,6 @@ bool pl_shard_is_idle(const struct pl_shard *shard)
 
 bool pl_shard_has_waiting(const struct pl_shard *shard)
 {
-    return shard->queue->first != NULL || pl_shard_pipeline_has_waiting(shard) || pl_shard_has_hooks(shard);
+    return shard->queue->first != NULL || pl_shard_pipeline_has_waiting(shard) || pl_shard_has_hooks(shard) ||
+           (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }
