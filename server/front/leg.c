@@ -84,6 +84,57 @@ static int locate_copy(struct pl_leg *leg, struct pl_span *out)
     return rc;
 }
 
+static bool may_run_anywhere(const struct pl_operation *op)
+{
+    return op->name == PL_OP_CALL && op->asked.token.data == NULL;
+}
+
+static bool is_led_here(const struct pl_loop *loop, uint16_t group)
+{
+    const struct pl_port *port = &loop->meta;
+
+    while (port != NULL && port->group != group)
+        port = port->next;
+    return port != NULL && pl_role_lead_term(port->role) != 0;
+}
+
+/* A partition of a group that is led here, if there is one and none has refused. Otherwise one whose group has a leader. */
+static uint16_t choose_partition(const struct pl_leg *leg)
+{
+    struct pl_loop *loop = leg->loop;
+    uint64_t now_ns = uv_hrtime();
+    uint32_t count = partition_count(loop), previous = UINT32_MAX;
+    uint16_t start = pl_key_partition(pl_key_hash(pl_bytes(&now_ns, sizeof now_ns)), count), chosen = start;
+    bool has_leader = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t partition = (uint16_t)((start + i) % count);
+        uint16_t group = pl_routing_table_route(loop->routing, partition, leg->refusals).group;
+        const struct pl_port *port;
+
+        if (group == previous)
+            continue;
+        previous = group;
+        if (leg->refusals == 0 && is_led_here(loop, group))
+            return partition;
+        port = has_leader ? NULL : pl_port_of(loop, group);
+        if (port != NULL && pl_role_leader(port->role).node != 0) {
+            has_leader = true;
+            chosen = partition;
+        }
+    }
+    return chosen;
+}
+
+/* A token is stored in a new kind of record, and aim() must know that before the procedure has run. */
+static uint16_t locate_call(const struct pl_leg *leg)
+{
+    if (may_run_anywhere(leg->op))
+        return choose_partition(leg);
+    leg->op->features |= PL_FEATURE_PROCEDURES;
+    return pl_key_partition(pl_key_hash(leg->op->asked.token), partition_count(leg->loop));
+}
+
 /* What is not valid goes to partition 0. The meta group then words the error, and it knows all tables. */
 static int locate(struct pl_leg *leg, struct pl_span *out)
 {
@@ -98,7 +149,9 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
         out->first = out->last = pl_key_partition(hash, count);
     else if (op->name == PL_OP_RECORDS)
         out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
-    else if (op->name == PL_OP_DESCRIBE)
+    else if (op->name == PL_OP_CALL)
+        out->first = out->last = locate_call(leg);
+    else if (pl_wire_needs_run(op))
         out->last = (uint16_t)(count - 1);
     else if (locate_copy(leg, out) == PL_ENOMEM)
         return PL_ENOMEM;
@@ -112,25 +165,6 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
 static struct pl_route route_of(const struct pl_leg *leg, uint32_t partition)
 {
     return pl_routing_table_route(leg->loop->routing, (uint16_t)partition, leg->refusals);
-}
-
-/* While a partition moves, a transaction tries the group that all others are in. */
-static int aim_transaction(struct pl_leg *leg, struct pl_route *route)
-{
-    for (uint32_t i = 0; i < leg->op->child_count && route->is_moving; i++)
-        if (!route_of(leg, leg->partitions[i]).is_moving)
-            *route = route_of(leg, leg->partitions[i]);
-    for (uint32_t i = 0; i <= leg->op->child_count; i++) {
-        struct pl_route other = route_of(leg, i == 0 ? leg->partition : leg->partitions[i - 1]);
-
-        if (other.group != route->group && !(other.is_moving && other.other == route->group))
-            return pl_operation_refuse(
-                leg->op, PL_EINVALID,
-                "this transaction needs the groups g%u and g%u, for its items or its token, "
-                "and transactions across groups do not work yet: run perilune ring groups 1",
-                route->group, other.group);
-    }
-    return 0;
 }
 
 /* A partition that moves is read alone. */
@@ -174,9 +208,8 @@ static int aim(struct pl_leg *leg)
     leg->partition = span.first;
     if (route.is_moving)
         expect_requests(leg->loop, route.other);
-    if (leg->partitions != NULL)
-        rc = aim_transaction(leg, &route);
-    else if (pl_operation_kind(leg->op->name) == PL_OPERATION_READ)
+    if (leg->partitions == NULL &&
+        (pl_operation_kind(leg->op->name) == PL_OPERATION_READ || pl_wire_needs_run(leg->op)))
         rc = name_run(leg, span, route);
     leg->group = leg->op->features != 0 && leg->refusals % 5 == 2 ? PL_META_GROUP : route.group;
     return rc;
@@ -184,14 +217,30 @@ static int aim(struct pl_leg *leg)
 
 static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why);
 
+/*
+ * After a write that may have reached other groups, this node's watermarks do not cover it. The next eventual read of each
+ * group therefore goes to its leader, whose reply raises the watermark.
+ */
+static bool lacks_watermark(struct pl_leg *leg, const struct pl_port *port)
+{
+    leg->role = port->role;
+    leg->crossings = atomic_load(&leg->loop->routing->crossings);
+    if (pl_rpc_client_needs_leader(leg->op) || leg->crossings == atomic_load(&port->role->crossings))
+        leg->crossings = 0;
+    return leg->crossings != 0;
+}
+
 static int write_request(struct pl_leg *leg, const struct pl_port *port)
 {
+    bool needs_lease = leg->op->asked.needs_lease;
     int rc;
 
     leg->forward = (struct pl_forward){
         .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
     };
+    leg->op->asked.needs_lease = lacks_watermark(leg, port) || needs_lease;
     rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
+    leg->op->asked.needs_lease = needs_lease;
     if (leg->refusals > 0)
         leg->forward.is_eventual = false; /* the leader knows best */
     if (leg->refusals > 1)
@@ -244,7 +293,12 @@ static void learn(struct pl_leg *leg)
     const struct pl_operation *op = leg->op;
     struct pl_routing_table *routing = leg->loop->routing;
 
-    pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
+    if (op->reply.crosses_groups || op->reply.rc == PL_EUNSURE)
+        atomic_fetch_add(&routing->crossings, 1);
+    if (leg->crossings != 0)
+        pl_role_cover_crossings(leg->role, leg->crossings);
+    if (!may_run_anywhere(op))
+        pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
     for (uint32_t i = 0; leg->partitions != NULL && i < op->child_count; i++)
         pl_routing_table_learn(routing, leg->partitions[i], leg->group, op->children[i].reply.epoch);
 }
@@ -252,8 +306,9 @@ static void learn(struct pl_leg *leg)
 /* A group without a leader may have given the partition away, or have been dissolved. */
 static bool has_other_route(const struct pl_leg *leg)
 {
-    return pl_routing_table_route(leg->loop->routing, (uint16_t)leg->partition, leg->refusals + 1).group !=
-           leg->group;
+    return may_run_anywhere(leg->op) ||
+           pl_routing_table_route(leg->loop->routing, (uint16_t)leg->partition, leg->refusals + 1).group !=
+               leg->group;
 }
 
 static bool may_repeat(const struct pl_leg *leg)

@@ -6,7 +6,7 @@
 
 /**
  * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
- * partition is moving or their tables differ from this node's. Only scatter.c uses this.
+ * partition is moving or their tables differ from this node's. Only scatter.c and ring_walk.c use this.
  */
 struct pl_leg {
     /* The owner sets these. The rest begins as zeroes, and pl_leg_deinit() frees it. */
@@ -31,6 +31,8 @@ struct pl_leg {
     struct pl_buf request, reply;
     struct pl_tables *tables;
     uint16_t *partitions; /* of a transaction's children */
+    struct pl_role *role; /* in `group` */
+    uint64_t crossings;   /* that its reply makes the watermark cover; 0: none */
     uint32_t refusals;
     uint64_t begun_ms;
 };

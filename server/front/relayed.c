@@ -22,11 +22,11 @@ void pl_relayed_listen(struct pl_loop *loop, void (*wake)(void *state))
         pl_relay_listen(relay_of(loop), wake, loop);
 }
 
-/* Nothing is throttled with several groups, and a child that only did not fit into the reply has no sentence. */
+/* A child whose group did not answer fails the batch. One that was throttled stays unprocessed, as on one node. */
 static void fail_if_incomplete(struct pl_operation *op)
 {
     for (uint32_t i = 0; i < op->child_count && op->reply.rc == 0; i++)
-        if (op->children[i].reply.rc == PL_ETHROUGHPUT && op->children[i].reply.why != NULL)
+        if (op->children[i].reply.unprocessed > 0)
             pl_operation_fail(op, PL_ECLOSED, op->children[i].reply.why);
 }
 
@@ -62,7 +62,7 @@ static void begin(struct pl_loop *loop, struct pl_relay *relay, struct pl_relay_
         done(op);
 }
 
-/* A request may wait for seconds for a group's leader. It must not be sent after that if its task was ended meanwhile. */
+/* A request may wait for seconds for a group's leader. It must not be sent after that if its worker has lost the lead, or stops. */
 void pl_relayed_turn(struct pl_loop *loop)
 {
     struct pl_relay *relay = relay_of(loop);

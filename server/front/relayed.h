@@ -5,7 +5,7 @@
 #include "front/loop.h"
 
 /**
- * Scatters the operations of jobs (node/relay.h, scatter.h). Every loop of a cluster calls these, and the first one does the
+ * Scatters the operations of workers (node/relay.h, scatter.h). Every loop of a cluster calls these, and the first one does the
  * work. An operation that could not be done completely, because a group has no leader, fails with PL_ECLOSED.
  */
 

@@ -3,14 +3,16 @@
 
 #include "front/request.h"
 #include "model/wire.h"
+#include "partition/read_set.h"
 
 static const char remedy[] = "check that all nodes run the same build";
 
 /* --- at the node that has the client --- */
 
+/* A leader of an older release takes a CALL only as the client's bytes. */
 bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_operation *op)
 {
-    return pl_role_is_ring(loop->role) && pl_wire_carries(op);
+    return pl_role_is_ring(loop->role) && op->name != PL_OP_CALL && pl_wire_carries(op);
 }
 
 int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
@@ -73,6 +75,35 @@ static int write_record(struct pl_operation *op, const struct pl_reply_record *r
     return pl_buf_status(request->rows);
 }
 
+static bool wants_read_set(const struct pl_operation *op)
+{
+    return (op->name == PL_OP_GET || op->name == PL_OP_QUERY) && op->asked.read_seed != 0;
+}
+
+static int begin_read_set(struct pl_operation *op)
+{
+    op->plan.read_set = pl_arena_zalloc(&op->arena, 1, sizeof *op->plan.read_set);
+    if (op->plan.read_set == NULL)
+        return PL_ENOMEM;
+    op->plan.read_set->seed = op->asked.read_seed;
+    return 0;
+}
+
+static void write_reply(struct pl_operation *op, struct pl_buf *out)
+{
+    const struct pl_read_set *set = wants_read_set(op) ? op->plan.read_set : NULL;
+    struct pl_reply_reads reads;
+
+    if (set != NULL && pl_buf_status(&set->entries) != 0) {
+        op->reply = (struct pl_reply){ .rc = PL_ENOMEM };
+    } else if (set != NULL) {
+        reads = (struct pl_reply_reads){ pl_buf_view(&set->entries), set->item_count, set->size_bytes };
+        op->reply.reads = &reads;
+    }
+    pl_wire_write_reply(op, out);
+    op->reply.reads = NULL;
+}
+
 /* Its rows, if it has any, stand in the reply that was begun. */
 static void answer(struct pl_request *request, size_t begun)
 {
@@ -83,18 +114,24 @@ static void answer(struct pl_request *request, size_t begun)
         pl_frame_cancel(request->rows, begun);
         pl_rpc_server_fail(server, request->number, PL_ENOTLEADER, NULL);
     } else {
-        pl_wire_write_reply(&request->op, request->rows);
+        write_reply(&request->op, request->rows);
         pl_rpc_server_end_reply(server, begun, request->number, reply);
     }
+    if (wants_read_set(&request->op))
+        pl_buf_deinit(&request->op.plan.read_set->entries);
     pl_request_release(request);
 }
 
 static void done(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
+    size_t begun;
 
     pl_rpc_server_release(request->owner, request->frame_bytes);
-    answer(request, pl_rpc_server_begin_reply(request->owner));
+    begun = pl_rpc_server_begin_reply(request->owner);
+    if (op->plan.has_waited)
+        pl_router_read_after_wait(pl_rpc_server_port(request->owner)->router, op);
+    answer(request, begun);
 }
 
 static void run(struct pl_request *request)
@@ -161,6 +198,8 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
     }
     request = pl_request_take(port->loop);
     rc = request == NULL ? PL_ENOMEM : read_operation(request, asked, only_eventual, &why);
+    if (rc == 0 && wants_read_set(&request->op))
+        rc = begin_read_set(&request->op);
     if (rc != 0) {
         pl_rpc_server_fail(server, number, rc, &why);
         if (request != NULL)

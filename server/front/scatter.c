@@ -27,7 +27,7 @@ struct walk {
 
 bool pl_scatter_takes(const struct pl_loop *loop, const struct pl_operation *op)
 {
-    return loop->is_spread && (op->name == PL_OP_DESCRIBE || pl_wire_carries(op));
+    return loop->is_spread && (pl_wire_needs_run(op) || pl_wire_carries(op));
 }
 
 /* Clients take PL_ENOTLEADER as advice to ask another node, which would not help. */
@@ -64,16 +64,18 @@ static void gather(struct pl_operation *batch)
 
     for (struct pl_operation *child = batch->children;
          child < batch->children + batch->child_count && rc == 0; child++) {
-        if (child->reply.rc == PL_ENOTLEADER || child->reply.rc == PL_EMOVED)
+        if (child->reply.rc == PL_ENOTLEADER || child->reply.rc == PL_EMOVED) {
             child->reply.rc = PL_ETHROUGHPUT;
+            child->reply.unprocessed = 1; /* it was not throttled: its group did not answer */
+        }
         if (batch->name == PL_OP_BATCH_WRITE)
             pl_gather_write(batch, child);
         else
             batch->reply.rc = rc = pl_gather_read(batch, child, &size_bytes);
     }
     pl_gather_end(batch);
-    if (batch->reply.rc == PL_ETHROUGHPUT)
-        batch->reply.rc = PL_ECLOSED; /* nothing is throttled with several groups */
+    if (batch->reply.rc == PL_ETHROUGHPUT && batch->children[0].reply.unprocessed > 0)
+        batch->reply.rc = PL_ECLOSED;
 }
 
 /* A codec names the table of a child that is left out too. */

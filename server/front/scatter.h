@@ -10,9 +10,11 @@
  *
  *     an item, QUERY, RECORDS   to one group
  *     a transaction             to one group, or it is refused
+ *     CALL                      to the group of its token. Without one to any group, and first to one that is led here
  *     a batch                   all children at once. Those of a group without a leader come back unprocessed
  *     SCAN                      runs of adjacent partitions in turn, until the page is full. It fails if any does
  *     DESCRIBE                  the same, but the sizes leave out a group without a leader, and say so
+ *     dead letters              are taken too, but must be given to ring_walk.h
  *
  * Operations do not keep their order among each other. order.h sees to that.
  */

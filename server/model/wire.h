@@ -23,9 +23,12 @@
  * wire_format.h describes the parts. Enums travel as their numbers, so new members go at their end.
  */
 
-/** True for reads and writes of items, their batches and transactions, and RECORDS, except in a function transaction. A
- * DESCRIBE travels only for a run of partitions, and then gives only their sizes. */
+/** True for reads and writes of items, their batches and transactions, CALL and RECORDS. A read must not have
+ * `plan.read_set`. A DESCRIBE travels only for a run of partitions, and then gives only their sizes. */
 bool pl_wire_carries(const struct pl_operation *op);
+
+/** True for DESCRIBE and the operations on dead letters: they travel only for a run of partitions. */
+bool pl_wire_needs_run(const struct pl_operation *op);
 
 /** `op` is as a codec has left it: no router has seen it. */
 void pl_wire_write_request(const struct pl_operation *op, struct pl_buf *out);

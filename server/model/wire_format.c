@@ -185,6 +185,20 @@ void pl_wire_take_item_field(struct pl_wire_reader *r, void *field)
     *(struct pl_item *)field = pl_wire_check_item(r, pl_wire_take_bytes(r));
 }
 
+void pl_wire_put_value_field(struct pl_buf *out, const void *field)
+{
+    pl_wire_put_value(out, **(struct pl_value *const *)field);
+}
+
+void pl_wire_take_value_field(struct pl_wire_reader *r, void *field)
+{
+    struct pl_value *value = pl_wire_alloc(r, 1, sizeof *value);
+
+    if (value != NULL)
+        *value = pl_wire_check_value(r, pl_wire_take_unchecked_value(r));
+    *(struct pl_value **)field = value;
+}
+
 static bool belongs_to(const struct pl_wire_field *field, enum pl_operation_name name)
 {
     return field->operations == 0 || (field->operations >> name & 1) != 0;

@@ -66,6 +66,9 @@ struct pl_wire_field {
 };
 
 #define PL_WIRE_OPERATION(name) (UINT32_C(1) << PL_OP_##name)
+#define PL_WIRE_DEAD_LETTERS                                                                                 \
+    (PL_WIRE_OPERATION(DEAD_LETTERS) | PL_WIRE_OPERATION(REPLAY_DEAD_LETTERS) |                              \
+     PL_WIRE_OPERATION(PURGE_DEAD_LETTERS))
 _Static_assert(PL_OP_COUNT <= 32, "a set of operations is a uint32_t");
 
 /* Parts of a field's initializer. */
@@ -75,11 +78,14 @@ _Static_assert(PL_OP_COUNT <= 32, "a set of operations is a uint32_t");
 #define PL_WIRE_BYTES .put = pl_wire_put_bytes_field, .take = pl_wire_take_bytes_field
 #define PL_WIRE_TEXT  .put = pl_wire_put_bytes_field, .take = pl_wire_take_text_field
 #define PL_WIRE_ITEM  .put = pl_wire_put_bytes_field, .take = pl_wire_take_item_field
+#define PL_WIRE_VALUE .put = pl_wire_put_value_field, .take = pl_wire_take_value_field /* a pointer to one */
 
 void pl_wire_put_bytes_field(struct pl_buf *out, const void *field);
 void pl_wire_take_bytes_field(struct pl_wire_reader *r, void *field);
 void pl_wire_take_text_field(struct pl_wire_reader *r, void *field);
 void pl_wire_take_item_field(struct pl_wire_reader *r, void *field);
+void pl_wire_put_value_field(struct pl_buf *out, const void *field);
+void pl_wire_take_value_field(struct pl_wire_reader *r, void *field);
 
 /** A field's position is its bit in the masks, so new fields go at the end. There are at most 64. */
 struct pl_wire_layout {

@@ -97,7 +97,8 @@ static int take_record(struct pl_wire_reader *r, struct pl_operation *op, bool d
 
 static bool has_rows(const struct pl_operation *op)
 {
-    return op->name == PL_OP_RECORDS || (is_walk(op) && op->asked.walk.select != PL_SELECT_COUNT);
+    return op->name == PL_OP_RECORDS || op->name == PL_OP_DEAD_LETTERS ||
+           (is_walk(op) && op->asked.walk.select != PL_SELECT_COUNT);
 }
 
 /* Read up to the END twice: first to check, and then with `delivers`. Returns the failure of a callback. */
@@ -197,6 +198,27 @@ static void take_sizes(struct pl_wire_reader *r, void *field)
     }
 }
 
+static void put_reads(struct pl_buf *out, const void *field)
+{
+    const struct pl_reply_reads *reads = *(const struct pl_reply_reads *const *)field;
+
+    pl_wire_put_bytes(out, reads->entries);
+    pl_wire_put_number(out, reads->item_count);
+    pl_wire_put_number(out, reads->size_bytes);
+}
+
+static void take_reads(struct pl_wire_reader *r, void *field)
+{
+    struct pl_reply_reads *reads = pl_wire_alloc(r, 1, sizeof *reads);
+
+    if (reads == NULL)
+        return;
+    reads->entries = pl_wire_take_bytes(r);
+    reads->item_count = (uint32_t)pl_wire_take_number(r, INT32_MAX);
+    reads->size_bytes = pl_wire_take_number(r, UINT32_MAX);
+    *(struct pl_reply_reads **)field = reads;
+}
+
 struct result {
     struct pl_reply reply;
     uint32_t error;            /* -rc */
@@ -216,7 +238,7 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.count), .max = UINT64_MAX },
     { MEMBER(reply.scanned), .max = UINT64_MAX },
     { MEMBER(reply.page_bytes), .max = UINT32_MAX },
-    { MEMBER(reply.last_key), PL_WIRE_ITEM, .operations = WALKS },
+    { MEMBER(reply.last_key), PL_WIRE_ITEM, .operations = WALKS | PL_WIRE_DEAD_LETTERS },
     { MEMBER(has_index), .max = 1, .operations = WALKS },
     { MEMBERS(reply.capacity.indexes, reply.capacity.index_count), .put = put_indexes, .take = take_indexes },
     { MEMBER(reply.has_collection), .max = 1 },
@@ -227,6 +249,10 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBER(reply.read_bytes), .max = UINT32_MAX, .operations = OP(SCAN) },
     { MEMBERS(reply.keyspace_sizes, reply.keyspace_count), .put = put_sizes, .take = take_sizes,
       .operations = OP(DESCRIBE) },
+    { MEMBER(reply.crosses_groups), .max = 1 },
+    { MEMBER(reply.text), PL_WIRE_BYTES, .operations = OP(DESCRIBE) | PL_WIRE_DEAD_LETTERS },
+    { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
+    { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
 };
 static const struct pl_wire_layout result_layout = { result_fields,
                                                      sizeof result_fields / sizeof result_fields[0] };
@@ -250,11 +276,12 @@ static void put_result(struct pl_buf *out, const struct pl_operation *request, c
     pl_wire_put_fields(out, &result_layout, op->name, &result, NULL);
 }
 
+/* The children of a CALL are its procedure's writes, which the sender does not have. */
 void pl_wire_write_reply(const struct pl_operation *op, struct pl_buf *out)
 {
     pl_wire_put_number(out, END);
     put_result(out, op, op);
-    for (uint32_t i = 0; i < op->child_count; i++)
+    for (uint32_t i = 0; i < op->child_count && op->name != PL_OP_CALL; i++)
         put_result(out, op, &op->children[i]);
 }
 
@@ -329,7 +356,7 @@ static void restore_plan(struct pl_wire_reader *r, const struct pl_tables *table
 static bool is_parent(const struct pl_operation *op)
 {
     return op->name == PL_OP_BATCH_GET || op->name == PL_OP_BATCH_WRITE || op->name == PL_OP_TRANSACT_GET ||
-           op->name == PL_OP_TRANSACT_WRITE;
+           op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL;
 }
 
 static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables,

@@ -67,20 +67,6 @@ static void take_values(struct pl_wire_reader *r, void *field)
     params->values = take_placeholders(r, &params->value_count, true);
 }
 
-static void put_arguments(struct pl_buf *out, const void *field)
-{
-    pl_wire_put_value(out, **(struct pl_value *const *)field);
-}
-
-static void take_arguments(struct pl_wire_reader *r, void *field)
-{
-    struct pl_value *value = pl_wire_alloc(r, 1, sizeof *value);
-
-    if (value != NULL)
-        *value = pl_wire_check_value(r, pl_wire_take_unchecked_value(r));
-    *(struct pl_value **)field = value;
-}
-
 /* ---- expressions without a text --------------------------------------------------------------------- */
 
 static void put_key_conditions(struct pl_buf *out, const void *field)
@@ -169,7 +155,7 @@ static void take_projection(struct pl_wire_reader *r, void *field)
 
 #define MEMBERS(first, last) PL_WIRE_MEMBERS(struct pl_operation, first, last)
 #define MEMBER(name)         MEMBERS(name, name)
-#define TRANSACTIONS         (OP(TRANSACT_GET) | OP(TRANSACT_WRITE))
+#define WITH_TOKEN           (OP(TRANSACT_GET) | OP(TRANSACT_WRITE) | OP(CALL))
 
 /* All that a codec sets. The first seven are the most frequent, and fit into a mask of one byte. */
 static const struct pl_wire_field fields[] = {
@@ -192,7 +178,7 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.return_old_on_failure), .max = 1 },
     { MEMBER(asked.failure_costs_old), .max = 1 },
     { MEMBER(asked.condition_name), PL_WIRE_TEXT },
-    { MEMBER(asked.condition_args), .put = put_arguments, .take = take_arguments },
+    { MEMBER(asked.condition_args), PL_WIRE_VALUE },
     { MEMBER(asked.actor), .max = PL_ACTOR_RAW },
     { MEMBER(asked.cascade_depth), .max = UINT8_MAX },
     { MEMBER(asked.unvalidated), .max = 1 },
@@ -224,8 +210,8 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(plan.walk.high), PL_WIRE_BYTES },
 
     /* These share their memory in a union. */
-    { MEMBER(asked.token), PL_WIRE_TEXT, .operations = TRANSACTIONS },
-    { MEMBER(asked.statements), PL_WIRE_BYTES, .operations = TRANSACTIONS },
+    { MEMBER(asked.token), PL_WIRE_TEXT, .operations = WITH_TOKEN },
+    { MEMBER(asked.statements), PL_WIRE_BYTES, .operations = WITH_TOKEN }, /* or `procedure` */
     { MEMBER(asked.records.id), .max = UINT32_MAX, .operations = OP(RECORDS) },
     { MEMBER(asked.records.partition), .max = UINT16_MAX, .operations = OP(RECORDS) },
     { MEMBER(asked.records.from), .max = PL_RECORDS_AFTER, .operations = OP(RECORDS) },
@@ -234,6 +220,12 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.run.epochs), PL_WIRE_BYTES },
     { MEMBER(asked.run.first), .max = UINT16_MAX },
     { MEMBER(asked.walk.read_bytes), .max = UINT32_MAX },
+    { MEMBER(asked.needs_lease), .max = 1 },
+    { MEMBER(asked.waits_for_locks), .max = 1 },
+    { MEMBER(asked.wants_metrics), .max = 1, .operations = OP(DESCRIBE) },
+    { MEMBER(asked.dead_letter), PL_WIRE_BYTES, .operations = PL_WIRE_DEAD_LETTERS },
+    { MEMBER(asked.is_free), .max = 1, .operations = OP(GET) },
+    { MEMBER(asked.read_seed), .max = UINT64_MAX, .operations = OP(GET) | OP(QUERY) },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 
@@ -261,6 +253,10 @@ static const struct kind {
     { PL_OP_CONDITION_CHECK },
     { PL_OP_RECORDS },
     { PL_OP_DESCRIBE },
+    { PL_OP_DEAD_LETTERS },
+    { PL_OP_REPLAY_DEAD_LETTERS },
+    { PL_OP_PURGE_DEAD_LETTERS },
+    { PL_OP_CALL },
 };
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
 
@@ -274,9 +270,14 @@ static uint32_t kind_number(enum pl_operation_name name)
     return i;
 }
 
+bool pl_wire_needs_run(const struct pl_operation *op)
+{
+    return ((OP(DESCRIBE) | PL_WIRE_DEAD_LETTERS) >> op->name & 1) != 0;
+}
+
 bool pl_wire_carries(const struct pl_operation *op)
 {
-    if (op->name == PL_OP_DESCRIBE)
+    if (pl_wire_needs_run(op))
         return op->asked.run.epochs.len > 0;
     return kind_number(op->name) < KIND_COUNT && op->name != PL_OP_CONDITION_CHECK &&
            op->plan.read_set == NULL && !op->plan.is_final;
@@ -319,7 +320,7 @@ static const struct kind *take_operation(struct pl_wire_reader *r, uint32_t allo
     pl_wire_require(r, op->asked.actor != PL_ACTOR_RAW || (op->features & PL_FEATURE_RAW_WRITES) != 0,
                     "a raw write does not name its feature");
     pl_wire_require(r, op->asked.run.epochs.len % PL_RUN_EPOCH_BYTES == 0, "its partitions are malformed");
-    pl_wire_require(r, op->name != PL_OP_DESCRIBE || op->asked.run.epochs.len > 0, "it names no partitions");
+    pl_wire_require(r, !pl_wire_needs_run(op) || op->asked.run.epochs.len > 0, "it names no partitions");
     return kind;
 }
 

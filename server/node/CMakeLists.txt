@@ -11,6 +11,7 @@ add_library(pl_node STATIC
   loader.c
   missing_modules.c
   node.c
+  offline_backup.c
   placement.c
   procedures.c
   relay.c
@@ -25,5 +26,6 @@ add_library(pl_node STATIC
   tasks.c
   triggers.c
   verification.c
-  worker.c)
+  worker.c
+  worker_relay.c)
 target_link_libraries(pl_node PUBLIC pl_multiraft pl_route pl_stream)

@@ -19,7 +19,7 @@ struct worker {
 
 struct pl_procedures {
     struct pl_workers pool;
-    atomic_uint_fast64_t calls, conflicts, failures;
+    struct pl_procedure_counts *counts;
 
     pthread_mutex_t lock; /* protects the fields below */
     pthread_cond_t wake;
@@ -29,7 +29,8 @@ struct pl_procedures {
     struct worker workers[];
 };
 
-int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedures **out)
+int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
+                      struct pl_procedures **out)
 {
     uint32_t count = (uint32_t)options->settings->trigger_threads;
     struct pl_procedures *procedures = calloc(1, sizeof *procedures + count * sizeof procedures->workers[0]);
@@ -37,6 +38,7 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
     if (procedures == NULL)
         return PL_ENOMEM;
     pl_workers_init(&procedures->pool, options, count);
+    procedures->counts = counts;
     pthread_mutex_init(&procedures->lock, NULL);
     pthread_cond_init(&procedures->wake, NULL);
     *out = procedures;
@@ -140,6 +142,7 @@ static int start_workers(struct pl_procedures *procedures)
 
         worker->procedures = procedures;
         worker->base = base;
+        base->serves_clients = true;
         worker->runner.executor = &base->executor;
         if (rc == 0 && procedures->pool.options.threads)
             rc = pl_worker_start(base, "pl-procedure", work, worker);
@@ -202,7 +205,7 @@ static void log_failure(struct pl_procedures *procedures, const struct pl_operat
 
     if (rc != PL_ESCRIPT && rc != PL_ELIMIT && rc != PL_EINVALID && rc != PL_ENOTABLE)
         return;
-    atomic_fetch_add(&procedures->failures, 1);
+    atomic_fetch_add(&procedures->counts->failures, 1);
     snprintf(function, sizeof function, "procedures.%.*s", (int)op->asked.procedure.len,
              op->asked.procedure.data);
     pl_script_log_failure(procedures->pool.options.script_log, PL_LOG_ERROR, "a procedure failed", pl_str(""),
@@ -214,10 +217,10 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     int rc = op->reply.rc;
 
     if (rc == 0) {
-        atomic_fetch_add(&procedures->calls, 1);
+        atomic_fetch_add(&procedures->counts->calls, 1);
         rc = pl_procedure_prepare(op, procedures->pool.options.attachments->partition_count);
     } else if (rc == PL_ECONFLICT) {
-        atomic_fetch_add(&procedures->conflicts, 1);
+        atomic_fetch_add(&procedures->counts->conflicts, 1);
         rc = pl_procedure_retry(op) ? 0 : PL_ECONFLICT;
     } else {
         log_failure(procedures, op);
@@ -229,16 +232,16 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
     return rc != 0;
 }
 
-int pl_procedures_stats(struct pl_procedures *procedures, cJSON *json)
+int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
 {
-    uint64_t calls = atomic_load(&procedures->calls);
+    uint64_t calls = atomic_load(&counts->calls);
 
     if (calls == 0)
         return 0;
     json = cJSON_AddObjectToObject(json, "procedures");
     if (cJSON_AddNumberToObject(json, "calls", (double)calls) == NULL ||
-        cJSON_AddNumberToObject(json, "conflicts", (double)atomic_load(&procedures->conflicts)) == NULL ||
-        cJSON_AddNumberToObject(json, "failures", (double)atomic_load(&procedures->failures)) == NULL)
+        cJSON_AddNumberToObject(json, "conflicts", (double)atomic_load(&counts->conflicts)) == NULL ||
+        cJSON_AddNumberToObject(json, "failures", (double)atomic_load(&counts->failures)) == NULL)
         return PL_ENOMEM;
     return 0;
 }

@@ -5,13 +5,19 @@
 #include "node/worker.h"
 
 /**
- * The queue and the workers that run a node's procedures (procedure/call.h). The threads start with the first
+ * The queue and the workers that run a host's procedures (procedure/call.h). The threads start with the first
  * call. In an engine without threads a call runs in its caller's thread.
  */
 struct pl_procedures;
 struct cJSON;
 
-int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedures **out);
+/** Since the start. All hosts of a node share them. */
+struct pl_procedure_counts {
+    atomic_uint_fast64_t calls, conflicts, failures;
+};
+
+int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
+                      struct pl_procedures **out);
 /** End running procedures, and refuse waiting and later calls. A second call does nothing. */
 void pl_procedures_stop(struct pl_procedures *procedures);
 /** It must be stopped or unused. NULL is allowed. */
@@ -32,6 +38,6 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
 int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor **out);
 
 /** Add the member "procedures" to STATS, once there has been a call. Any thread. PL_ENOMEM. */
-int pl_procedures_stats(struct pl_procedures *procedures, struct cJSON *json);
+int pl_procedures_stats(const struct pl_procedure_counts *counts, struct cJSON *json);
 
 #endif

@@ -11,7 +11,7 @@ void pl_relay_deinit(struct pl_relay *relay)
     pthread_mutex_destroy(&relay->lock);
 }
 
-static bool post(struct pl_relay *relay, struct pl_relay_request *request)
+static bool enqueue(struct pl_relay *relay, struct pl_relay_request *request)
 {
     bool is_open;
 
@@ -27,15 +27,19 @@ static bool post(struct pl_relay *relay, struct pl_relay_request *request)
     return is_open;
 }
 
-void pl_relay_run(struct pl_relay *relay, struct pl_relay_request *request)
+void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request)
 {
     sem_init(&request->finished, 0, 0);
-    if (post(relay, request)) {
-        while (sem_wait(&request->finished) != 0)
-            continue; /* a signal */
-    } else {
-        pl_operation_fail(request->op, PL_ECLOSED, NULL);
-    }
+    if (enqueue(relay, request))
+        return;
+    pl_operation_fail(request->op, PL_ECLOSED, NULL);
+    pl_relay_finish(request);
+}
+
+void pl_relay_wait(struct pl_relay_request *request)
+{
+    while (sem_wait(&request->finished) != 0)
+        continue; /* a signal */
     sem_destroy(&request->finished);
 }
 

@@ -12,12 +12,12 @@
  * Carries a worker's operation to an I/O thread. A worker's router reaches only its own replica, and with several groups only
  * an I/O thread has links to the others (front/relayed.h).
  *
- *     worker       run ─▸ queue                 ┌┄▸ run returns
+ *     worker       post ─▸ queue                ┌┄▸ wait returns
  *     I/O thread            └┄▸ take ─▸ ... ─▸ finish
  */
 struct pl_node;
 
-/** On the stack of a worker that waits. */
+/** It belongs to the relay from pl_relay_post() until pl_relay_wait() returns. */
 struct pl_relay_request {
     struct pl_operation *op; /* which no router has seen */
     /** Not 0: the operation should not be sent any more. Called on the I/O thread. */
@@ -45,8 +45,10 @@ struct pl_relay *pl_node_relay(struct pl_node *node);
 void pl_relay_init(struct pl_relay *relay);
 void pl_relay_deinit(struct pl_relay *relay);
 
-/** Wait until the operation has its reply. That is PL_ECLOSED while no thread takes requests. */
-void pl_relay_run(struct pl_relay *relay, struct pl_relay_request *request);
+/** Call pl_relay_wait() once afterwards. The reply is PL_ECLOSED while no thread takes requests. */
+void pl_relay_post(struct pl_relay *relay, struct pl_relay_request *request);
+/** Wait until the operation has its reply. */
+void pl_relay_wait(struct pl_relay_request *request);
 
 /* For the one thread that takes requests. */
 

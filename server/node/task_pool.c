@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task_pool.h"
 
-#include "model/wire.h"
-#include "node/relay.h"
 #include "node/triggers.h"
 #include "task/task.h"
 
@@ -12,10 +10,10 @@ enum { INSTRUCTIONS_PER_MS = 1000000 }; /* more than Lua can run, so that the ti
 
 struct worker {
     struct pl_task_pool *pool;
+    struct pl_worker *base;
     struct pl_task task;
     struct pl_trigger_context context; /* owns its script */
     uint64_t generation;               /* of that script */
-    uint64_t term;                     /* of the current work */
 };
 
 struct pl_task_pool {
@@ -155,21 +153,9 @@ static int check_may_run(void *state)
     const struct worker *worker = state;
     const struct pl_workers_options *options = &worker->pool->base.options;
     const struct pl_lease *lease = options->attachments->replica->lease;
-    bool is_leader = lease == NULL || pl_lease_holds(lease, worker->term, &options->clock);
+    bool is_leader = lease == NULL || pl_lease_holds(lease, worker->base->term, &options->clock);
 
     return is_leader && !is_stopping(worker) ? 0 : refusal(worker->pool);
-}
-
-static bool run_in_groups(void *state, struct pl_operation *op)
-{
-    const struct worker *worker = state;
-    const struct pl_attachment_source *source = worker->pool->base.options.attachments;
-    struct pl_relay_request request = { .op = op, .check = check_may_run, .state = state };
-
-    if (!atomic_load(&source->replica->routing->is_spread) || !pl_wire_carries(op))
-        return false;
-    pl_relay_run(pl_node_relay(source->node), &request);
-    return true;
 }
 
 /* Run the first work in the queue. The caller holds the lock, which is released meanwhile. */
@@ -183,7 +169,7 @@ static void run_next(struct worker *worker)
         pool->last = &pool->first;
     pthread_mutex_unlock(&pool->lock);
     update_script(worker);
-    worker->term = work->term;
+    worker->base->term = work->term;
     work->run(work, &worker->context);
     pthread_mutex_lock(&pool->lock);
     pool->unfinished--;
@@ -214,7 +200,6 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,
-                                    .run_elsewhere = run_in_groups,
                                     .state = worker };
     int rc =
         base->attachment != NULL ? 0 : pl_worker_attach(base, NULL, NULL); /* an earlier attempt may have */
@@ -223,6 +208,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
         rc = pl_triggers_init_context(base, &worker->context);
     if (rc != 0)
         return rc;
+    worker->base = base;
     pl_task_init(&worker->task, &task);
     worker->context.task = &worker->task;
     return options->threads ? pl_worker_start(base, "pl-task", serve, worker) : 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker.h"
 
+#include "node/worker_relay.h"
+
 void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count)
 {
     pool->options = *options;
@@ -115,6 +117,8 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
+    if (pl_worker_relay_submit(worker, op))
+        return;
     op->owner = worker;
     op->done = finished;
     if (!pl_router_run(pl_attachment_router(worker->attachment), op)) {
@@ -145,6 +149,7 @@ static void wait_for_replies(struct pl_executor *executor)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
+    pl_worker_relay_wait(worker);
     while (worker->pending > 0) {
         pthread_mutex_lock(&worker->lock);
         while (!worker->woken)
@@ -163,6 +168,11 @@ static const struct pl_tables *tables(struct pl_executor *executor)
     return pl_router_tables(pl_attachment_router(worker->attachment));
 }
 
+static bool is_spread(struct pl_executor *executor)
+{
+    return pl_worker_is_spread(pl_container_of(executor, struct pl_worker, executor));
+}
+
 /* ---- starting and stopping -------------------------------------------------------------------------- */
 
 int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state)
@@ -174,11 +184,12 @@ int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void
     worker->executor = (struct pl_executor){ .submit = submit,
                                              .wait = wait_for_replies,
                                              .tables = tables,
+                                             .is_spread = is_spread,
                                              .run_lock = options->threads ? options->run_lock : NULL,
                                              .partition_count = options->attachments->partition_count,
                                              .random = options->random };
-    return pl_attachment_open(options->attachments, PL_META_GROUP, options->threads ? wake : NULL, worker,
-                              &worker->attachment);
+    return pl_attachment_open(options->attachments, options->attachments->replica->group,
+                              options->threads ? wake : NULL, worker, &worker->attachment);
 }
 
 int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg)

@@ -31,8 +31,12 @@ struct pl_worker {
     struct pl_workers *pool;
     struct pl_attachment *attachment; /* NULL until it is attached */
     atomic_bool has_next_script;      /* pl_worker_script() will return another script */
+    uint64_t term;                    /* in which its work began. 0: the current one */
+    bool
+        serves_clients; /* then it need not wait for index entries, because each client has waited for its own */
 
     /* Private. */
+    struct pl_worker_relayed *relayed; /* see worker_relay.h */
     void (*notify)(void *state);
     void *notify_state;
     pthread_t thread;

@@ -59,6 +59,7 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct p
                                          .actor = op->asked.actor,
                                          .cascade_depth = op->asked.cascade_depth,
                                          .conflicts = pl_procedure_call_of(op)->conflicts,
+                                         .history = &op->plan.commit->history,
                                          .strict = true,
                                          .fails_on_error = true };
     struct pl_db_callbacks db = pl_runner_begin(runner, &options);

@@ -14,6 +14,8 @@ struct pl_executor {
     void (*wait)(struct pl_executor *executor);
     /** The newest tables, good until the next `submit` or `wait`. */
     const struct pl_tables *(*tables)(struct pl_executor *executor);
+    /** True if the shard that runs a DRY_RUN may lack its items. This can change between any two requests. */
+    bool (*is_spread)(struct pl_executor *executor);
     struct pl_run_lock *run_lock; /* the node's; NULL in an engine without threads */
     uint32_t partition_count;
     struct pl_random random;

@@ -3,6 +3,7 @@
 
 #include "partition/prepare.h"
 #include "partition/prepare_transaction.h"
+#include "procedure/fetch.h"
 #include "procedure/run_lock.h"
 
 enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
@@ -14,13 +15,19 @@ void pl_runner_deinit(struct pl_runner *runner)
     pl_buf_deinit(&runner->reads.entries);
 }
 
+/* With several groups, a reservation (partition/commit.h) does the work of the run lock. */
+static bool is_spread(const struct pl_runner *runner)
+{
+    return runner->executor->is_spread(runner->executor);
+}
+
 /* ---- failures --------------------------------------------------------------------------------------- */
 
 bool pl_runner_is_transient(int rc)
 {
     return rc == PL_ENOMEM || rc == PL_EFULL || rc == PL_EIO || rc == PL_EREADONLY || rc == PL_EOVERLOAD ||
            rc == PL_ETHROUGHPUT || rc == PL_ECONFLICT || rc == PL_ECLOSED || rc == PL_ENOTFOUND ||
-           rc == PL_ENOTLEADER;
+           rc == PL_ENOTLEADER || rc == PL_EMOVED;
 }
 
 /* A cancelled transaction has the cause only in the replies of its children. */
@@ -74,7 +81,9 @@ static int dry_run(struct pl_runner *runner, struct pl_operation *request, struc
     pl_operation_init(&op, PL_OP_DRY_RUN);
     op.plan.commit = &commit;
     op.plan.partition = parts[0].plan.partition;
-    rc = pl_executor_run(runner->executor, &op);
+    rc = is_spread(runner) ? pl_fetch_stored(runner->executor, &op) : 0;
+    if (rc == 0)
+        rc = pl_executor_run(runner->executor, &op);
     if (rc != 0)
         runner->failure = pl_reason_set(&runner->why, rc, "%s", pl_reply_sentence(&op.reply));
     /* A dry run leaves out the writes of other items, which might have made room in a full collection. */
@@ -162,7 +171,7 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
 /* The ordinary read checks and charges the request, also when a dry run then replaces its result. */
 static int run_get(struct pl_runner *runner, struct pl_operation *get)
 {
-    bool reads_at_shard = runner->options.conflicts > 0;
+    bool reads_at_shard = runner->options.conflicts > 0 && !is_spread(runner);
     int rc;
 
     if (!reads_at_shard)
@@ -221,7 +230,7 @@ static int wait_for_earlier_commits(struct pl_runner *runner)
     struct pl_operation op;
     int rc;
 
-    if (runner->options.conflicts < EXCLUSIVE_AFTER_CONFLICTS || runner->has_waited)
+    if (runner->options.conflicts < EXCLUSIVE_AFTER_CONFLICTS || runner->has_waited || is_spread(runner))
         return 0;
     runner->has_waited = true;
     pl_operation_init(&op, PL_OP_COMMIT);
@@ -303,8 +312,8 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     int cause = cause_of(request, rc);
     bool is_refusal = cause == PL_ECONDITION || cause == PL_EREJECTED;
 
-    if (runner->exceeds_limit || cause == PL_ENOTLEADER || cause == PL_EUNSURE || cause == PL_ENOMEM ||
-        (runner->options.fails_on_error && !is_refusal))
+    if (runner->exceeds_limit || cause == PL_ENOTLEADER || cause == PL_EMOVED || cause == PL_EUNSURE ||
+        cause == PL_ENOMEM || (runner->options.fails_on_error && !is_refusal))
         fail_run(runner, request, rc, site);
     else if (pl_runner_is_transient(cause))
         runner->transient_error = cause;
@@ -337,7 +346,7 @@ struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl
     runner->failure = runner->transient_error = 0;
     runner->unvalidated.text[0] = '\0';
     runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
-    if (executor->run_lock != NULL && options->flush == NULL)
+    if (executor->run_lock != NULL && options->flush == NULL && !is_spread(runner))
         runner->lock_generation =
             pl_run_lock_acquire(executor->run_lock, options->conflicts >= EXCLUSIVE_AFTER_CONFLICTS);
     return (struct pl_db_callbacks){ .run = run_request,
@@ -372,15 +381,29 @@ static void unlock(struct pl_runner *runner)
 void pl_runner_end(struct pl_runner *runner)
 {
     unlock(runner);
+    runner->options.history = NULL;
     pl_write_buffer_clear(&runner->buffer);
     pl_arena_reset(&runner->arena);
     pl_read_set_clear(&runner->reads);
     runner->executor->wait(runner->executor); /* so that the next run sees the newest tables */
 }
 
+static struct pl_commit_history history_of(const struct pl_runner *runner)
+{
+    struct pl_commit_history history = { 0 };
+
+    if (runner->options.history == NULL || runner->options.conflicts == 0)
+        return history;
+    history = *runner->options.history;
+    history.conflicts = runner->options.conflicts;
+    return history;
+}
+
 int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct pl_reason *why)
 {
-    struct pl_commit commit = { .reads = pl_buf_view(&runner->reads.entries), .seed = runner->reads.seed };
+    struct pl_commit commit = { .reads = pl_buf_view(&runner->reads.entries),
+                                .seed = runner->reads.seed,
+                                .history = history_of(runner) };
 
     op->plan.commit = &commit;
     op->children = runner->buffer.writes;
@@ -391,6 +414,8 @@ int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct p
     if (op->reply.rc != 0)
         pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
     runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;
+    if (runner->options.history != NULL)
+        *runner->options.history = commit.history;
     op->plan.commit = NULL;
     op->child_count = 0;
     pl_runner_end(runner);
@@ -424,6 +449,7 @@ int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int r
     *commit =
         (struct pl_commit){ .reads = pl_arena_copy(&op->arena, pl_buf_view(&runner->reads.entries)),
                             .seed = runner->reads.seed,
+                            .history = history_of(runner),
                             .failure = rc,
                             .message =
                                 pl_arena_copy(&op->arena, pl_bytes(message, strlen(message) + 1)).data };

@@ -19,6 +19,8 @@
  *
  * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
  * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
+ * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
+ * conflicts again reserves its read set for the next run.
  *
  * A runner belongs to one thread and serves one run after another. Zeroed memory with an `executor` is ready.
  */
@@ -28,8 +30,9 @@ struct pl_runner_options {
     struct pl_arena *arena; /* for pl_runner_hand_over(): that of its operation. Otherwise NULL */
     enum pl_actor actor;    /* of the writes */
     uint8_t cascade_depth;
-    uint32_t conflicts;  /* of the runs before this one */
-    bool strict;         /* a run that writes must mark the reads that cannot be validated */
+    uint32_t conflicts;                /* of the runs before this one */
+    struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
+    bool strict;                       /* a run that writes must mark the reads that cannot be validated */
     bool fails_on_error; /* the function may handle only a failed condition or a refusal by before_write */
     /*
      * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit

@@ -41,8 +41,7 @@ static int run_request(void *state, struct pl_operation *op, struct pl_call_site
     if (pl_task_check(task) != 0)
         return pl_operation_fail(op, task->failure, &task->why);
     pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);
-    if (task->options.run_elsewhere == NULL || !task->options.run_elsewhere(task->options.state, op))
-        pl_executor_run(task->options.executor, op);
+    pl_executor_run(task->options.executor, op);
     if (op->reply.rc == 0 && op->reply.unprocessed > 0)
         op->reply.rc = PL_ETHROUGHPUT; /* the rest of the batch would be lost, or look absent */
     task->request_error = cause_of(op, op->reply.rc);

@@ -22,8 +22,6 @@ struct pl_task_options {
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */
     int (*check)(void *state);
-    /** Run a request that the executor cannot reach, and wait for its reply. False: it is the executor's. May be NULL. */
-    bool (*run_elsewhere)(void *state, struct pl_operation *op);
     void *state;
 };
 
