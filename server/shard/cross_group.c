@@ -208,7 +208,7 @@ void pl_shard_lose_cross_group(struct pl_shard *shard)
         return;
     x->is_loaded = false;
     x->unloaded = 0;
-    pl_lock_table_set_incomplete(x->locks, false);
+    pl_lock_table_set_incomplete(x->locks, true); /* a shard that has failed may still have its lease */
     pl_coordinator_lose_lead(x->coordinator);
     pl_participant_lose_lead(x->participant);
     pl_outbox_give_up(x->outbox, PL_OUTBOX_ALL);
@@ -226,6 +226,7 @@ int pl_shard_load_cross_group(struct pl_shard *shard)
 
     pl_shard_lose_cross_group(shard);
     x->is_loaded = true;
+    pl_lock_table_set_incomplete(x->locks, false); /* nobody reads consistently before the lease is granted */
     if (!shard->is_spread && pl_shard_catalog(shard)->tables->catalog_version == 0)
         return 0;
     set_crossing(shard, true);

@@ -76,6 +76,7 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
     for (uint32_t i = 0; i < op->child_count; i++)
         op->children[i].reply = (struct pl_reply){ 0 };
     op->reply.why = NULL;
+    attempt->repeats = 0;
     attempt->failure = 0;
     attempt->out_of_time = false;
     return 0;
@@ -151,7 +152,6 @@ static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, cons
     return 0;
 }
 
-/* A group that waits for a lock is silent too. So a partition that is still moving is asked for at the other side. */
 static bool has_moved(const struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
                       const struct pl_leader_turn *turn)
 {
@@ -161,7 +161,8 @@ static bool has_moved(const struct pl_attempt *attempt, struct pl_rpc_queue *rpc
 
         if (part->state != PL_PART_SENT)
             continue;
-        pl_rpc_queue_doubt(rpcs, share->partition, part->group);
+        if (attempt->repeats % PL_ATTEMPT_DOUBT_REPEATS == 0)
+            pl_rpc_queue_doubt(rpcs, share->partition, part->group);
         if (pl_rpc_queue_owner(rpcs, turn->writer.epochs, share->partition) != part->group)
             return true;
     }
@@ -173,8 +174,11 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
 {
     const struct pl_attempt_share *first =
         attempt->first == 0 ? NULL : pl_attempt_share(attempt, (uint16_t)(attempt->first - 1));
-    int rc = again && has_moved(attempt, rpcs, turn) ? PL_EMOVED : 0;
+    int rc = 0;
 
+    attempt->repeats += again;
+    if (again && has_moved(attempt, rpcs, turn))
+        return PL_EMOVED;
     if (first == NULL || attempt->parts[first->part].state == PL_PART_ANSWERED) {
         attempt->first = 0;
         first = NULL;

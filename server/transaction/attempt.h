@@ -33,11 +33,16 @@ struct pl_attempt {
     uint32_t share_count, part_count;
     uint32_t first; /* 1 + the partition at which the last attempt died; 0: none */
 
+    uint32_t repeats; /* of its prepares or resolves */
+
     /* From the answers. */
     int failure;
     bool out_of_time;
     uint64_t time_ms;
 };
+
+/** A group that is silent for so many repetitions may have no leader, and have handed its partition off. */
+enum { PL_ATTEMPT_DOUBT_REPEATS = 8 };
 
 void pl_attempt_deinit(struct pl_attempt *attempt);
 

@@ -241,18 +241,19 @@ static void send_resolve(struct pl_coordinator *c, const struct pl_leader_turn *
                        PL_MESSAGE_RESOLVE, &resolution, turn->newest_batch(turn));
 }
 
-static void send_resolves(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t,
-                          bool again)
+static void send_resolves(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
 {
+    bool doubts = ++t->attempt.repeats % PL_ATTEMPT_DOUBT_REPEATS == 0;
+
     for (uint32_t i = 0; i < t->attempt.share_count; i++) {
         const struct pl_attempt_share *share = &t->attempt.shares[i];
 
         if (share->is_resolved)
             continue;
-        send_resolve(c, turn, t, share);
-        if (again)
+        if (doubts)
             pl_rpc_queue_doubt(c->rpcs, share->partition,
                                pl_rpc_queue_owner(c->rpcs, turn->writer.epochs, share->partition));
+        send_resolve(c, turn, t, share);
     }
     wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
 }
@@ -265,7 +266,7 @@ static void keep_resolving(struct pl_coordinator *c, const struct pl_leader_turn
     if (t->op == NULL && !pl_writer_owns(&turn->writer, t->attempt.coordinator))
         set_state(c, t, ENDED);
     else
-        send_resolves(c, turn, t, true);
+        send_resolves(c, turn, t);
 }
 
 static void hear_resolved(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t from,
@@ -280,7 +281,7 @@ static void hear_resolved(struct pl_coordinator *c, const struct pl_leader_turn 
         return;
     if (!resolved->is_owner) {
         pl_rpc_queue_doubt(c->rpcs, share->partition, from);
-        wake_at(c, t, turn->now_ns + RETRY_MS_MAX * PL_MS_NS / 2);
+        wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
         return;
     }
     share->is_resolved = true;
@@ -375,7 +376,8 @@ static void commit(struct pl_coordinator *c, const struct pl_leader_turn *turn, 
     t->since_ns = turn->now_ns;
     op->holds++;
     c->callbacks.answer(c->callbacks.state, op, 0);
-    send_resolves(c, turn, t, false);
+    t->attempt.repeats = 0;
+    send_resolves(c, turn, t);
 }
 
 static void decide(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
