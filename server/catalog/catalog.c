@@ -100,7 +100,9 @@ static int adopt_tables(struct pl_catalog *catalog, struct pl_tables *tables)
 
 static int replace_tables(struct pl_catalog *catalog, uint32_t id, struct pl_table *table)
 {
-    if (table != NULL && pl_table_share(table, pl_tables_find_id(catalog->tables, id)) != 0)
+    if (table != NULL &&
+        (catalog->limiters != NULL ? pl_limiters_share(catalog->limiters, table)
+                                   : pl_table_share(table, pl_tables_find_id(catalog->tables, id))) != 0)
         return PL_ENOMEM;
     return adopt_tables(catalog, pl_tables_with(catalog->tables, id, table));
 }
@@ -139,39 +141,15 @@ static int remember_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key
     return 0;
 }
 
-void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, uint64_t now_ns)
+void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool all_enforced,
+                          uint64_t now_ns)
 {
+    if (catalog->limiters != NULL) {
+        pl_limiters_provision(catalog->limiters, catalog->tables, group, all_enforced, now_ns);
+        return;
+    }
     for (uint32_t i = 0; i < catalog->tables->count; i++)
         pl_table_provision(catalog->tables->tables[i], all_enforced, now_ns);
-}
-
-static const char *find_obstacle(const struct pl_table *table, bool all_enforced)
-{
-    const struct pl_throughput *throughput = &table->throughput;
-
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].global)
-            return "a global index";
-    if (table->trigger_count > 0)
-        return "a trigger";
-    if ((all_enforced || !throughput->described) &&
-        (throughput->read_units != 0 || throughput->write_units != 0))
-        return "enforced throughput";
-    return NULL;
-}
-
-bool pl_catalog_needs_one_group(const struct pl_catalog *catalog, bool all_enforced, struct pl_reason *why)
-{
-    for (uint32_t i = 0; i < catalog->tables->count; i++) {
-        const struct pl_table *table = catalog->tables->tables[i];
-        const char *obstacle = find_obstacle(table, all_enforced);
-
-        if (obstacle == NULL)
-            continue;
-        pl_reason_set(why, 0, "table %.*s has %s", (int)table->name.len, table->name.data, obstacle);
-        return true;
-    }
-    return false;
 }
 
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id)

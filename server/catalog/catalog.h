@@ -3,7 +3,7 @@
 #define PL_CATALOG_CATALOG_H
 
 #include "base/feature.h"
-#include "model/tables.h"
+#include "model/limiters.h"
 #include "store/state.h"
 
 /**
@@ -36,7 +36,8 @@ struct pl_garbage {
 };
 
 struct pl_catalog {
-    struct pl_tables *tables; /* one reference */
+    struct pl_tables *tables;     /* one reference */
+    struct pl_limiters *limiters; /* where new tables get their allowances; NULL: they have their own */
     uint32_t next_id;
     struct pl_garbage *garbage;
     uint32_t garbage_count;
@@ -69,11 +70,9 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
 int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
                            struct pl_reason *why);
 
-/** False if its data may spread over several groups. Otherwise `why` gets the reason, as in "table T has a trigger". */
-bool pl_catalog_needs_one_group(const struct pl_catalog *catalog, bool all_enforced, struct pl_reason *why);
-
-/** Call pl_table_provision() for every table. Do this when the catalog becomes the present one. */
-void pl_catalog_provision(const struct pl_catalog *catalog, bool all_enforced, uint64_t now_ns);
+/** Call pl_table_provision() for every table. Do this when the catalog becomes the group's present one. */
+void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool all_enforced,
+                          uint64_t now_ns);
 
 /** The hash of the module whose functions the table uses; 0 when there never was one. */
 uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id);

@@ -170,6 +170,8 @@ static void posted(void *state, uint16_t from, const struct pl_frame *frame)
         pl_node_take_copy(cluster->node, from, frame->group, frame->payload);
     } else if (frame->kind == PL_FRAME_GROUP_RPC) {
         pl_node_receive_rpc(cluster->node, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_CHARGES) {
+        pl_node_hear_charges(cluster->node, frame->payload);
     } else if (frame->kind != PL_FRAME_STATUS) {
         pl_gossip_hear(&cluster->neighbours.gossip, frame->kind, frame->payload);
         tick_soon(cluster);

@@ -207,6 +207,8 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     roster->voters_wanted = settings->voters == 0 ? 1 : 3;
     roster->partitions = self->partitions;
     roster->replace_after_ms = settings->replace_after_ms;
+    roster->balance_window_ms = settings->balance_window_ms;
+    roster->balance_min_writes = settings->balance_min_writes;
     roster->each[0].replica = self->node;
     pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
     pl_roster_set_ring(roster, &ring);
@@ -519,6 +521,20 @@ static void send_status(struct pl_neighbours *neighbours, const struct pl_roster
     pl_buf_deinit(&payload);
 }
 
+/* Without the ring, other nodes may run a release that does not know this frame. */
+static void send_charges(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_buf payload = { 0 };
+
+    pl_node_report_charges(neighbours->node, &payload);
+    if (pl_roster_is_ring(roster) && payload.len > 0 && pl_buf_status(&payload) == 0)
+        for (uint32_t i = 1; i < roster->count; i++)
+            if (roster->each[i].connected)
+                (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_CHARGES, 0,
+                                    pl_buf_view(&payload));
+    pl_buf_deinit(&payload);
+}
+
 static void let_members_grow(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_connected_node connected[PL_PEERS_MAX];
@@ -734,6 +750,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pthread_mutex_unlock(&neighbours->lock);
 
     send_status(neighbours, &roster, reports, report_count);
+    send_charges(neighbours, &roster);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);
     else

@@ -11,6 +11,7 @@ add_library(pl_model STATIC
   item.c
   key.c
   legacy.c
+  limiters.c
   number.c
   numeral.c
   operation.c

@@ -25,19 +25,25 @@
  *
  * Shared by all threads and by all versions of a table: one atomic word, no lock.
  *
- * It holds the table's whole rate, because this node leads all of the table's partitions. In a cluster, reads
- * and writes count at the leader of their partition. A node that leads k of the table's Q partitions then
- * provides k/Q of the rate, and that share moves with each leadership. It borrows from the other nodes what
- * they leave unused (dynamodb.md 11.1, global admission control). The caller of pl_allowance_provision()
- * gives the share.
+ * It holds the table's whole rate. In a ring, the nodes also charge what the others have used (model/limiters.h).
  */
-enum { PL_ALLOWANCE_BURST_S = 300 };
+enum {
+    PL_ALLOWANCE_BURST_S = 300,
+    PL_ALLOWANCE_REMOTE_DEBT_S = 30, /* the most debt that the charges of other nodes can make */
+};
 
 struct pl_allowance {
     _Atomic uint64_t units;     /* a second; 0: none provided yet */
     _Atomic int64_t empty_ns;   /* monotonic */
     _Atomic uint64_t throttled; /* requests that were not admitted */
     atomic_bool described;      /* false: enforced */
+
+    /* For reports to other nodes. */
+    bool is_in_cluster;          /* set before other threads see it */
+    _Atomic uint64_t unreported; /* half units */
+    uint64_t reported_throttled;
+    bool has_heard;
+    int64_t heard_empty_ns; /* the latest that another node has reported since this one's last report */
 };
 
 /** Reads and writes have separate units and separate cache lines. Each holder has one reference. */
@@ -55,7 +61,7 @@ void pl_allowances_unref(struct pl_allowances *allowances); /* NULL is allowed *
 
 /**
  * Provide `units` a second from now on. The first time, the bucket is full. At another rate it keeps what it
- * held, up to the new maximum. One thread at a time (the shard's).
+ * held, up to the new maximum. One thread at a time.
  */
 void pl_allowance_provision(struct pl_allowance *allowance, uint64_t units, uint64_t now_ns);
 
@@ -73,5 +79,23 @@ void pl_allowance_take(struct pl_allowance *allowance, uint64_t halves, uint64_t
 
 /** The half units that are left. Negative: debt. */
 int64_t pl_allowance_left(const struct pl_allowance *allowance, uint64_t now_ns);
+
+/* ---- between nodes: one thread at a time, also with pl_allowance_provision() ---- */
+
+struct pl_allowance_report {
+    uint64_t units;  /* the sender's rate */
+    uint64_t halves; /* taken there since its last report */
+    int64_t left_ns; /* what is left there, as time at that rate. Negative: debt */
+};
+
+/**
+ * Make the next report. If another node has reported that it has less left, this allowance is lowered to that first. False:
+ * the rate is only described, or nothing was taken or throttled since the last report.
+ */
+bool pl_allowance_report(struct pl_allowance *allowance, uint64_t now_ns, struct pl_allowance_report *out);
+
+/** Take what another node has used. */
+void pl_allowance_hear(struct pl_allowance *allowance, const struct pl_allowance_report *report,
+                       uint64_t now_ns);
 
 #endif

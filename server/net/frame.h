@@ -33,7 +33,8 @@ enum pl_frame_kind {
     PL_FRAME_RING = 14,            /* committed metadata: ring/metadata.h */
     PL_FRAME_TABLES = 15,          /* the catalog's version u64, then its tables: model/wire.h */
     PL_FRAME_GROUP_RPC = 16,       /* for the leader of the frame's group: rebalance/move.h */
-    PL_FRAME_LAST = PL_FRAME_GROUP_RPC,
+    PL_FRAME_CHARGES = 17,         /* the throughput that a node has used: model/limiters.h */
+    PL_FRAME_LAST = PL_FRAME_CHARGES,
 };
 
 struct pl_frame {

@@ -51,6 +51,7 @@ struct pl_node {
     _Atomic(struct pl_group_role *) roles; /* in the others. The list only grows, under `lock` */
     struct pl_routing_table routing;
     struct pl_relay relay;
+    struct pl_limiters limiters;
     atomic_uint_fast64_t order_waits; /* see pl_node_count_order_wait() */
 
     pthread_mutex_t lock;                 /* of the next four */
@@ -62,6 +63,7 @@ struct pl_node {
     struct pl_watchers watchers;
     atomic_uint pending_readers; /* of streams: they wait for this node to catch up, and have no timer */
     struct pl_hot_keys_set hot_keys;
+    struct pl_procedure_counts procedure_counts;
     pthread_mutex_t reloading; /* held for a whole reload: modules are switched in the order of reading */
     atomic_uint backups;       /* under way */
 };

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "node/stats.h"
+
 #include <stdlib.h>
 
 /* ---- attachments -------------------------------------------------------------------------------------- */
@@ -9,13 +11,16 @@ static void handle_dead_letters(struct pl_replica *replica, struct pl_operation 
 {
     struct pl_host *host = replica->owner;
 
-    if (host->triggers != NULL) {
+    if (host->triggers == NULL)
+        op->reply.rc =
+            pl_operation_refuse(op, PL_EINVALID, "no %s are run here: there is no scripts directory",
+                                op->name == PL_OP_RUN_JOB ? "jobs" : "triggers");
+    else
+        op->reply.rc = pl_host_start_triggers(host);
+    if (op->reply.rc == 0)
         pl_tasks_request(host->tasks, op);
-        return;
-    }
-    op->reply.rc = pl_operation_refuse(op, PL_EINVALID, "no %s are run here: there is no scripts directory",
-                                       op->name == PL_OP_RUN_JOB ? "jobs" : "triggers");
-    pl_attachment_return(op, op);
+    else
+        pl_attachment_return(op, op);
 }
 
 static bool handle_call(struct pl_replica *replica, struct pl_operation *op)
@@ -33,6 +38,7 @@ static void prepare_attachments(struct pl_node *node)
                                                        .clock = node->options.clock,
                                                        .threads = node->options.threads,
                                                        .dead_letters = handle_dead_letters,
+                                                       .metrics = pl_node_metrics_part,
                                                        .call = handle_call,
                                                        .tables = pl_node_tables,
                                                        .tell_leader = pl_node_tell_leader };
@@ -123,6 +129,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
     node->opened_ns = pl_clock_monotonic_ns(&options->clock);
     pthread_mutex_init(&node->lock, NULL);
     pl_hot_keys_set_init(&node->hot_keys);
+    pl_limiters_init(&node->limiters);
     pthread_mutex_init(&node->reloading, NULL);
     pl_watchers_init(&node->watchers);
     pl_replica_set_init(&node->replicas);
@@ -141,9 +148,11 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
 
 void pl_node_end_triggers(struct pl_node *node)
 {
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+
     pl_placement_stop(node->placement);
-    if (node->host != NULL)
-        pl_host_stop_workers(node->host);
+    for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
+        pl_host_stop_workers(hosts[left]);
 }
 
 void pl_node_close(struct pl_node *node)
@@ -160,6 +169,7 @@ void pl_node_close(struct pl_node *node)
     pl_buf_deinit(&node->missing);
     pl_buf_deinit(&node->applied_ring);
     pl_hot_keys_set_deinit(&node->hot_keys);
+    pl_limiters_deinit(&node->limiters);
     pthread_mutex_destroy(&node->lock);
     pthread_mutex_destroy(&node->reloading);
     pl_watchers_deinit(&node->watchers);

@@ -89,6 +89,8 @@ struct pl_node_options {
     bool threads;                      /* false: everything runs in the caller's thread (embedding) */
     bool no_background_work;           /* read only: nothing is filled, swept, trimmed or expired */
     bool read_only; /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
+    struct pl_node *const *companions; /* at rest: other nodes that a backup reads too. They outlive this one */
+    uint32_t companion_count;
     struct pl_clock clock;
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */
@@ -178,7 +180,7 @@ struct pl_node_standing {
     uint64_t applied_entry, last_entry;
     uint64_t safe_entry;      /* the log here reaches it after any restart */
     uint64_t behind_ms;       /* for so long the oldest entry has waited here to be applied; 0: none waits */
-    uint64_t disk_free_bytes; /* 0: not known */
+    uint64_t disk_bytes, disk_free_bytes; /* 0: not known */
     uint64_t store_bytes;
     uint32_t features; /* enabled (base/feature.h) */
 };
@@ -229,6 +231,10 @@ void pl_node_copy_tables(struct pl_node *node, struct pl_tables *tables);
 /** The newest of these, with a reference for the caller, and their `catalog_version`. Any thread. */
 struct pl_tables *pl_node_copied_tables(struct pl_node *node);
 uint64_t pl_node_catalog_version(const struct pl_node *node);
+
+/** See pl_limiters_report() and pl_limiters_hear(). Any thread. */
+void pl_node_report_charges(struct pl_node *node, struct pl_buf *out);
+void pl_node_hear_charges(struct pl_node *node, struct pl_bytes report);
 
 /** What clients are told while nobody leads: which nodes are missing, or nothing. Exchanged for the last text. Any thread. */
 void pl_node_show_missing(struct pl_node *node, struct pl_buf *missing);

@@ -62,6 +62,16 @@ struct pl_routing_table *pl_node_routing(struct pl_node *node)
     return &node->routing;
 }
 
+void pl_node_report_charges(struct pl_node *node, struct pl_buf *out)
+{
+    pl_limiters_report(&node->limiters, pl_clock_monotonic_ns(&node->options.clock), out);
+}
+
+void pl_node_hear_charges(struct pl_node *node, struct pl_bytes report)
+{
+    pl_limiters_hear(&node->limiters, report, pl_clock_monotonic_ns(&node->options.clock));
+}
+
 void pl_node_copy_tables(struct pl_node *node, struct pl_tables *tables)
 {
     struct pl_tables *old = tables;
@@ -174,8 +184,10 @@ static struct pl_replica_report report_of(struct pl_host *host)
     pthread_mutex_unlock(&host->lock);
     report.health.run = host->replica->opened_ns;
     report.health.start_entry = host->replica->opened_entry;
-    if (pl_store_room(host->replica->store, &room) == 0)
+    if (pl_store_room(host->replica->store, &room) == 0) {
         report.health.store_bytes = room.used_bytes;
+        report.health.live_bytes = room.live_bytes;
+    }
     return report;
 }
 

@@ -363,7 +363,8 @@ static void hear_post(struct pl_contact *contact, const struct pl_frame *frame)
 bool pl_contact_is_post(enum pl_frame_kind kind)
 {
     return kind == PL_FRAME_COPY_REQUEST || kind == PL_FRAME_COPY_ANSWER || kind == PL_FRAME_STATUS ||
-           kind == PL_FRAME_RING || kind == PL_FRAME_TABLES || kind == PL_FRAME_GROUP_RPC;
+           kind == PL_FRAME_RING || kind == PL_FRAME_TABLES || kind == PL_FRAME_GROUP_RPC ||
+           kind == PL_FRAME_CHARGES;
 }
 
 static bool is_for(const struct pl_contact *contact, enum pl_link_use use)

@@ -107,7 +107,7 @@ void pl_peers_send(struct pl_peers *peers, struct pl_group_message *first);
 
 /**
  * Send `payload`, a copy of it, by the link that is not the consensus's: a copy's request or answer, a status, ring
- * metadata, tables or an RPC between groups. `group` is the one that it is for, or 0. It may be lost, as messages are. PL_ENOMEM.
+ * metadata, tables, charges or an RPC between groups. `group` is the one that it is for, or 0. It may be lost, as messages are. PL_ENOMEM.
  */
 int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, uint16_t group,
                   struct pl_bytes payload);
