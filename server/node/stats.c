@@ -2,6 +2,7 @@
 #include "node/stats.h"
 
 #include "node/internal.h"
+#include "route/metrics_sum.h"
 #include "route/table_stats.h"
 #include "stream/feed.h"
 
@@ -23,6 +24,18 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static void sum_cross_group(struct pl_cross_group_stats *sum, const struct pl_cross_group_stats *shard)
+{
+    sum->outbox.records += shard->outbox.records;
+    sum->outbox.bytes += shard->outbox.bytes;
+    sum->outbox.lag_ms = larger(sum->outbox.lag_ms, shard->outbox.lag_ms);
+    sum->locks += shard->locks;
+    sum->lock_waits += shard->lock_waits;
+    sum->attempts += shard->attempts;
+    sum->retries += shard->retries;
+    sum->unresolved += shard->unresolved;
+}
+
 static void sum_shard(struct pl_shard_stats *sum, const struct pl_shard_stats *shard)
 {
     sum->writes += shard->writes;
@@ -40,6 +53,7 @@ static void sum_shard(struct pl_shard_stats *sum, const struct pl_shard_stats *s
     sum->maintenance.expiry_lag_ms = larger(sum->maintenance.expiry_lag_ms, shard->maintenance.expiry_lag_ms);
     if (sum->maintenance.background == PL_BACKGROUND_IDLE)
         sum->maintenance.background = shard->maintenance.background;
+    sum_cross_group(&sum->cross_group, &shard->cross_group);
 }
 
 static void sum_store(struct totals *totals, struct pl_store *store)
@@ -144,6 +158,18 @@ static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
     return until_ns == UINT64_MAX ? -1 : until_ns > now_ns ? (double)((until_ns - now_ns) / 1000000) : 0;
 }
 
+static void add_cross_group_stats(cJSON *json, const struct pl_cross_group_stats *stats)
+{
+    cJSON_AddNumberToObject(json, "index_queued", (double)stats->outbox.records);
+    cJSON_AddNumberToObject(json, "index_queued_bytes", (double)stats->outbox.bytes);
+    cJSON_AddNumberToObject(json, "index_lag_ms", (double)stats->outbox.lag_ms);
+    cJSON_AddNumberToObject(json, "locks", stats->locks);
+    cJSON_AddNumberToObject(json, "lock_waits", (double)stats->lock_waits);
+    cJSON_AddNumberToObject(json, "commit_attempts", (double)stats->attempts);
+    cJSON_AddNumberToObject(json, "commit_retries", (double)stats->retries);
+    cJSON_AddNumberToObject(json, "unresolved_commits", stats->unresolved);
+}
+
 static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica,
                              const struct totals *totals)
 {
@@ -172,6 +198,7 @@ static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replic
         return;
     cJSON_AddNumberToObject(json, "replicas", totals->replica_count);
     cJSON_AddNumberToObject(json, "order_waits", (double)atomic_load(&node->order_waits));
+    add_cross_group_stats(json, &shard.cross_group);
 }
 
 void pl_node_count_order_wait(struct pl_node *node)
@@ -188,10 +215,8 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
     add_stats(json, node, &totals);
     if (node->options.cluster != NULL)
         add_member_stats(json, node, replica, &totals);
-    if (host == NULL)
-        return 0;
-    rc = pl_tasks_stats(host->tasks, json);
-    return rc != 0 ? rc : pl_procedures_stats(host->procedures, json);
+    rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);
+    return rc != 0 ? rc : pl_procedures_stats(&node->procedure_counts, json);
 }
 
 /* ---- a table ------------------------------------------------------------------------------------------ */
@@ -239,7 +264,7 @@ static struct pl_snapshot *stream_snapshot(struct pl_attachment *attachment)
 }
 
 static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct pl_host *host,
-                           struct pl_bytes name)
+                           struct pl_bytes name, struct pl_span span)
 {
     struct pl_replica *replica = host->replica;
     struct pl_node *node = host->node;
@@ -248,11 +273,11 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
     int rc = 0;
 
     if (table != NULL) {
-        rc = pl_table_stats(table, replica->counters, replica->left_out, &node->hot_keys,
+        rc = pl_table_stats(table, replica->counters, span, replica->left_out, &node->hot_keys,
                             &node->options.clock, json);
         if (rc == 0)
-            rc = pl_triggers_stats(host->triggers, table, replica->counters, stream_snapshot(attachment),
-                                   json);
+            rc = pl_triggers_stats(host->triggers, table, replica->counters, span,
+                                   stream_snapshot(attachment), json);
         if (rc == 0)
             rc = add_errors(json, node, name);
     }
@@ -284,21 +309,21 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struc
     if (name.len == 0)
         rc = add_node_stats(json, pl_attachment_node(attachment), replica);
     else if (replica != NULL)
-        rc = add_table_stats(json, attachment, replica->owner, name);
+        rc = add_table_stats(
+            json, attachment, replica->owner, name,
+            (struct pl_span){ 0, (uint16_t)(pl_attachment_node(attachment)->partition_count - 1) });
     print(json, rc, out);
 }
 
-void pl_node_spread_table_stats(struct pl_node *node, const struct pl_description *description,
-                                struct pl_buf *out)
+int pl_node_metrics_part(struct pl_attachment *attachment, struct pl_bytes name, struct pl_span span,
+                         struct pl_buf *out)
 {
-    cJSON *json = cJSON_CreateObject(), *this_node = cJSON_CreateObject();
-    int rc = pl_table_stats_summed(description, &node->hot_keys, json, this_node);
+    struct pl_host *host = pl_attachment_replica(attachment)->owner;
+    cJSON *json = cJSON_CreateObject();
+    int rc = json == NULL ? PL_ENOMEM : add_table_stats(json, attachment, host, name, span);
 
     if (rc == 0)
-        rc = add_errors(this_node, node, description->table->name);
-    if (!cJSON_AddItemToObject(json, "this_node", this_node)) {
-        cJSON_Delete(this_node);
-        rc = PL_ENOMEM;
-    }
-    print(json, rc, out);
+        rc = pl_metrics_write_part(json, pl_node_facts(host->node)->node, out);
+    cJSON_Delete(json);
+    return rc;
 }

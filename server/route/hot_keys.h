@@ -20,7 +20,7 @@
  * and each operation in it counts for as many as it was chosen from. A router's lock is contended only while
  * somebody gathers. Memory is bounded: PL_HOT_TABLES_MAX sketches of each kind, PL_HOT_KEYS_MAX keys in each.
  *
- * In a cluster a node sees only the requests that came to it, so the nodes' sketches must be added up.
+ * A node sees only the requests that its own replicas run. In a ring, route/metrics_sum.h adds up the nodes' hot keys.
  */
 enum {
     PL_HOT_TABLES_MAX = 64,

@@ -14,21 +14,11 @@ static const struct rule {
     enum scope scope;
     enum merge merge;
 } rules[] = {
-    { "hot_keys", OF_NODE },
-    { "half_life_s", OF_RUN, LARGEST },
-    { "errors", OF_NODE },
-    { "last_at", OF_RUN, LARGEST },
-    { "throughput", OF_NODE },
-    { "units", OF_RUN, LARGEST },
-    { "left", OF_RUN, SMALLEST },
-    { "left_out", OF_GROUP },
-    { "runs", OF_GROUP },
-    { "records", OF_GROUP },
-    { "failures", OF_GROUP },
-    { "waiting", OF_GROUP },
-    { "trimmed", OF_GROUP },
-    { "conflicts", OF_GROUP },
-    { "autocommit_runs", OF_GROUP },
+    { "hot_keys", OF_NODE },        { "half_life_s", OF_RUN, LARGEST }, { "errors", OF_NODE },
+    { "last_at", OF_RUN, LARGEST }, { "throughput", OF_NODE },          { "units", OF_RUN, LARGEST },
+    { "left", OF_RUN, SMALLEST },   { "left_out", OF_GROUP },           { "runs", OF_GROUP },
+    { "records", OF_GROUP },        { "failures", OF_GROUP },           { "waiting", OF_GROUP },
+    { "trimmed", OF_GROUP },        { "conflicts", OF_GROUP },          { "autocommit_runs", OF_GROUP },
     { "lag_ms", OF_RUN, LARGEST },
 };
 
