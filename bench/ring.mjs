@@ -1,11 +1,12 @@
-// Measures rings on this machine: node bench/ring.mjs [cpu] [pause] [etcd] [--quick] [DIRECTORY]
+// Measures rings on this machine: node bench/ring.mjs [cpu] [pause] [latency] [etcd] [--quick] [DIRECTORY]
 //
 // One machine cannot show that a ring has a higher rate, because all nodes share its cores. So `cpu` measures how much of
-// the work and of the data is left for the busiest node. `pause` moves partitions, and `etcd` compares three nodes with etcd's.
+// the work and of the data is left for the busiest node. `pause` moves partitions, `latency` times writes that need
+// several groups, and `etcd` compares three nodes with etcd's.
 import { readdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { startEtcd } from "./etcd.mjs";
-import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
+import { client, cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
 import { measurePairs, untilIdle } from "./pairs.mjs";
 import { median } from "./server.mjs";
 import { Writers } from "./writers.mjs";
@@ -14,7 +15,7 @@ import { Writers } from "./writers.mjs";
 /** @typedef {{ per_second: number, requests: number, seconds: number, empty: number, client_cpu_s: number }} Result of a run */
 
 /** @type {Record<string, () => Promise<void>>} */
-const PARTS = { cpu: measureSpreading, pause: measurePauses, etcd: compareWithEtcd };
+const PARTS = { cpu: measureSpreading, pause: measurePauses, latency: measureLatencies, etcd: compareWithEtcd };
 const words = process.argv.slice(2).filter((word) => word !== "--quick");
 const quick = process.argv.includes("--quick");
 process.setMaxListeners(0); // each server adds one
@@ -212,6 +213,56 @@ async function measurePauses() {
   console.log(`\n6 nodes with ${KEYS} items; other clients put ${Math.round(1000 * count / (performance.now() - begun))} a second`);
   printHead("moves", "shortest pause of the partition", "median", "longest", "target");
   printRow(pauses.length, ...[Math.min(...pauses), median(pauses), longest].map((ms) => `${ms} ms`), verdict(longest < PAUSE_MS, `${PAUSE_MS} ms`));
+  await nodes.remove();
+}
+
+// --- latency ----------------------------------------------------------------------------------------------------------
+
+/** An item of about 256 bytes. Each has a new key and a new index key. @param {number} i */
+const itemOf = (i) => `{"K":"key${i}","G":"group${i}","V":"${"x".repeat(230)}"}`;
+const plainPut = (/** @type {number} */ i) => `PUT Plain ${itemOf(i)}`;
+/** @type {{ name: string, most: number, request: (i: number) => string }[]} `most` is in plain puts */
+const WRITES = [
+  { name: "put with a global index", most: 2.5, request: (i) => `PUT Indexed ${itemOf(i)}` },
+  { name: "transaction of two puts", most: 4,
+    request: (i) => `TRANSACT [{"put":"Plain","item":${itemOf(i)}},{"put":"Plain","item":${itemOf(-i)}}]` },
+];
+
+/**
+ * One run of one client, with one request in flight. Returns the median latency in microseconds.
+ * @param {number} port
+ * @param {() => string} nextRequest
+ */
+async function medianLatency(port, nextRequest) {
+  const { ask, close } = client(port);
+  const times = [];
+  for (const end = performance.now() + (quick ? 100 : 1000); performance.now() < end;) {
+    const [request, begun] = [nextRequest(), performance.now()];
+    const reply = await ask(request);
+    times.push(1000 * (performance.now() - begun));
+    if (!reply.startsWith("OK")) throw new Error(`a write failed: ${reply}`);
+  }
+  close();
+  return median(times);
+}
+
+async function measureLatencies() {
+  const nodes = new Nodes(`${directory}-latency`, ["--ring", "--log-level", "error"]);
+  await grow(nodes, 6);
+  await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
+  await nodes.ask("n1", 'CREATE Plain {"partition_key":"K:S"}');
+  await nodes.ask("n1", 'CREATE Indexed {"partition_key":"K:S","indexes":{"ByG":{"partition_key":"G:S"}}}');
+  const { servers } = targetOf(nodes);
+  let items = 0;
+  console.log("\n6 nodes and one client, which uses another node for each pair of runs; items of 256 bytes");
+  printHead("write", "median latency", "of a plain put", "median ratio", "quartiles", "target");
+  for (const { name, most, request } of WRITES) {
+    let runs = 0;
+    const { medians, ratio, low, high } = await measurePairs(quick ? 1 : 2 * servers.length, (which) =>
+      medianLatency(servers[(runs++ >> 1) % servers.length].port, () => [request, plainPut][which](++items)));
+    printRow(name, ...medians.map((us) => `${us.toFixed(0)} µs`), ratio.toFixed(2), `${low.toFixed(2)} to ${high.toFixed(2)}`,
+      verdict(ratio <= most, most));
+  }
   await nodes.remove();
 }
 
