@@ -2,7 +2,7 @@
 #include "node/discarded.h"
 
 #include "node/internal.h"
-#include "partition/dead_letter.h"
+#include "partition/ownership.h"
 #include "stream/lag.h"
 
 enum { COUNT_MAX = 100000, COUNT_MS_MAX = 200 }; /* writes wait while this counts */
@@ -13,7 +13,8 @@ struct loss {
 };
 
 static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
-                         const struct pl_trigger_source *source, struct pl_lag *lag)
+                         const struct pl_ownership *ownership, const struct pl_trigger_source *source,
+                         struct pl_lag *lag)
 {
     uint64_t deadline_ns = pl_clock_monotonic_ns(&node->options.clock) + COUNT_MS_MAX * UINT64_C(1000000);
     int rc = 0;
@@ -22,6 +23,8 @@ static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
         uint64_t positions[PL_PROGRESS_SLOTS_MAX] = { 0 };
         struct pl_progress progress = { 0 };
 
+        if (pl_ownership_epoch(ownership, partition) == 0)
+            continue;
         for (uint32_t slot = 0; rc == 0 && slot < source->trigger.parallel; slot++) {
             rc = pl_progress_get(snapshot, (uint16_t)partition, source->trigger.id, (uint8_t)slot, &progress);
             positions[slot] = progress.sequence;
@@ -34,32 +37,20 @@ static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
     return rc;
 }
 
-static int count_dead_letters(struct pl_node *node, struct pl_snapshot *snapshot, uint32_t trigger_id,
-                              uint64_t *count)
-{
-    struct pl_dead_letter letter = { 0 };
-
-    for (; *count < COUNT_MAX; ++*count) {
-        int rc = pl_dead_letter_find(snapshot, node->partition_count, trigger_id, letter.partition,
-                                     letter.sequence + 1, &letter);
-
-        if (rc != 0)
-            return rc == PL_ENOTFOUND ? 0 : rc;
-    }
-    return PL_ELIMIT;
-}
-
 /* Returns false if the counts are only lower bounds. */
 static bool count_loss(struct pl_host *host, const struct pl_trigger_source *source, bool removed,
                        struct loss *loss)
 {
     struct pl_snapshot *snapshot = NULL;
+    struct pl_ownership ownership;
     bool complete = false;
 
-    if (pl_snapshot_open(host->replica->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0) {
-        complete = count_records(host->node, snapshot, source, &loss->lag) == 0;
-        if (removed && count_dead_letters(host->node, snapshot, source->trigger.id, &loss->dead_letters) != 0)
-            complete = false;
+    if (pl_snapshot_open(host->replica->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0 &&
+        pl_ownership_read(snapshot, host->group, &ownership) == 0) {
+        complete = count_records(host->node, snapshot, &ownership, source, &loss->lag) == 0;
+        if (removed)
+            loss->dead_letters =
+                (uint64_t)pl_ownership_count(&ownership, host->replica->counters, source->trigger.id).items;
     }
     pl_snapshot_close(snapshot);
     return complete;

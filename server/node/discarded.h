@@ -6,7 +6,7 @@
 
 /**
  * Log how many unhandled records and dead letters each trigger loses when the tables change from `before` to
- * `after`: by being removed or renamed, or by no longer listening to an event.
+ * `after`: by being removed or renamed, or by no longer listening to an event. In a ring, each group counts its own partitions.
  *
  * Call it on the shard's thread before its next turn, which may begin to delete them.
  */

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/host.h"
 
+#include "node/discarded.h"
 #include "node/internal.h"
+#include "shard/modules.h"
 
 #include <stdlib.h>
 
@@ -24,12 +26,31 @@ static void shard_changed(void *state)
     pl_watchers_notify(&host->node->watchers);
 }
 
+/* A further group learns of a RELOAD from the catalog, and loads the modules only afterwards. */
+static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
+{
+    struct pl_tables *before = host->compared;
+    bool leads = pl_lease_term(pl_shard_lease(shard)) != 0;
+
+    pl_triggers_await_modules(host->triggers, !pl_shard_has_modules(shard));
+    if (host->group != PL_META_GROUP) /* that one leads only with its modules */
+        pl_procedures_await_modules(host->procedures, !pl_shard_has_modules(shard));
+    if (leads && pl_triggers_are_defined(host->triggers))
+        (void)pl_host_start_triggers(host); /* the next turn tries again */
+    host->compared = leads ? pl_shard_newest_tables(shard) : NULL;
+    if (before != NULL && host->compared != NULL && before != host->compared)
+        pl_host_log_discarded(host, before, host->compared);
+    pl_tables_unref(before);
+}
+
 static void shard_turned(void *state, struct pl_shard *shard)
 {
     struct pl_host *host = state;
 
     if (!host->node->options.no_background_work)
         pl_loader_turn(&host->loader, shard);
+    if (host->group != PL_META_GROUP && host->triggers != NULL)
+        follow_triggers(host, shard);
     if (atomic_load(&host->node->routing.is_ring))
         pl_host_serve_ring(host, shard);
     if (atomic_load(&host->node->pending_readers) > 0)
@@ -76,12 +97,13 @@ static int new_workers(struct pl_host *host, struct pl_reason *why)
                                           .logger = node->options.logger,
                                           .script_log = node->script_log,
                                           .run_lock = &host->run_lock };
-    int rc = pl_procedures_new(&options, &host->procedures);
+    int rc = pl_procedures_new(&options, &node->procedure_counts, &host->procedures);
 
-    if (rc != 0 || !may_run_triggers(&node->options) || host->group != PL_META_GROUP)
+    if (rc != 0 || !may_run_triggers(&node->options))
         return rc;
     rc = pl_triggers_new(&options, &host->triggers);
-    return rc != 0 ? rc : pl_tasks_new(&options, host->triggers, &host->tasks, why);
+    return rc != 0 ? rc
+                   : pl_tasks_new(&options, host->triggers, host->group == PL_META_GROUP, &host->tasks, why);
 }
 
 /* The workers must not be running. */
@@ -94,6 +116,8 @@ static void free_host(struct pl_host *host)
     pl_procedures_free(host->procedures);
     pl_run_lock_deinit(&host->run_lock);
     pl_buf_deinit(&host->defined);
+    pl_tables_unref(host->compared);
+    pthread_mutex_destroy(&host->start_lock);
     pthread_mutex_destroy(&host->lock);
     free(host);
 }
@@ -107,6 +131,7 @@ int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, stru
         return PL_ENOMEM;
     host->node = node;
     host->group = group;
+    pthread_mutex_init(&host->start_lock, NULL);
     pthread_mutex_init(&host->lock, NULL);
     pl_run_lock_init(&host->run_lock);
     rc = new_workers(host, why);
@@ -134,6 +159,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .founders = node->cluster.founders,
                                         .feature_check = node->cluster.feature_check,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,
+                                        .routing = &node->routing,
                                         .member_id = member_id,
                                         .joins = facts->joined || member_id != facts->node };
 
@@ -168,6 +194,8 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
     };
     int rc;
 
+    if (node->options.cluster != NULL)
+        options.shard.limiters = &node->limiters;
     if (host->group != PL_META_GROUP) {
         options.shard.number = host->group;
         options.shard.founders = (struct pl_members){ 0 };
@@ -186,20 +214,39 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
     return pl_replica_start(host->replica, why);
 }
 
-/* After a failure none is running. */
-static int start_workers(struct pl_host *host)
+int pl_host_start_triggers(struct pl_host *host)
 {
     const struct pl_node *node = host->node;
     const struct pl_datadir_facts *facts = pl_datadir_facts(node->dir);
     int rc = 0;
 
-    host->attachments = node->attachments;
+    if (!atomic_load(&host->may_start))
+        return 0;
+    pthread_mutex_lock(&host->start_lock);
+    if (atomic_load(&host->may_start)) {
+        rc = pl_triggers_start(host->triggers);
+        if (rc == 0)
+            rc = pl_tasks_start(host->tasks, pl_get_be64(facts->node != 0 ? facts->cluster : facts->id),
+                                node->cluster.clock_in_doubt);
+        atomic_store(&host->may_start, rc != 0);
+    }
+    pthread_mutex_unlock(&host->start_lock);
+    return rc;
+}
+
+/* After a failure none is running. */
+static int start_workers(struct pl_host *host)
+{
+    int rc;
+
+    host->attachments = host->node->attachments;
     host->attachments.replica = host->replica;
-    if (host->triggers != NULL)
-        rc = pl_triggers_start(host->triggers, host->replica->sequences, node->partition_count);
-    if (rc == 0 && host->tasks != NULL)
-        rc = pl_tasks_start(host->tasks, pl_get_be64(facts->node != 0 ? facts->cluster : facts->id),
-                            node->cluster.clock_in_doubt);
+    if (host->triggers == NULL)
+        return 0;
+    rc = pl_triggers_open(host->triggers);
+    atomic_store(&host->may_start, rc == 0);
+    if (rc == 0 && host->group == PL_META_GROUP)
+        rc = pl_host_start_triggers(host);
     if (rc != 0)
         pl_host_stop_workers(host);
     return rc;
@@ -254,6 +301,9 @@ void pl_host_release(struct pl_host *host)
 
 void pl_host_stop_workers(struct pl_host *host)
 {
+    pthread_mutex_lock(&host->start_lock);
+    atomic_store(&host->may_start, false);
+    pthread_mutex_unlock(&host->start_lock);
     pl_procedures_stop(host->procedures);
     pl_tasks_stop(host->tasks);
     pl_triggers_stop(host->triggers);

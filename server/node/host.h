@@ -16,7 +16,7 @@
  */
 struct pl_host {
     struct pl_node *node;
-    uint16_t group;             /* only group 0 runs triggers and tasks */
+    uint16_t group;             /* only group 0 runs jobs */
     struct pl_host *next;       /* among those of the other groups (placement.c) */
     struct pl_replica *replica; /* NULL until it is open */
     struct pl_loader loader;
@@ -25,6 +25,9 @@ struct pl_host {
     struct pl_triggers *triggers;            /* NULL: there are no modules, and so no functions to run */
     struct pl_tasks *tasks;                  /* NULL if `triggers` is */
     struct pl_attachment_source attachments; /* of the workers */
+    pthread_mutex_t start_lock;              /* held while the workers of those two are started */
+    atomic_bool may_start;                   /* they are neither started nor stopped */
+    struct pl_tables *compared;              /* see pl_host_log_discarded(); the shard's thread */
     pthread_mutex_t lock;                    /* of the next two */
     struct pl_replica_report report;         /* in a ring: as of the last few turns */
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
@@ -41,6 +44,12 @@ int pl_host_new(struct pl_node *node, uint16_t group, struct pl_host **out, stru
  * `founds`, a further group of a ring begins its log here.
  */
 int pl_host_open(struct pl_host *host, uint16_t member_id, bool founds, struct pl_reason *why);
+
+/**
+ * Start the workers of triggers and tasks, unless that is done. A further group of a ring does so only when it first leads
+ * with triggers, so that its other replicas cost no threads. Any thread. PL_ENOMEM, PL_EIO: call it again.
+ */
+int pl_host_start_triggers(struct pl_host *host);
 
 /** See pl_node_end_triggers(). One thread at a time. */
 void pl_host_stop_workers(struct pl_host *host);

@@ -30,6 +30,7 @@ struct pl_tasks {
     struct pl_workers_options options;
     struct pl_triggers *triggers;
     struct pl_task_pool *pool;
+    bool runs_jobs;
     struct pl_jobs jobs;
     const atomic_bool *clock_in_doubt;
     atomic_bool has_tasks, has_deliveries, stopping;
@@ -298,7 +299,7 @@ int pl_tasks_load(struct pl_tasks *tasks, const struct pl_script *script, struct
     if (tasks == NULL)
         return 0;
     out->has_deliveries = has_deliveries(script);
-    rc = pl_job_list_add(script, &out->jobs);
+    rc = tasks->runs_jobs ? pl_job_list_add(script, &out->jobs) : 0;
     if (rc != 0 || (out->jobs == NULL && !out->has_deliveries))
         return rc;
     limits.memory_bytes = tasks->options.settings->script_memory_bytes;
@@ -326,7 +327,7 @@ void pl_task_modules_deinit(struct pl_task_modules *modules)
 
 /* ---- starting and stopping -------------------------------------------------------------------------- */
 
-int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers,
+int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers, bool runs_jobs,
                  struct pl_tasks **out, struct pl_reason *why)
 {
     struct pl_tasks *tasks;
@@ -342,6 +343,7 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     }
     tasks->options = *options;
     tasks->triggers = triggers;
+    tasks->runs_jobs = runs_jobs;
     pl_jobs_init(&tasks->jobs, tasks->pool);
     pthread_mutex_init(&tasks->lock, NULL);
     pl_deadline_cond_init(&tasks->wake);

@@ -5,7 +5,8 @@
 #include "node/triggers.h"
 
 /**
- * Decides when a node's tasks run: `deliver` triggers and jobs. The dispatcher thread runs no Lua and never
+ * Decides when a group's tasks run: `deliver` triggers and, in group 0, jobs.
+ * The dispatcher thread runs no Lua and never
  * waits for the network, so a slow task delays no other.
  *
  *     lanes of `deliver` triggers (triggers.h) ─┬─▸ dispatcher ─▸ task_pool.h ─▸ task/task.h
@@ -17,7 +18,7 @@
 struct pl_tasks;
 
 /** `triggers` must outlive the tasks. PL_ECONFIG for a bad --script-hosts or --script-ca; PL_ENOMEM. */
-int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers,
+int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers, bool runs_jobs,
                  struct pl_tasks **out, struct pl_reason *why);
 /** Call this after pl_triggers_start(). No scheduled job starts while `*clock_in_doubt`; NULL means never. */
 int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, const atomic_bool *clock_in_doubt);

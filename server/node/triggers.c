@@ -13,7 +13,7 @@
  * What a worker does (work(), or pl_triggers_turn() without threads), until the triggers are stopped:
  *
  *     sleep_until   records are applied, a pause is over, or somebody asks for dead letters
- *     do_next       learn the newest tables; take a request for dead letters, or the lane that is due
+ *     do_next       learn the newest tables and owners; take a request for dead letters, or the lane that is due
  *     step_lane     one step of that lane (stream/trigger.h), without the lock; then it is given back
  *
  * A step's reads and writes go through the worker's executor (worker.h).
@@ -35,7 +35,7 @@ struct worker {
 struct pl_triggers {
     struct pl_workers pool;
     const struct pl_sequences *sequences;
-    uint32_t partition_count;
+    atomic_bool are_defined, awaits_modules;
     struct worker workers[PL_WORKERS_MAX];
     bool turning; /* without threads: pl_triggers_turn() is running */
 
@@ -43,8 +43,9 @@ struct pl_triggers {
     pthread_cond_t wake;   /* there is something to do */
     pthread_cond_t urgent; /* the same, but for work that must not wait for the next round */
     struct pl_schedule *schedule;
-    struct pl_tables *known; /* the tables that the schedule has learned; NULL: none yet */
-    uint64_t term;           /* of the lease then */
+    struct pl_snapshot *snapshot; /* for what the group owns; NULL on a single server */
+    struct pl_tables *known;      /* the tables that the schedule has learned; NULL: none yet */
+    uint64_t term;                /* of the lease then */
     struct pl_operation *requests_first, *requests_last;
     bool request_runs; /* only one worker at a time handles dead letters */
 };
@@ -101,16 +102,33 @@ int pl_triggers_load(struct pl_triggers *triggers, const struct pl_script *scrip
     return triggers == NULL || !has_triggers(script) ? 0 : pl_workers_load(&triggers->pool, script, out, why);
 }
 
-void pl_triggers_switch(struct pl_triggers *triggers, struct pl_worker_scripts *scripts)
+static void wake_all(struct pl_triggers *triggers)
 {
-    if (triggers == NULL)
-        return;
-    pl_workers_switch(&triggers->pool, scripts);
     pthread_mutex_lock(&triggers->lock);
     for (uint32_t i = 0; i < triggers->pool.count; i++)
         triggers->workers[i].woken = true;
     wake_at_once(triggers);
     pthread_mutex_unlock(&triggers->lock);
+}
+
+void pl_triggers_switch(struct pl_triggers *triggers, struct pl_worker_scripts *scripts)
+{
+    if (triggers == NULL)
+        return;
+    atomic_store(&triggers->are_defined, scripts->all[0] != NULL);
+    pl_workers_switch(&triggers->pool, scripts);
+    wake_all(triggers);
+}
+
+bool pl_triggers_are_defined(const struct pl_triggers *triggers)
+{
+    return atomic_load(&triggers->are_defined);
+}
+
+void pl_triggers_await_modules(struct pl_triggers *triggers, bool awaits)
+{
+    if (atomic_exchange(&triggers->awaits_modules, awaits) && !awaits)
+        wake_all(triggers);
 }
 
 /* ---- callbacks of a step ---------------------------------------------------------------------------- */
@@ -147,6 +165,8 @@ int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context
     if (rc == 0)
         *context = (struct pl_trigger_context){ .snapshot = source.snapshot,
                                                 .partition_count = source.partition_count,
+                                                .is_member = source.is_member,
+                                                .group = source.group,
                                                 .runner.executor = &worker->executor,
                                                 .is_ending = is_ending,
                                                 .state = worker->pool,
@@ -190,6 +210,23 @@ static void forget_last_lead(struct pl_triggers *triggers)
     triggers->known = NULL;
 }
 
+static int learn_ownership(struct pl_triggers *triggers)
+{
+    const struct pl_replica *replica = triggers->pool.options.attachments->replica;
+    struct pl_ownership ownership;
+    int rc;
+
+    if (triggers->snapshot == NULL)
+        return 0;
+    rc = pl_snapshot_renew(triggers->snapshot);
+    if (rc == 0)
+        rc = pl_ownership_read(triggers->snapshot, replica->group, &ownership);
+    if (rc == 0)
+        pl_schedule_own(triggers->schedule, &ownership);
+    pl_snapshot_reset(triggers->snapshot);
+    return rc;
+}
+
 /* False: not all is learned, because memory was missing or this node does not lead. Under the lock. */
 static bool learn(struct pl_triggers *triggers)
 {
@@ -198,7 +235,7 @@ static bool learn(struct pl_triggers *triggers)
     bool learned;
 
     forget_last_lead(triggers);
-    if (!leads(triggers))
+    if (!leads(triggers) || learn_ownership(triggers) != 0)
         return false;
     now = pl_replica_tables(attachments->replica);
     learned = now == triggers->known || pl_schedule_learn(triggers->schedule, now) == 0;
@@ -253,6 +290,8 @@ void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trig
                  : pl_dead_letters_find_trigger(
                        op, context->runner.executor->tables(context->runner.executor), &table, &trigger);
 
+    if (rc == 0 && atomic_load(&triggers->awaits_modules))
+        rc = PL_EMOVED; /* it is sent again */
     if (rc == 0) {
         entry = hold(triggers, trigger->id, &source);
         rc = entry != NULL ? 0 : leads(triggers) ? PL_EINUSE : PL_ENOTLEADER;
@@ -332,11 +371,12 @@ void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_sched
 static bool take_step(struct pl_triggers *triggers, bool deliver, uint64_t now_ns,
                       struct pl_schedule_task *task, uint64_t *due_ns)
 {
-    bool learned = learn(triggers);
+    bool learned = learn(triggers), may_run = !atomic_load(&triggers->awaits_modules);
 
-    if (pl_schedule_take(triggers->schedule, deliver, now_ns, task, due_ns))
+    *due_ns = UINT64_MAX;
+    if (may_run && pl_schedule_take(triggers->schedule, deliver, now_ns, task, due_ns))
         return true;
-    if (!learned && *due_ns > now_ns + LEARN_PAUSE_NS)
+    if ((!learned || !may_run) && *due_ns > now_ns + LEARN_PAUSE_NS)
         *due_ns = now_ns + LEARN_PAUSE_NS;
     return false;
 }
@@ -364,6 +404,7 @@ static bool do_next(struct worker *worker, uint64_t *due_ns)
     pthread_mutex_lock(&triggers->lock);
     request = take_request(triggers);
     taken = request == NULL && take_step(triggers, false, now_ns, &task, due_ns);
+    worker->base->term = taken ? triggers->term : 0;
     pthread_mutex_unlock(&triggers->lock);
     /* Only now: a node gets its modules just before it begins to lead. */
     worker->context.script = pl_worker_script(worker->base);
@@ -491,9 +532,11 @@ static int attach(struct pl_triggers *triggers, struct worker *worker)
 {
     int rc;
 
+    if (worker->watch.notified != NULL)
+        return 0;
     worker->triggers = triggers;
     worker->base = &triggers->pool.all[worker - triggers->workers];
-    rc = pl_worker_attach(worker->base, wake_worker, worker);
+    rc = worker->base->attachment != NULL ? 0 : pl_worker_attach(worker->base, wake_worker, worker);
     if (rc == 0)
         rc = pl_triggers_init_context(worker->base, &worker->context);
     if (rc != 0)
@@ -503,25 +546,29 @@ static int attach(struct pl_triggers *triggers, struct worker *worker)
     return 0;
 }
 
-int pl_triggers_start(struct pl_triggers *triggers, const struct pl_sequences *sequences,
-                      uint32_t partition_count)
+int pl_triggers_open(struct pl_triggers *triggers)
 {
-    struct pl_schedule_options options = { .partition_count = partition_count,
-                                           .sequences = sequences,
-                                           .deliveries_max =
-                                               (uint32_t)triggers->pool.options.settings->task_threads,
-                                           .rest_ns = triggers->pool.options.threads ? ROUND_NS : 0 };
+    const struct pl_workers_options *pool = &triggers->pool.options;
+    const struct pl_replica *replica = pool->attachments->replica;
+    struct pl_schedule_options options = { .partition_count = pool->attachments->partition_count,
+                                           .sequences = replica->sequences,
+                                           .deliveries_max = (uint32_t)pool->settings->task_threads,
+                                           .rest_ns = pool->threads ? ROUND_NS : 0 };
     int rc = pl_schedule_new(&options, &triggers->schedule);
 
-    triggers->sequences = sequences;
-    triggers->partition_count = partition_count;
+    triggers->sequences = replica->sequences;
+    return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
+}
+
+int pl_triggers_start(struct pl_triggers *triggers)
+{
+    int rc = 0;
 
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count; i++)
         rc = attach(triggers, &triggers->workers[i]);
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count && triggers->pool.options.threads; i++)
-        rc = pl_worker_start(&triggers->pool.all[i], "pl-trigger", work, &triggers->workers[i]);
-    if (rc != 0)
-        pl_triggers_stop(triggers);
+        if (!triggers->pool.all[i].has_thread)
+            rc = pl_worker_start(&triggers->pool.all[i], "pl-trigger", work, &triggers->workers[i]);
     return rc;
 }
 
@@ -564,6 +611,8 @@ void pl_triggers_stop(struct pl_triggers *triggers)
     for (uint32_t i = 0; i < triggers->pool.count; i++)
         detach(&triggers->workers[i]);
     pl_workers_detach(&triggers->pool);
+    pl_snapshot_close(triggers->snapshot);
+    triggers->snapshot = NULL;
 }
 
 /* ---- figures ---------------------------------------------------------------------------------------- */
@@ -588,12 +637,12 @@ static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snap
 }
 
 static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
-                    const struct pl_trigger_source *source, struct pl_lag *lag)
+                    const struct pl_trigger_source *source, struct pl_span span, struct pl_lag *lag)
 {
     uint64_t positions[PL_PROGRESS_SLOTS_MAX];
     int rc = pl_snapshot_renew(snapshot);
 
-    for (uint32_t p = 0; rc == 0 && p < triggers->partition_count && lag->records < lag->records_max; p++) {
+    for (uint32_t p = span.first; rc == 0 && p <= span.last && lag->records < lag->records_max; p++) {
         if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
             continue;
         rc = find_positions(triggers, snapshot, source, (uint16_t)p, positions);
@@ -609,13 +658,13 @@ static bool add(cJSON *json, const char *name, uint64_t value)
     return cJSON_AddNumberToObject(json, name, (double)value) != NULL;
 }
 
-static bool add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source,
+static bool add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source, struct pl_span span,
                     struct pl_snapshot *snapshot, cJSON *json)
 {
     struct pl_lag lag = { .records_max = LAG_RECORDS_MAX };
     int64_t now_ms = pl_clock_wall_ms(&triggers->pool.options.clock);
 
-    if (snapshot == NULL || find_lag(triggers, snapshot, source, &lag) != 0)
+    if (snapshot == NULL || find_lag(triggers, snapshot, source, span, &lag) != 0)
         return true; /* the figures that are known are added */
     return add(json, "lag_records", lag.records) &&
            add(json, "lag_ms",
@@ -623,24 +672,22 @@ static bool add_lag(struct pl_triggers *triggers, const struct pl_trigger_source
 }
 
 static bool add_work(struct pl_triggers *triggers, const struct pl_trigger_source *source,
-                     struct pl_snapshot *snapshot, cJSON *json)
+                     struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
 {
-    struct pl_schedule_report report;
-    bool known;
+    struct pl_schedule_report report = { 0 }; /* of a trigger that was declared a moment ago */
 
     pthread_mutex_lock(&triggers->lock);
-    known = pl_schedule_report(triggers->schedule, source->trigger.id, &report);
+    (void)pl_schedule_report(triggers->schedule, source->trigger.id, &report);
     pthread_mutex_unlock(&triggers->lock);
-    if (!known)
-        return true; /* it was declared a moment ago */
     return add(json, "runs", report.runs) && add(json, "records", report.records) &&
            add(json, "failures", report.failures) && add(json, "waiting", report.waiting) &&
            add(json, "trimmed", report.trimmed) && add(json, "conflicts", report.conflicts) &&
-           add(json, "autocommit_runs", report.autocommit_runs) && add_lag(triggers, source, snapshot, json);
+           add(json, "autocommit_runs", report.autocommit_runs) &&
+           add_lag(triggers, source, span, snapshot, json);
 }
 
 int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
-                      struct pl_snapshot *snapshot, cJSON *json)
+                      struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
 {
     cJSON *all = table->trigger_count == 0 ? NULL : cJSON_AddObjectToObject(json, "triggers");
 
@@ -654,8 +701,9 @@ int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, stru
         snprintf(name, sizeof name, "%.*s", (int)source.trigger.name.len, source.trigger.name.data);
         at = cJSON_AddObjectToObject(all, name);
         if (at == NULL || (source.trigger.paused && cJSON_AddTrueToObject(at, "paused") == NULL) ||
-            !add(at, "dead_letters", (uint64_t)pl_counters_total(counters, source.trigger.id).items) ||
-            (triggers != NULL && !add_work(triggers, &source, snapshot, at)))
+            !add(at, "dead_letters",
+                 (uint64_t)pl_counters_sum(counters, source.trigger.id, span.first, span.last).items) ||
+            (triggers != NULL && !add_work(triggers, &source, span, snapshot, at)))
             return PL_ENOMEM;
     }
     return 0;

@@ -8,7 +8,8 @@
 #include "stream/schedule.h"
 
 /**
- * Runs a node's triggers with worker threads. Each worker has its own set of the Lua modules, an attachment
+ * Runs the triggers of the partitions that a group owns, while its replica here leads.
+ * Each worker has its own set of the Lua modules, an attachment
  * to the node like a client's, and a snapshot to read from. They sleep until records were applied, a pause is
  * over, or a request for dead letters comes. Without threads the program's own thread does the same when it
  * calls pl_triggers_turn().
@@ -19,10 +20,12 @@
 struct pl_triggers;
 struct cJSON;
 
-/** Create the triggers. They do not run until they are started. */
+/** Create the triggers. They do not run until they are opened and started. */
 int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers **out);
-int pl_triggers_start(struct pl_triggers *triggers, const struct pl_sequences *sequences,
-                      uint32_t partition_count);
+/** Call this once the workers' replica is open. PL_ENOMEM, PL_EIO. */
+int pl_triggers_open(struct pl_triggers *triggers);
+/** Start the workers. After a failure some may run, and it may be called again. Not during pl_triggers_stop(). */
+int pl_triggers_start(struct pl_triggers *triggers);
 /**
  * Stop all workers. Running functions are ended, and requests for dead letters fail with PL_ECLOSED (in a cluster those that have not begun with PL_ENOTLEADER). NULL is
  * allowed, and so is a second call.
@@ -43,6 +46,11 @@ int pl_triggers_load(struct pl_triggers *triggers, const struct pl_script *scrip
  */
 void pl_triggers_switch(struct pl_triggers *triggers, struct pl_worker_scripts *scripts);
 
+/** True if the modules have any triggers. Any thread. */
+bool pl_triggers_are_defined(const struct pl_triggers *triggers);
+/** Nothing runs while the group has newer tables than modules: the old functions must not get the new triggers' records. */
+void pl_triggers_await_modules(struct pl_triggers *triggers, bool awaits);
+
 /** REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: `op` goes back through pl_attachment_return(). Any thread. */
 void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operation *op);
 
@@ -53,11 +61,11 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
 uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms);
 
 /**
- * Add the table's triggers and their state to `json`, for STATS. Any thread. `triggers` may be NULL. So may
+ * Add the table's triggers to `json`, for STATS. Lag and dead letters are those of `span`. Any thread. `triggers` may be NULL. So may
  * the snapshot, which belongs to the caller, and is renewed and reset here. PL_ENOMEM.
  */
 int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
-                      struct pl_snapshot *snapshot, struct cJSON *json);
+                      struct pl_span span, struct pl_snapshot *snapshot, struct cJSON *json);
 
 /* For tasks.h, whose workers run the lanes of `deliver` triggers. Any thread. */
 

@@ -23,6 +23,7 @@ struct place {
     struct pl_trigger_lane *fresh; /* being loaded */
     uint64_t due_ns;               /* of loading */
     uint32_t turn_slot;            /* where the next search begins */
+    uint32_t epoch;                /* of its lanes */
 };
 
 struct pl_schedule_entry {
@@ -44,18 +45,27 @@ struct pl_schedule {
     struct pl_schedule_entry *entries;
     struct pl_schedule_entry *run_turn, *deliver_turn; /* where the next search of each kind begins */
     struct pl_trigger_budget budget;
+    uint32_t epochs[]; /* of each partition; 0: another group owns it */
 };
 
 int pl_schedule_new(const struct pl_schedule_options *options, struct pl_schedule **out)
 {
-    struct pl_schedule *schedule = calloc(1, sizeof *schedule);
+    struct pl_schedule *schedule =
+        calloc(1, sizeof *schedule + options->partition_count * sizeof schedule->epochs[0]);
 
     if (schedule == NULL)
         return PL_ENOMEM;
     schedule->options = *options;
     schedule->budget.max_bytes = PL_TRIGGER_HELD_BYTES_MAX;
+    pl_schedule_own(schedule, &(struct pl_ownership){ .default_epoch = 1 });
     *out = schedule;
     return 0;
+}
+
+void pl_schedule_own(struct pl_schedule *schedule, const struct pl_ownership *ownership)
+{
+    for (uint32_t p = 0; p < schedule->options.partition_count; p++)
+        schedule->epochs[p] = pl_ownership_epoch(ownership, p);
 }
 
 /* ---- entries ---------------------------------------------------------------------------------------- */
@@ -241,6 +251,8 @@ static bool take_loading(struct pl_schedule_entry *entry, uint32_t partition, ui
         note_due(due_ns, place->due_ns);
         return false;
     }
+    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
+        place->fresh[i].epoch = place->epoch;
     out->lanes = place->fresh;
     return true;
 }
@@ -264,13 +276,29 @@ static bool take_lane(struct pl_schedule_entry *entry, struct place *place, uint
     return false;
 }
 
+/* End the lanes of an earlier epoch. False: a task still has one. */
+static bool renew_place(struct pl_schedule_entry *entry, struct place *place, uint32_t epoch)
+{
+    for (uint32_t i = 0; place->slots != NULL && i < entry->source.trigger.parallel; i++)
+        if (place->slots[i].busy)
+            return false;
+    if (place->fresh != NULL)
+        return false;
+    free_place(entry->source.budget, place, entry->source.trigger.parallel);
+    *place = (struct place){ .epoch = epoch };
+    return true;
+}
+
 static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entry, uint32_t partition,
                     uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
 {
     struct place *place = &entry->places[partition];
     uint64_t trims = pl_sequences_trims(schedule->options.sequences, (uint16_t)partition);
+    uint32_t epoch = schedule->epochs[partition];
     bool taken;
 
+    if ((place->epoch != epoch && !renew_place(entry, place, epoch)) || epoch == 0)
+        return false;
     *out = (struct pl_schedule_task){ .entry = entry,
                                       .source = &entry->source,
                                       .partition = (uint16_t)partition };
@@ -425,7 +453,7 @@ bool pl_schedule_positions(struct pl_schedule *schedule, uint32_t trigger_id, ui
     struct pl_schedule_entry *entry = find(schedule, trigger_id);
     const struct place *place = entry == NULL ? NULL : &entry->places[partition];
 
-    if (place == NULL || place->slots == NULL)
+    if (place == NULL || place->slots == NULL || place->epoch != schedule->epochs[partition])
         return false;
     for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
         positions[i] = place->slots[i].position;

@@ -3,6 +3,7 @@
 #define PL_STREAM_SCHEDULE_H
 
 #include "model/tables.h"
+#include "partition/ownership.h"
 #include "stream/trigger.h"
 
 /**
@@ -32,6 +33,12 @@ void pl_schedule_free(struct pl_schedule *schedule);
  * PL_ENOMEM: some were not learned; call it again.
  */
 int pl_schedule_learn(struct pl_schedule *schedule, const struct pl_tables *tables);
+
+/**
+ * Learn which partitions the group owns; at first it owns all. Only those have lanes. When a partition's epoch changes, its
+ * lanes end as soon as no task has one, and new ones begin at the stored checkpoints.
+ */
+void pl_schedule_own(struct pl_schedule *schedule, const struct pl_ownership *ownership);
 
 /** A task: a place to load, or a lane that has something to do. */
 struct pl_schedule_task {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 enum { PIECE_RECORDS = 4096, STEPS_MAX = 8 };
+enum { OUTAGE_PAUSES_MAX = 5 }; /* so that a lane continues within seconds when an absent group is back */
 
 /*
  * One step of a lane, as pl_lane_next() asks for it (take_step()):
@@ -17,6 +18,7 @@ enum { PIECE_RECORDS = 4096, STEPS_MAX = 8 };
  *     PL_LANE_SAVE          the checkpoint alone is written
  *
  * A checkpoint that another worker has moved, or whose write may have failed, is loaded again by the next step.
+ * In a ring, nothing is done with records unless the group still owns their partition after they were read.
  */
 
 void pl_trigger_context_deinit(struct pl_trigger_context *context)
@@ -80,7 +82,7 @@ void pl_trigger_log(struct pl_trigger_context *context, const struct pl_trigger_
 static void tell_trouble(struct pl_trigger_context *context, const struct pl_trigger_source *source, int rc,
                          const struct pl_reason *why)
 {
-    if (rc != PL_ENOTFOUND && rc != PL_ENOTLEADER && !context->is_ending(context->state))
+    if (rc != PL_ENOTFOUND && rc != PL_ENOTLEADER && rc != PL_EMOVED && !context->is_ending(context->state))
         pl_trigger_log(context, source, PL_LOG_WARN, "a trigger waits", pl_reason_text(why, rc));
 }
 
@@ -210,13 +212,16 @@ static int find_done(struct pl_trigger_context *context, const struct pl_trigger
 
 /* Change all slots at once, so that their number is always consistent. */
 static int cut_anew(struct pl_trigger_context *context, const struct pl_trigger_source *source,
-                    uint16_t partition, struct pl_progress *slots, uint8_t old)
+                    const struct pl_trigger_lane *at, struct pl_progress *slots, uint8_t old)
 {
+    uint16_t partition = at->partition;
     uint8_t parallel = (uint8_t)source->trigger.parallel;
     struct pl_progress all = { .parallel = parallel };
     struct pl_progress_update progress_update = pl_trigger_progress_update(source);
     int rc = find_done(context, source, partition, slots, old, &all.sequence);
 
+    if (rc == 0)
+        rc = pl_trigger_check_owner(context, at);
     if (rc != 0)
         return rc;
     pl_buf_clear(&context->effects);
@@ -241,9 +246,10 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
     struct pl_progress slots[PL_PROGRESS_SLOTS_MAX];
     int rc = read_progress(context, source, partition, slots);
 
+    lanes[0].partition = partition;
     old = rc == 0 ? old_parallel(slots, parallel) : 0;
     if (old != 0 && old != parallel)
-        rc = cut_anew(context, source, partition, slots, old);
+        rc = cut_anew(context, source, &lanes[0], slots, old);
     if (rc != 0)
         tell_trouble(context, source, rc, NULL);
     for (uint8_t i = 0; rc == 0 && i < parallel; i++) {
@@ -276,6 +282,8 @@ static void wait_out(struct pl_trigger_context *context, const struct pl_trigger
                      struct pl_trigger_lane *at, int rc, const struct pl_reason *why)
 {
     tell_trouble(context, source, rc, why);
+    if (rc == PL_ECLOSED && at->lane.pauses > OUTAGE_PAUSES_MAX)
+        at->lane.pauses = OUTAGE_PAUSES_MAX;
     pl_lane_troubled(&at->lane, now_ns(context), pl_random_next(&context->random));
 }
 
@@ -356,9 +364,11 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
 static void run_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        struct pl_trigger_lane *at)
 {
-    struct pl_trigger_run run = {
-        .context = context, .source = source, .partition = at->partition, .conflicts = at->conflicts
-    };
+    struct pl_trigger_run run = { .context = context,
+                                  .source = source,
+                                  .partition = at->partition,
+                                  .conflicts = at->conflicts,
+                                  .history = at->history };
     uint32_t size = pl_lane_end(&at->lane) - at->lane.first;
     struct pl_reason why;
     bool named = false;
@@ -378,6 +388,7 @@ static void run_window(struct pl_trigger_context *context, const struct pl_trigg
     else if (at->window_max == size)
         at->window_max *= 2;
     at->conflicts = rc == PL_ECONFLICT ? run.conflicts : 0;
+    at->history = run.history;
 }
 
 /* The checkpoint follows every delivery, so a crash repeats only the last record, and the order is kept. */
@@ -521,6 +532,10 @@ static enum pl_lane_step take_step(struct pl_trigger_context *context, const str
         return pause_reading(context, source, at, rc);
     at->loaded = true;
     step = read_on(context, source, at, applied);
+    if (step == PL_LANE_RUN || step == PL_LANE_DEAD_LETTER || step == PL_LANE_SAVE)
+        rc = pl_trigger_check_owner(context, at);
+    if (rc != 0)
+        return pause_reading(context, source, at, rc);
     if (step == PL_LANE_RUN && source->trigger.deliver)
         deliver_record(context, source, at);
     else if (step == PL_LANE_RUN)

@@ -52,6 +52,8 @@ struct pl_trigger_source {
 struct pl_trigger_context {
     struct pl_snapshot *snapshot; /* renewed and reset within a step */
     uint32_t partition_count;
+    bool is_member; /* of a cluster: then `group` may own only some partitions */
+    uint16_t group;
     struct pl_script *script; /* NULL: none is loaded */
     struct pl_runner runner;  /* with the worker's executor */
     struct pl_task *task;     /* task/task.h; NULL unless the worker runs `deliver` triggers */
@@ -68,22 +70,32 @@ struct pl_trigger_context {
 
 void pl_trigger_context_deinit(struct pl_trigger_context *context);
 
+/**
+ * The sum of the epochs in which the group owns these partitions now (partition/ownership.h). If it is the same before and
+ * after a read, none of them has moved meanwhile. PL_EMOVED: one is not owned. PL_EIO, PL_ECORRUPT.
+ */
+int pl_trigger_read_epochs(struct pl_trigger_context *context, struct pl_span span, uint64_t *out);
+/** The same, and PL_EMOVED too if the sum is not `epochs`. */
+int pl_trigger_check_epochs(struct pl_trigger_context *context, struct pl_span span, uint64_t epochs);
+
 /** A slot of a partition and its lane. */
 struct pl_trigger_lane {
     struct pl_lane lane;
     uint16_t partition;
     uint8_t slot;
-    bool loaded; /* it knows its checkpoint */
+    uint32_t epoch; /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;    /* it knows its checkpoint */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
-    uint32_t conflicts;   /* in a row */
+    uint32_t conflicts; /* in a row */
+    struct pl_commit_history history;
     size_t charged_bytes; /* charged to the budget; to be subtracted when the lane is freed */
 };
 
 /**
  * Find out where the slots of a partition stand. When their number has changed, they begin again, all before
- * the first record that an old slot had not done. `lanes` has one for each slot. After a failure they must be
- * loaded again.
+ * the first record that an old slot had not done. `lanes` has one for each slot, with its `epoch`. After a failure
+ * they must be loaded again.
  */
 int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                     uint16_t partition, struct pl_trigger_lane *lanes);

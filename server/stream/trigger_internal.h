@@ -18,10 +18,17 @@ struct pl_trigger_run {
     struct pl_trigger_context *context;
     const struct pl_trigger_source *source;
     uint16_t partition;
-    uint32_t conflicts;      /* of earlier runs, in a row */
+    uint32_t conflicts; /* of earlier runs, in a row */
+    struct pl_commit_history history;
     uint32_t lone_conflicts; /* those of them that had a single record */
     bool autocommit;
 };
+
+/** Call this after reading. PL_EMOVED: the lane's partition has moved, so what was read may be incomplete. */
+static inline int pl_trigger_check_owner(struct pl_trigger_context *context, const struct pl_trigger_lane *at)
+{
+    return pl_trigger_check_epochs(context, (struct pl_span){ at->partition, at->partition }, at->epoch);
+}
 
 /** Read the lane's next records into its memory. `applied`: see pl_trigger_step(). A failure keeps what was read before it. */
 int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_trigger_source *source,

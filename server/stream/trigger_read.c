@@ -1,7 +1,38 @@
 /* SPDX-License-Identifier: MIT */
 #include "stream/trigger_internal.h"
 
+#include "partition/ownership.h"
+
 enum { PIECE_RECORDS = 4096, PIECE_BYTES = 8 << 20 };
+
+int pl_trigger_read_epochs(struct pl_trigger_context *context, struct pl_span span, uint64_t *out)
+{
+    struct pl_ownership ownership;
+    int rc;
+
+    *out = 0;
+    if (!context->is_member)
+        return 0;
+    rc = pl_snapshot_renew(context->snapshot);
+    if (rc == 0)
+        rc = pl_ownership_read(context->snapshot, context->group, &ownership);
+    for (uint32_t p = span.first; rc == 0 && p <= span.last; p++) {
+        uint32_t epoch = pl_ownership_epoch(&ownership, p);
+
+        *out += epoch;
+        rc = epoch == 0 ? PL_EMOVED : 0;
+    }
+    pl_snapshot_reset(context->snapshot);
+    return rc;
+}
+
+int pl_trigger_check_epochs(struct pl_trigger_context *context, struct pl_span span, uint64_t epochs)
+{
+    uint64_t now;
+    int rc = pl_trigger_read_epochs(context, span, &now);
+
+    return rc == 0 && context->is_member && now != epochs ? PL_EMOVED : rc;
+}
 
 /* What a reading has found. */
 struct piece {
@@ -128,7 +159,7 @@ int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_tr
             piece.last = applied;
         rc = 0;
     }
-    if (piece.lost > 0) {
+    if (piece.lost > 0 && pl_trigger_check_owner(context, at) != PL_EMOVED) {
         tell_lost(context, source, at, piece.lost);
         pl_lane_lost(&at->lane);
     }

@@ -78,6 +78,7 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
     struct pl_runner_options options = { .actor = PL_ACTOR_TRIGGER,
                                          .cascade_depth = depth_of(records, record_count),
                                          .conflicts = run->conflicts,
+                                         .history = &run->history,
                                          .fails_on_error = run->source->trigger.atomic,
                                          .flush = run->autocommit ? flush : NULL,
                                          .state = run };
