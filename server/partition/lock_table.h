@@ -30,6 +30,8 @@ struct pl_lock {
 struct pl_lock_request {
     struct pl_priority priority;
     bool holds_nothing; /* elsewhere, so it may wait for anybody */
+    bool
+        is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
     bool is_held;
     bool is_awaited; /* it was in the way of another */
     uint32_t count;

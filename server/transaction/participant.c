@@ -115,6 +115,7 @@ int pl_participant_admit(struct pl_participant *participant, struct pl_operation
     if (request == NULL)
         return PL_ENOMEM;
     request->holds_nothing = true;
+    request->is_plain_read = op->name == PL_OP_GET || op->name == PL_OP_QUERY;
     if (pl_lock_table_check(participant->options.locks, request) == PL_LOCK_FREE) {
         free(request);
         return 0;
@@ -376,6 +377,20 @@ static void go_on(struct pl_participant *participant, struct pl_leader_turn *tur
         run_prepare(participant, turn, waiter);
 }
 
+/* Its function must run again in any case. On a hot item it would time out behind those that have reserved it. */
+static bool has_stale_reads(const struct pl_leader_turn *turn, const struct waiter *waiter)
+{
+    const struct pl_operation *op = waiter->op;
+    const struct pl_commit *commit = NULL;
+
+    if (op == NULL && waiter->prepare->purpose == PL_PREPARE_FUNCTION)
+        commit = &waiter->prepare->commit;
+    else if (op != NULL && !waiter->request->is_plain_read)
+        commit = op->plan.commit;
+    return commit != NULL &&
+           pl_read_set_validate(commit->reads, commit->seed, turn->writer.view) == PL_ECONFLICT;
+}
+
 /* What one waiter does matters only to those behind it, so one pass is enough. */
 static void serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
 {
@@ -385,6 +400,8 @@ static void serve_waiters(struct pl_participant *participant, struct pl_leader_t
         enum pl_lock_verdict verdict = pl_lock_table_check(participant->options.locks, (*at)->request);
         struct waiter *waiter = *at;
 
+        if (verdict == PL_LOCK_WAIT && has_stale_reads(turn, waiter))
+            verdict = PL_LOCK_FREE; /* to be refused */
         if (verdict == PL_LOCK_FREE && (turn->is_blocked || !turn->may_write(turn))) {
             is_held_up = true;
             verdict = PL_LOCK_WAIT;
