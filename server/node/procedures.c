@@ -20,10 +20,12 @@ struct worker {
 struct pl_procedures {
     struct pl_workers pool;
     struct pl_procedure_counts *counts;
+    atomic_bool awaits_modules;
 
     pthread_mutex_t lock; /* protects the fields below */
     pthread_cond_t wake;
     struct pl_operation *first, *last;
+    struct pl_operation *last_reserved; /* calls with a reservation are at the front. NULL: there is none */
     uint32_t queued;
     uint32_t started; /* workers */
     struct worker workers[];
@@ -72,6 +74,11 @@ void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scr
     pl_workers_switch(&procedures->pool, scripts);
 }
 
+void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits)
+{
+    atomic_store(&procedures->awaits_modules, awaits);
+}
+
 /* ---- the workers ------------------------------------------------------------------------------------ */
 
 /* In a cluster another node can take the calls of one that is stopping. */
@@ -87,7 +94,8 @@ static int check_serving(const struct pl_procedures *procedures)
 static void run(struct worker *worker, struct pl_operation *op)
 {
     const struct pl_workers_options *options = &worker->procedures->pool.options;
-    int rc = check_serving(worker->procedures);
+    int rc =
+        atomic_load(&worker->procedures->awaits_modules) ? PL_ENOTLEADER : check_serving(worker->procedures);
 
     if (rc == 0 && pl_clock_monotonic_ns(&options->clock) > pl_procedure_call_of(op)->deadline_ns)
         rc = pl_operation_refuse(op, PL_EOVERLOAD, "no worker was free to run the procedure for %d seconds",
@@ -116,6 +124,8 @@ static struct pl_operation *dequeue(struct pl_procedures *procedures)
     op = procedures->first;
     if (op != NULL) {
         procedures->first = op->next;
+        if (procedures->last_reserved == op)
+            procedures->last_reserved = NULL;
         procedures->queued--;
     }
     pthread_mutex_unlock(&procedures->lock);
@@ -173,22 +183,35 @@ int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor 
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
+/* Other writers wait for a reservation, and it expires soon. The caller holds the lock. */
+static void insert(struct pl_procedures *procedures, struct pl_operation *op)
+{
+    bool is_reserved = op->plan.commit->history.reservation.term != 0;
+    struct pl_operation *previous = is_reserved ? procedures->last_reserved : procedures->last;
+    struct pl_operation **at =
+        procedures->first == NULL || previous == NULL ? &procedures->first : &previous->next;
+
+    op->next = *at;
+    *at = op;
+    if (op->next == NULL)
+        procedures->last = op;
+    if (is_reserved)
+        procedures->last_reserved = op;
+    procedures->queued++;
+}
+
 static int enqueue(struct pl_procedures *procedures, struct pl_operation *op)
 {
     const struct pl_workers_options *options = &procedures->pool.options;
     int rc;
 
     pl_procedure_call_of(op)->deadline_ns = pl_clock_monotonic_ns(&options->clock) + QUEUE_WAIT_MS * PL_MS_NS;
-    op->next = NULL;
     pthread_mutex_lock(&procedures->lock);
     rc = procedures->queued == QUEUED_MAX ? PL_EOVERLOAD : check_serving(procedures);
     if (rc == 0)
         rc = start_workers(procedures);
-    if (rc == 0) {
-        *(procedures->first == NULL ? &procedures->first : &procedures->last->next) = op;
-        procedures->last = op;
-        procedures->queued++;
-    }
+    if (rc == 0)
+        insert(procedures, op);
     pthread_mutex_unlock(&procedures->lock);
     if (rc == 0 && options->threads)
         pthread_cond_signal(&procedures->wake);

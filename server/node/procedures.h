@@ -28,6 +28,9 @@ int pl_procedures_load(struct pl_procedures *procedures, const struct pl_script 
                        struct pl_worker_scripts *out, struct pl_reason *why);
 void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scripts *scripts);
 
+/** While the catalog has newer modules than the workers, calls get PL_ENOTLEADER, so their node sends them again. Any thread. */
+void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits);
+
 /**
  * Take a new CALL, or one that has come back with an error. True: `op` has its final reply. False: it will come
  * back through pl_attachment_return(). Any thread.

@@ -300,7 +300,7 @@ static const char *const rules[128] = {
             "QUERY $T WHERE p = '$p' AND s > $n DESC$w|QUERY $T/$x WHERE g = '$p'$w|SCAN $T$w|SCAN $T/$x$w|"
             "SCAN $T SEGMENT 1 OF 2|BATCH GET {'$T':[$k,$k],'Flat':[{'p':'$p'}],'Slow':[$k]}$d$y|"
             "BATCH WRITE {'Wide':{'put':[$i],'delete':[$k]},'Slow':{'put':[$i]}}$y|TRANSACT [$e,$e]$y|"
-            "TRANSACT TOKEN '$p$n$n' [$e]$y|"
+            "TRANSACT TOKEN '$p$n$n' [$e]$y|CALL $p|CALL $p $i TOKEN '$p'|"
             "TRANSACT [{'get':'$T','key':$k},{'get':'$T','key':$k,'project':'n'}]$y",
 
     /* DynamoDB's API. */
@@ -510,6 +510,47 @@ static void what_the_children_of_a_batch_share_travels_once(void)
 }
 
 /* The text after `name` in the last answer, up to the next quote. */
+/* `received` gets the request of `op`. Then `op` gets the reply, and all shorter forms of both are refused. */
+static void exchange(struct pl_operation *op, struct pl_operation *received, struct pl_reply reply)
+{
+    pl_buf_clear(&sent);
+    pl_buf_clear(&replied);
+    pl_wire_write_request(op, &sent);
+    pl_operation_reset(received, PL_OP_GET);
+    CHECK(pl_wire_read_request(pl_buf_view(&sent), received, NULL) == 0);
+    received->reply = reply;
+    pl_wire_write_reply(received, &replied);
+    check_truncations(op, NULL);
+    CHECK(pl_wire_read_reply(pl_buf_view(&replied), NULL, op, NULL) == 0);
+}
+
+/* These databases have no procedures, and only front/ makes a read set for another node. */
+static void results_and_read_sets_travel(void)
+{
+    struct pl_reply_reads reads = { pl_str("entries"), 1001, 4 << 20 };
+    struct pl_bytes bytes = pl_str("\1\2hi");
+    struct pl_operation op, received;
+    struct pl_value result;
+
+    pl_operation_init(&received, PL_OP_GET);
+    pl_operation_init(&op, PL_OP_GET);
+    op.asked = (struct pl_asked){ .read_seed = seed | 1, .is_free = true, .waits_for_locks = true };
+    exchange(&op, &received, (struct pl_reply){ .reads = &reads });
+    CHECK(received.asked.read_seed == (seed | 1) && received.asked.is_free && received.asked.waits_for_locks);
+    CHECK(pl_bytes_equal(op.reply.reads->entries, reads.entries));
+    CHECK(op.reply.reads->item_count == reads.item_count && op.reply.reads->size_bytes == reads.size_bytes);
+
+    pl_operation_reset(&op, PL_OP_CALL);
+    op.asked = (struct pl_asked){ .procedure = pl_str("p"), .token = pl_str("t") };
+    CHECK(pl_value_take(&bytes, &result));
+    exchange(&op, &received, (struct pl_reply){ .result = &result });
+    CHECK(pl_bytes_equal(received.asked.procedure, pl_str("p")) &&
+          pl_bytes_equal(received.asked.token, pl_str("t")));
+    CHECK(pl_value_equal(*op.reply.result, result));
+    pl_operation_deinit(&op);
+    pl_operation_deinit(&received);
+}
+
 static const char *member(const char *name, char out[512])
 {
     const char *at = strstr(answers[1].data, name);
@@ -635,7 +676,7 @@ static void malformed_requests_are_refused(void)
 #define CONDITION "\0\x80\x80\x80\x80\x80\4" /* a PUT with only plan.condition */
 #define UPDATE    "\2\x80\x80\x80\x80\x80\x10"
     static const struct refusal refusals[] = {
-        { BYTES("\x0d\0"), "out of range" },
+        { BYTES("\x7f\0"), "out of range" },
         { BYTES("\x0c\0"), "names no partitions" },
         { BYTES("\x0a\0"), "not allowed there" },
         { BYTES("\6\0\1\0\0\0"), "not allowed there" },
@@ -742,6 +783,7 @@ int main(void)
     RUN(the_bytes_of_plain_requests_are_few_and_stay_the_same);
     RUN(the_largest_trees_and_values_travel);
     RUN(what_the_children_of_a_batch_share_travels_once);
+    RUN(results_and_read_sets_travel);
     RUN(a_request_without_memory_is_refused);
     RUN(random_requests_get_the_same_answers);
     RUN(open_and_closed_streams_are_read);
