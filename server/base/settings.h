@@ -54,6 +54,10 @@
     CLUSTER(ring, CHOICE, "ring", "no", 0, 0, "no|yes", "create the cluster with the ring on")               \
     CLUSTER(replace_after_ms, SECONDS, "replace-after-s", "600", 1, 31536000, "S",                           \
             "seconds before a ring rebuilds a missing node's replica elsewhere")                             \
+    CLUSTER(balance_window_ms, SECONDS, "balance-window-s", "300", 1, 86400, "S",                            \
+            "seconds over which a ring measures the load of its groups")                                     \
+    CLUSTER(balance_min_writes, NUMBER, "balance-min-writes", "1000", 1, 1000000000, "N",                    \
+            "writes per second that a group must have before a ring moves partitions because of its load")   \
     CLUSTER(groups, TEXT, "groups", "", 0, 0, "N",                                                           \
             "groups that this node leads in a ring, from 0 to 16 (default: one for each 8 cores)")           \
     CLUSTER(copy_bytes_per_second, NUMBER, "copy-bytes-per-second", "67108864", 65536, UINT64_C(1) << 40,    \

@@ -471,6 +471,27 @@ static bool add_groups(cJSON *ring, const struct pl_roster *roster)
     return complete;
 }
 
+static bool add_hot(cJSON *ring, const struct pl_roster *roster)
+{
+    cJSON *all = cJSON_AddArrayToObject(ring, "hot");
+    bool complete = all != NULL;
+
+    for (uint16_t p = 0; p < roster->ring.partition_count && complete; p++) {
+        const struct pl_ring_owner *owner = &roster->ring.owners[p];
+        const struct pl_board_group *heard = pl_board_find(&roster->board, owner->group);
+        cJSON *row;
+
+        if (!owner->is_hot)
+            continue;
+        row = cJSON_CreateObject();
+        complete = cJSON_AddItemToArray(all, row) && add_number(row, "partition", p) &&
+                   add_group_name(row, "group", owner->group) &&
+                   (heard == NULL || !heard->usage.is_measured ||
+                    add_number(row, "writes_per_second", pl_usage_of(&heard->usage, p, PL_USAGE_WRITES)));
+    }
+    return complete;
+}
+
 static bool add_moves(cJSON *ring, const struct pl_roster *roster)
 {
     cJSON *all = cJSON_AddArrayToObject(ring, "moves");
@@ -520,9 +541,7 @@ static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
     return add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view)) &&
            add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING) &&
            (step.action == PL_PLAN_NOTHING || add_text(ring, "step", step.text.text)) &&
-           add_if_true(ring, "stuck", step.is_stuck) &&
-           (view->why_one_group.text[0] == '\0' ||
-            add_text(ring, "one_group_because", view->why_one_group.text));
+           add_if_true(ring, "stuck", step.is_stuck);
 }
 
 static bool add_no_plan(cJSON *ring, const struct pl_roster *roster)
@@ -553,7 +572,8 @@ static bool add_ring(cJSON *ring, const struct pl_roster *roster, const struct p
         return !roster->each[0].status.has_ring || add_names(ring, "prepared", roster, is_prepared);
     return add_number(ring, "version", roster->ring.version) &&
            add_names(ring, "holders", roster, holds_any) && add_groups(ring, roster) &&
-           add_moves(ring, roster) && add_bool(ring, "paused", roster->ring.is_paused) &&
+           add_hot(ring, roster) && add_moves(ring, roster) &&
+           add_bool(ring, "paused", roster->ring.is_paused) &&
            (roster->ring.groups_wanted == 0 ||
             add_number(ring, "groups_wanted", roster->ring.groups_wanted)) &&
            (view != NULL ? add_plan(ring, roster, view) : add_no_plan(ring, roster));

@@ -18,6 +18,7 @@ static struct pl_planner_node describe(const struct pl_roster *roster, const str
         .up_ms = node->up_ms != 0 && node->up_ms < roster->now_ms ? roster->now_ms - node->up_ms : 0,
         .is_fit = !status->damaged && !status->full && !status->ring.cannot_place,
         .ring_version = status->ring.version,
+        .disk_bytes = status->ring.disk_bytes,
         .disk_free_bytes = status->disk_free_bytes,
         .wants_to_join = wants_to_join,
         .replaces = wants_to_join ? pl_roster_namesake(roster, node) : 0,
@@ -38,7 +39,9 @@ void pl_ring_view_plan(const struct pl_roster *roster, struct pl_planner_view *o
     out->now_ms = roster->now_ms;
     out->voters = pl_roster_voters_agreed(roster);
     out->replace_after_ms = roster->replace_after_ms;
-    out->why_one_group.text[0] = '\0';
+    out->balance_window_ms = roster->balance_window_ms;
+    out->balance_min_writes = roster->balance_min_writes;
+    out->wall_s = 0;
     out->needs_maintenance = false;
     for (uint32_t i = 0; i < roster->count; i++)
         out->nodes[i] = describe(roster, &roster->each[i]);

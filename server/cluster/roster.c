@@ -120,6 +120,7 @@ void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_stand
                                        .copying = standing->copying,
                                        .has_ring = (standing->features & PL_FEATURE_RING) != 0,
                                        .ring = { .version = roster->ring.version,
+                                                 .disk_bytes = standing->disk_bytes,
                                                  .catalog_version = roster->own.catalog_version,
                                                  .cannot_place = roster->own.cannot_place,
                                                  .groups = roster->own.groups,

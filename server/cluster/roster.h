@@ -52,7 +52,7 @@ struct pl_roster {
     struct pl_ring ring;
     struct pl_board board;
     struct pl_ring_status own; /* the fields of this node's status that the engine's standing does not give */
-    uint64_t replace_after_ms;
+    uint64_t replace_after_ms, balance_window_ms, balance_min_writes;
     enum pl_exclusion exclusion; /* of this node */
     uint32_t voters_wanted, partitions;
     uint64_t now_ms; /* monotonic: when this was brought up to date */

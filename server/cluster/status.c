@@ -5,7 +5,7 @@
 
 #include <ctype.h>
 
-enum { HEAD_BYTES = 51, MARK_BYTES = 19, VIEW_BYTES = 3, HEARD_BYTES = 4, RING_BYTES = 35 };
+enum { HEAD_BYTES = 51, MARK_BYTES = 19, VIEW_BYTES = 3, HEARD_BYTES = 4, RING_BYTES = 43 };
 enum {
     WHOLE = 1,
     FULL = 2,
@@ -53,10 +53,11 @@ static void add_ring(const struct pl_ring_status *ring, struct pl_buf *out)
     pl_put_le64(bytes + 9, ring->tables_digest);
     pl_put_le64(bytes + 17, ring->lead_term);
     pl_put_le64(bytes + 25, ring->catalog_version);
-    bytes[33] = ring->groups;
-    bytes[34] =
+    pl_put_le64(bytes + 33, ring->disk_bytes);
+    bytes[41] = ring->groups;
+    bytes[42] =
         ring->members.voter_count == 0 ? 0 : (uint8_t)pl_members_encode(&ring->members, bytes + RING_BYTES);
-    pl_buf_append(out, bytes, RING_BYTES + bytes[34]);
+    pl_buf_append(out, bytes, RING_BYTES + bytes[42]);
 }
 
 void pl_status_encode(const struct pl_status *status, const struct pl_marks *marks, struct pl_buf *out)
@@ -122,7 +123,7 @@ static bool take_view(struct pl_bytes *rest, struct pl_status *status)
 
 static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring, struct pl_bytes *reports)
 {
-    size_t len = rest.len < RING_BYTES ? 0 : (uint8_t)rest.data[34];
+    size_t len = rest.len < RING_BYTES ? 0 : (uint8_t)rest.data[42];
 
     if (rest.len < RING_BYTES + len)
         return false;
@@ -132,7 +133,8 @@ static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring, struct 
                                      .tables_digest = pl_get_le64(rest.data + 9),
                                      .lead_term = pl_get_le64(rest.data + 17),
                                      .catalog_version = pl_get_le64(rest.data + 25),
-                                     .groups = (uint8_t)rest.data[33],
+                                     .disk_bytes = pl_get_le64(rest.data + 33),
+                                     .groups = (uint8_t)rest.data[41],
                                      .cannot_place = (rest.data[0] & CANNOT_PLACE) != 0,
                                      .misses_partner = (rest.data[0] & MISSES_PARTNER) != 0,
                                      .has_set_groups = (rest.data[0] & HAS_SET_GROUPS) != 0 };

@@ -14,8 +14,8 @@
  *
  *     mark   0 node u16   2 run u64   10 entry u64   18 length u8   19 name
  *     view   0 leader u16   2 number of voters heard u8   3 for each: node u16, age_ms u16
- *     ring   0 flags u8   1 version   9 tables_digest   17 lead_term   25 catalog_version, all u64   33 groups u8   34 length u8
- *            35 members, and then the reports of its replicas up to the end (ring/board.h)
+ *     ring   0 flags u8   1 version   9 tables_digest   17 lead_term   25 catalog_version, all u64   33 disk_bytes u64
+ *            41 groups u8   42 length u8   43 members, and then the reports of its replicas up to the end (ring/board.h)
  */
 struct pl_status {
     int64_t wall_ms; /* the machine's own clock */
@@ -37,6 +37,7 @@ struct pl_status {
         uint64_t version;                        /* of its metadata; 0: `ring on` has not come that far */
         uint64_t tables_digest, catalog_version; /* of the tables that it was sent */
         uint64_t lead_term;                      /* in which it is elected; 0: it is not */
+        uint64_t disk_bytes;
         bool has_replica; /* of the meta group, which `lead_term` and `members` are about too */
         bool wants_to_join, cannot_place;
         bool misses_partner; /* see pl_groups_misses_partner() */

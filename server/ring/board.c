@@ -33,6 +33,7 @@ void pl_replica_report_encode(const struct pl_replica_report *report, struct pl_
     pl_fields_put(out, report->health.copied_percent, 1);
     pl_fields_put(out, report->health.applied_entry, 8);
     pl_fields_put(out, report->health.store_bytes, 8);
+    pl_fields_put(out, report->health.live_bytes, 8);
     pl_fields_put(out, report->health.run, 8);
     pl_fields_put(out, report->health.start_entry, 8);
     pl_fields_put(out, report->health.safe_entry, 8);
@@ -42,6 +43,7 @@ void pl_replica_report_encode(const struct pl_replica_report *report, struct pl_
     put_lead(out, &report->lead);
     pl_fields_put(out, report->move_percent, 1);
     pl_fields_put(out, report->writes, 8);
+    pl_usage_encode(&report->usage, out);
 }
 
 static void take_lead(struct pl_fields *in, struct pl_group_report *lead)
@@ -69,6 +71,7 @@ void pl_replica_report_decode(struct pl_fields *in, struct pl_replica_report *ou
     out->health.copied_percent = (uint8_t)pl_fields_take(in, 1, 100);
     out->health.applied_entry = pl_fields_take_u64(in);
     out->health.store_bytes = pl_fields_take_u64(in);
+    out->health.live_bytes = pl_fields_take_u64(in);
     out->health.run = pl_fields_take_u64(in);
     out->health.start_entry = pl_fields_take_u64(in);
     out->health.safe_entry = pl_fields_take_u64(in);
@@ -78,6 +81,7 @@ void pl_replica_report_decode(struct pl_fields *in, struct pl_replica_report *ou
     take_lead(in, &out->lead);
     out->move_percent = (uint8_t)pl_fields_take(in, 1, 100);
     out->writes = pl_fields_take_u64(in);
+    pl_usage_decode(in, &out->usage);
 }
 
 bool pl_group_report_equal(const struct pl_group_report *a, const struct pl_group_report *b)
@@ -169,6 +173,7 @@ static enum pl_board_news hear_leader(struct pl_board_group *group, uint16_t nod
     group->led_ms = now_ms;
     group->has_resigned = false;
     group->move_percent = report->move_percent;
+    group->usage = report->usage;
     return news;
 }
 

@@ -2,8 +2,7 @@
 #ifndef PL_RING_BOARD_H
 #define PL_RING_BOARD_H
 
-#include "base/fields.h"
-#include "ring/metadata.h"
+#include "ring/usage.h"
 
 /** What replicas report about themselves in their node's status, and the newest such reports that a node has heard. */
 
@@ -40,7 +39,8 @@ struct pl_replica_health {
     bool is_fit;            /* its files are not damaged, and it has room for writes */
     bool lacks_modules;     /* those of the catalog do not load */
     uint8_t copied_percent; /* while it is not whole */
-    uint64_t applied_entry, store_bytes;
+    uint64_t applied_entry;
+    uint64_t store_bytes, live_bytes; /* the store's file, and the part of it that has records */
     /* These show a directory that was put back: no later run may start with less than what was safe. */
     uint64_t run,
         start_entry; /* any number that differs each time the replica is opened, and where its log ended then */
@@ -54,6 +54,7 @@ struct pl_replica_report {
     /* Of a leader. */
     uint8_t move_percent; /* of the partition that it receives */
     uint64_t writes;      /* evaluated since the replica was opened */
+    struct pl_usage usage;
 };
 
 /** Failures show in pl_buf_status(), and in `in`. */
@@ -72,6 +73,7 @@ struct pl_board_group {
     uint8_t move_percent;
     uint64_t writes, writes_ms; /* a sample, from which the rate is computed */
     uint32_t writes_per_second;
+    struct pl_usage usage;
     uint32_t replica_count;
     struct pl_board_replica {
         uint16_t id;

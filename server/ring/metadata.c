@@ -7,13 +7,19 @@
  * Numbers are little-endian. A list follows its length, which is a u8 unless it says otherwise:
  *
  *     revision u8 ▸ version u64 ▸ group count u8 ▸ last id u16 ▸ last group u16 ▸ last epoch u32 ▸ groups wanted u16 ▸
- *     paused u8 ▸ old ids ▸ nodes ▸ groups, without their length ▸ owners, behind a u16 ▸ moves
+ *     paused u8 ▸ old ids ▸ nodes ▸ groups, without their length ▸ owners, behind a u16 ▸ moves ▸
+ *     gathered entry u64
  *
  *     node      id u16 ▸ state u8 ▸ groups u8 ▸ has set them u8 ▸ directory ▸ name ▸ zone, each text as a list of bytes
- *     group     id, home, founder, guest u16 ▸ dissolving u8 ▸ guest term, version u64 ▸ last epoch u32 ▸ replicas
- *     replica   id u16 ▸ node u16 ▸ leaving u8
- *     owner     group u16 ▸ epoch u32 ▸ pinned u8
+ *     group     id, home, founder, guest u16 ▸ dissolving, uneven u8 ▸ guest term, version u64 ▸ last epoch u32 ▸
+ *               replicas
+ *     replica   id u16 ▸ node u16 ▸ leaving u8 ▸ added u32
+ *     owner     group u16 ▸ epoch u32 ▸ pinned u32 ▸ hot u8
  *     move      epoch u32 ▸ partition, from, to u16 ▸ state u8
+ *
+ * This form is frozen, and every later release must read it. Any node may rewrite the metadata, so a field that it would skip
+ * would be lost. To add one, give the new form the next revision and keep the first three fields where they are. Write it
+ * only once the cluster has enabled a feature for it (base/feature.h), which all nodes must know. Until then write this one.
  */
 enum { VERSION_AT = 1, GROUP_COUNT_AT = VERSION_AT + 8 };
 
@@ -123,6 +129,7 @@ static void put_group(struct pl_buf *out, const struct pl_ring_group *group)
     pl_fields_put(out, group->founder, 2);
     pl_fields_put(out, group->guest, 2);
     pl_fields_put(out, group->is_dissolving, 1);
+    pl_fields_put(out, group->is_uneven, 1);
     pl_fields_put(out, group->guest_term, 8);
     pl_fields_put(out, group->version, 8);
     pl_fields_put(out, group->last_epoch, 4);
@@ -131,6 +138,7 @@ static void put_group(struct pl_buf *out, const struct pl_ring_group *group)
         pl_fields_put(out, group->replicas[i].id, 2);
         pl_fields_put(out, group->replicas[i].node, 2);
         pl_fields_put(out, group->replicas[i].is_leaving, 1);
+        pl_fields_put(out, group->replicas[i].added_s, 4);
     }
 }
 
@@ -140,7 +148,8 @@ static void put_partitions(struct pl_buf *out, const struct pl_ring *ring)
     for (uint32_t p = 0; p < ring->partition_count; p++) {
         pl_fields_put(out, ring->owners[p].group, 2);
         pl_fields_put(out, ring->owners[p].epoch, 4);
-        pl_fields_put(out, ring->owners[p].is_pinned, 1);
+        pl_fields_put(out, ring->owners[p].pinned_s, 4);
+        pl_fields_put(out, ring->owners[p].is_hot, 1);
     }
     pl_fields_put(out, ring->move_count, 1);
     for (const struct pl_ring_move *move = ring->moves; move < ring->moves + ring->move_count; move++) {
@@ -150,11 +159,6 @@ static void put_partitions(struct pl_buf *out, const struct pl_ring *ring)
         pl_fields_put(out, move->to, 2);
         pl_fields_put(out, move->state, 1);
     }
-}
-
-static bool is_gathered(const struct pl_ring *ring)
-{
-    return ring->group_count == 1 && ring->last_group != 0;
 }
 
 void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
@@ -176,8 +180,7 @@ void pl_ring_encode(const struct pl_ring *ring, struct pl_buf *out)
     for (uint32_t i = 0; i < ring->group_count; i++)
         put_group(out, &ring->groups[i]);
     put_partitions(out, ring);
-    if (is_gathered(ring))
-        pl_fields_put(out, ring->gathered_entry, 8);
+    pl_fields_put(out, ring->gathered_entry, 8);
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
@@ -215,6 +218,7 @@ static void take_replica(struct pl_fields *in, struct pl_ring *ring, struct pl_r
 
     replica.node = pl_fields_take_u16(in);
     replica.is_leaving = pl_fields_take_bool(in);
+    replica.added_s = pl_fields_take_u32(in);
     for (const struct pl_ring_group *other = ring->groups; other <= group; other++)
         pl_fields_require(in, replica.id != 0 && pl_ring_find_replica(other, replica.id) == NULL);
     pl_fields_require(in, pl_ring_find_node(ring, replica.node) != NULL &&
@@ -232,6 +236,7 @@ static void take_group(struct pl_fields *in, struct pl_ring *ring)
     group->founder = pl_fields_take_u16(in);
     group->guest = pl_fields_take_u16(in);
     group->is_dissolving = pl_fields_take_bool(in);
+    group->is_uneven = pl_fields_take_bool(in);
     group->guest_term = pl_fields_take_u64(in);
     group->version = pl_fields_take_u64(in);
     group->last_epoch = pl_fields_take_u32(in);
@@ -269,7 +274,8 @@ static void take_partitions(struct pl_fields *in, struct pl_ring *ring)
     for (uint32_t p = 0; p < ring->partition_count; p++) {
         ring->owners[p].group = take_group_id(in, ring);
         ring->owners[p].epoch = pl_fields_take_u32(in);
-        ring->owners[p].is_pinned = pl_fields_take_bool(in);
+        ring->owners[p].pinned_s = pl_fields_take_u32(in);
+        ring->owners[p].is_hot = pl_fields_take_bool(in);
         pl_fields_require(in, ring->owners[p].epoch != 0);
     }
     pl_fields_require(in, ring->partition_count > 0 && ring->owners[0].group == PL_META_GROUP);
@@ -303,8 +309,7 @@ int pl_ring_decode(struct pl_bytes bytes, struct pl_ring *out, struct pl_reason 
     while (out->group_count < group_count)
         take_group(&in, out);
     take_partitions(&in, out);
-    if (is_gathered(out))
-        out->gathered_entry = pl_fields_take_u64(&in);
+    out->gathered_entry = pl_fields_take_u64(&in);
     pl_fields_require(&in, in.rest.len == 0 && out->version != 0);
     return in.failed ? pl_reason_set(why, PL_ECORRUPT, "the ring metadata is damaged") : 0;
 }

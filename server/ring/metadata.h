@@ -14,7 +14,7 @@
  * loses a replica and gets one again is a new member. Ids of groups and replicas, and epochs, are never used again.
  */
 enum {
-    PL_RING_REVISION = 2, /* of the stored form */
+    PL_RING_REVISION = 3, /* of the stored form, which is frozen: metadata.c says how it may be extended */
     PL_RING_NODES_MAX = 128,
     PL_RING_SLOTS = PL_RING_NODES_MAX + 8, /* a node that drains leaves room for its replacement */
     PL_RING_GROUPS_MAX = 192,
@@ -48,15 +48,17 @@ struct pl_ring_node {
 
 struct pl_ring_replica {
     uint16_t id, node;
-    bool is_leaving; /* it keeps its vote until another replica can take it */
+    bool is_leaving;  /* it keeps its vote until another replica can take it */
+    uint32_t added_s; /* wall time; 0 for the first replicas of a group */
 };
 
 struct pl_ring_group {
     uint16_t id;
-    uint16_t home;       /* the node that should lead it; 0: any */
-    uint16_t founder;    /* the replica that begins its log; 0: it has begun */
-    bool is_dissolving;  /* it gives away its partitions, and then leaves the metadata */
-    uint16_t guest;      /* the node that `node lead` has chosen instead of `home`; 0: none */
+    uint16_t home;      /* the node that should lead it; 0: any */
+    uint16_t founder;   /* the replica that begins its log; 0: it has begun */
+    bool is_dissolving; /* it gives away its partitions, and then leaves the metadata */
+    bool is_uneven; /* a move by size or load has set its number of partitions, so that is not evened out */
+    uint16_t guest; /* the node that `node lead` has chosen instead of `home`; 0: none */
     uint64_t guest_term; /* that choice holds up to this term */
     uint64_t version;    /* of the metadata in which `replicas` last changed */
     uint32_t last_epoch; /* of the last move that has changed its partitions; 0: none */
@@ -66,8 +68,10 @@ struct pl_ring_group {
 
 struct pl_ring_owner {
     uint32_t epoch; /* of the move that brought it there, or PL_FIRST_EPOCH */
+    uint32_t
+        pinned_s; /* wall time at which an operator, or its size or load, has placed it; 0: neither has */
     uint16_t group;
-    bool is_pinned; /* an operator has moved it, so balancing takes other partitions first */
+    bool is_hot; /* it has so much load that its group gives away all other partitions */
 };
 
 enum pl_ring_move_state {

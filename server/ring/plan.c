@@ -3,8 +3,6 @@
 
 #include <stdio.h>
 
-enum { JOURNAL_BYTES = 128 << 20 }; /* the least that a replica needs beside its store */
-
 const struct pl_planner_node *pl_plan_seen(const struct pl_planner_view *view, uint16_t node)
 {
     static const struct pl_planner_node never;
@@ -67,6 +65,7 @@ void pl_plan_init(struct pl_plan *plan, struct pl_ring *ring, const struct pl_pl
         }
     for (uint32_t p = 0; p < ring->partition_count; p++)
         plan->owned[pl_plan_index_of(plan, ring->owners[p].group)]++;
+    pl_plan_measure_disks(plan);
 }
 
 /* ---- groups ------------------------------------------------------------------------------------------- */
@@ -111,7 +110,7 @@ void pl_plan_look(struct pl_plan *plan, const struct pl_ring_group *listed, stru
         out->voters += out->replicas[i].is_voter;
         out->staying += !listed->replicas[i].is_leaving;
         if (out->replicas[i].is_leader)
-            out->bytes = out->replicas[i].health.store_bytes;
+            out->bytes = out->replicas[i].health.live_bytes;
     }
 }
 
@@ -177,15 +176,13 @@ bool pl_plan_is_stalled(const struct pl_plan *plan, const struct pl_plan_node *n
            (!node->now->is_up && node->now->missing_ms >= PL_PLAN_STALLED_MS);
 }
 
-bool pl_plan_has_room(const struct pl_plan_node *node, uint64_t bytes)
+/* The clocks of two leaders may differ in either direction. */
+bool pl_plan_is_recent(const struct pl_plan *plan, uint32_t wall_s)
 {
-    return node->now->disk_free_bytes >= bytes + bytes / 10 + JOURNAL_BYTES;
-}
+    uint32_t now_s = plan->view->wall_s;
+    uint64_t age_s = now_s > wall_s ? now_s - wall_s : wall_s - now_s;
 
-bool pl_plan_can_take_replica(const struct pl_plan_node *node, uint64_t bytes)
-{
-    return node->listed->state == PL_RING_ACTIVE && node->now->is_up && node->now->is_fit &&
-           node->held < PL_RING_HELD_MAX && pl_plan_has_room(node, bytes);
+    return wall_s != 0 && age_s * 1000 < PL_PLAN_STAY_WINDOWS * plan->view->balance_window_ms;
 }
 
 /* ---- texts -------------------------------------------------------------------------------------------- */

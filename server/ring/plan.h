@@ -8,6 +8,7 @@
 enum {
     PL_PLAN_REPLICAS = 3,
     PL_PLAN_STALLED_MS = 10000, /* what has begun is given up when a node or leader is missing this long */
+    PL_PLAN_STAY_WINDOWS = 12,  /* how long a pinned partition or a new replica stays */
 };
 
 /** The arrays are in the order of the metadata. A part that changes nodes or groups ends the call. */
@@ -16,11 +17,14 @@ struct pl_plan {
     const struct pl_planner_view *view;
     struct pl_planner_step *step;
     uint32_t active, missing; /* nodes */
+    uint64_t bytes;           /* of one replica of each group */
     struct pl_plan_node {
         const struct pl_ring_node *listed;
         const struct pl_planner_node *now;
         uint32_t held; /* replicas */
         uint32_t load; /* those that stay. Groups become equally large, so this stands for its partitions */
+        int64_t room_bytes;      /* that it may still fill, once the copies and moves under way have ended */
+        uint64_t promised_bytes; /* of that, what its empty groups will need */
     } nodes[PL_RING_SLOTS];
     uint32_t owned[PL_RING_GROUPS_MAX];
 };
@@ -32,7 +36,7 @@ struct pl_plan_group {
     bool has_leader;
     bool is_stalled; /* it has had no leader for PL_PLAN_STALLED_MS */
     bool is_current; /* the leader has seen the present replicas, and is not changing the members */
-    uint64_t bytes;  /* the size of a replica */
+    uint64_t bytes;  /* the size of a new replica */
     uint32_t count, voters, staying;
     struct pl_plan_replica {
         struct pl_ring_replica *listed;
@@ -67,8 +71,8 @@ bool pl_plan_is_empty(const struct pl_plan *plan, const struct pl_ring_group *gr
 bool pl_plan_is_repair_paused(const struct pl_plan *plan);
 bool pl_plan_is_overdue(const struct pl_plan *plan, const struct pl_plan_node *node);
 bool pl_plan_is_stalled(const struct pl_plan *plan, const struct pl_plan_node *node);
-bool pl_plan_has_room(const struct pl_plan_node *node, uint64_t bytes);
-bool pl_plan_can_take_replica(const struct pl_plan_node *node, uint64_t bytes);
+/** Less than PL_PLAN_STAY_WINDOWS ago. 0 stands for never. */
+bool pl_plan_is_recent(const struct pl_plan *plan, uint32_t wall_s);
 /** How many voters a group needs before it may own partitions. */
 uint32_t pl_plan_voters_needed(const struct pl_plan *plan);
 /** As in "g2 has no leader: n4, n5 are missing". Returns `rc`. */
@@ -80,6 +84,21 @@ int pl_plan_say_leaderless(const struct pl_plan_group *group, int rc, struct pl_
  */
 bool pl_plan_decide(struct pl_plan *plan, enum pl_planner_action action, const struct pl_ring_group *group,
                     const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* ---- planner_disks.c ---------------------------------------------------------------------------------- */
+
+/** Part of pl_plan_init(). */
+void pl_plan_measure_disks(struct pl_plan *plan);
+bool pl_plan_has_room(const struct pl_plan_node *node, uint64_t bytes);
+bool pl_plan_can_take_replica(const struct pl_plan_node *node, uint64_t bytes);
+/** What a new replica needs. One of an empty group needs room for a group of average size. */
+uint64_t pl_plan_replica_bytes(const struct pl_plan *plan, const struct pl_plan_group *group);
+/** Take note of a replica, or of a move, that the metadata has got. */
+void pl_plan_reserve_replica(struct pl_plan *plan, const struct pl_plan_group *group,
+                             struct pl_plan_node *node, uint64_t has_bytes);
+void pl_plan_reserve_move(struct pl_plan *plan, const struct pl_ring_move *move);
+/** Its file is large and mostly unused. */
+bool pl_plan_is_oversized(const struct pl_plan_replica *replica);
 
 /* ---- planner_nodes.c ---------------------------------------------------------------------------------- */
 
@@ -100,6 +119,8 @@ bool pl_plan_explain_groups(struct pl_plan *plan);
 bool pl_plan_retire_replicas(struct pl_plan *plan);
 bool pl_plan_place_replicas(struct pl_plan *plan);
 bool pl_plan_balance_replicas(struct pl_plan *plan);
+/** A nearly full node is about to give up an oversized replica. A new group could take the room that the copy needs. */
+bool pl_plan_is_relieving_disk(struct pl_plan *plan);
 bool pl_plan_explain_replicas(struct pl_plan *plan, const struct pl_plan_group *group);
 
 /* ---- planner_members.c -------------------------------------------------------------------------------- */
@@ -120,15 +141,30 @@ enum pl_plan_readiness {
 /** Can the group receive a partition of that size? If not, `why` says so; it may be NULL. */
 enum pl_plan_readiness pl_plan_check_target(struct pl_plan *plan, const struct pl_plan_group *target,
                                             uint64_t bytes, struct pl_reason *why);
-uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_plan_group *group);
+/** The disk space that the partition takes, as far as it is known. For partition 0, which never moves, the average. */
+uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_plan_group *group,
+                                 uint16_t partition);
 /** Its home receives a partition already. */
 bool pl_plan_is_home_busy(const struct pl_plan *plan, const struct pl_ring_group *target);
 /** False: no epoch is left. */
 bool pl_plan_begin_move(struct pl_plan *plan, uint16_t partition, uint16_t to, bool is_pinned);
 /** The dissolving group has somewhere to put its partitions, now or soon. */
 bool pl_plan_can_dissolve(struct pl_plan *plan, const struct pl_plan_group *group);
+bool pl_plan_may_begin_moves(const struct pl_plan *plan);
+/** The planner moves it only if its group is dissolved. */
+bool pl_plan_must_stay(const struct pl_plan *plan, uint16_t partition);
+/** Every group has its share of partitions, and none is moving. */
+bool pl_plan_has_shared_out(struct pl_plan *plan);
+/** Let the groups become equal in their number of partitions again. */
+void pl_plan_even_out(struct pl_plan *plan);
 bool pl_plan_move_partitions(struct pl_plan *plan);
 uint32_t pl_plan_moves_left(struct pl_plan *plan);
 bool pl_plan_explain_moves(struct pl_plan *plan);
+
+/* ---- planner_usage.c ---------------------------------------------------------------------------------- */
+
+bool pl_plan_limit_hot(struct pl_plan *plan);
+/** Only after pl_plan_limit_hot() has found nothing to do. */
+bool pl_plan_balance_usage(struct pl_plan *plan);
 
 #endif

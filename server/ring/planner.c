@@ -8,7 +8,8 @@ static bool change_metadata(struct pl_plan *plan)
 {
     return pl_plan_retire_replicas(plan) || pl_plan_admit_nodes(plan) || pl_plan_update_nodes(plan) ||
            pl_plan_remove_groups(plan) || pl_plan_arrange_groups(plan) || pl_plan_place_replicas(plan) ||
-           pl_plan_move_partitions(plan) || pl_plan_balance_replicas(plan);
+           pl_plan_limit_hot(plan) || pl_plan_move_partitions(plan) || pl_plan_balance_usage(plan) ||
+           pl_plan_balance_replicas(plan);
 }
 
 static bool wait_for_leader(struct pl_plan *plan, const struct pl_plan_group *group)

@@ -20,7 +20,7 @@ struct pl_planner_node {
     uint64_t missing_ms; /* since it was last heard */
     uint64_t up_ms;      /* for so long it has been heard without a break */
     bool is_fit;         /* it can open a replica, and has room for writes */
-    uint64_t disk_free_bytes;
+    uint64_t disk_bytes, disk_free_bytes;
     uint64_t ring_version; /* of the metadata that it has stored */
     bool wants_to_join;    /* it has seen the metadata, and has never been listed in it */
     uint16_t replaces;     /* the missing node whose name it takes; 0: none */
@@ -33,9 +33,10 @@ struct pl_planner_view {
     uint64_t now_ms;       /* on the board's clock */
     uint32_t voters;       /* how many each group should have: 1 or 3 */
     uint64_t replace_after_ms;
+    uint64_t balance_window_ms, balance_min_writes; /* as the settings say */
 
-    /* From the catalog. Only the meta group's leader knows them: pl_shard_plan() fills them in. */
-    struct pl_reason why_one_group; /* as in "table T has a global index"; empty: data may spread */
+    /* pl_shard_plan() fills these in. */
+    uint32_t wall_s;
     bool needs_maintenance; /* a backfill or cleanup is under way, which ends only while no partition moves */
 };
 

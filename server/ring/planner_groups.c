@@ -54,7 +54,7 @@ uint32_t pl_plan_groups_max(const struct pl_plan *plan)
 }
 
 /* The first spread needs a fourth node that works: one that joins beside a lost node only takes its place. */
-static uint32_t count_asked_for(const struct pl_plan *plan)
+uint32_t pl_plan_groups_wanted(const struct pl_plan *plan)
 {
     uint32_t nodes = 0, sum = 0;
     bool is_set = false;
@@ -64,16 +64,12 @@ static uint32_t count_asked_for(const struct pl_plan *plan)
     for (const struct pl_plan_node *node = plan->nodes; node < plan->nodes + plan->ring->node_count; node++) {
         if (!counts(plan, node))
             continue;
-        nodes += plan->ring->group_count > 1 || pl_plan_can_take_replica(node, 0);
+        nodes += plan->ring->group_count > 1 || (node->held > 0 && node->now->is_up) ||
+                 pl_plan_can_take_replica(node, 0);
         sum += node->listed->groups;
         is_set = is_set || node->listed->has_set_groups;
     }
     return sum == 0 || (nodes <= PL_PLAN_REPLICAS && !is_set) ? 1 : least(sum, pl_plan_groups_max(plan));
-}
-
-uint32_t pl_plan_groups_wanted(const struct pl_plan *plan)
-{
-    return plan->view->why_one_group.text[0] != '\0' ? 1 : count_asked_for(plan);
 }
 
 /* ---- quotas ------------------------------------------------------------------------------------------- */
@@ -120,6 +116,7 @@ static void deal(const struct pl_plan *plan, struct homes *homes, const uint32_t
 static void set_quotas(const struct pl_plan *plan, struct homes *homes)
 {
     uint32_t weights[PL_RING_SLOTS] = { 0 }, limits[PL_RING_SLOTS] = { 0 }, sum = 0;
+    uint64_t group_bytes = plan->bytes / pl_plan_groups_wanted(plan);
 
     for (uint32_t i = 0; i < plan->ring->node_count; i++)
         sum += counts(plan, &plan->nodes[i]) ? plan->nodes[i].listed->groups : 0;
@@ -130,7 +127,7 @@ static void set_quotas(const struct pl_plan *plan, struct homes *homes)
         if (weights[i] == 0 || !counts(plan, node))
             continue;
         limits[i] = plan->ring->groups_wanted != 0 ? PL_RING_HELD_MAX : least(weights[i], PL_RING_HELD_MAX);
-        if (!pl_plan_can_take_replica(node, 0))
+        if (!pl_plan_can_take_replica(node, group_bytes))
             limits[i] = least(limits[i], homes->present[i]);
     }
     deal(plan, homes, weights, limits);
@@ -163,6 +160,8 @@ static void settle(struct pl_plan *plan, struct homes *homes, struct pl_ring_gro
     if (group->home != home->listed->id || group->is_dissolving)
         pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "making %s the home of g%u", home->listed->name,
                        group->id);
+    if (group->is_dissolving)
+        pl_plan_even_out(plan);
     group->home = home->listed->id;
     group->is_dissolving = false;
 }
@@ -228,6 +227,7 @@ static void rehome_or_dissolve(struct pl_plan *plan, struct homes *homes, struct
         settle(plan, homes, listed, home);
     } else if (!listed->is_dissolving) {
         listed->is_dissolving = true;
+        pl_plan_even_out(plan);
         pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "dissolving g%u", listed->id);
     }
 }
@@ -245,12 +245,13 @@ static bool found_group(struct pl_plan *plan, const struct pl_ring_node *home)
     group.founder = group.replicas[0].id;
     ring->last_group = group.id;
     ring->groups[ring->group_count++] = group;
+    pl_plan_even_out(plan);
     return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "founding g%u on %s", group.id, home->name);
 }
 
-static bool may_found(const struct pl_plan *plan)
+static bool may_found(struct pl_plan *plan)
 {
-    return !plan->ring->is_paused && !pl_plan_is_repair_paused(plan);
+    return !plan->ring->is_paused && !pl_plan_is_repair_paused(plan) && !pl_plan_is_relieving_disk(plan);
 }
 
 bool pl_plan_arrange_groups(struct pl_plan *plan)
@@ -267,8 +268,8 @@ bool pl_plan_arrange_groups(struct pl_plan *plan)
     for (uint32_t i = 1; i < ring->group_count; i++)
         if (!homes.is_settled[i])
             rehome_or_dissolve(plan, &homes, &ring->groups[i]);
-    for (uint32_t i = 0; i < ring->node_count && may_found(plan); i++)
-        while (homes.quota[i] > 0 && pl_plan_can_take_replica(&plan->nodes[i], 0) &&
+    for (uint32_t i = 0; i < ring->node_count; i++)
+        while (homes.quota[i] > 0 && may_found(plan) && pl_plan_can_take_replica(&plan->nodes[i], 0) &&
                found_group(plan, &ring->nodes[i]))
             homes.quota[i]--;
     return plan->step->action == PL_PLAN_METADATA;
@@ -317,11 +318,8 @@ bool pl_plan_explain_groups(struct pl_plan *plan)
 {
     uint32_t count = plan->ring->group_count, wanted = pl_plan_groups_wanted(plan);
 
-    if (count >= wanted) {
-        if (count_asked_for(plan) > wanted)
-            plan->step->text = plan->view->why_one_group;
+    if (count >= wanted)
         return false;
-    }
     plan->step->is_stuck = true;
     return pl_plan_decide(plan, PL_PLAN_WAIT, NULL, "the ring has %u of %u groups, because %s", count, wanted,
                           plan->ring->is_paused ? "it is paused: see perilune ring resume"

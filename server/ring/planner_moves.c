@@ -2,23 +2,32 @@
 /*
  * Which partitions move. Each group has a share of them, also while it is still being founded. A partition moves only from
  * a group above its share to one below, so it moves once, and a join moves none between old groups.
+ * The shares are equal, except where planner_usage.c has decided otherwise.
  */
 #include "ring/plan.h"
 
 /* By group, in the order of the metadata. */
 struct shares {
     uint32_t count[PL_RING_GROUPS_MAX]; /* once the moves under way have ended */
+    uint32_t kept[PL_RING_GROUPS_MAX];  /* of those, the ones that must stay */
     uint32_t share[PL_RING_GROUPS_MAX];
     uint64_t bytes[PL_RING_GROUPS_MAX]; /* of one partition */
     bool is_free[PL_RING_GROUPS_MAX];   /* it has a leader, and is in no move */
+    bool is_hot[PL_RING_GROUPS_MAX];    /* it has a hot partition */
+    bool is_even[PL_RING_GROUPS_MAX];   /* it gets an equal part of what the others leave */
 };
 
 /* ---- targets ------------------------------------------------------------------------------------------ */
 
-uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_plan_group *group)
+uint64_t pl_plan_partition_bytes(const struct pl_plan *plan, const struct pl_plan_group *group,
+                                 uint16_t partition)
 {
+    const struct pl_usage *usage = &group->board->usage;
     uint32_t owned = plan->owned[group->listed - plan->ring->groups];
+    uint32_t kib = partition == 0 ? 0 : pl_usage_of(usage, partition, PL_USAGE_KIB);
 
+    if (kib != 0)
+        return group->bytes / usage->total[PL_USAGE_KIB] * kib;
     return owned == 0 ? 0 : group->bytes / owned;
 }
 
@@ -105,7 +114,7 @@ bool pl_plan_is_home_busy(const struct pl_plan *plan, const struct pl_ring_group
     return false;
 }
 
-static bool may_begin_moves(const struct pl_plan *plan)
+bool pl_plan_may_begin_moves(const struct pl_plan *plan)
 {
     return !plan->ring->is_paused && !plan->view->needs_maintenance;
 }
@@ -123,8 +132,8 @@ bool pl_plan_can_dissolve(struct pl_plan *plan, const struct pl_plan_group *grou
         if (partner.is_stalled)
             return false;
     }
-    for (uint32_t i = 0; i < plan->ring->group_count && may_begin_moves(plan); i++)
-        if (check_target_at(plan, i, pl_plan_partition_bytes(plan, group), NULL) != PL_PLAN_STUCK)
+    for (uint32_t i = 0; i < plan->ring->group_count && pl_plan_may_begin_moves(plan); i++)
+        if (check_target_at(plan, i, pl_plan_partition_bytes(plan, group, 0), NULL) != PL_PLAN_STUCK)
             return true;
     return false;
 }
@@ -150,7 +159,7 @@ static bool follow_move(struct pl_plan *plan, struct pl_ring_move *move)
                pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "partition %u has left g%u", move->partition,
                               move->from);
     if (has_reported(&target, move, PL_MOVE_ABORTED)) {
-        owner->is_pinned = false;
+        owner->pinned_s = 0;
         return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "partition %u stays in g%u", move->partition,
                               move->from);
     }
@@ -182,6 +191,19 @@ static void follow_moves(struct pl_plan *plan)
 
 /* ---- shares ------------------------------------------------------------------------------------------- */
 
+bool pl_plan_must_stay(const struct pl_plan *plan, uint16_t partition)
+{
+    const struct pl_ring_owner *owner = &plan->ring->owners[partition];
+
+    return partition == 0 || owner->is_hot || pl_plan_is_recent(plan, owner->pinned_s);
+}
+
+void pl_plan_even_out(struct pl_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->ring->group_count; i++)
+        plan->ring->groups[i].is_uneven = false;
+}
+
 static void count_partitions(struct pl_plan *plan, struct shares *shares)
 {
     const struct pl_ring *ring = plan->ring;
@@ -191,34 +213,79 @@ static void count_partitions(struct pl_plan *plan, struct shares *shares)
     for (uint32_t i = 0; i < ring->group_count; i++) {
         pl_plan_look(plan, &ring->groups[i], &group);
         shares->count[i] = plan->owned[i];
-        shares->bytes[i] = pl_plan_partition_bytes(plan, &group);
+        shares->bytes[i] = pl_plan_partition_bytes(plan, &group, 0);
         shares->is_free[i] = group.has_leader && pl_ring_move_of(ring, ring->groups[i].id) == NULL;
     }
+    for (uint16_t p = 0; p < ring->partition_count; p++) {
+        uint32_t i = pl_plan_index_of(plan, ring->owners[p].group);
+
+        shares->kept[i] += pl_plan_must_stay(plan, p);
+        shares->is_hot[i] |= ring->owners[p].is_hot;
+    }
     for (const struct pl_ring_move *move = ring->moves; move < ring->moves + ring->move_count; move++) {
-        shares->count[pl_plan_index_of(plan, move->from)] -= move->state == PL_RING_MOVE_BEGUN;
-        shares->count[pl_plan_index_of(plan, move->to)] += move->state == PL_RING_MOVE_BEGUN;
+        uint32_t from = pl_plan_index_of(plan, move->from), to = pl_plan_index_of(plan, move->to);
+
+        if (move->state != PL_RING_MOVE_BEGUN)
+            continue;
+        shares->count[from]--;
+        shares->count[to]++;
+        shares->kept[from] -= pl_plan_must_stay(plan, move->partition);
+        shares->kept[to] += pl_plan_must_stay(plan, move->partition);
     }
 }
 
-/* Among at least `groups`. The largest groups keep what does not divide evenly. */
-static void divide(struct pl_plan *plan, uint32_t groups, struct shares *shares)
+/* Sets the shares of the groups that are not even, and returns how many partitions are left for the others. */
+static uint32_t set_aside(const struct pl_plan *plan, bool has_exceptions, struct shares *shares)
 {
-    const struct pl_ring *ring = plan->ring;
-    uint32_t staying = 0;
+    uint32_t left = plan->ring->partition_count;
+
+    for (uint32_t i = 0; i < plan->ring->group_count; i++) {
+        const struct pl_ring_group *group = &plan->ring->groups[i];
+
+        shares->is_even[i] =
+            !group->is_dissolving && !(has_exceptions && (shares->is_hot[i] || group->is_uneven));
+        if (group->is_dissolving || shares->is_even[i])
+            shares->share[i] = 0;
+        else
+            shares->share[i] = shares->is_hot[i] ? shares->kept[i] : shares->count[i];
+        left -= shares->share[i];
+    }
+    return left;
+}
+
+/* Including those that the ring still lacks, if it is to have `wanted` groups. */
+static uint32_t count_even(const struct pl_plan *plan, const struct shares *shares, uint32_t wanted)
+{
+    uint32_t even = 0, staying = 0;
+
+    for (uint32_t i = 0; i < plan->ring->group_count; i++) {
+        even += shares->is_even[i];
+        staying += !plan->ring->groups[i].is_dissolving;
+    }
+    return even + (wanted > staying ? wanted - staying : 0);
+}
+
+/* Among at least `wanted` groups. The largest groups keep what does not divide evenly. */
+static void divide(struct pl_plan *plan, uint32_t wanted, struct shares *shares)
+{
+    uint32_t left, even;
 
     count_partitions(plan, shares);
-    for (uint32_t i = 0; i < ring->group_count; i++)
-        staying += !ring->groups[i].is_dissolving;
-    groups = staying > groups ? staying : groups;
-    for (uint32_t i = 0; i < ring->group_count; i++) {
+    left = set_aside(plan, true, shares);
+    if (left > 0 && count_even(plan, shares, wanted) == 0)
+        left = set_aside(plan, false, shares);
+    even = count_even(plan, shares, wanted);
+    for (uint32_t i = 0; i < plan->ring->group_count && even > 0; i++) {
         uint32_t larger = 0;
 
-        if (ring->groups[i].is_dissolving)
+        if (!shares->is_even[i])
             continue;
-        for (uint32_t j = 0; j < ring->group_count; j++)
-            larger += !ring->groups[j].is_dissolving && (shares->count[j] > shares->count[i] ||
-                                                         (shares->count[j] == shares->count[i] && j < i));
-        shares->share[i] = ring->partition_count / groups + (larger < ring->partition_count % groups);
+        for (uint32_t j = 0; j < plan->ring->group_count; j++)
+            larger += shares->is_even[j] && (shares->count[j] > shares->count[i] ||
+                                             (shares->count[j] == shares->count[i] && j < i));
+        shares->share[i] = left / even + (larger < left % even);
+        if (shares->share[i] < shares->kept[i])
+            shares->share[i] = shares->kept[i];
     }
 }
 
@@ -229,6 +296,14 @@ static uint32_t count_surplus(const struct pl_plan *plan, const struct shares *s
     for (uint32_t i = 0; i < plan->ring->group_count; i++)
         surplus += shares->count[i] > shares->share[i] ? shares->count[i] - shares->share[i] : 0;
     return surplus;
+}
+
+bool pl_plan_has_shared_out(struct pl_plan *plan)
+{
+    struct shares shares;
+
+    divide(plan, 1, &shares);
+    return plan->ring->move_count == 0 && count_surplus(plan, &shares) == 0;
 }
 
 uint32_t pl_plan_moves_left(struct pl_plan *plan)
@@ -251,9 +326,11 @@ bool pl_plan_begin_move(struct pl_plan *plan, uint16_t partition, uint16_t to, b
     if (ring->last_epoch == UINT32_MAX)
         return false;
     ring->last_epoch = (ring->last_epoch < PL_FIRST_EPOCH ? PL_FIRST_EPOCH : ring->last_epoch) + 1;
-    ring->owners[partition].is_pinned = is_pinned;
+    ring->owners[partition].pinned_s = is_pinned ? plan->view->wall_s : 0;
+    ring->owners[partition].is_hot = false;
     ring->moves[ring->move_count++] =
         (struct pl_ring_move){ .epoch = ring->last_epoch, .partition = partition, .from = from, .to = to };
+    pl_plan_reserve_move(plan, &ring->moves[ring->move_count - 1]);
     return pl_plan_decide(plan, PL_PLAN_METADATA, NULL, "moving partition %u from g%u to g%u", partition,
                           from, to);
 }
@@ -266,7 +343,7 @@ static uint32_t rank_partition(const struct pl_ring *ring, uint32_t p, uint16_t 
     uint32_t joins = (before == to) + (!is_last && ring->owners[p + 1].group == to);
     uint32_t ends = (before != from) + (is_last || ring->owners[p + 1].group != from);
 
-    return 32U | !ring->owners[p].is_pinned << 4 | joins << 2 | ends;
+    return 32U | (ring->owners[p].pinned_s == 0) << 4 | joins << 2 | ends;
 }
 
 /* Of the largest among the `sources`. 0: there is none. */
@@ -276,9 +353,10 @@ static uint16_t choose_partition(const struct pl_plan *plan, const struct shares
     const struct pl_ring *ring = plan->ring;
     uint32_t best = 0, found = 0;
 
-    for (uint32_t p = 1; p < ring->partition_count; p++) {
+    for (uint16_t p = 1; p < ring->partition_count; p++) {
         uint32_t from = pl_plan_index_of(plan, ring->owners[p].group);
-        uint32_t score = sources[from] ? shares->count[from] << 6 | rank_partition(ring, p, to) : 0;
+        bool may_go = sources[from] && (ring->groups[from].is_dissolving || !pl_plan_must_stay(plan, p));
+        uint32_t score = may_go ? shares->count[from] << 6 | rank_partition(ring, p, to) : 0;
 
         if (score != 0 && score >= best) {
             best = score;
@@ -292,8 +370,11 @@ static void take_partition(struct pl_plan *plan, struct shares *shares, const bo
 {
     uint16_t id = plan->ring->groups[to].id, partition = choose_partition(plan, shares, sources, id);
     uint32_t from = pl_plan_index_of(plan, plan->ring->owners[partition].group);
+    struct pl_plan_group source;
 
-    if (partition == 0 || check_target_at(plan, to, shares->bytes[from], NULL) != PL_PLAN_READY ||
+    pl_plan_look(plan, &plan->ring->groups[from], &source);
+    if (partition == 0 ||
+        check_target_at(plan, to, pl_plan_partition_bytes(plan, &source, partition), NULL) != PL_PLAN_READY ||
         !pl_plan_begin_move(plan, partition, id, false))
         return;
     shares->count[from]--;
@@ -333,7 +414,7 @@ static void give_partition(struct pl_plan *plan, struct shares *shares, uint32_t
             continue;
         if (is_below && (below == from || shares->count[i] < shares->count[below]))
             below = i;
-        if (any == from || shares->count[i] < shares->count[any])
+        if (!shares->is_hot[i] && (any == from || shares->count[i] < shares->count[any]))
             any = i;
     }
     sources[from] = true;
@@ -373,7 +454,7 @@ bool pl_plan_move_partitions(struct pl_plan *plan)
     struct shares shares;
 
     follow_moves(plan);
-    if (plan->ring->group_count > 1 && may_begin_moves(plan)) {
+    if (plan->ring->group_count > 1 && pl_plan_may_begin_moves(plan)) {
         divide(plan, 1, &shares);
         for (uint32_t i = 0; i < plan->ring->group_count; i++)
             if (plan->ring->groups[i].is_dissolving && shares.is_free[i] && shares.count[i] > 0)

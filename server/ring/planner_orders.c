@@ -151,15 +151,16 @@ static int lead(struct pl_plan *plan, uint16_t id, struct pl_reason *why)
 
 /* ---- partitions and groups ---------------------------------------------------------------------------- */
 
-static int check_move(struct pl_plan *plan, const struct pl_ring_group *from, const struct pl_ring_group *to,
-                      struct pl_reason *why)
+static int check_move(struct pl_plan *plan, uint16_t partition, const struct pl_ring_group *from,
+                      const struct pl_ring_group *to, struct pl_reason *why)
 {
     const struct pl_ring_move *busy = pl_ring_move_of(plan->ring, from->id);
     struct pl_plan_group source, target;
 
     pl_plan_look(plan, from, &source);
     pl_plan_look(plan, to, &target);
-    if (pl_plan_check_target(plan, &target, pl_plan_partition_bytes(plan, &source), why) != PL_PLAN_READY)
+    if (pl_plan_check_target(plan, &target, pl_plan_partition_bytes(plan, &source, partition), why) !=
+        PL_PLAN_READY)
         return PL_EINVALID;
     if (!source.has_leader)
         return pl_plan_say_leaderless(&source, PL_EINVALID, why);
@@ -195,10 +196,7 @@ static int move(struct pl_plan *plan, uint16_t partition, uint16_t group, struct
     if (partition == 0)
         return pl_reason_set(why, PL_EINVALID,
                              "partition 0 has the catalog and the ring metadata, and stays in g0");
-    if (plan->view->why_one_group.text[0] != '\0' && group != PL_META_GROUP)
-        return pl_reason_set(why, PL_EINVALID, "all data must be in one group: %s",
-                             plan->view->why_one_group.text);
-    rc = check_move(plan, from, to, why);
+    rc = check_move(plan, partition, from, to, why);
     if (rc != 0)
         return rc;
     return pl_plan_begin_move(plan, partition, group, true)
@@ -227,9 +225,6 @@ static int set_groups(struct pl_plan *plan, uint16_t count, struct pl_reason *wh
             why, PL_EINVALID,
             "this ring can have up to %u groups: it has %u partitions, and a node holds up to %d replicas",
             pl_plan_groups_max(plan), plan->ring->partition_count, PL_RING_HELD_MAX);
-    if (count > 1 && plan->view->why_one_group.text[0] != '\0')
-        return pl_reason_set(why, PL_EINVALID, "all data must be in one group: %s",
-                             plan->view->why_one_group.text);
     if (plan->ring->groups_wanted == count)
         return 0;
     plan->ring->groups_wanted = count;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Where each group's replicas are: repair, zones, drain and balance. */
+/* Where each group's replicas are: repair, zones, drain, balance and disk space. */
 #include "ring/plan.h"
 
 #include <stdio.h>
@@ -19,6 +19,8 @@ static bool add_replica(struct pl_plan *plan, const struct pl_plan_group *group,
 {
     if (!pl_ring_add_replica(plan->ring, group->listed, node->listed->id))
         return false;
+    group->listed->replicas[group->listed->replica_count - 1].added_s = plan->view->wall_s;
+    pl_plan_reserve_replica(plan, group, node, 0);
     node->held++;
     node->load += !group->listed->is_dissolving;
     touch(plan, group);
@@ -74,7 +76,8 @@ bool pl_plan_retire_replicas(struct pl_plan *plan)
 static bool is_reliable(const struct pl_plan *plan, const struct pl_plan_replica *replica)
 {
     if (replica->is_up)
-        return replica->is_voter || replica->is_fit;
+        return (replica->is_voter || replica->is_fit) &&
+               !(replica->listed->is_leaving && pl_plan_is_oversized(replica));
     if (!replica->is_voter)
         return !pl_plan_is_stalled(plan, replica->node);
     return !replica->listed->is_leaving &&
@@ -151,11 +154,13 @@ static uint64_t rank(const struct pl_plan *plan, const struct pl_plan_group *gro
     return score << FREE_BITS | (replica == NULL ? node->now->disk_free_bytes >> (64 - FREE_BITS) : 0);
 }
 
-static bool is_candidate(const struct pl_plan_group *group, const struct pl_plan_node *node)
+static bool is_candidate(const struct pl_plan *plan, const struct pl_plan_group *group,
+                         const struct pl_plan_node *node)
 {
     const struct pl_plan_replica *replica = pl_plan_replica_on(group, node->listed->id);
 
-    return replica != NULL ? !must_leave(group, replica) : pl_plan_can_take_replica(node, group->bytes);
+    return replica != NULL ? !must_leave(group, replica)
+                           : pl_plan_can_take_replica(node, pl_plan_replica_bytes(plan, group));
 }
 
 static struct choice choose_nodes(struct pl_plan *plan, const struct pl_plan_group *group)
@@ -167,8 +172,9 @@ static struct choice choose_nodes(struct pl_plan *plan, const struct pl_plan_gro
         uint64_t best = 0;
 
         for (struct pl_plan_node *node = plan->nodes; node < plan->nodes + plan->ring->node_count; node++) {
-            uint64_t score =
-                !is_chosen(&choice, node) && is_candidate(group, node) ? rank(plan, group, &choice, node) : 0;
+            uint64_t score = !is_chosen(&choice, node) && is_candidate(plan, group, node)
+                                 ? rank(plan, group, &choice, node)
+                                 : 0;
 
             if (score > best) {
                 best = score;
@@ -273,26 +279,69 @@ static bool is_movable(const struct pl_plan *plan, const struct pl_plan_group *g
            !(replica->is_voter && group->voters == 1);
 }
 
-/* The largest difference first, and then the smallest group. */
-static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, const bool *is_receiving,
-                       struct shift *best)
+/*
+ * Files never shrink, but a copy is compact. So an oversized replica moves to another node, and returns as a new one if its
+ * group's home or the balance calls for that. One that has grown soon after it was copied would only grow again.
+ */
+static bool needs_copy(const struct pl_plan *plan, const struct pl_plan_group *group,
+                       const struct pl_plan_replica *replica)
+{
+    return pl_plan_is_oversized(replica) && !pl_plan_is_recent(plan, replica->listed->added_s) &&
+           !(replica->is_voter && group->voters == 1);
+}
+
+/* The largest difference first, then the smallest group, and last the copies to the emptiest node. 0: no shift. */
+static uint32_t rank_shift(const struct pl_plan *plan, const struct pl_plan_group *group,
+                           const struct pl_plan_replica *from, const struct pl_plan_node *to)
 {
     uint32_t owned = plan->owned[group->listed - plan->ring->groups];
 
+    if (from->node->load >= to->load + 2 && is_movable(plan, group, from))
+        return (from->node->load - to->load) * PL_RING_PARTITIONS_MAX - owned;
+    return needs_copy(plan, group, from) ? PL_RING_HELD_MAX - to->load : 0;
+}
+
+static void find_shift(struct pl_plan *plan, const struct pl_plan_group *group, const bool *is_receiving,
+                       struct shift *best)
+{
     for (struct pl_plan_node *to = plan->nodes; to < plan->nodes + plan->ring->node_count; to++) {
         if (is_receiving[to - plan->nodes] || pl_plan_replica_on(group, to->listed->id) != NULL ||
-            !pl_plan_can_take_replica(to, group->bytes))
+            !pl_plan_can_take_replica(to, pl_plan_replica_bytes(plan, group)))
             continue;
         for (uint32_t i = 0; i < group->count; i++) {
             const struct pl_plan_replica *from = &group->replicas[i];
-            uint32_t score = from->node->load < to->load + 2
-                                 ? 0
-                                 : (from->node->load - to->load) * PL_RING_PARTITIONS_MAX - owned;
+            uint32_t score = rank_shift(plan, group, from, to);
 
-            if (score > best->score && is_movable(plan, group, from) && keeps_zones(group, from, to))
+            if (score > best->score && keeps_zones(group, from, to))
                 *best = (struct shift){ .group = group->listed, .replica = i, .to = to, .score = score };
         }
     }
+}
+
+static bool can_be_copied(const struct pl_plan *plan, const struct pl_plan_group *group,
+                          const struct pl_plan_replica *from)
+{
+    for (const struct pl_plan_node *to = plan->nodes; to < plan->nodes + plan->ring->node_count; to++)
+        if (pl_plan_replica_on(group, to->listed->id) == NULL && keeps_zones(group, from, to) &&
+            pl_plan_can_take_replica(to, group->bytes))
+            return true;
+    return false;
+}
+
+bool pl_plan_is_relieving_disk(struct pl_plan *plan)
+{
+    struct pl_plan_group group;
+
+    for (uint32_t i = 0; i < plan->ring->group_count; i++) {
+        pl_plan_look(plan, &plan->ring->groups[i], &group);
+        if (!group.has_leader || group.listed->is_dissolving || pl_plan_find_missing_voter(&group, 0) != NULL)
+            continue;
+        for (const struct pl_plan_replica *at = group.replicas; at < group.replicas + group.count; at++)
+            if (needs_copy(plan, &group, at) && !pl_plan_has_room(at->node, group.bytes) &&
+                (group.count > PL_PLAN_REPLICAS || can_be_copied(plan, &group, at)))
+                return true;
+    }
+    return false;
 }
 
 /* Replicas are shifted last: by then the groups are smaller, and the new ones have their replicas. */
@@ -313,7 +362,7 @@ bool pl_plan_balance_replicas(struct pl_plan *plan)
     struct pl_plan_group group;
     struct shift shift = { 0 };
 
-    if (plan->ring->group_count == 1 || plan->ring->is_paused || pl_plan_is_repair_paused(plan))
+    if (plan->ring->is_paused || pl_plan_is_repair_paused(plan))
         return false;
     for (uint32_t i = 0; i < plan->ring->group_count; i++) {
         pl_plan_look(plan, &plan->ring->groups[i], &group);
@@ -332,8 +381,9 @@ bool pl_plan_balance_replicas(struct pl_plan *plan)
     pl_plan_look(plan, shift.group, &group);
     return add_replica(plan, &group, shift.to) &&
            set_leaving(plan, &group, &group.replicas[shift.replica], true) &&
-           pl_plan_decide(plan, PL_PLAN_METADATA, group.listed, "moving the replica on %s to %s",
-                          group.replicas[shift.replica].name, shift.to->listed->name);
+           pl_plan_decide(plan, PL_PLAN_METADATA, group.listed, "moving the replica on %s to %s%s",
+                          group.replicas[shift.replica].name, shift.to->listed->name,
+                          pl_plan_is_oversized(&group.replicas[shift.replica]) ? ", to free disk space" : "");
 }
 
 /* ---- why nothing can be done -------------------------------------------------------------------------- */

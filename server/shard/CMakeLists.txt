@@ -16,7 +16,7 @@ add_library(pl_shard STATIC
   health.c
   leadership.c
   maintain.c
-  modules.c
+  meter.c modules.c
   pipeline.c
   progress.c
   rebalance.c

@@ -13,6 +13,7 @@
 #include "shard/internal.h"
 #include "shard/leadership.h"
 #include "shard/maintain.h"
+#include "shard/meter.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
 
@@ -20,6 +21,7 @@
 
 struct pl_rebalance {
     struct pl_mover mover;
+    struct pl_meter meter;
     uint64_t move_batch; /* with the mover's last change */
     uint64_t members_version, members_batch;
     struct pl_group_report applied; /* the parts of the report that may have newer values in flight */
@@ -247,6 +249,11 @@ struct pl_group_report pl_shard_report_lead(struct pl_shard *shard)
     return report;
 }
 
+void pl_shard_measure(struct pl_shard *shard, uint64_t window_ms)
+{
+    pl_meter_tick(&shard->rebalance->meter, shard, &shard->rebalance->mover, window_ms);
+}
+
 struct pl_replica_report pl_shard_report(struct pl_shard *shard)
 {
     struct pl_shard_stats stats = pl_shard_stats(shard);
@@ -263,5 +270,7 @@ struct pl_replica_report pl_shard_report(struct pl_shard *shard)
         .lead = pl_shard_report_lead(shard),
         .move_percent = pl_mover_percent(&shard->rebalance->mover),
         .writes = stats.writes,
+        .usage = shard->rebalance->meter.term == pl_shard_lead_term(shard) ? shard->rebalance->meter.usage
+                                                                           : (struct pl_usage){ 0 },
     };
 }

@@ -25,6 +25,9 @@ const uint32_t *pl_shard_epochs(const struct pl_shard *shard);
 /** The same, but never NULL. The array lives as long as the shard. */
 const uint32_t *pl_shard_own_epochs(const struct pl_shard *shard);
 
+/** See pl_meter_tick(). The result appears in the report. */
+void pl_shard_measure(struct pl_shard *shard, uint64_t window_ms);
+
 /** See pl_mover_follow(). */
 void pl_shard_follow_move(struct pl_shard *shard, const struct pl_ring_move *planned);
 

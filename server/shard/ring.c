@@ -233,6 +233,7 @@ int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struc
         return rc == PL_ENOTFOUND ? found(shard, request, &step->text) : rc;
     if (rc != 0)
         return rc;
+    pl_shard_measure(shard, request->view.balance_window_ms);
     complete_view(shard, request);
     if (request->kind == PL_RING_LOOK)
         return 0;

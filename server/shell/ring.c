@@ -106,16 +106,11 @@ static int set_groups(struct command *command, struct pl_reason *why)
 
 static int turn_on(struct command *command, struct pl_reason *why)
 {
-    cJSON *ring = NULL;
     int rc = order(command, why);
 
     if (rc != 0 && pl_admin_has_code(why, PL_ESYNTAX))
         return pl_reason_set(why, rc,
                              "the node that was asked runs an older release: upgrade all nodes first");
-    if (rc == 0 && !command->json && pl_admin_ask(&command->admin, "RING", &ring, NULL) == 0 &&
-        cJSON_HasObjectItem(ring, "one_group_because"))
-        printf("This database stays in one group, because %s.\n", pl_admin_text(ring, "one_group_because"));
-    cJSON_Delete(ring);
     return rc;
 }
 

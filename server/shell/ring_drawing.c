@@ -69,10 +69,7 @@ static void describe_balance(const cJSON *ring, struct pl_reason *out)
         least = held < least ? held : least;
         most = held > most ? held : most;
     }
-    if (cJSON_HasObjectItem(ring, "one_group_because"))
-        pl_reason_set(out, 0, "balanced: all data is in one group, because %s",
-                      pl_admin_text(ring, "one_group_because"));
-    else if (count_of(ring, "groups") <= 1)
+    if (count_of(ring, "groups") <= 1)
         pl_reason_set(out, 0, "balanced: all data is in one group");
     else if (least == most)
         pl_reason_set(out, 0, "balanced: each node holds %d of %d partitions", most, total);
@@ -208,6 +205,25 @@ static void print_group(const cJSON *ring, const cJSON *group, const struct layo
     putchar('\n');
 }
 
+static void print_hot(const cJSON *ring)
+{
+    const cJSON *hot;
+
+    cJSON_ArrayForEach(hot, member(ring, "hot"))
+    {
+        printf("Partition %.0f is hot", pl_admin_number(hot, "partition"));
+        if (cJSON_HasObjectItem(hot, "writes_per_second")) {
+            printf(" (");
+            print_count((unsigned long)pl_admin_number(hot, "writes_per_second"));
+            printf(" writes/s)");
+        }
+        printf(", so %s is reserved for it.\n", pl_admin_text(hot, "group"));
+    }
+    if (count_of(ring, "hot") > 0)
+        puts("STATS TABLE lists the hot keys of a table, and perilune ring where gives the partition of a "
+             "key.");
+}
+
 static void print_off(const cJSON *ring)
 {
     char names[NAMES_BYTES];
@@ -251,6 +267,7 @@ void pl_ring_draw(const cJSON *ring)
     print_title(ring);
     print_scale(&layout);
     cJSON_ArrayForEach(group, member(ring, "groups")) print_group(ring, group, &layout);
+    print_hot(ring);
     pl_ring_describe_step(ring, &step);
     puts(step.text);
     if (cJSON_HasObjectItem(ring, "unconfirmed"))

@@ -464,6 +464,15 @@ int pl_disk_free_bytes(const struct pl_disk *disk, const char *path, uint64_t *b
     return disk->free_bytes(disk->state, path, bytes, why);
 }
 
+uint64_t pl_disk_size_bytes(const char *path)
+{
+    struct statvfs disk;
+
+    return statvfs(path, &disk) == 0
+               ? (uint64_t)(disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize
+               : 0;
+}
+
 void pl_names_deinit(struct pl_names *names)
 {
     for (size_t i = 0; i < names->count; i++)

@@ -139,6 +139,8 @@ int pl_disk_list(const struct pl_disk *disk, const char *path, struct pl_names *
 
 /** The free bytes that this process may use on the file system that holds `path`. */
 int pl_disk_free_bytes(const struct pl_disk *disk, const char *path, uint64_t *bytes, struct pl_reason *why);
+/** The size of the real file system that has `path`; 0: not known. */
+uint64_t pl_disk_size_bytes(const char *path);
 
 void pl_names_deinit(struct pl_names *names);
 

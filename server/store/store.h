@@ -164,6 +164,7 @@ int pl_cursor_prev(struct pl_cursor *cursor, struct pl_bytes *key, struct pl_byt
 struct pl_store_room {
     uint64_t map_bytes_max; /* the file can never be larger */
     uint64_t used_bytes;    /* of it, pages in use (or about to be: free pages count only when it matters) */
+    uint64_t live_bytes;    /* the pages that have records: a copy of the store needs no more */
     uint64_t file_bytes;    /* it never shrinks */
     uint64_t disk_free_bytes; /* usable by us, on the file's disk */
     bool low;                 /* stop puts now, so that deletes still find room */

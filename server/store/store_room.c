@@ -48,6 +48,7 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
     struct pl_store_room room = { .map_bytes_max = store->map_bytes_max };
     struct statvfs disk;
     struct stat file;
+    MDB_stat tree;
     mdb_filehandle_t fd;
     uint64_t most = store->map_bytes_max / 10 * 9;
     int rc = pl_store_usable(store);
@@ -58,6 +59,9 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
         return PL_EIO;
     pl_store_enter(store);
     room.used_bytes = pl_store_used_bytes(store);
+    if (mdb_env_stat(store->env, &tree) == 0)
+        room.live_bytes =
+            (tree.ms_branch_pages + tree.ms_leaf_pages + tree.ms_overflow_pages) * tree.ms_psize;
     if (room.used_bytes >= most) {
         uint64_t free_bytes = free_list_bytes(store);
 

@@ -170,17 +170,6 @@ static void one_node_can_lead_four_groups(void)
     CHECK(ring.group_count == 1 && order(PL_PLANNER_LEAD, 1) == 0);
 }
 
-static void data_that_must_stay_together_does_not_spread(void)
-{
-    begin("abc");
-    pl_reason_set(&view.why_one_group, 0, "table T has a global index");
-    add_node('a');
-    settle();
-    CHECK(ring.group_count == 1 && step.action == PL_PLAN_NOTHING &&
-          strstr(step.text.text, "global index") != NULL);
-    CHECK_REFUSED(order(PL_PLANNER_GROUPS, 2), "global index");
-}
-
 static void a_drain_waits_for_maintenance_and_for_the_end_of_a_pause(void)
 {
     begin("abcabc");
@@ -212,7 +201,7 @@ static void a_partition_that_an_operator_has_moved_stays(void)
     CHECK(move(1, 0) == 0 && move(1, 1) == 1 && move(1, 1) == 0 && move(2, 2) == PL_EINUSE);
     settle();
     check_balanced();
-    CHECK(ring.owners[1].group == 1 && ring.owners[1].is_pinned &&
+    CHECK(ring.owners[1].group == 1 && ring.owners[1].pinned_s != 0 &&
           ring.groups[1].last_epoch >= ring.owners[1].epoch);
 }
 
@@ -321,7 +310,6 @@ int main(void)
     RUN(a_group_whose_founder_is_lost_is_removed);
     RUN(the_lead_returns_home_when_the_node_has_been_up_for_a_while);
     RUN(one_node_can_lead_four_groups);
-    RUN(data_that_must_stay_together_does_not_spread);
     RUN(a_drain_waits_for_maintenance_and_for_the_end_of_a_pause);
     RUN(a_partition_that_an_operator_has_moved_stays);
     RUN(a_group_without_a_majority_holds_up_no_other);

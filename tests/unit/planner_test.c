@@ -137,7 +137,7 @@ static void a_node_that_returns_gets_a_replica_with_a_new_id(void)
 static void a_node_without_room_gets_no_replica(void)
 {
     begin("----");
-    node(4)->disk_free_bytes = PARTITIONS * PARTITION_BYTES;
+    node(4)->disk_free_bytes = PARTITIONS * PARTITION_KIB * UINT64_C(1024);
     lose(2, REPLACE_AFTER_MS);
     CHECK_WAITS("no node that is up has room for its replica");
     CHECK(pl_ring_replica_on(meta, 4) == NULL);

@@ -32,21 +32,28 @@ static enum pl_board_news hear(uint16_t node, uint64_t term, uint64_t version)
 
 static void a_report_is_read_as_it_was_written(void)
 {
-    struct pl_replica_report back, report = {
-        .id = 11,
-        .group = 3,
-        .move_percent = 40,
-        .writes = 77,
-        .health = { .is_whole = true, .lacks_modules = true, .applied_entry = 5, .store_bytes = 6 },
-        .lead = { .term = 2,
-                  .version = 9,
-                  .members = { .voters = { 11 }, .voter_count = 1 },
-                  .whole = { 11 },
-                  .catalog_version = 4,
-                  .is_maintained = true,
-                  .move_epoch = 8,
-                  .move_state = PL_MOVE_GIVEN }
-    };
+    struct pl_replica_report back, report = { .id = 11,
+                                              .group = 3,
+                                              .move_percent = 40,
+                                              .writes = 77,
+                                              .usage = { .is_measured = true,
+                                                         .move_epoch = 8,
+                                                         .total = { 50, 60 },
+                                                         .heavy_count = 1,
+                                                         .heavy = { { 7, { 20, 30 } } } },
+                                              .health = { .is_whole = true,
+                                                          .lacks_modules = true,
+                                                          .applied_entry = 5,
+                                                          .store_bytes = 6,
+                                                          .live_bytes = 3 },
+                                              .lead = { .term = 2,
+                                                        .version = 9,
+                                                        .members = { .voters = { 11 }, .voter_count = 1 },
+                                                        .whole = { 11 },
+                                                        .catalog_version = 4,
+                                                        .is_maintained = true,
+                                                        .move_epoch = 8,
+                                                        .move_state = PL_MOVE_GIVEN } };
     struct pl_buf bytes = { 0 };
 
     pl_replica_report_encode(&report, &bytes);
@@ -59,7 +66,9 @@ static void a_report_is_read_as_it_was_written(void)
     pl_buf_deinit(&bytes);
     CHECK(pl_group_report_equal(&back.lead, &report.lead) && back.move_percent == 40 && back.writes == 77);
     CHECK(back.health.is_whole && !back.health.is_fit && back.health.lacks_modules &&
-          back.health.store_bytes == 6);
+          back.health.store_bytes == 6 && back.health.live_bytes == 3);
+    CHECK(back.usage.is_measured && back.usage.move_epoch == 8 && back.usage.total[PL_USAGE_KIB] == 60 &&
+          pl_usage_of(&back.usage, 7, PL_USAGE_WRITES) == 20);
 }
 
 static void the_leader_of_the_highest_term_counts_until_it_resigns_or_is_silent(void)

@@ -109,11 +109,14 @@ static void groups_owners_and_moves_are_read_as_they_were_written(void)
     add_group();
     ring.last_group = ring.groups_wanted = ring.nodes[0].groups = 5;
     ring.last_epoch = 9;
-    ring.is_paused = ring.nodes[0].has_set_groups = ring.owners[1].is_pinned = true;
+    ring.is_paused = ring.nodes[0].has_set_groups = ring.owners[1].is_hot = ring.groups[1].is_uneven = true;
+    ring.owners[1].pinned_s = 70000;
+    ring.groups[1].replicas[0].added_s = 80000;
     CHECK(write_and_read(NULL) == 0 && read_back.group_count == 2 && read_back.is_paused);
     CHECK(read_back.last_group == 5 && read_back.groups_wanted == 5 && read_back.last_epoch == 9);
-    CHECK(read_back.nodes[0].groups == 5 && read_back.nodes[0].has_set_groups &&
-          read_back.owners[1].is_pinned);
+    CHECK(read_back.nodes[0].groups == 5 && read_back.nodes[0].has_set_groups && read_back.owners[1].is_hot &&
+          read_back.owners[1].pinned_s == 70000);
+    CHECK(group->is_uneven && group->replicas[0].added_s == 80000);
     CHECK(group->id == 5 && group->home == 2 && group->guest == 3 && group->guest_term == 8);
     CHECK(group->version == 6 && group->last_epoch == 4 && group->is_dissolving && group->founder == 4);
     CHECK(pl_ring_move_of(&read_back, 5)->epoch == 9 && read_back.moves[0].state == PL_RING_MOVE_CANCELLED);

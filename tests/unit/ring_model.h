@@ -15,7 +15,7 @@ enum {
     REPLACE_AFTER_MS = 60000,
     ROUNDS_MAX = 3000,
     PARTITIONS = 64,
-    PARTITION_BYTES = 1 << 24,
+    PARTITION_KIB = 1 << 14,
     IDS_MAX = 1024
 };
 
@@ -34,6 +34,8 @@ static bool is_whole[UINT16_MAX + 1], lacks_modules[PL_PLANNER_NODES_MAX + 1];
 static bool is_copying, are_moves_slow; /* new replicas do not become whole; targets copy for ever */
 static uint16_t true_owners[PARTITIONS];
 static uint32_t moved[IDS_MAX], received[IDS_MAX]; /* partitions, by the group that gave and took them */
+static uint32_t usage_of[PARTITIONS][PL_USAGE_KINDS];
+static uint64_t file_bytes[UINT16_MAX + 1]; /* by replica: the most that it has held */
 static uint64_t chance, seed;
 static uint8_t default_groups;
 
@@ -68,19 +70,34 @@ static inline uint16_t add_node(char zone)
 
 /* ---- groups ------------------------------------------------------------------------------------------- */
 
+static inline struct pl_usage measure(uint16_t group)
+{
+    struct pl_partition_usage owned[PARTITIONS];
+    uint32_t count = 0;
+
+    for (uint16_t p = 0; p < PARTITIONS; p++)
+        if (true_owners[p] == group)
+            owned[count++] = (struct pl_partition_usage){ p, { usage_of[p][0], usage_of[p][1] } };
+    return pl_usage_sum_up(owned, count, groups[group].truth.move_epoch);
+}
+
 static inline void hear(const struct pl_ring_group *listed, const struct pl_ring_replica *replica,
                         const struct pl_group_report *lead)
 {
-    struct pl_replica_report report = {
-        .id = replica->id,
-        .group = listed->id,
-        .lead = *lead,
-        .health = { .is_whole = is_whole[replica->id],
-                    .is_fit = true,
-                    .lacks_modules = lacks_modules[replica->node],
-                    .store_bytes = (uint64_t)pl_ring_count_owned(&ring, listed->id) * PARTITION_BYTES }
-    };
+    struct pl_usage usage = measure(listed->id);
+    uint64_t live_bytes = is_whole[replica->id] ? usage.total[PL_USAGE_KIB] * UINT64_C(1024) : 0;
+    struct pl_replica_report report = { .usage = usage,
+                                        .id = replica->id,
+                                        .group = listed->id,
+                                        .lead = *lead,
+                                        .health = { .is_whole = is_whole[replica->id],
+                                                    .is_fit = true,
+                                                    .lacks_modules = lacks_modules[replica->node],
+                                                    .live_bytes = live_bytes } };
 
+    if (live_bytes > file_bytes[replica->id])
+        file_bytes[replica->id] = live_bytes;
+    report.health.store_bytes = file_bytes[replica->id];
     pl_board_hear(&view.board, replica->node, &report, view.now_ms);
 }
 
@@ -267,6 +284,20 @@ static inline void commit(void)
     pl_board_follow(&view.board, &ring, view.now_ms);
 }
 
+/* Only of a node that a test has given a size. */
+static inline void fill_disk(struct pl_planner_node *at)
+{
+    uint64_t used = 0;
+
+    for (uint32_t i = 0; i < ring.group_count; i++) {
+        const struct pl_ring_replica *replica = pl_ring_replica_on(&ring.groups[i], at->identity.id);
+
+        used += replica == NULL ? 0 : file_bytes[replica->id];
+    }
+    REQUIRE(used <= at->disk_bytes / 10 * 9);
+    at->disk_free_bytes = at->disk_bytes - used;
+}
+
 /* True if anything has changed. */
 static inline bool run_round(void)
 {
@@ -280,6 +311,9 @@ static inline bool run_round(void)
     }
     for (uint32_t i = 0; i < ring.group_count; i++)
         changed = run_group(&ring.groups[i]) || changed;
+    for (uint32_t i = 0; i < view.node_count; i++)
+        if (view.nodes[i].disk_bytes != 0)
+            fill_disk(&view.nodes[i]);
     if (groups[PL_META_GROUP].is_led) {
         pl_planner_next(&ring, &view, &step);
         REQUIRE(ring.version == version + (step.action == PL_PLAN_METADATA) &&
@@ -302,6 +336,7 @@ static inline void settle(void)
 static inline void pass_time(uint64_t ms)
 {
     view.now_ms += ms;
+    view.wall_s = (uint32_t)(1 + view.now_ms / 1000);
     for (struct pl_planner_node *at = view.nodes; at < view.nodes + view.node_count; at++) {
         at->missing_ms = at->is_up ? 0 : at->missing_ms + ms;
         at->up_ms = at->is_up ? at->up_ms + ms : 0;
@@ -325,6 +360,11 @@ static inline void found(struct pl_members members)
     memset(groups, 0, sizeof groups);
     memset(is_whole, 0, sizeof is_whole);
     memset(true_owners, 0, sizeof true_owners);
+    memset(file_bytes, 0, sizeof file_bytes);
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        usage_of[p][PL_USAGE_WRITES] = 0;
+        usage_of[p][PL_USAGE_KIB] = PARTITION_KIB;
+    }
     view.board.group_count = 0;
     groups[PL_META_GROUP].truth.members = members;
     for (int i = 0; i < members.voter_count; i++)
@@ -341,7 +381,11 @@ static inline void forget_moves(void)
 /* A node for each letter, in that zone; `-` is none. The first founds the ring. Each should lead `count` groups. */
 static inline void begin_with(const char *zones, uint8_t count, uint32_t voters)
 {
-    view = (struct pl_planner_view){ .now_ms = 1, .voters = voters, .replace_after_ms = REPLACE_AFTER_MS };
+    view = (struct pl_planner_view){ .now_ms = 1,
+                                     .wall_s = 1,
+                                     .balance_min_writes = 1000,
+                                     .voters = voters,
+                                     .replace_after_ms = REPLACE_AFTER_MS };
     is_copying = are_moves_slow = false;
     chance = 0;
     default_groups = count;
