@@ -3,6 +3,8 @@
 -- `say(question)`, `say.at(ms)` for a server at that time, `say.await(question, pattern)` for work in the background;
 -- questions return the answer's lines. What `make` returns is given to `ask`. `format` is 2 unless it is given, and
 -- `scripts` names another folder of modules. With `is_cluster`, the stage has three nodes, and a backup is kept too.
+local server = require "server"
+
 local BEGIN_MS = 1767225600000 -- 2026-01-01
 local MINUTE_MS, HOUR_MS = 60 * 1000, 60 * 60 * 1000
 
@@ -121,6 +123,73 @@ local function look_at_features(say)
   all(say, CALL .. '\nDESCRIBE Notes\nTAIL Notes FROM oldest\nCALL note {"Id":2}')
   say.await("SCAN Tallies FILTER Times = 2", '"count":3,')
   say "check"
+end
+
+-- ---- a ring ---------------------------------------------------------------------------------------------
+
+local function await(stage, question, pattern)
+  local function is_it(answer) return answer[#answer]:match(pattern) end
+  assert(is_it(stage:await(question, is_it)), question .. " never showed " .. pattern)
+end
+
+--- Keys of Things by the number of their group. An index key with the same value has the same group.
+local function keys_by_group(stage)
+  local keys = { [0] = {}, {}, {}, {} }
+  for i = 1, 40 do
+    local group = stage:ask(('RING WHERE Things {"P":"p%d","K":0}'):format(i))[1]:match '"group":"g(%d)"'
+    table.insert(keys[tonumber(group)], "p" .. i)
+  end
+  return keys
+end
+
+local function transaction(k, ...)
+  local puts = {}
+  for i, key in ipairs { ... } do
+    puts[i] = ('{"put":"Things","item":{"P":"%s","K":%d,"Colour":"red","Size":%d}}'):format(key, k, i)
+  end
+  return ("TRANSACT [%s]"):format(table.concat(puts, ","))
+end
+
+--- The disk of g3 hangs, and then the node is killed. It leaves a committed transaction that no group has applied,
+-- one that is prepared but has not committed, and queued index entries.
+local function interrupt_ring(stage)
+  stage:serve(BEGIN_MS, "--peer", "127.0.0.1:0", "--ring", "--bootstrap-expect", "1", "--voters", "1", "--groups", "4",
+    "--partitions", "8")
+  await(stage, "RING", '"g3".*"balanced":true')
+  tell(stage, "RING PAUSE")
+  fill(stage)
+  local keys = keys_by_group(stage)
+  tell(stage, transaction(100, keys[0][1], keys[1][1], keys[2][1], keys[3][1]))
+  await(stage, "STATS", '"index_queued":0,.*"locks":0,.*"unresolved_commits":0')
+  server.execute "sleep 1" -- until g3 has synced the end of that
+
+  stage:hang_at_sync(3, 2) -- it coordinates: its first sync is for its locks, and the second for the commit
+  local _ <close> = stage:begin(transaction(101, keys[3][1], keys[1][1], keys[2][1]))
+  await(stage, "STATS", '"locks":3,')
+  for k = 102, 103 do
+    tell(stage, ('PUT Things {"P":"%s","K":%d,"Colour":"%s","Size":1}'):format(keys[0][1], k, keys[3][1]))
+  end
+  local _ <close> = stage:begin(transaction(104, keys[0][2], keys[3][2]))
+  await(stage, "STATS", '"index_queued":2,.*"locks":[45],')
+  stage:kill()
+  return keys
+end
+
+local function look_at_ring(say, keys)
+  local function look(count)
+    say.await("COUNT Things CONSISTENT", ('"count":%d,'):format(count))
+    say.await("SCAN Things/ByColour", ('"count":%d,'):format(count))
+    all(say, LOOK)
+  end
+  say.at(BEGIN_MS + MINUTE_MS, "--voters", "1", "--groups", "4")
+  look(8 + 4 + 3 + 2)
+  for _, question in ipairs { "SCAN Orders/ByCustomer", "SCAN Told", "DEADLETTERS Orders/hasty" } do
+    say.await(question, '"count":1')
+  end
+  say.await(transaction(101, keys[1][1], keys[2][1], keys[3][1]), "^OK") -- no lock is left
+  say.await(transaction(104, keys[0][2], keys[3][2]), "^OK")
+  look(8 + 4 + 3 + 2 + 2)
+  say.await("CHECK", '"locks":0,"commits":0,"queued_entries":0,"fault_count":0')
 end
 
 -- ---- values, keys and definitions -----------------------------------------------------------------------
@@ -565,6 +634,7 @@ return {
     end,
     ask = look_at_features,
   },
+  { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",
     make = function(stage)

@@ -18,9 +18,9 @@ local function recorder(on, lines)
     return answer
   end
   return setmetatable({
-    at = function(wall_ms)
-      on:serve(wall_ms)
-      note("@", tostring(wall_ms), {})
+    at = function(wall_ms, ...)
+      on:serve(wall_ms, ...)
+      note("@", table.concat({ wall_ms, ... }, " "), {})
     end,
     await = function(question, pattern)
       local function is_it(answer) return answer[#answer]:match(pattern) end

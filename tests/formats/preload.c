@@ -14,6 +14,7 @@
  *     PL_WALL_MS=1767225600000   the wall clock stands still at this time, in ms since 1970
  *     PL_KILL_ORDER=FILE         when FILE appears, with "SUFFIX N" in it, the process is killed as it is about
  *                                to sync a file whose name ends in SUFFIX for the Nth time
+ *     PL_HANG_ORDER=FILE         the same, but SUFFIX is the end of the file's folder, and the sync never returns
  */
 enum { SUFFIX_BYTES = 32, PATH_BYTES = 4096 };
 
@@ -34,9 +35,9 @@ int clock_gettime(clockid_t clock, struct timespec *out)
     return 0;
 }
 
-static bool read_order(char suffix[SUFFIX_BYTES], int *count)
+static bool read_order(const char *variable, char suffix[SUFFIX_BYTES], int *count)
 {
-    const char *path = getenv("PL_KILL_ORDER");
+    const char *path = getenv(variable);
     FILE *file = path == NULL ? NULL : fopen(path, "re");
     bool whole;
 
@@ -47,7 +48,7 @@ static bool read_order(char suffix[SUFFIX_BYTES], int *count)
     return whole;
 }
 
-static bool name_ends_in(int fd, const char *suffix)
+static bool name_ends_in(int fd, bool of_folder, const char *suffix)
 {
     size_t suffix_len = strlen(suffix);
     char link[64], path[PATH_BYTES];
@@ -55,16 +56,22 @@ static bool name_ends_in(int fd, const char *suffix)
 
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     len = readlink(link, path, sizeof path);
+    while (of_folder && len > 0 && path[--len] != '/')
+        ;
     return len >= (ssize_t)suffix_len && memcmp(path + len - suffix_len, suffix, suffix_len) == 0;
 }
 
 int fdatasync(int fd)
 {
-    static int seen; /* files of one suffix are synced by one thread at a time */
+    static int seen, seen_in_folder; /* files of one suffix are synced by one thread at a time */
     char suffix[SUFFIX_BYTES];
     int count;
 
-    if (read_order(suffix, &count) && name_ends_in(fd, suffix) && ++seen == count)
+    if (read_order("PL_KILL_ORDER", suffix, &count) && name_ends_in(fd, false, suffix) && ++seen == count)
         raise(SIGKILL);
+    if (read_order("PL_HANG_ORDER", suffix, &count) && name_ends_in(fd, true, suffix) &&
+        ++seen_in_folder == count)
+        for (;;)
+            pause();
     return (int)syscall(SYS_fdatasync, fd);
 }

@@ -6,6 +6,7 @@ local stage = require "stage"
 local transcript = require "transcript"
 
 local HOME = "tests/formats/"
+local LONG = { cluster = true, ring = true }
 
 local folder, on
 
@@ -36,7 +37,7 @@ describe("a data directory of format", function()
 
   for format in lfs.dir(HOME) do
     for _, name in ipairs(format:match "^%d+$" and names_of(format) or {}) do
-      it(format .. " answers as it did: " .. name .. (name == "cluster" and " #long" or ""), function()
+      it(format .. " answers as it did: " .. name .. (LONG[name] and " #long" or ""), function()
         unpack_archive(format .. "/" .. name)
         assert.is_true(transcript.replay(HOME .. format .. "/" .. name .. ".transcript", on) > 3)
       end)

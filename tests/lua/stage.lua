@@ -11,6 +11,7 @@
 local cluster = require "cluster"
 local http = require "ways.http"
 local lfs = require "lfs"
+local line_client = require "line_client"
 local server = require "server"
 local wire = require "wire"
 
@@ -43,6 +44,7 @@ function stage:serve(wall_ms, ...)
   local is_new = not lfs.attributes(self.folder .. "/data")
   local words = {
     "env", "PL_WALL_MS=" .. wall_ms, "PL_KILL_ORDER=" .. self.folder .. "/kill-order", "LD_PRELOAD=" .. PRELOAD,
+    "PL_HANG_ORDER=" .. self.folder .. "/hang-order",
     -- The preloaded library takes no memory, so that it may come before the sanitizer's.
     "ASAN_OPTIONS=" .. (os.getenv "ASAN_OPTIONS" or "") .. ":verify_asan_link_order=0",
     server.program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--io-threads", "1",
@@ -92,15 +94,29 @@ function stage:kill(question)
   self.running = nil
   hang_up(self)
   os.remove(self.folder .. "/kill-order")
+  os.remove(self.folder .. "/hang-order")
 end
 
---- Have the server killed as it is about to sync a file whose name ends in `suffix` for the `count`th time from now.
-function stage:kill_at_sync(suffix, count)
-  local name = self.folder .. "/kill-order"
+local function write_order(name, suffix, count)
   local file = assert(io.open(name .. ".new", "w"))
   file:write(suffix, " ", count)
   file:close()
   assert(os.rename(name .. ".new", name))
+end
+
+--- Have the server killed as it is about to sync a file whose name ends in `suffix` for the `count`th time from now.
+function stage:kill_at_sync(suffix, count)
+  write_order(self.folder .. "/kill-order", suffix, count)
+end
+
+--- Make the `count`th sync of a group's journal from now hang. What that sync is for has been written.
+function stage:hang_at_sync(group, count)
+  write_order(self.folder .. "/hang-order", "journal/" .. group, count)
+end
+
+--- Ask on a connection of its own, without waiting for the answer. The caller closes what is returned.
+function stage:begin(question)
+  return line_client.connect(self.running.address):send("%s", question)
 end
 
 --- Turn all of the journal behind the first half of `text` into what a write that was cut off leaves: zeros.

@@ -4,7 +4,7 @@
 --     < OK 3                        what was answered, line by line
 --     ~ COUNT Things/ByColour       asked until this is the answer: something goes on in the background
 --     < OK 3
---     @ 1767225600000               a server is started with this wall clock, in ms; one that runs is stopped before
+--     @ 1767225600000               a server is (re)started with this wall clock, in ms, and the flags that follow
 local json = require "ways.json"
 
 local transcript = {}
@@ -71,7 +71,9 @@ end
 
 local function replay(stage, step)
   if step.sign == "@" then
-    stage:serve(step.text)
+    local words = {}
+    for word in step.text:gmatch "%S+" do words[#words + 1] = word end
+    stage:serve(table.unpack(words))
     return {}
   elseif step.sign == "~" then
     return stage:await(step.text, function(answer)
