@@ -184,10 +184,24 @@ function server.start_spare(log_path, zone, ...)
   return spare
 end
 
+--- Start six nodes whose partitions move, and return the first. See tests/moving-ring.
+---@param log_path string
+---@param ... string
+---@return table? node
+---@return integer? code
+local function start_moving_ring(log_path, ...)
+  local words = command_line { "tests/moving-ring", program, "1", "--http", "127.0.0.1:0", ... }
+  local self, code = server.start_by(("exec %s 2>>%s"):format(words, server.quote(log_path)))
+  if self then self.log_path, self.is_in_ring = log_path, true end
+  return self, code
+end
+
 --- Start `perilune serve WORD...` on a free port. Its log goes to `log_path`.
--- With PL_SPARE, a server that would be alone is the spare of a ring.
+-- With PL_SPARE, a server that would be alone is the spare of a ring, and with PL_RING one of six nodes.
 function server.start(log_path, ...)
-  if os.getenv "PL_SPARE" and index_of({ ... }, "--data") and not index_of({ ... }, "--peer") then
+  local is_alone = index_of({ ... }, "--data") and not index_of({ ... }, "--peer")
+  if is_alone and os.getenv "PL_RING" then return start_moving_ring(log_path, ...) end
+  if is_alone and os.getenv "PL_SPARE" then
     return server.start_spare(log_path, "a", ...) -- specs expect to read at once what triggers and expiry have done
   end
   return start("", log_path, ...)
@@ -215,7 +229,7 @@ end
 function server:tables()
   local names = {}
   local text = self.lines[#self.lines]:gsub("^  tables", ""):gsub("%b()", "")
-  if self.holders then text = self:shell("-c", "TABLES"):gsub('{"table":"(.-)"[^\n]*', "%1") end
+  if self.holders or self.is_in_ring then text = self:shell("-c", "TABLES"):gsub('{"table":"(.-)"[^\n]*', "%1") end
   for name in text:gmatch("%S+") do names[#names + 1] = name end
   return names
 end

@@ -50,6 +50,8 @@ before(async () => {
     AttributeDefinitions: Object.entries({ P: "S", S: "N", V: "N" }).map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
     KeySchema: keys("S"),
     LocalSecondaryIndexes: [{ IndexName: "ByValue", KeySchema: keys("V"), Projection: { ProjectionType: "KEYS_ONLY" } }],
+    GlobalSecondaryIndexes: [{ IndexName: "Global", KeySchema: [{ AttributeName: "V", KeyType: "HASH" }, { AttributeName: "S", KeyType: "RANGE" }],
+      Projection: { ProjectionType: "KEYS_ONLY" } }],
     StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" },
   };
   for (const server of [single, ring]) {
@@ -76,10 +78,28 @@ async function scan() {
     TableName: table(), ...capacity(), ConsistentRead: chance.percent(50),
     ...maybe(60, { Limit: 8 + chance.below(30) }), ...maybe(30, above()),
     ...maybe(30, { TotalSegments, Segment: chance.below(TotalSegments) }),
-    ...maybe(30, { IndexName: "ByValue" }), ...maybe(70, { Select: chance.oneOf(["COUNT", "COUNT", "ALL_ATTRIBUTES"]) }),
+    ...maybe(40, { IndexName: chance.oneOf(["ByValue", "Global"]) }), ...maybe(70, { Select: chance.oneOf(["COUNT", "COUNT", "ALL_ATTRIBUTES"]) }),
   };
   do request.ExclusiveStartKey = (await both("Scan", request)).LastEvaluatedKey;
   while (request.ExclusiveStartKey);
+}
+
+function action(Key) {
+  const its = { TableName: table(), ...maybe(20, { ConditionExpression: "attribute_exists(P)", ReturnValuesOnConditionCheckFailure: "ALL_OLD" }) };
+  return chance.oneOf([
+    { Put: { ...its, Item: item(Key) } },
+    { Update: { ...its, Key, UpdateExpression: "ADD V :v", ExpressionAttributeValues: { ":v": number(3) } } },
+    { Delete: { ...its, Key } },
+    { ConditionCheck: { ...its, Key, ConditionExpression: "attribute_not_exists(Absent)" } },
+  ]);
+}
+
+// Tokens come again with the same request, and with others.
+async function transact() {
+  const request = { ...capacity(), ReturnItemCollectionMetrics: "SIZE", TransactItems: keys(6).map(action),
+    ...maybe(70, { ClientRequestToken: `token${chance.below(CALLS / 5)}` }) };
+  do await both("TransactWriteItems", request);
+  while (chance.percent(30));
 }
 
 const calls = [
@@ -97,11 +117,12 @@ const calls = [
   () => both("ExecuteStatement", { Statement: `SELECT S, V FROM ${table()} WHERE P IN ['${key().P.S}', 'p1', 'p2']`, Limit: 100 }),
   () => both("BatchExecuteStatement", { Statements: keys(4).map(({ P, S }) =>
     ({ Statement: `UPDATE Things SET V = V + 1 WHERE P = '${P.S}' AND S = ${S.N}` })) }),
-  () => {
-    const P = key().P.S;
-    return both("TransactWriteItems", { TransactItems: [{ Put: { TableName: table(), Item: item(key(P)) } },
-      { ConditionCheck: { TableName: "Things", Key: key(P), ConditionExpression: "attribute_exists(P)" } }] });
-  },
+  () => both("Query", { TableName: table(), IndexName: "Global", KeyConditionExpression: "V = :v", ExpressionAttributeValues: { ":v": number(9) },
+    ...capacity(), ScanIndexForward: chance.percent(50) }),
+  () => both("TransactGetItems", { ...capacity(), TransactItems: keys(6).map((Key) => ({ Get: { TableName: table(), Key } })) }),
+  () => both("ExecuteTransaction", { ...capacity(), TransactStatements: keys(3).map(({ P, S }) =>
+    ({ Statement: `UPDATE Things SET V = V + 1 WHERE P = '${P.S}' AND S = ${S.N}` })) }),
+  transact,
   scan,
 ];
 
@@ -128,20 +149,10 @@ test("random calls get the answers of a single server while partitions move", as
 test("counts and streams are those of a single server", async () => {
   const sizes = async (server) => {
     const { Table } = (await call(server, "DescribeTable", { TableName: "Things" })).body;
-    return [Table.ItemCount, Table.TableSizeBytes, Table.LocalSecondaryIndexes[0].ItemCount];
+    return [Table.ItemCount, Table.TableSizeBytes, Table.LocalSecondaryIndexes[0].ItemCount, Table.GlobalSecondaryIndexes[0].ItemCount];
   };
   assert.deepEqual(await sizes(ring), await sizes(single));
   const records = await recordsOf(single);
   assert.ok(records.length > CALLS / 10);
   assert.deepEqual(await recordsOf(ring), records);
-});
-
-test("a transaction across groups is refused, and writes nothing", async () => {
-  const TransactItems = Array.from({ length: 40 }, (_, i) => ({ Put: { TableName: "Things", Item: key(`new${i}`) } }));
-  const { status, body } = await call(ring, "TransactWriteItems", { TransactItems });
-  assert.equal(status, 400);
-  assert.match(body.__type, /ValidationException/);
-  assert.match(body.message ?? body.Message, /ring groups 1/);
-  await both("Scan", { TableName: "Things", Select: "COUNT", IndexName: "ByValue" });
-  await both("BatchGetItem", { RequestItems: { Things: { Keys: TransactItems.map(({ Put }) => Put.Item) } } });
 });

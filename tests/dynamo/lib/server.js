@@ -5,10 +5,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreamsClient } from "@aws-sdk/client-dynamodb-streams";
 
 const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "build/sanitize", "perilune");
+const MOVING_RING = fileURLToPath(new URL("../../moving-ring", import.meta.url));
 
 const CREDENTIALS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" };
 const TABLES_SPREAD_MS = 300;
@@ -23,10 +25,11 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 
 /**
  * Start it; resolves when it serves. `stop()` ends it and removes its data. With PL_FOLLOWER it is a follower in a cluster,
- * and with PL_SPARE a node of a ring that holds no data.
+ * with PL_SPARE a node of a ring that holds no data, and with PL_RING one of six nodes whose partitions move.
  * @param {...string} flags
  */
 export function startServer(...flags) {
+  if (process.env.PL_RING) return launch(MOVING_RING, [BINARY, "6"], flags);
   if (process.env.PL_SPARE) return startSpare(flags);
   return process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags);
 }
@@ -104,11 +107,14 @@ async function startSpare(flags) {
 }
 
 /** @param {...string} flags */
-export async function startNode(...flags) {
+export const startNode = (...flags) => launch(BINARY, ["serve"], flags);
+
+/** @param {string} program @param {string[]} words @param {string[]} flags */
+async function launch(program, words, flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
   const child = spawn(
-    BINARY,
-    ["serve", "--data", join(folder, "data"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...flags],
+    program,
+    [...words, "--data", join(folder, "data"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...flags],
     { stdio: ["ignore", "pipe", "pipe"] },
   );
   running.add(child);
