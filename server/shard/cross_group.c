@@ -191,6 +191,8 @@ void pl_shard_step_cross_group(struct pl_shard *shard)
     turn = turn_of(shard);
     if (turn.term != 0)
         step_as_leader(shard, &turn);
+    if (!shard->is_spread)
+        pl_coordinator_end_reservations(x->coordinator);
     pl_coordinator_step(x->coordinator, &turn);
     pl_outbox_step(x->outbox, &turn);
     shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
@@ -381,6 +383,11 @@ void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op)
         return;
     *held = (struct held_reply){ .waiter = { .done = release_reply, .op = op }, .op = op };
     op->holds += pl_outbox_await(x->outbox, &held->waiter, pl_shard_now_ns(shard));
+}
+
+void pl_shard_touch_queues(struct pl_shard *shard)
+{
+    pl_outbox_touch(shard->cross_group->outbox, PL_OUTBOX_ALL);
 }
 
 int pl_shard_reserve_queues(struct pl_shard *shard, struct pl_bytes change)

@@ -45,6 +45,9 @@ int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op);
 /** The operation has succeeded. Its reply also waits for the index entries that it has queued. */
 void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op);
 
+/** Call this before the last function, and the reply waits for all that the group has queued. */
+void pl_shard_touch_queues(struct pl_shard *shard);
+
 /** Before and after each append. See pl_outbox_reserve(). */
 int pl_shard_reserve_queues(struct pl_shard *shard, struct pl_bytes change);
 void pl_shard_note_queues(struct pl_shard *shard, struct pl_bytes change);

@@ -3,6 +3,7 @@
 
 #include "partition/commit.h"
 #include "partition/token.h"
+#include "shard/cross_group.h"
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
@@ -89,6 +90,8 @@ static int write_all(struct pl_shard *shard, struct pl_operation *op)
     struct pl_token token;
     int rc = check(shard, op, &token);
 
+    if (rc == 1 && shard->crosses_groups)
+        pl_shard_touch_queues(shard); /* the entries of the first request may still be queued */
     if (rc != 0)
         return rc == 1 ? 0 : rc;
     rc = op->plan.commit != NULL
