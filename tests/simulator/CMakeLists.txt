@@ -65,9 +65,11 @@ set_tests_properties(simulator/shards PROPERTIES COST 100)
 
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
-                              ring_schema.c ring_barrier.c machines.c lossy_disk.c)
+                              ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
+                              machines.c lossy_disk.c)
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_cluster pl_front)
+target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 add_test(NAME simulator/ring COMMAND ring_simulator)
 
 # Each directory that an older version wrote founds a cluster.

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { SECTOR_BYTES = 512 };
+enum { SECTOR_BYTES = 512, FILES_MAX = 1024 };
 
 static bool dies(struct lossy_disk *lossy)
 {
@@ -23,12 +23,19 @@ static bool dies(struct lossy_disk *lossy)
     if ((lossy)->full)                                                                                       \
     return pl_reason_set(why, PL_EFULL, "the disk is full")
 
+/* By descriptor, while that is open; 0: not known yet. Writes and syncs are most of a simulator's system calls. */
+static uint64_t inodes[FILES_MAX];
+
 static uint64_t inode_of(const struct pl_file *file)
 {
     struct stat info;
 
+    if (file->fd < FILES_MAX && inodes[file->fd] != 0)
+        return inodes[file->fd];
     if (fstat(file->fd, &info) != 0)
         abort();
+    if (file->fd < FILES_MAX)
+        inodes[file->fd] = info.st_ino;
     return info.st_ino;
 }
 
@@ -42,7 +49,16 @@ static int lossy_open(void *state, const char *path, int flags, struct pl_file *
 
 static void lossy_close(void *state, struct pl_file *file)
 {
-    pl_disk_close(&((struct lossy_disk *)state)->below, file);
+    struct lossy_disk *lossy = state;
+
+    for (struct lossy_write *write = lossy->writes; write != NULL; write = write->older)
+        if (!write->owns_fd && write->fd == file->fd) {
+            write->fd = dup(file->fd);
+            write->owns_fd = true;
+        }
+    if (file->fd < FILES_MAX)
+        inodes[file->fd] = 0;
+    pl_disk_close(&lossy->below, file);
 }
 
 static int lossy_read(void *state, struct pl_file *file, void *to, size_t len, uint64_t offset, size_t *got,
@@ -69,10 +85,10 @@ static int lossy_write(void *state, struct pl_file *file, const void *from, size
     if (write == NULL)
         abort();
     write->file = inode_of(file);
-    write->fd = dup(file->fd);
+    write->fd = file->fd;
     write->offset = offset;
     write->len = len;
-    if (write->fd < 0 || pread(write->fd, write->before, len, (off_t)offset) < 0)
+    if (pread(write->fd, write->before, len, (off_t)offset) < 0)
         abort();
     write->older = lossy->writes;
     lossy->writes = write;
@@ -86,7 +102,8 @@ static void forget(struct lossy_write **at)
     struct lossy_write *write = *at;
 
     *at = write->older;
-    close(write->fd);
+    if (write->owns_fd)
+        close(write->fd);
     free(write);
 }
 

@@ -19,7 +19,8 @@ struct lossy_disk {
     struct lossy_write {
         struct lossy_write *older;
         uint64_t file; /* its inode */
-        int fd;        /* ours */
+        int fd;
+        bool owns_fd; /* the file was closed meanwhile */
         uint64_t offset, len;
         char before[];
     } * writes; /* not yet synced, newest first */

@@ -207,6 +207,7 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
         .checkpoint_journal_bytes = 128 << 10,
         .clock = machine->clock,
         .dir = machine->dir,
+        .routing = &machine->routing,
         .member_id = holding->wanted,
         .joins = !holding->founds,
         .keep_log_bytes = machines->keep_log_bytes,

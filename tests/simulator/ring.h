@@ -7,6 +7,8 @@
 #include "cluster/roster.h"
 #include "codec/rpc_frames.h"
 #include "multiraft/role.h"
+#include "partition/commit.h"
+#include "partition/progress.h"
 #include "rebalance/move.h"
 #include "route/router.h"
 #include "shard/barrier.h"
@@ -21,6 +23,10 @@
  *     ring_nodes.c     what a node does in each tick: status, metadata, its replicas, the planner's next step
  *     ring_server.c    a node's routers, which run the operations that it is sent
  *     ring_clients.c   clients on all nodes, and how they route
+ *     ring_tellers.c   more clients, with transactions, functions and trigger steps on a few accounts
+ *     ring_calls.c     the operations that those stand for
+ *     ring_history.c   their requests and the accounts' versions, which must have a serial order
+ *     ring_indexes.c   what must be true of global indexes
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
  *     ring_truth.c     what the groups have committed, and what must be true of it
@@ -38,22 +44,59 @@ enum {
     RING_VERSIONS_MAX = 4096,
     RING_VOTERS = 3,
     RING_NOBODY = RING_GROUPS_MAX,
+
+    RING_TELLERS = 4,
+    RING_BRANCHES = 6, /* partition keys of the accounts */
+    RING_BRANCH_ACCOUNTS = 5,
+    RING_ACCOUNTS = RING_BRANCHES * RING_BRANCH_ACCOUNTS,
+    RING_REGISTERS =
+        RING_ACCOUNTS + RING_PARTITIONS, /* after the accounts, a trigger's progress in each partition */
+    RING_REQUESTS_MAX = 2048,
+    RING_KEYSPACES_MAX = 512,
+    RING_UNREAD = -1,
 };
 
 #define RING_COUNTERS_TABLE "Counters"
+#define RING_ACCOUNTS_TABLE "Accounts"
 #define RING_SCRATCH_TABLE  "Scratch" /* comes and goes; only the replicas' own checks look at it */
 
-enum ring_note { RING_STATUS, RING_METADATA, RING_GROUP_RPC, RING_REQUEST, RING_REPLY };
+enum ring_note {
+    RING_STATUS,
+    RING_METADATA,
+    RING_GROUP_RPC,
+    RING_REQUEST,
+    RING_REPLY,
+    RING_CALL,
+    RING_RESULT
+};
 
 /** How often things have happened. X(name, description) */
 #define RING_EVENT_MAP(X)                                                                                    \
     X(MS, "milliseconds")                                                                                    \
+    X(SPREAD_MS, "milliseconds with faults and data in several groups")                                      \
     X(WRITES, "writes")                                                                                      \
     X(READS, "reads")                                                                                        \
     X(SCANS, "scans and counts")                                                                             \
     X(RECORDS, "stream records")                                                                             \
     X(TRIMMED_STREAMS, "streams that were trimmed past their reader")                                        \
     X(TOKENS, "transactions with a token")                                                                   \
+    X(PREPARES, "lock records")                                                                              \
+    X(COMMITS, "commits across groups")                                                                      \
+    X(COMMITTED, "requests that have written accounts")                                                      \
+    X(ACCOUNT_READS, "consistent reads of accounts")                                                         \
+    X(HELD_READS, "reads that have waited for a lock")                                                       \
+    X(CANCELLED, "transactions whose condition failed")                                                      \
+    X(REPEATED_TOKENS, "tokens that were answered again")                                                    \
+    X(FUNCTIONS, "commits of functions")                                                                     \
+    X(RESERVATIONS, "conflicts that left a reservation")                                                     \
+    X(STEPS, "steps of a trigger")                                                                           \
+    X(UNCONFIRMED, "requests that took effect without their client knowing")                                 \
+    X(EXPIRED_WAITS, "requests that waited in vain")                                                         \
+    X(MOVED_RECORDS, "records of locks, commits and queues that were copied in a move")                      \
+    X(QUEUED, "queued records of index entries")                                                             \
+    X(INDEXES, "global indexes that several groups have filled")                                             \
+    X(LAGGING_BARRIERS, "barriers that were accepted while a queue lagged")                                  \
+    X(CALM, "seeds without faults")                                                                          \
     X(SPARE_REQUESTS, "answers through a node without a replica")                                            \
     X(NEARBY_READS, "reads at another node that does not lead")                                              \
     X(STALE_ROUTES, "requests for a partition that was not there")                                           \
@@ -173,6 +216,79 @@ struct ring_client {
     uint32_t row_count;
 };
 
+/** What a teller asks for, however often it is sent. Its number is its place in the history, from 1 on. */
+struct ring_request {
+    enum ring_kind {
+        RING_UPDATE,
+        RING_TRANSACT_WRITE,
+        RING_FUNCTION, /* one run: its reads, and its commit */
+        RING_STEP,
+        RING_TRANSACT_GET, /* from here on they only read */
+        RING_GET,          /* and from here on in one place */
+        RING_QUERY,
+        RING_SNAPSHOT, /* of a barrier */
+    } kind;
+    int16_t reads[RING_REGISTERS];  /* the version that it has seen or requires, or RING_UNREAD */
+    uint8_t writes[RING_REGISTERS]; /* how many versions it adds */
+    bool has_token;
+    bool is_cancelled, has_effects, is_ordered;
+    uint32_t handoffs;     /* of the ring, when it began */
+    uint32_t open_sends;   /* that were not refused */
+    uint64_t begun, ended; /* moments of the history. `ended` is its first success; 0: none */
+};
+
+/** Version 0 of a register is its absence. */
+struct ring_history {
+    struct ring_request requests[RING_REQUESTS_MAX];
+    uint16_t count;
+    uint64_t moment;
+    struct ring_register {
+        int16_t version;
+        uint16_t writers[2 * RING_REQUESTS_MAX]; /* by version */
+    } registers[RING_REGISTERS];
+};
+
+/** One operation of a request, in a note. A read set follows it, on its way to a commit or back from a read. */
+struct ring_call {
+    struct ring_envelope envelope;
+    uint64_t sent_ms;
+    uint16_t request;
+    enum pl_operation_name name;
+    uint16_t account; /* GET, QUERY */
+    uint16_t partition;
+    uint32_t epoch; /* 0: it is not routed */
+    bool uses_index, waits_for_locks;
+    bool is_repeated; /* after a success */
+    struct pl_commit_history history;
+
+    /* On the way back. */
+    int rc;
+    int16_t versions[RING_ACCOUNTS];
+};
+
+struct ring_teller {
+    struct ring_node *home;
+    struct ring_call call; /* `request` 0: it is idle. `envelope.request` 0: it waits to be sent again */
+    uint64_t due_ms;
+    uint32_t sends;
+    uint16_t acknowledged; /* a request whose effects are looked for in the next millisecond */
+
+    /* Of a function. */
+    struct ring_read {
+        uint16_t account;
+        bool is_range;
+    } reads[3];
+    uint32_t read_count, next_read;
+    struct pl_buf read_set;
+};
+
+struct ring_indexes {
+    /* The newest version that an entry has had, by index id, account and the entry's partition. */
+    int16_t versions[RING_KEYSPACES_MAX][RING_ACCOUNTS][RING_PARTITIONS];
+    uint32_t lasting_id, filling_id; /* of the accounts' indexes; 0: none */
+    int16_t to_fill[RING_ACCOUNTS];  /* the versions when that was added */
+};
+
 /** One change at a time is asked for. */
 struct ring_schema {
     const struct ring_schema_change *change; /* the last one */
@@ -181,23 +297,27 @@ struct ring_schema {
     uint64_t due_ms;
     uint32_t pause_ms;  /* at most, between two; 0: there are none but the first */
     uint32_t stream_id; /* of the counters; 0: they are not created yet */
+    bool has_accounts;
 };
 
 /** One at a time is under way. */
 struct ring_barrier {
     struct ring_part {
-        enum ring_part_state { RING_PART_ASKED, RING_PART_BLOCKED, RING_PART_READY, RING_PART_OVER } state;
+        enum { RING_PART_ASKED, RING_PART_WAITING, RING_PART_DONE } state; /* in this round */
         uint16_t group, leader;
         struct replica *replica; /* that keeps `barrier` */
         struct pl_shard_barrier barrier;
         uint64_t due_ms, catalog_version;
     } parts[RING_PARTS_MAX];
     uint32_t count; /* 0: none is under way */
+    enum { RING_BLOCK, RING_CATCH_UP, RING_TAKE, RING_UNBLOCK } round;
+    struct ring_request *request;
+    uint64_t index_sum;
     struct {
         uint16_t group, claims;
         uint64_t effects;
     } taken[RING_PARTITIONS];
-    bool is_compared, is_mixed, has_failed;
+    bool is_mixed, is_lagging, has_failed;
     uint64_t due_ms;
     uint32_t pause_ms; /* at most, between two; 0: there is only the last one */
 };
@@ -227,21 +347,32 @@ struct ring {
     struct ring_node nodes[MACHINES_MAX + 1]; /* by their places */
     struct ring_client clients[RING_CLIENTS];
     struct ring_counter counters[RING_COUNTERS];
+    struct ring_teller tellers[RING_TELLERS];
+    struct ring_history history;
+    struct ring_indexes indexes;
+    uint16_t branch_partitions[RING_BRANCHES];
     struct ring_schema schema;
     struct ring_barrier barrier;
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
+    uint32_t teller_think_ms, hot_branches;
+    uint64_t calm_ms;      /* what is sent from then on must succeed */
     uint32_t long_turn_ms; /* see struct ring_port */
     uint32_t torn;         /* of 1000 changes of the metadata or a replica, the power goes in so many */
     bool is_resting;       /* clients only verify */
+    bool is_silent;        /* not even that */
     bool has_backup;       /* a barrier was accepted since then */
+    uint32_t handoffs;
     uint64_t runs, requests;
     struct pl_buf old_rpcs[RING_OLD_RPCS];
     /* For so long no RPC between groups arrives, and one client fills the log of a move's source. */
     uint64_t flood_until_ms;
-    uint16_t flooded;    /* or RING_NOBODY */
-    uint16_t last_moved; /* a partition */
-    uint16_t stepped;    /* a group whose move has just taken a step, or RING_NOBODY */
+    uint16_t flooded;         /* or RING_NOBODY */
+    uint64_t outage_until_ms; /* for so long one group gets no RPCs from the others */
+    uint16_t unreachable;
+    uint16_t transacting; /* a group that has just applied a step of a transaction, or RING_NOBODY */
+    uint16_t last_moved;  /* a partition */
+    uint16_t stepped;     /* a group whose move has just taken a step, or RING_NOBODY */
     uint64_t events[RING_EVENTS];
 
     /* What all nodes together have seen. */
@@ -313,15 +444,26 @@ struct ring_port *ring_port_of(struct ring_node *node, uint16_t group);
 void ring_server_opened(struct replica *replica);
 void ring_server_closing(struct replica *replica);
 void ring_server_finished(struct replica *replica, struct pl_operation *op);
+/** True if the replica has an operation that it has not answered. */
+bool ring_server_is_busy(const struct replica *replica);
 /** The node has ended. */
 void ring_server_end(struct ring_node *node);
 void ring_server_serve(struct ring_node *node, uint16_t from, const struct ring_envelope *envelope,
                        struct pl_bytes request);
+void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_call *call,
+                      struct pl_bytes read_set);
 /** The node has a replica of the meta group. ring_schema_answered() follows, unless that is closed. */
 void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,
                                const char *definition);
 
 /* ring_clients.c */
+
+/** 0 if the item lacks it. */
+uint64_t ring_number_in(struct pl_item item, const char *name);
+void ring_read_item(struct pl_operation *op, const char *json);
+
+/** A consistent read has shown it since the clients rest, and its stream was read up to that. */
+bool ring_counter_is_verified(const struct ring_counter *counter);
 
 void ring_clients_init(struct ring *ring);
 void ring_clients_deinit(struct ring *ring);
@@ -331,6 +473,59 @@ void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *enve
 void ring_clients_pass_ms(struct ring *ring);
 /** Its replica has applied more. If that gives a partition away, read from it directly. */
 void ring_clients_watch_source(struct ring_port *port);
+
+/* ring_tellers.c */
+
+void ring_tellers_deinit(struct ring *ring);
+void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, struct pl_bytes read_set);
+void ring_tellers_pass_ms(struct ring *ring);
+
+/* ring_calls.c */
+
+/** What an operation points to. */
+struct ring_call_memory {
+    struct ring_call call;
+    struct pl_commit commit;
+    struct pl_read_set read_set;
+    struct pl_progress_update step;
+};
+
+/** The partition whose leader a write or a transaction is sent to. */
+uint16_t ring_call_coordinator(const struct ring *ring, uint16_t request);
+/** Make the operation of `memory->call`, as a codec or a worker would. False: `tables` lacks the accounts. */
+bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, const struct pl_tables *tables,
+                     struct pl_operation *op);
+/** Note the version of an account that was read. */
+void ring_call_take_item(struct ring_call *call, struct pl_item item);
+/** Put the reply into `memory->call`. */
+void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operation *op);
+
+/* ring_history.c */
+
+/** NULL: the history is full. */
+struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind);
+/** The account that an item or an index entry belongs to; RING_ACCOUNTS if it is of another table. */
+uint16_t ring_account_of(struct pl_item item);
+/** The owner of the partition has applied this PUT. */
+void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes value);
+/** The last version that the request has given the register; 0: none. */
+int16_t ring_history_version_of(const struct ring *ring, uint16_t request, uint16_t reg);
+/** When nothing is under way any more. */
+void ring_history_check(struct ring *ring);
+
+/* ring_indexes.c */
+
+/** The owner of the partition has applied this PUT of an entry. */
+void ring_indexes_note(struct ring *ring, struct pl_bytes key, struct pl_bytes value);
+/** The meta group has applied a new catalog. */
+void ring_indexes_follow(struct ring *ring, const struct pl_tables *tables);
+/** Whether the index has had an entry for this version of the account, or for a later one. */
+bool ring_index_has(const struct ring *ring, uint32_t id, uint16_t account, int16_t version);
+/**
+ * The hashes of the entries that the items of a partition should have in active global indexes, minus those of the entries that
+ * it has. Over all partitions that is 0. `accounts` gets the versions of its accounts.
+ */
+uint64_t ring_indexes_sum(struct replica *replica, uint16_t partition, int16_t *accounts);
 
 /* ring_schema.c */
 
@@ -348,6 +543,8 @@ void ring_barrier_closing(struct replica *replica);
 
 void ring_truth_init(struct ring *ring);
 void ring_truth_deinit(struct ring *ring);
+/** Whether a partition is outside the meta group. */
+bool ring_is_spread(const struct ring *ring);
 /** Check the entries that this replica is the first to have applied. */
 void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role);
 /** The replica's records agree with each other and with its counts. Its group is in no move. */
@@ -361,6 +558,10 @@ uint64_t ring_truth_digest(struct replica *replica, uint16_t partition);
 const char *ring_find_unrest(struct ring *ring);
 /** Once there is none: no replica has a record that it should not have. */
 void ring_check_remains(struct ring *ring);
+/** What is still under way between the groups when nobody writes; NULL: nothing. */
+const char *ring_find_leftover(struct ring *ring);
+/** Once there is none: the global indexes equal their tables, and the accounts are what was written last. */
+void ring_check_data(struct ring *ring);
 
 /* ring_run.c */
 

@@ -2,8 +2,8 @@
 #include "ring.h"
 
 /*
- * Barriers for backups, as in front/ring_snapshot.c. When the last group is ready, what each has taken is compared with what
- * the ring has committed. If they differ, the barrier must not be accepted.
+ * Barriers for backups, as in front/ring_snapshot.c. When the last group has taken its snapshot, these are compared with what
+ * the ring has committed. If they differ, the barrier must not be accepted. The accounts in them count as one read of the history.
  */
 enum { SLOW_MS = 1100, QUICK_MS = 15 };
 
@@ -20,29 +20,36 @@ static void take_claim(struct ring_part *part, struct pl_bytes claim)
     for (int p = 0; p < RING_PARTITIONS; p++) {
         if (claim.data[8 + p] == 0)
             continue;
+        ring->barrier.index_sum += ring_indexes_sum(part->replica, (uint16_t)p, ring->barrier.request->reads);
         ring->barrier.taken[p].claims++;
         ring->barrier.taken[p].group = part->group;
         ring->barrier.taken[p].effects = ring->partitions[p].effects;
     }
 }
 
+static void take_snapshot(struct ring *ring, struct ring_part *part)
+{
+    struct pl_shard_role role = pl_shard_role(part->replica->shard);
+    struct pl_buf claim = { 0 };
+
+    ring->barrier.is_mixed |= role.applied_entry < ring->groups[part->group].entry;
+    ring->barrier.is_lagging |= part->barrier.is_lagging;
+    if (pl_shard_write_claim(part->replica->shard, &claim) == 0)
+        take_claim(part, pl_buf_view(&claim));
+    else
+        ring->barrier.has_failed = true;
+    pl_buf_deinit(&claim);
+}
+
 static void ready(struct pl_shard *shard, struct pl_shard_barrier *barrier, int rc)
 {
     struct ring_part *part = pl_container_of(barrier, struct ring_part, barrier);
-    struct pl_shard_role role = pl_shard_role(shard);
-    struct pl_buf claim = { 0 };
 
+    (void)shard;
     if (part->replica == NULL)
         return;
-    part->state = RING_PART_READY;
-    ring_truth_follow(part->replica, &role);
-    barrier_of(part->replica)->is_mixed |=
-        role.applied_entry < ring_of(part->replica->machine)->groups[part->group].entry;
-    if (rc == 0 && pl_shard_write_claim(shard, &claim) == 0)
-        take_claim(part, pl_buf_view(&claim));
-    else
-        barrier_of(part->replica)->has_failed = true;
-    pl_buf_deinit(&claim);
+    part->state = RING_PART_DONE;
+    barrier_of(part->replica)->has_failed |= rc != 0;
 }
 
 void ring_barrier_closing(struct replica *replica)
@@ -52,14 +59,15 @@ void ring_barrier_closing(struct replica *replica)
     for (struct ring_part *part = barrier->parts; part < barrier->parts + barrier->count; part++)
         if (part->replica == replica) {
             part->replica = NULL;
-            part->state = RING_PART_OVER;
+            part->state = RING_PART_DONE;
             barrier->has_failed = true;
         }
 }
 
 static uint64_t draw_arrival(struct ring *ring)
 {
-    bool is_slow = !ring->machines.healed && ring_chance(ring, 10) == 0;
+    bool is_slow =
+        ring->machines.now_ms < ring->calm_ms && !ring->machines.healed && ring_chance(ring, 20) == 0;
 
     return ring->machines.now_ms + ring_chance(ring, is_slow ? SLOW_MS : QUICK_MS);
 }
@@ -71,9 +79,17 @@ static void begin(struct ring *ring)
     struct ring_node *node = ring_any_node(ring);
     const struct pl_ring *known = &node->machine->local.ring;
 
-    if (!machine_runs(node->machine) || known->group_count > RING_PARTS_MAX)
+    if (!machine_runs(node->machine) || known->group_count == 0 || known->group_count > RING_PARTS_MAX)
         return;
-    *barrier = (struct ring_barrier){ .count = known->group_count, .pause_ms = barrier->pause_ms };
+    *barrier = (struct ring_barrier){ .count = known->group_count,
+                                      .pause_ms = barrier->pause_ms,
+                                      .request = ring_history_begin(ring, RING_SNAPSHOT) };
+    if (barrier->request == NULL) {
+        RING_FAIL(ring, "no barrier succeeds");
+        barrier->count = 0;
+        return;
+    }
+    memset(barrier->request->reads, 0, RING_ACCOUNTS * sizeof barrier->request->reads[0]);
     for (uint32_t i = 0; i < barrier->count; i++)
         barrier->parts[i] =
             (struct ring_part){ .group = known->groups[i].id,
@@ -88,22 +104,35 @@ static void block(struct ring *ring, struct ring_part *part)
     struct replica *replica =
         machine != NULL && machine_runs(machine) ? machine_replica(machine, part->group) : NULL;
 
-    part->state = RING_PART_OVER;
     if (replica == NULL || pl_shard_block(replica->shard, &part->barrier) != 0) {
         ring->barrier.has_failed = true;
         return;
     }
-    part->state = RING_PART_BLOCKED;
+    part->state = RING_PART_WAITING;
     part->replica = replica;
     replica->is_woken = true;
 }
 
-static void unblock(struct ring *ring, struct ring_part *part)
+static void take_step(struct ring *ring, struct ring_part *part)
 {
-    ring->barrier.has_failed |= pl_shard_unblock(part->replica->shard, &part->barrier) != 0;
+    struct ring_barrier *barrier = &ring->barrier;
+
+    part->state = RING_PART_DONE;
+    if (barrier->round == RING_BLOCK)
+        block(ring, part);
+    if (barrier->round == RING_BLOCK || part->replica == NULL)
+        return;
     part->replica->is_woken = true;
-    part->replica = NULL;
-    part->state = RING_PART_OVER;
+    if (barrier->round == RING_TAKE) {
+        take_snapshot(ring, part);
+    } else if (barrier->round == RING_UNBLOCK) {
+        barrier->has_failed |= pl_shard_unblock(part->replica->shard, &part->barrier) != 0;
+        part->replica = NULL;
+    } else if (pl_shard_catch_up(&part->barrier) == 0) {
+        part->state = RING_PART_WAITING;
+    } else {
+        barrier->has_failed = true;
+    }
 }
 
 static void compare(struct ring *ring)
@@ -115,11 +144,8 @@ static void compare(struct ring *ring)
         barrier->is_mixed |= barrier->taken[p].group != ring->partitions[p].owner ||
                              barrier->taken[p].effects != ring->partitions[p].effects;
     }
-    for (struct ring_part *part = barrier->parts; part < barrier->parts + barrier->count; part++) {
+    for (struct ring_part *part = barrier->parts; part < barrier->parts + barrier->count; part++)
         barrier->has_failed |= part->catalog_version != barrier->parts[0].catalog_version;
-        part->due_ms = draw_arrival(ring);
-    }
-    barrier->is_compared = true;
 }
 
 static void end(struct ring *ring)
@@ -128,11 +154,33 @@ static void end(struct ring *ring)
 
     if (barrier->is_mixed && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted whose snapshots are not of one moment");
+    if (barrier->index_sum != 0 && !barrier->is_lagging && !barrier->has_failed)
+        RING_FAIL(ring, "a barrier is accepted whose global indexes differ from their tables");
+    barrier->request->open_sends = 1;
+    barrier->request->ended = barrier->has_failed ? 0 : ++ring->history.moment;
+    ring->events[RING_LAGGING_BARRIERS] += barrier->is_lagging && !barrier->has_failed;
     ring->events[barrier->has_failed ? RING_BROKEN_BARRIERS : RING_BARRIERS]++;
     ring->events[RING_BARRIERS_IN_MOVES] += !barrier->has_failed && ring->newest.move_count > 0;
     ring->has_backup = ring->has_backup || (ring->is_resting && !barrier->has_failed);
     barrier->count = 0;
     barrier->due_ms = ring->machines.now_ms + ring_chance(ring, barrier->pause_ms);
+}
+
+static void end_round(struct ring *ring)
+{
+    struct ring_barrier *barrier = &ring->barrier;
+
+    if (barrier->round == RING_UNBLOCK) {
+        end(ring);
+        return;
+    }
+    if (barrier->round == RING_TAKE)
+        compare(ring);
+    barrier->round = barrier->has_failed ? RING_UNBLOCK : barrier->round + 1;
+    for (struct ring_part *part = barrier->parts; part < barrier->parts + barrier->count; part++) {
+        part->state = RING_PART_ASKED;
+        part->due_ms = draw_arrival(ring);
+    }
 }
 
 void ring_barrier_pass_ms(struct ring *ring)
@@ -141,24 +189,18 @@ void ring_barrier_pass_ms(struct ring *ring)
     bool is_wanted = ring->machines.healed
                          ? ring->is_resting && !ring->has_backup
                          : barrier->pause_ms != 0 && ring->machines.now_ms >= barrier->due_ms;
-    enum ring_part_state slowest = RING_PART_OVER;
+    bool is_round_over = true;
 
     if (barrier->count == 0 && is_wanted)
         begin(ring);
     if (barrier->count == 0)
         return;
     for (struct ring_part *part = barrier->parts; part < barrier->parts + barrier->count; part++) {
-        bool is_due = ring->machines.now_ms >= part->due_ms;
-
-        if (part->state == RING_PART_ASKED && is_due)
-            block(ring, part);
-        if (part->state == RING_PART_READY && is_due && barrier->is_compared &&
-            machine_runs(part->replica->machine))
-            unblock(ring, part);
-        slowest = part->state < slowest ? part->state : slowest;
+        if (part->state == RING_PART_ASKED && ring->machines.now_ms >= part->due_ms &&
+            (part->replica == NULL || machine_runs(part->replica->machine)))
+            take_step(ring, part);
+        is_round_over = is_round_over && part->state == RING_PART_DONE;
     }
-    if (slowest >= RING_PART_READY && !barrier->is_compared)
-        compare(ring);
-    if (slowest == RING_PART_OVER)
-        end(ring);
+    if (is_round_over)
+        end_round(ring);
 }

@@ -7,7 +7,7 @@
 
 enum { PATIENCE_MS = 1000, REFUSALS_MAX = 6, SCRIBBLE_BYTES_MAX = 12000 };
 
-static void read_item(struct pl_operation *op, const char *json)
+void ring_read_item(struct pl_operation *op, const char *json)
 {
     if (pl_json_read_item(pl_str(json), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) != 0)
         abort();
@@ -18,10 +18,10 @@ static void read_key(struct pl_operation *op, uint32_t counter)
     char key[32];
 
     snprintf(key, sizeof key, "{\"P\":%u}", counter);
-    read_item(op, key);
+    ring_read_item(op, key);
 }
 
-static uint64_t number_in(struct pl_item item, const char *name)
+uint64_t ring_number_in(struct pl_item item, const char *name)
 {
     char text[PL_NUMBER_TEXT_MAX + 1] = "0";
     struct pl_number number;
@@ -52,6 +52,8 @@ void ring_clients_init(struct ring *ring)
         pl_operation_init(&ring->clients[i].op, PL_OP_GET);
     for (uint32_t i = 0; i < RING_COUNTERS; i++)
         ring->counters[i].partition = partition_of(&ring->clients[0].op, i);
+    for (uint32_t i = 0; i < RING_BRANCHES; i++)
+        ring->branch_partitions[i] = partition_of(&ring->clients[0].op, i);
 }
 
 void ring_clients_deinit(struct ring *ring)
@@ -103,7 +105,7 @@ static void check_value(struct ring *ring, const struct ring_client *client, uin
 
 static void check_item(struct ring *ring, struct ring_client *client)
 {
-    uint64_t value = client->op.reply.has_item ? number_in(client->op.reply.item, "V") : 0;
+    uint64_t value = client->op.reply.has_item ? ring_number_in(client->op.reply.item, "V") : 0;
 
     check_value(ring, client, client->counter, value);
     ring->events[client->doing == RING_RAISING ? RING_WRITES : RING_READS]++;
@@ -197,7 +199,8 @@ static int take_row(struct pl_operation *op, struct pl_item item)
     struct ring_client *client = op->owner;
 
     if (client->row_count <= RING_COUNTERS)
-        client->rows[client->row_count++] = (struct ring_row){ number_in(item, "P"), number_in(item, "V") };
+        client->rows[client->row_count++] =
+            (struct ring_row){ ring_number_in(item, "P"), ring_number_in(item, "V") };
     return 0;
 }
 
@@ -250,7 +253,7 @@ void ring_clients_take_reply(struct ring *ring, const struct ring_envelope *enve
     if (rc == 0 || rc == PL_ETRIMMED)
         check_answer(ring, client, envelope);
     else if (!is_refusal(client, rc) && rc != PL_EUNSURE && rc != PL_EFULL && rc != PL_ENOMEM &&
-             rc != PL_ENOTABLE)
+             rc != PL_ENOTABLE && rc != PL_ECLOSED)
         RING_FAIL(ring, "a client gets %s: %s", pl_error_name(rc), pl_reply_sentence(&op->reply));
     finish(ring, client, rc);
 }
@@ -277,7 +280,7 @@ void ring_clients_watch_source(struct ring_port *port)
     op.asked.table_name = pl_str(RING_COUNTERS_TABLE);
     read_key(&op, counter);
     if (pl_router_run(port->router, &op) && op.reply.rc == 0) {
-        value = op.reply.has_item ? number_in(op.reply.item, "V") : 0;
+        value = op.reply.has_item ? ring_number_in(op.reply.item, "V") : 0;
         if (value < port->watched[counter])
             RING_FAIL(ring, "counter %u goes back to %llu at a replica of g%u", counter,
                       (unsigned long long)value, port->group);
@@ -314,7 +317,9 @@ static uint16_t aim(struct ring *ring, struct ring_client *client, uint8_t *epoc
     const struct pl_routing_table *routing = &client->home->machine->routing;
     struct pl_route route;
 
-    client->first = ring->counters[client->counter].partition;
+    client->first = client->op.name == PL_OP_TRANSACT_WRITE
+                        ? pl_key_partition(pl_key_hash(client->op.asked.token), RING_PARTITIONS)
+                        : ring->counters[client->counter].partition;
     client->end = client->first + 1;
     client->is_routed = atomic_load(&routing->is_spread);
     client->version = client->home->machine->local.ring.version;
@@ -410,18 +415,22 @@ static void ask_for_records(struct ring *ring, struct ring_client *client)
     client->op.asked.records.after = ring->partitions[p].position;
 }
 
-/* A transaction is done only if its token falls to the item's group. */
-static struct pl_operation *begin_transaction(struct ring *ring, struct pl_operation *op)
+/* It also deletes an item. Returns the PUT. */
+static struct pl_operation *begin_transaction(struct ring *ring, struct pl_operation *op, uint32_t counter)
 {
-    char token[24];
+    char token[24], key[32];
 
     pl_operation_reset(op, PL_OP_TRANSACT_WRITE);
     snprintf(token, sizeof token, "%llu", (unsigned long long)ring->requests);
     op->asked.token = pl_arena_copy(&op->arena, pl_str(token));
-    op->children = pl_arena_alloc(&op->arena, sizeof *op->children);
+    op->children = pl_arena_alloc(&op->arena, 2 * sizeof *op->children);
     if (op->children == NULL)
         abort();
-    op->child_count = 1;
+    op->child_count = 2;
+    pl_operation_init(&op->children[1], PL_OP_DELETE);
+    op->children[1].asked.table_name = pl_str(RING_SCRATCH_TABLE);
+    snprintf(key, sizeof key, "{\"P\":%u,\"S\":0}", (counter + 1) % RING_COUNTERS);
+    ring_read_item(&op->children[1], key);
     pl_operation_init(op->children, PL_OP_PUT);
     return op->children;
 }
@@ -429,7 +438,8 @@ static struct pl_operation *begin_transaction(struct ring *ring, struct pl_opera
 /* These items fill the log, and soon expire. */
 static void ask_to_scribble(struct ring *ring, struct ring_client *client)
 {
-    struct pl_operation *op = ring_chance(ring, 4) == 0 ? begin_transaction(ring, &client->op) : &client->op;
+    struct pl_operation *op =
+        ring_chance(ring, 4) == 0 ? begin_transaction(ring, &client->op, client->counter) : &client->op;
     uint64_t now_s = ((uint64_t)ring->machines.wall_ms + ring->machines.now_ms) / 1000;
     unsigned long long expires_s = now_s + ring_chance(ring, 4);
     int sort_key = (int)ring_chance(ring, 2),
@@ -439,16 +449,18 @@ static void ask_to_scribble(struct ring *ring, struct ring_client *client)
     snprintf(item, sizeof item, "{\"P\":%u,\"S\":%d,\"V\":%d,\"E\":%llu,\"X\":\"%*s\"}", client->counter,
              sort_key, padding, expires_s, padding, "");
     op->asked.table_name = pl_str(RING_SCRATCH_TABLE);
-    read_item(op, item);
+    ring_read_item(op, item);
 }
 
-static enum ring_task choose_task(struct ring *ring)
+static enum ring_task choose_task(struct ring *ring, const struct ring_counter *counter)
 {
     static const enum ring_task tasks[] = { RING_SCANNING, RING_TAILING, RING_COUNTING,   RING_GETTING,
                                             RING_GETTING,  RING_GETTING, RING_RAISING,    RING_RAISING,
                                             RING_RAISING,  RING_RAISING, RING_SCRIBBLING, RING_SCRIBBLING };
 
-    return tasks[ring_chance(ring, ring->is_resting ? 2 : sizeof tasks / sizeof tasks[0])];
+    if (ring->is_resting)
+        return counter->is_verified ? RING_TAILING : RING_SCANNING;
+    return tasks[ring_chance(ring, sizeof tasks / sizeof tasks[0])];
 }
 
 static void prepare(struct ring *ring, struct ring_client *client)
@@ -479,12 +491,20 @@ static void prepare(struct ring *ring, struct ring_client *client)
     op->record = take_record;
 }
 
+bool ring_counter_is_verified(const struct ring_counter *counter)
+{
+    return counter->is_verified && (counter->streamed >= counter->least || counter->may_skip);
+}
+
 /* Often the last one again, or one that moves or has just moved. */
 static uint32_t choose_counter(struct ring *ring, const struct ring_client *client)
 {
     uint64_t way = ring_chance(ring, 3);
     uint32_t counter = (uint32_t)ring_chance(ring, RING_COUNTERS);
 
+    for (int i = 0; ring->is_resting && i < RING_COUNTERS; i++, counter = (counter + 1) % RING_COUNTERS)
+        if (!ring_counter_is_verified(&ring->counters[counter]))
+            return counter;
     for (int i = 0; way == 1 && i < RING_COUNTERS && ring->counters[counter].partition != ring->last_moved;
          i++)
         counter = (counter + 1) % RING_COUNTERS;
@@ -500,8 +520,10 @@ static void begin(struct ring *ring, struct ring_client *client)
         client->home = NULL;
         return;
     }
-    client->doing = choose_task(ring);
     client->counter = choose_counter(ring, client);
+    if (ring->is_resting && ring_counter_is_verified(&ring->counters[client->counter]))
+        return;
+    client->doing = choose_task(ring, &ring->counters[client->counter]);
     for (uint32_t i = 0; floods(ring, client) && i < RING_COUNTERS; i++)
         if (ring->partitions[ring->counters[i].partition].owner == ring->flooded) {
             client->doing = RING_SCRIBBLING;

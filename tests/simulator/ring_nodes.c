@@ -124,10 +124,12 @@ void ring_node_crash(struct ring_node *node)
 /* The note has the group in its second byte. */
 static void send_rpc(struct ring_node *node, const struct pl_buf *note)
 {
-    struct machines *machines = node->machine->all;
+    struct ring *ring = ring_of(node->machine);
+    struct machines *machines = &ring->machines;
     uint16_t leader = pl_role_leader(role_in(node, (uint8_t)note->data[1])).node;
 
-    if (leader == 0 || machines->now_ms < ring_of(node->machine)->flood_until_ms)
+    if (leader == 0 || machines->now_ms < ring->flood_until_ms ||
+        (machines->now_ms < ring->outage_until_ms && (uint8_t)note->data[1] == ring->unreachable))
         return;
     if (!machines->healed && machines_chance(machines, 1000) < machines->doubled)
         machine_send_note(node->machine, leader, pl_buf_view(note));
@@ -274,6 +276,18 @@ static void hear_operation(struct ring_node *node, uint16_t from, enum ring_note
         ring_clients_take_reply(ring_of(node->machine), &envelope, bytes);
 }
 
+static void hear_call(struct ring_node *node, uint16_t from, enum ring_note kind, struct pl_bytes rest)
+{
+    struct ring_call call;
+    struct pl_bytes read_set = pl_bytes(rest.data + sizeof call, rest.len - sizeof call);
+
+    memcpy(&call, rest.data, sizeof call);
+    if (kind == RING_CALL)
+        ring_server_call(node, from, &call, read_set);
+    else
+        ring_tellers_take_result(ring_of(node->machine), &call, read_set);
+}
+
 void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes note)
 {
     struct pl_bytes rest = pl_bytes(note.data + 1, note.len - 1);
@@ -285,6 +299,8 @@ void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes not
         hear_metadata(ring_node_of(machine), rest);
     else if (kind == RING_GROUP_RPC)
         receive_rpc(machine, rest);
+    else if (kind == RING_CALL || kind == RING_RESULT)
+        hear_call(ring_node_of(machine), from, kind, rest);
     else
         hear_operation(ring_node_of(machine), from, kind, rest);
 }

@@ -2,6 +2,7 @@
 #include "ring.h"
 
 #include "maintenance/finished.h"
+#include "partition/outbox.h"
 #include "shard/catalog_state.h"
 
 /* ---- the ring comes to rest --------------------------------------------------------------------------- */
@@ -106,8 +107,11 @@ static bool is_in_catalog(const struct pl_tables *tables, uint32_t id)
         const struct pl_table *table = tables->tables[i];
 
         if (id == table->id || id == table->expiry_id || id == table->stream_id ||
-            id == table->collection_id || (table->index_count > 0 && id == table->indexes[0].id))
+            id == table->collection_id || (table->trigger_count > 0 && id == table->triggers[0].id))
             return true;
+        for (uint32_t j = 0; j < table->index_count; j++)
+            if (id == table->indexes[j].id)
+                return true;
     }
     return pl_tables_find_closed(tables, id) != NULL;
 }
@@ -121,7 +125,7 @@ static void check_keyspaces(struct ring *ring, struct replica *replica)
         rc = pl_snapshot_seek(replica->snapshot, pl_bytes("", 0), &key, &value);
     for (; rc == 0; rc = pl_snapshot_next(replica->snapshot, &key, &value))
         if (key.data[2] >= PL_KIND_ITEM && key.data[2] != PL_KIND_TOKEN && key.data[2] != PL_KIND_TOKEN_AGE &&
-            !is_in_catalog(replica->tables, pl_get_be32(key.data + 3)))
+            key.data[2] < PL_KIND_OUTBOX && !is_in_catalog(replica->tables, pl_get_be32(key.data + 3)))
             RING_FAIL(ring, "g%u keeps a record of kind %d in partition %u that was dropped", replica->group,
                       key.data[2], pl_get_be16(key.data));
     pl_snapshot_reset(replica->snapshot);
@@ -142,4 +146,65 @@ void ring_check_remains(struct ring *ring)
         for (struct replica *replica = &ring->machines.at[i].meta; replica != NULL; replica = replica->next)
             if (replica->shard != NULL)
                 check_replica(ring, replica);
+}
+
+/* ---- when nobody writes ------------------------------------------------------------------------------- */
+
+/* A queue keeps its head and its INBOX record for good. */
+static const char *find_record(struct replica *replica, uint16_t partition)
+{
+    uint8_t first[3] = { 0, (uint8_t)partition, PL_KIND_OUTBOX };
+    struct pl_outbox_pair pair;
+    struct pl_bytes key, value;
+    const char *found = NULL;
+    int rc = pl_snapshot_renew(replica->snapshot);
+
+    if (rc == 0)
+        rc = pl_snapshot_seek(replica->snapshot, pl_bytes(first, sizeof first), &key, &value);
+    for (; rc == 0 && pl_get_be16(key.data) == partition;
+         rc = pl_snapshot_next(replica->snapshot, &key, &value))
+        if (key.data[2] == PL_KIND_LOCK || key.data[2] == PL_KIND_COMMIT)
+            found = key.data[2] == PL_KIND_LOCK ? "a LOCK record remains" : "a COMMIT record remains";
+        else if (key.data[2] == PL_KIND_OUTBOX && !pl_outbox_read_head_key(key, &pair))
+            found = "an index entry remains in its queue";
+    pl_snapshot_reset(replica->snapshot);
+    return found;
+}
+
+static struct replica *find_owner(struct ring *ring, uint16_t partition)
+{
+    uint16_t group = ring->partitions[partition].owner;
+    struct replica *leader = group == RING_NOBODY ? NULL : ring_find_leader(ring, group);
+
+    return leader != NULL && pl_shard_role(leader->shard).applied_entry == ring->groups[group].entry ? leader
+                                                                                                     : NULL;
+}
+
+const char *ring_find_leftover(struct ring *ring)
+{
+    const char *found = NULL;
+
+    for (uint16_t p = 0; p < RING_PARTITIONS && found == NULL; p++) {
+        struct replica *owner = find_owner(ring, p);
+
+        if (owner == NULL)
+            return "a partition has no leader";
+        found = ring_server_is_busy(owner) ? "a request is never answered" : find_record(owner, p);
+    }
+    return found;
+}
+
+void ring_check_data(struct ring *ring)
+{
+    int16_t versions[RING_ACCOUNTS] = { 0 };
+    uint64_t sum = 0;
+
+    for (uint16_t p = 0; p < RING_PARTITIONS; p++)
+        sum += ring_indexes_sum(find_owner(ring, p), p, versions);
+    if (sum != 0)
+        RING_FAIL(ring, "a global index differs from its table");
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (versions[a] != ring->history.registers[a].version)
+            RING_FAIL(ring, "account %d has version %d, after %d was written", a, versions[a],
+                      ring->history.registers[a].version);
 }

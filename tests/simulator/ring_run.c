@@ -1,7 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-enum { RUN_MS = 3000, SETTLE_MS = 40000, REST_MS = 10000, CALM_THINK_MS = 300 };
+enum {
+    RUN_MS = 3000,
+    SETTLE_MS = 40000,
+    REST_MS = 10000,
+    CALM_THINK_MS = 300,
+    OUTAGE_MS = 3600,
+    RECOVERY_MS = 2000
+};
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
 
@@ -32,10 +39,12 @@ struct run {
     uint32_t density[FAULTS]; /* in 100,000 milliseconds */
     uint32_t down_ms;         /* after a crash, on average */
     uint32_t zones;
-    uint32_t aimed;     /* of 1000 steps of moves, so many are followed by a fault at one side */
-    uint32_t floods;    /* and so many by a flood (struct ring) */
-    bool has_one_group; /* for good */
-    uint64_t resume_ms; /* of a ring that is paused */
+    uint32_t aimed;            /* of 1000 steps of moves, so many are followed by a fault at one side */
+    uint32_t floods;           /* and so many by a flood (struct ring) */
+    uint32_t aimed_at_commits; /* the same for the steps of transactions */
+    bool has_one_group;        /* for good */
+    bool has_outage;           /* that outlasts the waits between groups */
+    uint64_t resume_ms;        /* of a ring that is paused */
 };
 
 static bool failed(const struct run *run)
@@ -208,12 +217,11 @@ static void flood(struct run *run, const struct pl_move *move)
     run->ring.flooded = move->other;
 }
 
-/* The steps of a move take only moments, which faults at random times would seldom hit. */
-static void disturb_move(struct run *run, uint16_t group)
+/* The steps of a move or a transaction take only moments, which faults at random times would seldom hit. */
+static void disturb_group(struct run *run, uint16_t group)
 {
     struct machines *machines = &run->ring.machines;
-    const uint16_t sides[] = { group, group, run->ring.groups[group].move.other, PL_META_GROUP };
-    struct replica *leader = ring_find_leader(&run->ring, sides[chance(run, 4)]);
+    struct replica *leader = ring_find_leader(&run->ring, group);
     uint64_t way = chance(run, 6);
 
     if (leader == NULL)
@@ -228,6 +236,27 @@ static void disturb_move(struct run *run, uint16_t group)
         leader->machine->full_until_ms = machines->now_ms + chance(run, 1000);
     else
         (void)pl_shard_leave(leader->shard);
+}
+
+static void disturb_move(struct run *run, uint16_t group)
+{
+    const uint16_t sides[] = { group, group, run->ring.groups[group].move.other, PL_META_GROUP };
+
+    disturb_group(run, sides[chance(run, 4)]);
+}
+
+static void disturb_transaction(struct run *run)
+{
+    struct ring *ring = &run->ring;
+
+    if (ring->transacting != RING_NOBODY && chance(run, 1000) < run->aimed_at_commits)
+        disturb_group(run, chance(run, 2) == 0 ? ring->transacting : any_group(run));
+    if (ring->transacting != RING_NOBODY && run->has_outage && ring->outage_until_ms == 0 &&
+        chance(run, 4) == 0) {
+        ring->unreachable = ring->transacting;
+        ring->outage_until_ms = ring->machines.now_ms + OUTAGE_MS;
+    }
+    ring->transacting = RING_NOBODY;
 }
 
 static void disturb_step(struct run *run)
@@ -257,6 +286,7 @@ static void strike(struct run *run)
 {
     struct machines *machines = &run->ring.machines;
 
+    run->ring.events[RING_SPREAD_MS] += ring_is_spread(&run->ring);
     if (strikes(run, CUT))
         machines_cut_links(machines, choose_victim(run)->machine->place);
     if (strikes(run, PAUSE))
@@ -269,13 +299,15 @@ static void strike(struct run *run)
         crash(run, choose_victim(run));
     for (uint16_t i = strikes(run, BLACKOUT) ? machines->count : 0; i > 0; i--)
         crash(run, &run->ring.nodes[i]);
-    if (is_gathering(&run->ring.newest) && machines->now_ms % 100 == 0 && chance(run, 2) == 0)
+    if (run->ring.calm_ms != 0 && is_gathering(&run->ring.newest) && machines->now_ms % 100 == 0 &&
+        chance(run, 2) == 0)
         choose_victim(run)->machine->slow_until_ms = machines->now_ms + 200;
     if (strikes(run, DEAFNESS))
         ring_any_node(&run->ring)->deaf_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, OLD_RPC))
         ring_repeat_old_rpc(&run->ring);
     disturb_step(run);
+    disturb_transaction(run);
     disturb_leader(run);
     disturb_ring(run);
     give_orders(run);
@@ -302,7 +334,10 @@ static void pass_ms(struct run *run)
         ring_order(&run->ring, (struct pl_planner_order){ PL_PLANNER_RESUME });
     ring_schema_pass_ms(&run->ring);
     ring_barrier_pass_ms(&run->ring);
+    if (run->ring.is_silent)
+        return;
     ring_clients_pass_ms(&run->ring);
+    ring_tellers_pass_ms(&run->ring);
 }
 
 /* ---- the end ------------------------------------------------------------------------------------------ */
@@ -316,7 +351,9 @@ static void heal(struct run *run)
     for (uint16_t i = 1; i <= machines->count; i++)
         staying += !run->ring.may_leave[machines->at[i].number];
     machines->healed = true;
-    run->ring.think_ms = CALM_THINK_MS;
+    run->ring.think_ms = run->ring.teller_think_ms = CALM_THINK_MS;
+    if (run->ring.calm_ms != 0)
+        run->ring.calm_ms = machines->now_ms + RECOVERY_MS;
     memset(machines->cut_until_ms, 0, sizeof machines->cut_until_ms);
     for (uint16_t i = 1; i <= machines->count; i++) {
         struct ring_node *node = &run->ring.nodes[i];
@@ -351,7 +388,7 @@ static bool is_verified(const struct ring *ring)
 {
     for (const struct ring_counter *counter = ring->counters; counter < ring->counters + RING_COUNTERS;
          counter++)
-        if (!counter->is_verified || (counter->streamed < counter->least && !counter->may_skip))
+        if (!ring_counter_is_verified(counter))
             return false;
     return ring->has_backup;
 }
@@ -362,7 +399,7 @@ static void verify(struct run *run)
     struct ring *ring = &run->ring;
 
     ring->is_resting = true;
-    ring->think_ms = 1;
+    ring->think_ms = 5;
     for (int i = 0; i < RING_CLIENTS; i++) {
         ring->clients[i].doing = RING_IDLE;
         ring->clients[i].due_ms = 0;
@@ -376,7 +413,33 @@ static void verify(struct run *run)
                       REST_MS);
 }
 
+static void drain(struct run *run)
+{
+    struct ring *ring = &run->ring;
+    const char *leftover;
+
+    ring->is_silent = true;
+    for (int waited_ms = 0; !failed(run) && (leftover = ring_find_leftover(ring)) != NULL; waited_ms += 20) {
+        if (waited_ms >= REST_MS)
+            RING_FAIL(ring, "and %d ms after the last request, %s", REST_MS, leftover);
+        for (int i = 0; i < 20; i++)
+            pass_ms(run);
+    }
+    if (!failed(run))
+        ring_check_data(ring);
+    ring_history_check(ring);
+}
+
 /* ---- the run ------------------------------------------------------------------------------------------ */
+
+/* Only the operator acts, and every request must succeed. */
+static void draw_calm(struct run *run)
+{
+    run->density[ORDER_MOVE] = 500 + (uint32_t)chance(run, 4000);
+    run->density[ORDER_GROUPS] = (uint32_t)chance(run, 50);
+    run->down_ms = 1;
+    run->ring.events[RING_CALM] = 1;
+}
 
 static void draw_faults(struct run *run)
 {
@@ -399,6 +462,9 @@ static void draw_faults(struct run *run)
     run->ring.torn = DRAW(20);
     run->ring.long_turn_ms = DRAW(3000);
     run->aimed = (uint32_t)chance(run, 200);
+    run->aimed_at_commits = DRAW(30);
+    run->has_outage = chance(run, 16) == 0;
+    run->ring.calm_ms = UINT64_MAX;
     run->density[ORDER_MOVE] += 500;
     run->floods = machines->keep_log_bytes == 0 ? 0 : DRAW(600);
 #undef DRAW
@@ -426,6 +492,8 @@ static void draw_settings(struct run *run)
     ring->replace_after_ms = run->has_one_group && chance(run, 8) == 0 ? 20000 : 800 + chance(run, 1000);
     ring->found_ms = chance(run, 400);
     ring->think_ms = 20 + (uint32_t)chance(run, 130);
+    ring->teller_think_ms = chance(run, 4) == 0 ? 10 : 20 + (uint32_t)chance(run, 100);
+    ring->hot_branches = 2 + (uint32_t)chance(run, RING_BRANCHES - 1);
     ring->scribble_bytes = chance(run, 3) == 0 ? 2000 : 100;
     ring->schema.pause_ms = chance(run, 5) == 0 ? 0 : 100 + (uint32_t)chance(run, 1500);
     ring->barrier.pause_ms = chance(run, 2) == 0 ? 0 : 50 + (uint32_t)chance(run, 600);
@@ -449,7 +517,10 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     ring_truth_init(ring);
     ring_clients_init(ring);
     draw_settings(run);
-    draw_faults(run);
+    if (chance(run, 16) == 0)
+        draw_calm(run);
+    else
+        draw_faults(run);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
     machines_open(machines, folder, (uint32_t)chance(run, 20));
@@ -467,11 +538,13 @@ void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], c
     if (run == NULL)
         abort();
     begin(run, seed, folder);
-    while (run->ring.machines.now_ms < RUN_MS && !failed(run))
+    while ((run->ring.machines.now_ms < RUN_MS || run->ring.machines.now_ms < run->ring.outage_until_ms) &&
+           !failed(run))
         pass_ms(run);
     heal(run);
     settle(run);
     verify(run);
+    drain(run);
     run->ring.events[RING_ONE_GROUP] = run->ring.last_group == 0;
     run->ring.events[RING_MS] = run->ring.machines.now_ms;
     memcpy(failure, run->ring.machines.failure, sizeof run->ring.machines.failure);
@@ -481,6 +554,7 @@ void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], c
         crash(run, &run->ring.nodes[i]);
     machines_close(&run->ring.machines);
     ring_clients_deinit(&run->ring);
+    ring_tellers_deinit(&run->ring);
     ring_truth_deinit(&run->ring);
     for (int i = 0; i < RING_OLD_RPCS; i++)
         pl_buf_deinit(&run->ring.old_rpcs[i]);

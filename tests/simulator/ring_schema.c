@@ -6,24 +6,45 @@ struct ring_schema_change {
     const char *table, *definition;
     const char *ttl; /* that the table has afterwards */
     bool has_stream;
+    uint32_t index_count;
 };
 
 static const struct ring_schema_change changes[] = {
     { PL_OP_CREATE, RING_COUNTERS_TABLE,
       "{\"table\":\"Counters\",\"partition_key\":\"P:N\",\"stream\":\"new_image\"}", "", true },
+    { PL_OP_CREATE, RING_ACCOUNTS_TABLE,
+      "{\"table\":\"Accounts\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"stream\":\"keys_only\","
+      "\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\",\"project\":\"all\"},\"ByW\":{\"sort_key\":\"W:N\","
+      "\"project\":\"all\"}},"
+      "\"triggers\":{\"steps\":{\"run\":{\"$function\":true}}}}",
+      "", true, 2 },
+    { PL_OP_ALTER, RING_ACCOUNTS_TABLE,
+      "{\"indexes\":{\"ByH\":{\"partition_key\":\"H:N\",\"project\":\"all\"}}}", "", true, 3 },
+    { PL_OP_ALTER, RING_ACCOUNTS_TABLE, "{\"indexes\":{\"ByH\":null}}", "", true, 2 },
     { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":\"E\"}", "E", true },
     { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":\"F\"}", "F", true },
     { PL_OP_ALTER, RING_COUNTERS_TABLE, "{\"ttl\":null}", "", true },
-    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":\"keys_only\"}", "E", true },
-    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false}", "E", false },
+    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":\"keys_only\"}", "E", true, 2 },
+    { PL_OP_ALTER, RING_SCRATCH_TABLE, "{\"stream\":false}", "E", false, 2 },
     { PL_OP_DROP, RING_SCRATCH_TABLE, "", NULL, false },
     { PL_OP_CREATE, RING_SCRATCH_TABLE,
       "{\"table\":\"Scratch\",\"partition_key\":\"P:N\",\"sort_key\":\"S:N\",\"ttl\":\"E\","
-      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"}}}",
-      "E", true },
+      "\"stream\":\"keys_only\",\"indexes\":{\"ByV\":{\"sort_key\":\"V:N\",\"project\":\"keys_only\"},"
+      "\"ByE\":{\"partition_key\":\"E:N\",\"project\":[\"V\"]}}}",
+      "E", true, 2 },
 };
 
-enum { CHANGES = sizeof changes / sizeof changes[0] };
+enum { ADD_ACCOUNTS = 1, ADD_INDEX, DROP_INDEX, OTHERS, CHANGES = sizeof changes / sizeof changes[0] };
+
+/* Only a Lua module may define a trigger. There is none here, because the tellers take the trigger's steps. */
+/* NOLINTBEGIN(bugprone-reserved-identifier) */
+int __wrap_pl_definition_check_function(void);
+
+int __wrap_pl_definition_check_function(void)
+{
+    return 0;
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 static bool holds(const struct ring_schema_change *change, const struct pl_tables *tables)
 {
@@ -32,7 +53,7 @@ static bool holds(const struct ring_schema_change *change, const struct pl_table
     if (table == NULL || change->name == PL_OP_DROP)
         return table == NULL && change->name == PL_OP_DROP;
     return pl_bytes_equal(table->ttl_attribute, pl_str(change->ttl)) &&
-           (table->stream_id != 0) == change->has_stream;
+           (table->stream_id != 0) == change->has_stream && table->index_count == change->index_count;
 }
 
 void ring_schema_check(struct ring *ring)
@@ -65,15 +86,21 @@ void ring_schema_answered(struct ring *ring, const struct pl_operation *op)
 static const struct ring_schema_change *choose(struct ring *ring, const struct pl_tables *tables)
 {
     const struct pl_table *counters = pl_tables_find(tables, pl_str(RING_COUNTERS_TABLE));
+    const struct pl_table *accounts = pl_tables_find(tables, pl_str(RING_ACCOUNTS_TABLE));
 
     if (counters == NULL)
         return changes;
     ring->schema.stream_id = counters->stream_id;
+    if (accounts == NULL)
+        return &changes[ADD_ACCOUNTS];
+    ring->schema.has_accounts = true;
     if (ring->machines.healed || ring->schema.pause_ms == 0)
         return NULL;
     if (pl_tables_find(tables, pl_str(RING_SCRATCH_TABLE)) == NULL)
         return &changes[CHANGES - 1];
-    return &changes[1 + ring_chance(ring, CHANGES - 2)];
+    if (ring_chance(ring, 3) == 0)
+        return &changes[accounts->index_count == changes[ADD_INDEX].index_count ? DROP_INDEX : ADD_INDEX];
+    return &changes[OTHERS + ring_chance(ring, CHANGES - 1 - OTHERS)];
 }
 
 void ring_schema_pass_ms(struct ring *ring)
@@ -87,7 +114,7 @@ void ring_schema_pass_ms(struct ring *ring)
         ring_schema_check(ring); /* the answer came before the turn that has made it true was looked at */
     schema->is_checked = true;
     if (schema->node != NULL || tables == NULL ||
-        (schema->stream_id != 0 && ring->machines.now_ms < schema->due_ms))
+        (schema->has_accounts && ring->machines.now_ms < schema->due_ms))
         return;
     change = choose(ring, tables);
     node = ring_any_node(ring);
@@ -97,7 +124,7 @@ void ring_schema_pass_ms(struct ring *ring)
     schema->change = change;
     schema->node = node;
     schema->is_acknowledged = false;
-    if (ring->newest.group_count > 1 && ring_chance(ring, 8) == 0) {
+    if (ring->newest.group_count > 1 && ring->calm_ms != 0 && ring_chance(ring, 8) == 0) {
         ring->flood_until_ms =
             ring->machines.now_ms + ring_chance(ring, 500); /* the others hear of it late */
         ring->flooded = RING_NOBODY;

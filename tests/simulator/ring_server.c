@@ -10,6 +10,7 @@ struct ring_served {
     uint16_t from;
     struct ring_envelope envelope;
     struct pl_buf rows;
+    struct ring_call_memory teller; /* `call.request` 0: it is another client's */
     struct ring_served *next;
 };
 
@@ -56,6 +57,15 @@ static uint64_t filled(void *state, uint32_t id)
     return 0;
 }
 
+/* The function has run already, and its teller runs it again after a conflict. */
+static bool commit_call(void *state, struct pl_operation *op)
+{
+    if (op->reply.rc != 0)
+        return true;
+    submit(state, 0, op);
+    return false;
+}
+
 static void tell_leader(void *state, struct pl_reason *why)
 {
     (void)state;
@@ -73,6 +83,7 @@ void ring_server_opened(struct replica *replica)
         .callbacks = { .submit = submit,
                        .tables = tables,
                        .filled = filled,
+                       .call = commit_call,
                        .tell_leader = tell_leader,
                        .state = port },
     };
@@ -81,7 +92,8 @@ void ring_server_opened(struct replica *replica)
                                        .lease = pl_shard_lease(replica->shard),
                                        .sequences = pl_shard_sequences(replica->shard),
                                        .dir = replica->machine->dir,
-                                       .group = replica->group };
+                                       .group = replica->group,
+                                       .locks = pl_shard_locks(replica->shard) };
 
     if ((port->router == NULL && pl_router_new(&options, &port->router) != 0) ||
         pl_router_set_replica(port->router, &parts) != 0)
@@ -95,6 +107,7 @@ static void free_first(struct ring_served **list)
     *list = served->next;
     pl_operation_deinit(&served->op);
     pl_buf_deinit(&served->rows);
+    pl_buf_deinit(&served->teller.read_set.entries);
     free(served);
 }
 
@@ -142,6 +155,11 @@ void ring_server_finished(struct replica *replica, struct pl_operation *op)
     pl_router_returned(ring_port_of(ring_node_of(replica->machine), replica->group)->router, op);
 }
 
+bool ring_server_is_busy(const struct replica *replica)
+{
+    return ring_port_of(ring_node_of(replica->machine), replica->group)->served != NULL;
+}
+
 static void send_reply(struct ring_served *served)
 {
     struct replica *replica = replica_of(served->port);
@@ -159,12 +177,30 @@ static void send_reply(struct ring_served *served)
     pl_buf_deinit(&note);
 }
 
+static void send_result(struct ring_served *served)
+{
+    struct pl_buf note = { 0 };
+
+    ring_call_conclude(&served->teller, &served->op);
+    pl_buf_append_byte(&note, RING_RESULT);
+    pl_buf_append(&note, &served->teller.call, sizeof served->teller.call);
+    pl_buf_append_bytes(&note, pl_buf_view(&served->teller.read_set.entries));
+    ring_node_send(served->port->node, served->from, &note);
+    pl_buf_deinit(&note);
+}
+
 static void answer(struct pl_operation *op)
 {
     struct ring_served *served = op->owner, **at = &served->port->served;
 
+    if (op->plan.has_waited) {
+        pl_router_read_after_wait(served->port->router, op);
+        ring_of(served->port->node->machine)->events[RING_HELD_READS]++;
+    }
     if (pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
         ring_schema_answered(ring_of(served->port->node->machine), op);
+    else if (served->teller.call.request != 0)
+        send_result(served);
     else
         send_reply(served);
     while (*at != served)
@@ -174,7 +210,12 @@ static void answer(struct pl_operation *op)
 
 static int write_row(struct pl_operation *op, struct pl_item item)
 {
-    pl_wire_write_row(op, item, &((struct ring_served *)op->owner)->rows);
+    struct ring_served *served = op->owner;
+
+    if (served->teller.call.request != 0)
+        ring_call_take_item(&served->teller.call, item);
+    else
+        pl_wire_write_row(op, item, &served->rows);
     return 0;
 }
 
@@ -232,6 +273,20 @@ void ring_server_serve(struct ring_node *node, uint16_t from, const struct ring_
     if (pl_wire_read_request(request, &served->op, NULL) != 0)
         RING_FAIL(ring_of(node->machine), "an operation cannot be read");
     run(served, envelope->term == 0 || (has_term && pl_role_serves_others(&port->role, envelope->entry)));
+}
+
+void ring_server_call(struct ring_node *node, uint16_t from, const struct ring_call *call,
+                      struct pl_bytes read_set)
+{
+    struct ring_port *port = ring_port_of(node, call->envelope.group);
+    struct ring_served *served = new_served(port, call->name);
+
+    served->from = from;
+    served->teller.call = *call;
+    pl_buf_append_bytes(&served->teller.read_set.entries, read_set);
+    run(served,
+        call->envelope.term == pl_role_lead_term(&port->role) && replica_of(port) != NULL &&
+            ring_call_build(ring_of(node->machine), &served->teller, replica_of(port)->tables, &served->op));
 }
 
 void ring_server_change_schema(struct ring_node *node, enum pl_operation_name name, const char *table,

@@ -4,6 +4,7 @@
 #include "maintenance/verify.h"
 #include "model/wire.h"
 #include "partition/change.h"
+#include "partition/outbox.h"
 #include "partition/ownership.h"
 #include "partition/stream.h"
 #include "shard/internal.h"
@@ -14,13 +15,21 @@ void ring_truth_init(struct ring *ring)
 {
     for (int p = 0; p < RING_PARTITIONS; p++)
         ring->partitions[p] = (struct ring_partition){ .owner = PL_META_GROUP, .epoch = PL_FIRST_EPOCH };
-    ring->stepped = RING_NOBODY;
+    ring->stepped = ring->transacting = RING_NOBODY;
 }
 
 void ring_truth_deinit(struct ring *ring)
 {
     for (int i = 0; i < RING_GROUPS_MAX; i++)
         pl_tables_unref(ring->groups[i].tables);
+}
+
+bool ring_is_spread(const struct ring *ring)
+{
+    for (int p = 0; p < RING_PARTITIONS; p++)
+        if (ring->partitions[p].owner != PL_META_GROUP)
+            return true;
+    return false;
 }
 
 /* ---- the metadata ------------------------------------------------------------------------------------- */
@@ -191,6 +200,7 @@ static void note_epochs(struct ring *ring, uint16_t group, struct pl_bytes value
         } else if (epoch == 0 && partition->owner == group) {
             partition->owner = RING_NOBODY;
             partition->digest = 0;
+            ring->handoffs++;
         }
     }
 }
@@ -254,6 +264,30 @@ static void note_local_effect(struct ring *ring, uint16_t group, const struct pl
         note_move(ring, group, effect->value);
 }
 
+static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *effect)
+{
+    enum pl_key_kind kind = (enum pl_key_kind)effect->key.data[2];
+    struct pl_outbox_pair pair;
+
+    if (kind == PL_KIND_STREAM)
+        note_stream_record(ring, pl_get_be16(effect->key.data), effect->key);
+    else if (kind == PL_KIND_GLOBAL_INDEX)
+        ring_indexes_note(ring, effect->key, effect->value);
+    else
+        ring_history_note(ring, effect->key, effect->value);
+    if (kind == PL_KIND_LOCK || kind == PL_KIND_COMMIT)
+        ring->transacting = group;
+    ring->events[RING_PREPARES] += kind == PL_KIND_LOCK;
+    ring->events[RING_COMMITS] += kind == PL_KIND_COMMIT;
+    ring->events[RING_QUEUED] += kind == PL_KIND_OUTBOX && !pl_outbox_read_head_key(effect->key, &pair);
+}
+
+/* During a barrier, locks are still released and index entries delivered. */
+static bool stops_in_barrier(struct pl_bytes key)
+{
+    return !is_group_local(key) && key.data[2] != PL_KIND_GLOBAL_INDEX && key.data[2] < PL_KIND_OUTBOX;
+}
+
 static void note_effect(struct ring *ring, uint16_t group, const struct pl_effect *effect)
 {
     bool is_count = effect->kind == PL_EFFECT_COUNT;
@@ -263,11 +297,12 @@ static void note_effect(struct ring *ring, uint16_t group, const struct pl_effec
         note_local_effect(ring, group, effect);
     else if (!may_write(ring, group, p, effect))
         RING_FAIL(ring, "g%u writes to partition %u, which it does not own, receive or clean up", group, p);
-    else if (effect->kind == PL_EFFECT_PUT && effect->key.data[2] == PL_KIND_STREAM &&
-             ring->partitions[p].owner == group)
-        note_stream_record(ring, p, effect->key);
+    else if (effect->kind == PL_EFFECT_PUT && ring->partitions[p].owner == group)
+        note_put(ring, group, effect);
+    else if (effect->kind == PL_EFFECT_PUT)
+        ring->events[RING_MOVED_RECORDS] += effect->key.data[2] >= PL_KIND_OUTBOX;
     ring->partitions[p].effects +=
-        ring->partitions[p].owner == group && !is_count && !is_group_local(effect->key);
+        ring->partitions[p].owner == group && !is_count && stops_in_barrier(effect->key);
 }
 
 static void note_entry(struct ring *ring, struct replica *replica, uint64_t index)
@@ -326,13 +361,17 @@ uint64_t ring_truth_digest(struct replica *replica, uint16_t partition)
 void ring_truth_verify(struct replica *replica)
 {
     struct pl_buf sentences = { 0 };
-    struct pl_verify verify = { .snapshot = replica->snapshot,
+    struct pl_ownership ownership;
+    struct pl_verify verify = { .ownership = &ownership,
+                                .snapshot = replica->snapshot,
                                 .tables = replica->tables,
                                 .counters = pl_shard_counters(replica->shard),
                                 .partition_count = RING_PARTITIONS,
                                 .sentences = &sentences };
 
-    if (pl_snapshot_renew(replica->snapshot) != 0 || pl_verify(&verify) != 0 || verify.faults > 0)
+    if (pl_snapshot_renew(replica->snapshot) != 0 ||
+        pl_ownership_read(replica->snapshot, replica->group, &ownership) != 0 || pl_verify(&verify) != 0 ||
+        verify.faults > 0)
         RING_FAIL(ring_of(replica->machine), "g%u has faults: %.*s", replica->group,
                   sentences.len < 300 ? (int)sentences.len : 300, sentences.len > 0 ? sentences.data : "");
     pl_snapshot_reset(replica->snapshot);
@@ -384,6 +423,8 @@ static void note_tables(struct ring *ring, struct replica *replica)
         check_catalog(ring, replica);
     ring->events[RING_BACKFILLS] += replica->group == PL_META_GROUP && ring->newest.group_count > 1 &&
                                     is_filling(group->tables) && !is_filling(replica->tables);
+    if (replica->group == PL_META_GROUP)
+        ring_indexes_follow(ring, replica->tables);
     pl_tables_unref(group->tables);
     group->tables = pl_tables_ref(replica->tables);
 }

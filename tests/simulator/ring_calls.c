@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: MIT */
+#include "ring.h"
+
+#include "partition/prepare.h"
+
+#include <stdarg.h>
+
+enum { READ_SEED = 28, TOKEN_BYTES = 16, TEXT_BYTES = 80 };
+
+static __attribute__((format(printf, 2, 3))) struct pl_bytes text(struct pl_operation *op, const char *format,
+                                                                  ...)
+{
+    char line[TEXT_BYTES];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    return pl_arena_copy(&op->arena, pl_str(line));
+}
+
+static struct pl_bytes token_of(char bytes[TOKEN_BYTES], uint16_t request)
+{
+    snprintf(bytes, TOKEN_BYTES, "teller-%u", request);
+    return pl_str(bytes);
+}
+
+static bool touches(const struct ring_request *request, int reg)
+{
+    return request->writes[reg] > 0 || request->reads[reg] != RING_UNREAD;
+}
+
+/* Any leader takes the commit of a function without a token. */
+uint16_t ring_call_coordinator(const struct ring *ring, uint16_t number)
+{
+    const struct ring_request *request = &ring->history.requests[number];
+    char token[TOKEN_BYTES];
+    int reg = request->kind == RING_STEP ? RING_ACCOUNTS : 0;
+
+    if (request->has_token)
+        return pl_key_partition(pl_key_hash(token_of(token, number)), RING_PARTITIONS);
+    if (request->kind == RING_FUNCTION)
+        return number % RING_PARTITIONS;
+    while (!touches(request, reg))
+        reg++;
+    return reg >= RING_ACCOUNTS ? (uint16_t)(reg - RING_ACCOUNTS)
+                                : ring->branch_partitions[reg / RING_BRANCH_ACCOUNTS];
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------- */
+
+static void name_account(struct pl_operation *op, int account)
+{
+    char key[32];
+
+    snprintf(key, sizeof key, "{\"P\":%d,\"S\":%d}", account / RING_BRANCH_ACCOUNTS,
+             account % RING_BRANCH_ACCOUNTS);
+    op->asked.table_name = pl_str(RING_ACCOUNTS_TABLE);
+    op->asked.params.literals = true;
+    ring_read_item(op, key);
+}
+
+/* G and H are the keys of global indexes. They have few values, so that an entry moves away and comes back. */
+static void ask_to_write(struct pl_operation *op, int account, unsigned request)
+{
+    name_account(op, account);
+    op->asked.update_text = text(op, "SET W = %u, G = %u, H = %u ADD V 1", request, request % 4, request % 7);
+}
+
+static struct pl_operation *add_child(struct pl_operation *op, enum pl_operation_name name)
+{
+    enum { CHILDREN_MAX = 8 };
+
+    if (op->child_count == 0)
+        op->children = pl_arena_alloc(&op->arena, CHILDREN_MAX * sizeof *op->children);
+    if (op->children == NULL || op->child_count == CHILDREN_MAX)
+        abort();
+    pl_operation_init(&op->children[op->child_count], name);
+    return &op->children[op->child_count++];
+}
+
+static void add_action(struct pl_operation *op, const struct ring_request *request, int account,
+                       unsigned number)
+{
+    struct pl_operation *child =
+        add_child(op, request->writes[account] > 0 ? PL_OP_UPDATE : PL_OP_CONDITION_CHECK);
+
+    if (child->name == PL_OP_UPDATE)
+        ask_to_write(child, account, number);
+    else
+        name_account(child, account);
+    if (request->reads[account] != RING_UNREAD)
+        child->asked.condition_text = request->reads[account] == 0
+                                          ? pl_str("attribute_not_exists(V)")
+                                          : text(child, "V = %d", request->reads[account]);
+}
+
+static void build_transaction(const struct ring_request *request, unsigned number, struct pl_operation *op)
+{
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (touches(request, a) && op->name == PL_OP_TRANSACT_GET)
+            name_account(add_child(op, PL_OP_GET), a);
+        else if (touches(request, a))
+            add_action(op, request, a, number);
+}
+
+static void build_commit(const struct ring *ring, struct ring_call_memory *memory,
+                         const struct pl_tables *tables, struct pl_operation *op)
+{
+    uint16_t number = memory->call.request;
+
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        for (int i = 0; i < ring->history.requests[number].writes[a]; i++) {
+            struct pl_operation *child = add_child(op, PL_OP_UPDATE);
+
+            ask_to_write(child, a, number);
+            if (pl_prepare(child, tables, RING_PARTITIONS) != 0)
+                abort();
+        }
+    memory->commit = (struct pl_commit){ .reads = pl_buf_view(&memory->read_set.entries),
+                                         .seed = READ_SEED,
+                                         .history = memory->call.history };
+    op->plan.commit = &memory->commit;
+    op->plan.digest.low = number;
+    op->plan.partition = memory->call.partition;
+}
+
+static void build_step(const struct ring *ring, struct ring_call_memory *memory, const struct pl_table *table,
+                       struct pl_operation *op)
+{
+    int reg = RING_ACCOUNTS + memory->call.partition;
+
+    memory->step = (struct pl_progress_update){
+        .table_id = table->id,
+        .trigger_id = table->triggers[0].id,
+        .moves = true,
+        .from = ring->history.registers[reg].writers[ring->history.requests[memory->call.request].reads[reg]],
+        .to = { .sequence = memory->call.request, .parallel = 1 },
+    };
+    op->asked.progress_update = &memory->step;
+}
+
+static void build_read(const struct ring_request *request, struct ring_call_memory *memory,
+                       struct pl_operation *op)
+{
+    const struct ring_call *call = &memory->call;
+    uint8_t epoch[PL_RUN_EPOCH_BYTES];
+
+    if (op->name == PL_OP_GET) {
+        name_account(op, call->account);
+    } else {
+        op->asked.table_name = pl_str(RING_ACCOUNTS_TABLE);
+        op->asked.params.literals = true;
+        op->asked.key_condition_text = text(op, "P = %d", call->account / RING_BRANCH_ACCOUNTS);
+        op->asked.walk.index_name = pl_str(call->uses_index ? "ByW" : "");
+    }
+    pl_put_le32(epoch, call->epoch);
+    if (call->epoch != 0)
+        op->asked.run = (struct pl_asked_run){ pl_arena_copy(&op->arena, pl_bytes(epoch, sizeof epoch)),
+                                               call->partition };
+    op->asked.consistent = request->kind >= RING_GET;
+    if (op->asked.consistent)
+        return;
+    op->asked.needs_lease = true;
+    op->asked.waits_for_locks = call->waits_for_locks;
+    memory->read_set.seed = READ_SEED;
+    op->plan.read_set = &memory->read_set;
+}
+
+bool ring_call_build(const struct ring *ring, struct ring_call_memory *memory, const struct pl_tables *tables,
+                     struct pl_operation *op)
+{
+    const struct pl_table *table = pl_tables_find(tables, pl_str(RING_ACCOUNTS_TABLE));
+    uint16_t number = memory->call.request;
+    const struct ring_request *request = &ring->history.requests[number];
+    char token[TOKEN_BYTES];
+
+    if (table == NULL)
+        return false;
+    if (op->name == PL_OP_GET || op->name == PL_OP_QUERY) {
+        build_read(request, memory, op);
+        return true;
+    }
+    if (request->has_token)
+        op->asked.token = pl_arena_copy(&op->arena, token_of(token, number));
+    if (op->name == PL_OP_UPDATE)
+        ask_to_write(op, memory->call.account, number);
+    else if (op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE)
+        build_transaction(request, number, op);
+    else
+        build_commit(ring, memory, tables, op);
+    if (op->name == PL_OP_UPDATE_PROGRESS)
+        build_step(ring, memory, table, op);
+    return true;
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+void ring_call_take_item(struct ring_call *call, struct pl_item item)
+{
+    call->versions[ring_account_of(item)] = (int16_t)ring_number_in(item, "V");
+}
+
+void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operation *op)
+{
+    memory->call.rc = op->reply.rc;
+    if (op->reply.epoch != 0)
+        memory->call.epoch = op->reply.epoch;
+    if (op->name == PL_OP_CALL || op->name == PL_OP_UPDATE_PROGRESS) {
+        memory->call.history = memory->commit.history;
+        pl_buf_clear(&memory->read_set.entries);
+    }
+    if (op->reply.rc != 0)
+        return;
+    if (op->reply.has_item)
+        ring_call_take_item(&memory->call, op->reply.item);
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].reply.has_item)
+            ring_call_take_item(&memory->call, op->children[i].reply.item);
+}

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: MIT */
+#include "ring.h"
+
+#include "model/record.h"
+
+/*
+ * Every write of an account adds 1 to V and sets W to its request's number, and a trigger's step sets the position to that
+ * number. So the groups' logs show the order of each register's writers. Reads are known only from their replies.
+ */
+
+static unsigned number_of(const struct ring *ring, const struct ring_request *request)
+{
+    return (unsigned)(request - ring->history.requests);
+}
+
+struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind)
+{
+    struct ring_history *history = &ring->history;
+    struct ring_request *request;
+
+    if (history->count + 1 >= (kind == RING_SNAPSHOT ? RING_REQUESTS_MAX : RING_REQUESTS_MAX * 3 / 4))
+        return NULL;
+    request = &history->requests[++history->count];
+    *request = (struct ring_request){ .kind = kind, .handoffs = ring->handoffs, .begun = ++history->moment };
+    for (int r = 0; r < RING_REGISTERS; r++)
+        request->reads[r] = RING_UNREAD;
+    return request;
+}
+
+/* ---- what the logs show ------------------------------------------------------------------------------- */
+
+uint16_t ring_account_of(struct pl_item item)
+{
+    if (ring_number_in(item, "W") == 0)
+        return RING_ACCOUNTS;
+    return (uint16_t)(ring_number_in(item, "P") * RING_BRANCH_ACCOUNTS + ring_number_in(item, "S"));
+}
+
+static int count_writes(const struct ring_register *reg, uint64_t request)
+{
+    int count = 0;
+
+    for (int version = 1; version <= reg->version; version++)
+        count += reg->writers[version] == request;
+    return count;
+}
+
+int16_t ring_history_version_of(const struct ring *ring, uint16_t request, uint16_t reg)
+{
+    int16_t version = ring->history.registers[reg].version;
+
+    while (version > 0 && ring->history.registers[reg].writers[version] != request)
+        version--;
+    return version;
+}
+
+static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_t writer)
+{
+    struct ring_register *reg = &ring->history.registers[r];
+    struct ring_request *request = &ring->history.requests[writer % RING_REQUESTS_MAX];
+
+    if (count_writes(reg, writer) >= request->writes[r]) {
+        RING_FAIL(ring, "request %u takes effect twice in register %u", (unsigned)writer, r);
+    } else if (version != (uint64_t)reg->version + 1) {
+        RING_FAIL(ring, "request %u writes version %u of register %u over version %d", (unsigned)writer,
+                  (unsigned)version, r, reg->version);
+    } else {
+        reg->writers[++reg->version] = (uint16_t)writer;
+        request->has_effects = true;
+    }
+}
+
+void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes value)
+{
+    unsigned slot = RING_ACCOUNTS + pl_get_be16(key.data);
+    struct pl_progress progress;
+    struct pl_item item;
+
+    if (key.data[2] == PL_KIND_TRIGGER && pl_progress_read(value, &progress) == 0)
+        add_version(ring, slot, (uint64_t)ring->history.registers[slot].version + 1, progress.sequence);
+    if (key.data[2] == PL_KIND_ITEM && pl_record_find(value, pl_str(""), &item) &&
+        ring_account_of(item) < RING_ACCOUNTS)
+        add_version(ring, ring_account_of(item), ring_number_in(item, "V"), ring_number_in(item, "W"));
+}
+
+/* ---- each request by itself --------------------------------------------------------------------------- */
+
+static bool has_happened(const struct ring_request *request)
+{
+    return request->has_effects || request->ended != 0;
+}
+
+static bool is_outdated(const struct ring *ring, const struct ring_request *request)
+{
+    for (int r = 0; r < RING_REGISTERS; r++)
+        if (request->reads[r] != RING_UNREAD && request->reads[r] < ring->history.registers[r].version)
+            return true;
+    return false;
+}
+
+static void check_request(struct ring *ring, const struct ring_request *request)
+{
+    unsigned number = number_of(ring, request);
+
+    if (has_happened(request) && (request->open_sends == 0 || request->is_cancelled))
+        RING_FAIL(ring, "request %u (kind %d) was refused, and has taken effect", number, request->kind);
+    if (request->is_cancelled && !is_outdated(ring, request))
+        RING_FAIL(ring, "request %u was cancelled, although its conditions hold", number);
+    for (int r = 0; r < RING_REGISTERS && has_happened(request); r++)
+        if (request->writes[r] > 0 && count_writes(&ring->history.registers[r], number) != request->writes[r])
+            RING_FAIL(ring, "request %u (kind %d) lacks its write of register %d", number, request->kind, r);
+    ring->events[RING_COMMITTED] += request->has_effects;
+    ring->events[RING_UNCONFIRMED] += request->has_effects && request->ended == 0;
+}
+
+/* ---- a serial order ----------------------------------------------------------------------------------- */
+
+/* The requests are replayed. One that may come next never keeps another from it, so any choice will do. */
+struct replay {
+    int16_t versions[RING_REGISTERS];
+    uint16_t readers[RING_REGISTERS][2 * RING_REQUESTS_MAX]; /* of each version, that are not replayed yet */
+};
+
+/* Returns the register that is in its way, or RING_REGISTERS. */
+static int find_obstacle(const struct ring *ring, const struct replay *replay,
+                         const struct ring_request *request)
+{
+    for (int r = 0; r < RING_REGISTERS; r++) {
+        int version = replay->versions[r], reads = request->reads[r] != RING_UNREAD;
+
+        if (reads && request->reads[r] != version)
+            return r;
+        for (int i = 1; i <= request->writes[r]; i++)
+            if (ring->history.registers[r].writers[version + i] != number_of(ring, request) ||
+                replay->readers[r][version] > reads)
+                return r;
+    }
+    return RING_REGISTERS;
+}
+
+/* Only one that began before all others have ended. NULL: none. */
+static struct ring_request *find_next(struct ring *ring, const struct replay *replay,
+                                      struct ring_request *first)
+{
+    uint64_t first_end = UINT64_MAX;
+
+    for (struct ring_request *request = first;
+         number_of(ring, request) <= ring->history.count && request->begun < first_end; request++) {
+        if (request->is_ordered)
+            continue;
+        if (find_obstacle(ring, replay, request) == RING_REGISTERS)
+            return request;
+        if (request->ended != 0 && request->ended < first_end)
+            first_end = request->ended;
+    }
+    return NULL;
+}
+
+static void replay_one(struct replay *replay, struct ring_request *request)
+{
+    for (int r = 0; r < RING_REGISTERS; r++) {
+        if (request->reads[r] != RING_UNREAD)
+            replay->readers[r][request->reads[r]]--;
+        replay->versions[r] = (int16_t)(replay->versions[r] + request->writes[r]);
+    }
+    request->is_ordered = true;
+}
+
+static void check_order(struct ring *ring, struct replay *replay)
+{
+    struct ring_request *first = ring->history.requests + 1, *next;
+
+    while (number_of(ring, first) <= ring->history.count && !machines_failed(&ring->machines)) {
+        if (first->is_ordered) {
+            first++;
+        } else if ((next = find_next(ring, replay, first)) != NULL) {
+            replay_one(replay, next);
+        } else {
+            int r = find_obstacle(ring, replay, first);
+
+            RING_FAIL(ring,
+                      "there is no serial order from request %u (kind %d) on, with version %d of register %d",
+                      number_of(ring, first), first->kind, replay->versions[r], r);
+        }
+    }
+}
+
+void ring_history_check(struct ring *ring)
+{
+    struct replay *replay = calloc(1, sizeof *replay);
+
+    if (replay == NULL)
+        abort();
+    for (uint16_t i = 1; i <= ring->history.count; i++) {
+        struct ring_request *request = &ring->history.requests[i];
+
+        check_request(ring, request);
+        request->is_ordered = !has_happened(request);
+        for (int r = 0; r < RING_REGISTERS && has_happened(request); r++)
+            if (request->reads[r] != RING_UNREAD)
+                replay->readers[r][request->reads[r]]++;
+    }
+    check_order(ring, replay);
+    free(replay);
+}

@@ -1,0 +1,379 @@
+/* SPDX-License-Identifier: MIT */
+#include "ring.h"
+
+#include "partition/leader_turn.h"
+
+enum {
+    PATIENCE_MS = 300, /* a reply that comes later still counts for the history */
+    SENDS_MAX = 8,
+    CALM_RUNS_MAX = 12,
+    SLOW_THINK_MS = 700,
+    NEW_ACCOUNT_MS = 600,
+    /* Until then no wait can have run out, whatever the clocks' drift. */
+    BEFORE_TIMEOUTS_MS = PL_CROSS_GROUP_WAIT_MS - 100,
+};
+
+void ring_tellers_deinit(struct ring *ring)
+{
+    for (int i = 0; i < RING_TELLERS; i++)
+        pl_buf_deinit(&ring->tellers[i].read_set);
+}
+
+static struct ring_request *request_of(struct ring *ring, const struct ring_call *call)
+{
+    return &ring->history.requests[call->request];
+}
+
+static bool is_read(const struct ring_call *call)
+{
+    return call->name == PL_OP_GET || call->name == PL_OP_QUERY;
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------- */
+
+/* Accounts are opened as time passes, so that queries meet phantoms. */
+static uint16_t choose_account(struct ring *ring)
+{
+    uint64_t opened = 1 + ring->machines.now_ms / NEW_ACCOUNT_MS;
+    uint64_t branch = ring_chance(ring, ring->hot_branches);
+
+    opened = opened < RING_BRANCH_ACCOUNTS ? opened : RING_BRANCH_ACCOUNTS;
+    return (uint16_t)(branch * RING_BRANCH_ACCOUNTS +
+                      (ring_chance(ring, 4) != 0 ? opened - 1 : ring_chance(ring, opened)));
+}
+
+static void require_newest(struct ring *ring, struct ring_request *request, uint16_t reg)
+{
+    request->reads[reg] = ring->history.registers[reg].version;
+}
+
+static void draw_transaction(struct ring *ring, struct ring_request *request)
+{
+    for (uint64_t count = 2 + ring_chance(ring, 2); count > 0; count--) {
+        uint16_t account = choose_account(ring);
+        uint64_t way = ring_chance(ring, 6);
+
+        request->writes[account] = request->kind == RING_TRANSACT_WRITE && way != 0;
+        if (request->writes[account] == 0 || way == 1)
+            require_newest(ring, request, account);
+    }
+}
+
+/* It may write nothing, or one account twice. */
+static void draw_function(struct ring *ring, struct ring_teller *teller, struct ring_request *request)
+{
+    uint16_t partition = ring->branch_partitions[ring_chance(ring, 2)];
+
+    teller->read_count = 0;
+    for (uint64_t count = 1 + ring_chance(ring, 3), branches = 0; count > 0; count--) {
+        uint16_t account = choose_account(ring);
+
+        if ((branches >> (account / RING_BRANCH_ACCOUNTS) & 1) == 0)
+            teller->reads[teller->read_count++] = (struct ring_read){ account, ring_chance(ring, 3) == 0 };
+        branches |= UINT64_C(1) << (account / RING_BRANCH_ACCOUNTS);
+    }
+    for (uint64_t count = ring_chance(ring, 4), left = 2; count > 0 && left > 0; count--, left--)
+        request->writes[choose_account(ring)]++;
+    if (request->kind != RING_STEP)
+        return;
+    request->writes[RING_ACCOUNTS + partition] = 1;
+    require_newest(ring, request, RING_ACCOUNTS + partition);
+}
+
+/* The next read of the request, or else its write. */
+static void choose_call(struct ring *ring, struct ring_teller *teller)
+{
+    static const enum pl_operation_name names[] = {
+        [RING_UPDATE] = PL_OP_UPDATE,
+        [RING_TRANSACT_WRITE] = PL_OP_TRANSACT_WRITE,
+        [RING_FUNCTION] = PL_OP_CALL,
+        [RING_STEP] = PL_OP_UPDATE_PROGRESS,
+        [RING_TRANSACT_GET] = PL_OP_TRANSACT_GET,
+    };
+    struct ring_call *call = &teller->call;
+
+    teller->sends = 0;
+    if (teller->next_read == teller->read_count) {
+        call->name = names[request_of(ring, call)->kind];
+        call->partition = ring_call_coordinator(ring, call->request);
+        return;
+    }
+    call->name = teller->reads[teller->next_read].is_range ? PL_OP_QUERY : PL_OP_GET;
+    call->account = teller->reads[teller->next_read].account;
+    call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
+    call->uses_index = ring_chance(ring, 3) == 0;
+    call->waits_for_locks = call->history.conflicts > 0 || ring_chance(ring, 2) == 0;
+}
+
+static void adopt(struct ring *ring, struct ring_teller *teller, const struct ring_request *request)
+{
+    teller->call.request = (uint16_t)(request - ring->history.requests);
+    teller->next_read = 0;
+    pl_buf_clear(&teller->read_set);
+    choose_call(ring, teller);
+}
+
+static void begin(struct ring *ring, struct ring_teller *teller)
+{
+    static const enum ring_kind kinds[] = {
+        RING_UPDATE,   RING_UPDATE,   RING_TRANSACT_WRITE, RING_TRANSACT_WRITE, RING_TRANSACT_WRITE,
+        RING_FUNCTION, RING_FUNCTION, RING_STEP,           RING_TRANSACT_GET,   RING_GET,
+        RING_GET,      RING_QUERY,    RING_QUERY
+    };
+    struct ring_request *request =
+        ring_history_begin(ring, kinds[ring_chance(ring, sizeof kinds / sizeof kinds[0])]);
+
+    if (request == NULL)
+        return;
+    teller->call = (struct ring_call){ .account = choose_account(ring) };
+    teller->reads[0] = (struct ring_read){ teller->call.account, request->kind == RING_QUERY };
+    teller->read_count = request->kind == RING_GET || request->kind == RING_QUERY;
+    request->writes[teller->call.account] = request->kind == RING_UPDATE;
+    request->has_token =
+        (request->kind == RING_TRANSACT_WRITE || request->kind == RING_FUNCTION) && ring_chance(ring, 2) == 0;
+    if (request->kind == RING_TRANSACT_WRITE || request->kind == RING_TRANSACT_GET)
+        draw_transaction(ring, request);
+    if (request->kind == RING_FUNCTION || request->kind == RING_STEP)
+        draw_function(ring, teller, request);
+    adopt(ring, teller, request);
+}
+
+/* The same function again, as a request of its own. */
+static void run_again(struct ring *ring, struct ring_teller *teller)
+{
+    const struct ring_request *last = request_of(ring, &teller->call);
+    struct ring_request *request = ring_history_begin(ring, last->kind);
+
+    teller->call.request = 0;
+    if (request == NULL)
+        return;
+    if (++teller->call.history.conflicts == CALM_RUNS_MAX && ring->calm_ms == 0)
+        RING_FAIL(ring, "a function starves");
+    memcpy(request->writes, last->writes, sizeof request->writes);
+    memcpy(request->reads + RING_ACCOUNTS, last->reads + RING_ACCOUNTS,
+           RING_PARTITIONS * sizeof request->reads[0]);
+    request->has_token = last->has_token;
+    adopt(ring, teller, request);
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------ */
+
+/* Little is to be found while one group has all the data. */
+static void rest(struct ring *ring, struct ring_teller *teller)
+{
+    teller->call.request = 0;
+    teller->due_ms = ring->machines.now_ms + 1 +
+                     ring_chance(ring, ring_is_spread(ring) ? ring->teller_think_ms : SLOW_THINK_MS);
+}
+
+static void send_later(struct ring *ring, struct ring_teller *teller)
+{
+    teller->call.envelope.request = 0;
+    teller->due_ms = ring->machines.now_ms + 1 + ring_chance(ring, 4 * teller->sends);
+    if (teller->sends >= SENDS_MAX)
+        rest(ring, teller);
+}
+
+static void send_call(struct ring *ring, struct ring_teller *teller)
+{
+    struct ring_call *call = &teller->call;
+    const struct pl_routing_table *routing = &teller->home->machine->routing;
+    struct pl_route route = { .group = PL_META_GROUP };
+    struct pl_buf note = { 0 };
+    struct pl_leader leader;
+
+    if (atomic_load(&routing->is_spread))
+        route = pl_routing_table_route(routing, call->partition, teller->sends);
+    leader = pl_role_leader(&ring_port_of(teller->home, route.group)->role);
+    teller->sends++;
+    if (leader.node == 0) {
+        send_later(ring, teller);
+        return;
+    }
+    call->envelope = (struct ring_envelope){ .client = (uint32_t)(teller - ring->tellers),
+                                             .group = route.group,
+                                             .request = ++ring->requests,
+                                             .term = leader.term };
+    call->epoch = route.epoch;
+    call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->ended != 0;
+    call->sent_ms = ring->machines.now_ms;
+    request_of(ring, call)->open_sends += !is_read(call) || request_of(ring, call)->kind >= RING_GET;
+    teller->due_ms =
+        call->sent_ms + (call->sent_ms >= ring->calm_ms ? 2 * PL_CROSS_GROUP_WAIT_MS : PATIENCE_MS);
+    /* An impatient client sends a token again while its first attempt runs. */
+    if (request_of(ring, call)->has_token && !is_read(call) && teller->sends == 1 &&
+        ring_chance(ring, 6) == 0)
+        teller->due_ms = call->sent_ms + 1 + ring_chance(ring, 20);
+    pl_buf_append_byte(&note, RING_CALL);
+    pl_buf_append(&note, call, sizeof *call);
+    if (!is_read(call))
+        pl_buf_append_bytes(&note, pl_buf_view(&teller->read_set));
+    ring_node_send(teller->home, leader.node, &note);
+    pl_buf_deinit(&note);
+}
+
+/* A token and a trigger's position make a second effect impossible. */
+static void doubt(struct ring *ring, struct ring_teller *teller)
+{
+    const struct ring_request *request = request_of(ring, &teller->call);
+
+    if (request->has_token || request->kind == RING_STEP)
+        send_later(ring, teller);
+    else
+        rest(ring, teller);
+}
+
+/* ---- results ------------------------------------------------------------------------------------------ */
+
+static bool is_refusal(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EMOVED || rc == PL_ENOTABLE;
+}
+
+static bool is_expected(const struct ring *ring, const struct ring_call *call)
+{
+    if (call->rc == PL_EFULL || call->rc == PL_ECLOSED)
+        return call->sent_ms < ring->calm_ms;
+    if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
+        return true;
+    if (call->is_repeated)
+        return false;
+    return (call->rc == PL_ECANCELLED && call->name == PL_OP_TRANSACT_WRITE) ||
+           (call->rc == PL_EINUSE && call->name == PL_OP_UPDATE_PROGRESS) ||
+           (call->rc == PL_ECONFLICT && (call->name == PL_OP_CALL || call->name == PL_OP_UPDATE_PROGRESS));
+}
+
+static void note_reads(struct ring_request *request, const struct ring_call *call)
+{
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (call->name == PL_OP_QUERY ? a / RING_BRANCH_ACCOUNTS == call->account / RING_BRANCH_ACCOUNTS
+            : call->name == PL_OP_GET ? a == call->account
+                                      : request->reads[a] != RING_UNREAD)
+            request->reads[a] = call->versions[a];
+}
+
+/* Of the call that ends a request. */
+static void note_outcome(struct ring *ring, const struct ring_call *call)
+{
+    struct ring_request *request = request_of(ring, call);
+
+    request->open_sends -= call->rc != 0 && call->rc != PL_EUNSURE;
+    request->is_cancelled |= call->rc == PL_ECANCELLED;
+    ring->events[RING_CANCELLED] += call->rc == PL_ECANCELLED;
+    ring->events[RING_EXPIRED_WAITS] += call->rc == PL_ECLOSED;
+    ring->events[RING_RESERVATIONS] += call->rc == PL_ECONFLICT && call->history.reservation.term != 0;
+    ring->events[RING_REPEATED_TOKENS] += call->rc == 0 && request->ended != 0;
+    if (call->rc != 0 || request->ended != 0)
+        return;
+    request->ended = ++ring->history.moment;
+    if (request->kind >= RING_TRANSACT_GET)
+        note_reads(request, call);
+    ring->events[RING_ACCOUNT_READS] += request->kind >= RING_TRANSACT_GET;
+    ring->events[RING_FUNCTIONS] += request->kind == RING_FUNCTION;
+    ring->events[RING_STEPS] += request->kind == RING_STEP;
+}
+
+static void go_on_reading(struct ring *ring, struct ring_teller *teller, const struct ring_call *call,
+                          struct pl_bytes read_set)
+{
+    note_reads(request_of(ring, call), call);
+    pl_buf_append_bytes(&teller->read_set, read_set);
+    teller->next_read++;
+    choose_call(ring, teller);
+    send_later(ring, teller);
+}
+
+static void succeed(struct ring *ring, struct ring_teller *teller)
+{
+    teller->acknowledged = teller->call.request;
+    if (request_of(ring, &teller->call)->has_token && ring_chance(ring, 4) == 0)
+        send_later(ring, teller);
+    else
+        rest(ring, teller);
+}
+
+/* Now and then a function is given up, and its reservation must end by itself. */
+static void meet_conflict(struct ring *ring, struct ring_teller *teller, const struct ring_call *call)
+{
+    teller->call.history = call->history;
+    if (ring->machines.now_ms < ring->calm_ms && ring_chance(ring, 8) == 0) {
+        rest(ring, teller);
+        return;
+    }
+    run_again(ring, teller);
+    send_later(ring, teller);
+}
+
+void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, struct pl_bytes read_set)
+{
+    struct ring_teller *teller = &ring->tellers[call->envelope.client];
+    bool is_last = !is_read(call) || request_of(ring, call)->kind >= RING_GET;
+
+    if (!is_expected(ring, call))
+        RING_FAIL(ring, "request %u (kind %d) gets %s", call->request, request_of(ring, call)->kind,
+                  pl_error_name(call->rc));
+    if (is_last)
+        note_outcome(ring, call);
+    if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request)
+        return;
+    if (call->rc == 0 && !is_last)
+        go_on_reading(ring, teller, call, read_set);
+    else if (call->rc == 0)
+        succeed(ring, teller);
+    else if (call->rc == PL_ECONFLICT)
+        meet_conflict(ring, teller, call);
+    else if (call->rc == PL_EUNSURE)
+        doubt(ring, teller);
+    else if (is_refusal(call->rc))
+        send_later(ring, teller);
+    else
+        rest(ring, teller);
+}
+
+/* ---- time --------------------------------------------------------------------------------------------- */
+
+/*
+ * A reply waits for the resolves and for the index entries. That to a repeated token knows only the queues of its own group,
+ * which may have moved. The logs are looked at only after the turn that has replied.
+ */
+static void check_acknowledged(struct ring *ring, uint16_t number)
+{
+    const struct ring_request *request = &ring->history.requests[number];
+    bool awaits_entries = request->open_sends == 1 || request->handoffs == ring->handoffs;
+
+    for (uint16_t a = 0; a < RING_ACCOUNTS && ring->machines.now_ms < BEFORE_TIMEOUTS_MS; a++) {
+        int16_t version;
+
+        if (request->writes[a] == 0)
+            continue;
+        version = ring_history_version_of(ring, number, a);
+        if (version == 0 || (awaits_entries && !ring_index_has(ring, ring->indexes.lasting_id, a, version)))
+            RING_FAIL(ring, "request %u is acknowledged before account %u %s", number, a,
+                      version == 0 ? "is written" : "is in its index");
+    }
+}
+
+static void act(struct ring *ring, struct ring_teller *teller)
+{
+    if (teller->home == NULL || !machine_runs(teller->home->machine) || ring_chance(ring, 10) == 0)
+        teller->home = ring_any_node(ring);
+    if (teller->call.request != 0 && teller->call.envelope.request != 0) {
+        doubt(ring, teller);
+        return;
+    }
+    if (teller->call.request == 0 && !ring->is_resting)
+        begin(ring, teller);
+    if (teller->call.request != 0 && machine_runs(teller->home->machine))
+        send_call(ring, teller);
+}
+
+void ring_tellers_pass_ms(struct ring *ring)
+{
+    for (struct ring_teller *teller = ring->tellers; teller < ring->tellers + RING_TELLERS; teller++) {
+        if (teller->acknowledged != 0)
+            check_acknowledged(ring, teller->acknowledged);
+        teller->acknowledged = 0;
+        if (ring->schema.has_accounts && ring->machines.now_ms >= teller->due_ms)
+            act(ring, teller);
+    }
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: MIT */
+#include "partition/lock_table.h"
+
+#include "test.h"
+
+enum { KEY = 7, ITEM = 11, OTHER_ITEM = 13, WHOLE_KEY = 0, OLD = 1, MIDDLE, YOUNG, REQUESTS_MAX = 64 };
+
+static struct pl_lock_table *table;
+static struct pl_lock_request *requests[REQUESTS_MAX];
+static int request_count;
+
+static void begin(void)
+{
+    while (request_count > 0)
+        free(requests[--request_count]);
+    free(table);
+    table = pl_lock_table_new();
+}
+
+static struct pl_lock_request *request(enum pl_lock_mode mode, uint64_t item, uint64_t age)
+{
+    struct pl_buf keys = { 0 };
+
+    pl_lock_key_put(&keys, (struct pl_lock_key){ KEY, item, mode });
+    requests[request_count] = pl_lock_request_new(pl_buf_view(&keys), (struct pl_priority){ age, 0 });
+    pl_buf_deinit(&keys);
+    return requests[request_count++];
+}
+
+static struct pl_lock_request *hold(enum pl_lock_mode mode, uint64_t item, uint64_t age)
+{
+    struct pl_lock_request *held = request(mode, item, age);
+
+    held->is_held = true;
+    pl_lock_table_add(table, held);
+    return held;
+}
+
+static enum pl_lock_verdict ask(enum pl_lock_mode mode, uint64_t item, uint64_t age)
+{
+    return pl_lock_table_check(table, request(mode, item, age));
+}
+
+static void the_older_waits_and_the_younger_dies(void)
+{
+    begin();
+    hold(PL_LOCK_WRITE, ITEM, MIDDLE);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, OLD) == PL_LOCK_WAIT && ask(PL_LOCK_READ, ITEM, OLD) == PL_LOCK_WAIT);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_DIE && ask(PL_LOCK_READ, ITEM, YOUNG) == PL_LOCK_DIE);
+    CHECK(ask(PL_LOCK_WRITE, OTHER_ITEM, YOUNG) == PL_LOCK_FREE);
+}
+
+static void a_request_that_holds_nothing_waits_for_anybody(void)
+{
+    struct pl_lock_request *single;
+
+    begin();
+    hold(PL_LOCK_READ, ITEM, OLD);
+    single = request(PL_LOCK_WRITE, ITEM, YOUNG);
+    single->holds_nothing = true;
+    CHECK(pl_lock_table_check(table, single) == PL_LOCK_WAIT);
+}
+
+static void readers_share_an_item_until_an_older_writer_waits(void)
+{
+    begin();
+    hold(PL_LOCK_READ, ITEM, YOUNG);
+    CHECK(ask(PL_LOCK_READ, ITEM, YOUNG + 1) == PL_LOCK_FREE);
+    pl_lock_table_add(table, request(PL_LOCK_WRITE, ITEM, MIDDLE));
+    CHECK(ask(PL_LOCK_READ, ITEM, YOUNG + 1) == PL_LOCK_DIE);
+    CHECK(ask(PL_LOCK_READ, ITEM, OLD) == PL_LOCK_FREE);
+}
+
+static void a_lock_on_a_partition_key_covers_all_its_items(void)
+{
+    begin();
+    hold(PL_LOCK_READ, WHOLE_KEY, OLD);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_DIE);
+    begin();
+    hold(PL_LOCK_WRITE, ITEM, OLD);
+    CHECK(ask(PL_LOCK_READ, WHOLE_KEY, YOUNG) == PL_LOCK_DIE);
+}
+
+static void a_reservation_stops_only_younger_writers(void)
+{
+    begin();
+    hold(PL_LOCK_RESERVE, ITEM, MIDDLE);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_DIE);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, OLD) == PL_LOCK_FREE && ask(PL_LOCK_READ, ITEM, YOUNG) == PL_LOCK_FREE);
+    pl_lock_table_add(table, request(PL_LOCK_RESERVE, ITEM, OLD));
+    CHECK(ask(PL_LOCK_WRITE, ITEM, MIDDLE) == PL_LOCK_FREE); /* its owner passes who waits for it */
+}
+
+static void readers_wait_until_the_result_can_be_seen(void)
+{
+    struct pl_lock_request *held;
+
+    begin();
+    hold(PL_LOCK_READ, OTHER_ITEM, OLD);
+    CHECK(!pl_lock_table_may_block(table, KEY));
+    held = hold(PL_LOCK_WRITE, ITEM, OLD);
+    pl_lock_table_remove(table, held);
+    CHECK(ask(PL_LOCK_WRITE, ITEM, YOUNG) == PL_LOCK_FREE && pl_lock_table_may_block(table, KEY));
+    pl_lock_table_admit_readers(table, held);
+    CHECK(!pl_lock_table_may_block(table, KEY));
+    pl_lock_table_set_incomplete(table, true);
+    CHECK(pl_lock_table_may_block(table, KEY));
+}
+
+static void items_under_one_shortened_key_have_locks_of_their_own(void)
+{
+    struct pl_bytes key = pl_str("a store key that was cut");
+    struct pl_lock_key one = pl_lock_key_of(&(struct pl_place){ key, pl_str("one") }, PL_LOCK_WRITE);
+    struct pl_lock_key two = pl_lock_key_of(&(struct pl_place){ key, pl_str("two") }, PL_LOCK_WRITE);
+
+    CHECK(one.pk_hash == two.pk_hash && one.item_hash != two.item_hash);
+}
+
+int main(void)
+{
+    RUN(the_older_waits_and_the_younger_dies);
+    RUN(a_request_that_holds_nothing_waits_for_anybody);
+    RUN(readers_share_an_item_until_an_older_writer_waits);
+    RUN(a_lock_on_a_partition_key_covers_all_its_items);
+    RUN(a_reservation_stops_only_younger_writers);
+    RUN(readers_wait_until_the_result_can_be_seen);
+    RUN(items_under_one_shortened_key_have_locks_of_their_own);
+    begin();
+    free(table);
+    return test_summary();
+}
