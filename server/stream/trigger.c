@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PIECE_RECORDS = 4096, STEPS_MAX = 8 };
+enum { PIECE_RECORDS = 4096, STEPS_MAX = 8, SAME_WINDOW_CONFLICTS_MAX = 4 };
 enum { OUTAGE_PAUSES_MAX = 5 }; /* so that a lane continues within seconds when an absent group is back */
 
 /*
@@ -361,7 +361,19 @@ static int try_window(struct pl_trigger_run *run, struct pl_trigger_lane *at, bo
     return *named ? pl_reason_set(why, PL_EREJECTED, "the function named the record as failed") : rc;
 }
 
-static void run_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+static bool is_spread(const struct pl_trigger_context *context)
+{
+    return context->runner.executor->is_spread(context->runner.executor);
+}
+
+/* The run after a reservation (partition/commit.h) wins however large it is, and smaller ones would only cost more commits. */
+static bool may_win_next_run(const struct pl_trigger_run *run, int rc)
+{
+    return rc == PL_ECONFLICT && run->conflicts <= SAME_WINDOW_CONFLICTS_MAX && is_spread(run->context);
+}
+
+/* True: the window has had a conflict, and its records may run again now. */
+static bool run_window(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                        struct pl_trigger_lane *at)
 {
     struct pl_trigger_run run = { .context = context,
@@ -371,7 +383,7 @@ static void run_window(struct pl_trigger_context *context, const struct pl_trigg
                                   .history = at->history };
     uint32_t size = pl_lane_end(&at->lane) - at->lane.first;
     struct pl_reason why;
-    bool named = false;
+    bool named = false, did_not_fit;
     int rc;
 
     if (at->window_max != 0 && size > at->window_max) {
@@ -381,14 +393,24 @@ static void run_window(struct pl_trigger_context *context, const struct pl_trigg
     do
         rc = try_window(&run, at, &named, &why);
     while (size == 1 && pl_trigger_run_again(&run, rc, &why));
-    if (size > 1 && pl_trigger_run_did_not_fit(&run, rc))
-        at->window_max = size / 2;
+    did_not_fit = size > 1 && pl_trigger_run_did_not_fit(&run, rc);
+    if (did_not_fit)
+        at->window_max = may_win_next_run(&run, rc) ? at->window_max : size / 2;
     else if (rc != 0)
         fail(context, source, at, rc, named, &why);
     else if (at->window_max == size)
         at->window_max *= 2;
     at->conflicts = rc == PL_ECONFLICT ? run.conflicts : 0;
     at->history = run.history;
+    return did_not_fit && rc == PL_ECONFLICT;
+}
+
+/* With several groups a conflict leaves a reservation, which blocks other writers. So the lane keeps its worker. */
+static void run_records(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                        struct pl_trigger_lane *at)
+{
+    while (run_window(context, source, at) && is_spread(context))
+        continue;
 }
 
 /* The checkpoint follows every delivery, so a crash repeats only the last record, and the order is kept. */
@@ -539,7 +561,7 @@ static enum pl_lane_step take_step(struct pl_trigger_context *context, const str
     if (step == PL_LANE_RUN && source->trigger.deliver)
         deliver_record(context, source, at);
     else if (step == PL_LANE_RUN)
-        run_window(context, source, at);
+        run_records(context, source, at);
     else if (step == PL_LANE_DEAD_LETTER)
         write_dead_letters(context, source, at);
     else if (step == PL_LANE_SAVE)

@@ -101,7 +101,7 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
                     uint16_t partition, struct pl_trigger_lane *lanes);
 
 /**
- * Do the next step of a loaded lane, with one run of the function at most. `applied` must be read from the
+ * Do the next step of a loaded lane, which handles one batch of records at most. `applied` must be read from the
  * partition's sequences before the call. PL_LANE_IDLE, PL_LANE_WAIT: see lane.h; anything else: call again.
  * Afterwards the lane may need to be loaded again.
  */
