@@ -611,6 +611,8 @@ static void go_on_leading(struct pl_consensus *c)
 void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step)
 {
     begin(c, now_ns, step);
+    if (c->term == 0 && is_alone(c))
+        c->due_ns = now_ns; /* a new group has had no leader whose lease could still hold */
     if (c->role == PL_CONSENSUS_LEADER)
         go_on_leading(c);
     else if (now_ns >= c->due_ns && c->vote_stored && pl_election_may_stand(c))

@@ -112,21 +112,31 @@ static void a_node_that_has_just_started_votes_for_nobody(void)
     pl_consensus_free(c);
 }
 
-static void a_single_voter_waits_too_and_then_leads_alone(void)
+static void the_single_voter_of_a_new_group_stands_at_once(void)
 {
     struct pl_consensus *c = open_at(0, 0, 1);
+    struct pl_consensus_step step;
+
+    pl_consensus_tick(c, 1 * MS, &step);
+    CHECK(step.store_vote && pl_consensus_role(c) == PL_CONSENSUS_CANDIDATE);
+    pl_consensus_free(c);
+}
+
+static void a_single_voter_waits_too_and_then_leads_alone(void)
+{
+    struct pl_consensus *c = open_at(0, 1, 1);
     struct pl_consensus_step step;
 
     pl_consensus_tick(c, 299 * MS, &step);
     CHECK(!step.store_vote && pl_consensus_role(c) == PL_CONSENSUS_FOLLOWER);
     pl_consensus_tick(c, 600 * MS, &step);
     CHECK(step.store_vote && pl_consensus_role(c) == PL_CONSENSUS_CANDIDATE);
-    pl_consensus_vote_stored(c, 601 * MS, 1, &step);
+    pl_consensus_vote_stored(c, 601 * MS, 2, &step);
     CHECK(pl_consensus_role(c) == PL_CONSENSUS_LEADER && step.first == 1 && step.last == 1);
     CHECK(pl_consensus_lease_ns(c) == 0);
-    pl_consensus_stored(c, 602 * MS, 1, 1, &step);
+    pl_consensus_stored(c, 602 * MS, 1, 2, &step);
     CHECK(pl_consensus_commit(c) == 1 && pl_consensus_lease_ns(c) == UINT64_MAX);
-    CHECK(pl_consensus_append(c, 603 * MS, &step) == 2 && step.term == 1 && !step.received);
+    CHECK(pl_consensus_append(c, 603 * MS, &step) == 2 && step.term == 2 && !step.received);
     pl_consensus_free(c);
 }
 
@@ -532,6 +542,7 @@ int main(void)
     RUN(a_node_that_has_just_started_votes_for_nobody);
     RUN(a_voter_that_is_leaving_stands_until_that_is_committed);
     RUN(a_learner_with_the_newest_log_stands_when_it_is_in_the_way);
+    RUN(the_single_voter_of_a_new_group_stands_at_once);
     RUN(a_single_voter_waits_too_and_then_leads_alone);
     RUN(a_member_that_lacks_what_it_has_answered_for_is_named);
     RUN(a_follower_takes_nothing_from_programs);
