@@ -52,6 +52,15 @@ function ring.start(name, ...)
   cluster.start(name, words)
 end
 
+--- Start those of n1 to nCOUNT that are new, in the zones a, b and c by turns. n1 founds the ring.
+---@param count integer
+function ring.start_in_zones(count)
+  if not nodes.n1 then ring.start("n1", "--zone", "a", "--ring", "--bootstrap-expect", "1") end
+  for i = 2, count do
+    if not nodes["n" .. i] then ring.start("n" .. i, "--zone", ({ "a", "b", "c" })[(i - 1) % 3 + 1]) end
+  end
+end
+
 --- Wait until a node sees a ring at rest, with `count` nodes that are all up and three voters.
 ---@param at string
 ---@param count integer

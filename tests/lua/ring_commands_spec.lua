@@ -9,7 +9,6 @@ local folder, nodes
 
 local CREATE = 'CREATE Things {"partition_key":"P:S"}'
 local CREATE_INDEXED = 'CREATE Indexed {"partition_key":"P:S","indexes":{"ByV":{"partition_key":"V:S"}}}'
-local ZONES = { "a", "b", "c" }
 
 --- Run `perilune WORDS` at a node until it says the sentence, and expect this exit code then.
 ---@param at string
@@ -18,16 +17,6 @@ local ZONES = { "a", "b", "c" }
 ---@param code? integer
 local function expect(at, words, sentence, code)
   assert.are.equal(code or 0, ring.wait_for_answer(at, words, sentence))
-end
-
----@param first integer
----@param last integer
-local function start_nodes(first, last)
-  for i = first, last do
-    local words = { "--zone", ZONES[(i - 1) % 3 + 1] }
-    if i == 1 then table.move({ "--ring", "--bootstrap-expect", "1" }, 1, 3, #words + 1, words) end
-    ring.start("n" .. i, table.unpack(words))
-  end
 end
 
 ---@param group table a row of `groups` in the reply to RING
@@ -84,24 +73,17 @@ describe("perilune ring", function()
     expect("alone", "ring wait --timeout 0", "timed out after 0 s: the ring is off", 1)
   end)
 
-  it("spreads the data when it may, moves a partition, and refuses what cannot be done #threads", function()
+  it("spreads the data, moves a partition, and refuses what cannot be done #threads", function()
     folder, nodes = ring.open("--partitions", "8")
-    start_nodes(1, 3)
+    ring.start_in_zones(3)
     must("n1", CREATE)
     must("n1", CREATE_INDEXED)
     must("n1", 'PUT Things {"P":"a"}')
-    start_nodes(4, 4)
-    ring.wait_for_balance("n4", 4)
-    expect("n4", "ring", "balanced: all data is in one group, because table Indexed has a global index")
-    expect("n4", "ring on", "This database stays in one group, because table Indexed has a global index.")
-    expect("n4", "ring groups 2", "all data must be in one group: table Indexed has a global index", 1)
-
-    must("n1", "DROP Indexed")
+    ring.start_in_zones(4)
     expect("n4", "ring wait", "balanced: each node holds 4 to 8 of 8 partitions")
     expect("n4", "ring", "The ring is on: 4 nodes, and 8 partitions in 4 groups.\n      0      7  leader, followers\n")
     expect("n4", "node list", "4 nodes in 3 zones: a write is on two disks when it is acknowledged, and any one zone")
     expect("n4", "node list", "n2 is alone in zone b, so it holds all data.")
-    expect("n4", ("shell -c '%s'"):format(CREATE_INDEXED), "run perilune ring groups 1", 1)
 
     expect("n4", "ring pause --json", '"paused":true')
     local groups = ring.wait_for_balance("n4", 4).groups
@@ -127,7 +109,6 @@ describe("perilune ring", function()
     expect("n4", [[ring where Things '{"P":"a"}']], ("partition %d, group g"):format(where("n1", "a").partition))
     expect("n4", "ring groups 1", "OK")
     assert.are.equal(1, #ring.wait_for_balance("n4", 4).groups)
-    must("n4", CREATE_INDEXED)
     says(must("n4", 'GET Things {"P":"a"} CONSISTENT'), '"a"')
   end)
 end)
@@ -137,7 +118,7 @@ describe("a ring of six nodes #long", function()
 
   before_each(function()
     folder, nodes = ring.open("--partitions", "16")
-    start_nodes(1, 6)
+    ring.start_in_zones(6)
     must("n1", CREATE)
     groups = ring.wait_for_balance("n6", 6).groups
   end)
