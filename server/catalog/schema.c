@@ -476,3 +476,45 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     pl_table_unref(copy);
     return rc;
 }
+
+static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, bool refills,
+                           struct pl_buf *change)
+{
+    bool is_changed = refills && table->expiry_id != 0;
+    int rc = 0;
+
+    table->expiry_filling = table->expiry_filling || is_changed;
+    for (uint32_t i = 0; i < table->index_count && rc == 0; i++) {
+        struct pl_index *index = &table->indexes[i];
+
+        if (!index->global && !refills)
+            continue;
+        is_changed = true;
+        index->state = PL_INDEX_BACKFILLING;
+        if (index->global) {
+            rc = pl_catalog_add_garbage(catalog, index->id, index_kind(index), change);
+            index->id = pl_catalog_draw_id(catalog, change);
+        }
+    }
+    if (rc != 0 || !is_changed)
+        return rc;
+    table->version++;
+    return pl_catalog_set_table(catalog, table, pl_catalog_code(catalog, table->id), change);
+}
+
+int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct pl_buf *change)
+{
+    struct pl_tables *before = pl_tables_ref(catalog->tables);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < before->count && rc == 0; i++) {
+        struct pl_table *copy = NULL;
+
+        rc = pl_table_copy(before->tables[i], &copy);
+        if (rc == 0)
+            rc = rebuild_indexes(catalog, copy, refills, change);
+        pl_table_unref(copy);
+    }
+    pl_tables_unref(before);
+    return rc;
+}

@@ -43,6 +43,12 @@ int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
                        struct pl_buf *change);
 
+/**
+ * Replace every global index with an empty one that is to be filled. With `refills`, local indexes and expiries are filled again
+ * too, but keep their entries. PL_ENOMEM.
+ */
+int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct pl_buf *change);
+
 /** Apply ALTER's patch (RFC 7396: null removes) to the table's definition. `out` has one reference. */
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,
                     struct pl_reason *why);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 enum {
-    HEAD_BYTES = 4,
+    HEAD_BYTES = 5,
     SESSION_ID = 1,
     IDLE_S =
         600, /* a node that asks for nothing for so long is taken to hang, and its snapshot is released */
@@ -70,9 +70,10 @@ static void answered(struct pl_forward *forward, int rc, const struct pl_reason 
     part->done(part->state, row);
 }
 
-void pl_remote_part_run(struct pl_remote_part *part, enum pl_part_step step)
+void pl_remote_part_run(struct pl_remote_part *part, enum pl_part_step step, bool has_lag)
 {
     part->head[0] = (char)step;
+    part->head[4] = (char)has_lag;
     part->is_busy = true;
     part->forward = (struct pl_forward){
         .request = { .protocol = PL_RPC_SNAPSHOT,
@@ -175,7 +176,7 @@ static int open_source(struct pl_rpc_server *server, const struct pl_part_option
                                  &source->part);
 }
 
-static int begin_step(struct pl_rpc_server *server, uint32_t number, enum pl_part_step step,
+static int begin_step(struct pl_rpc_server *server, uint32_t number, enum pl_part_step step, bool has_lag,
                       const struct pl_part_options *options, struct pl_reason *why)
 {
     struct pl_rpc_session *session = pl_rpc_server_find(server, SESSION_ID);
@@ -185,7 +186,7 @@ static int begin_step(struct pl_rpc_server *server, uint32_t number, enum pl_par
     if (source == NULL || source->number != 0)
         return rc != 0 ? rc : pl_reason_set(why, PL_ECLOSED, "the link to its node was lost");
     if (rc == 0)
-        rc = pl_snapshot_part_run(source->part, step);
+        rc = pl_snapshot_part_run(source->part, step, has_lag);
     source->number = number;
     source->idle_s = 0;
     if (rc != 0)
@@ -199,13 +200,15 @@ void pl_remote_part_serve(struct pl_rpc_server *server, uint32_t number, const s
     enum pl_part_step step = (enum pl_part_step)pl_fields_take(&in, 1, PL_PART_KEEP);
     struct pl_part_options options = { .group = pl_fields_take_u16(&in), .table = asked->body };
     struct pl_node_backup_row failure = { 0 };
+    bool has_lag;
 
     options.is_check = pl_fields_take_bool(&in);
+    has_lag = pl_fields_take_bool(&in);
     failure.rc =
         in.failed || in.rest.len > 0 || number == 0
             ? pl_reason_set(&failure.why, PL_EINVALID,
                             "its node cannot read the request: check that all nodes run the same build")
-            : begin_step(server, number, step, &options, &failure.why);
+            : begin_step(server, number, step, has_lag, &options, &failure.why);
     if (failure.rc != 0)
         reply(server, number, &failure);
 }

@@ -23,8 +23,7 @@ struct part {
     struct part *next;
     struct pl_ring_snapshot *snapshot;
     uint16_t group;
-    struct pl_remote_part *remote; /* one of these two is NULL, or both */
-    struct pl_snapshot_part *local;
+    struct pl_remote_part *remote; /* NULL: it could not be opened */
     enum pl_part_step step;
     bool is_busy;
     uint64_t asked_ms;
@@ -45,6 +44,7 @@ struct pl_ring_snapshot {
     struct part *parts; /* the meta group's is the first; none: between two attempts */
     enum pl_part_step round;
     uint64_t begun_ms, blocked_ms, resume_ms, pause_ms;
+    bool has_lag;  /* a queue of index entries has not caught up */
     bool is_asked; /* for a row */
     uint64_t chain;
     struct pl_node_backup_row row;
@@ -60,11 +60,6 @@ static uint64_t now_ms(const struct pl_ring_snapshot *s)
 static void advance_in(struct pl_ring_snapshot *s, uint64_t ms)
 {
     uv_timer_start(&s->timer, advance, ms, LOOK_MS);
-}
-
-static bool is_at_rest(const struct pl_ring_snapshot *s)
-{
-    return s->loop->role == NULL;
 }
 
 static uint32_t partition_count(const struct pl_ring_snapshot *s)
@@ -95,11 +90,8 @@ static void ask(struct part *part, enum pl_part_step step)
     part->asked_ms = now_ms(part->snapshot);
     part->row = NULL;
     part->is_busy = part->rc == 0;
-    if (part->is_busy && part->remote != NULL)
-        pl_remote_part_run(part->remote, step);
-    else if (part->is_busy && pl_snapshot_part_run(part->local, step) != 0)
-        part->rc = PL_EIO;
-    part->is_busy = part->is_busy && part->rc == 0;
+    if (part->is_busy)
+        pl_remote_part_run(part->remote, step, part->snapshot->has_lag);
 }
 
 static int begin_round(struct pl_ring_snapshot *s, enum pl_part_step step)
@@ -124,12 +116,9 @@ static struct part **find_part(struct pl_ring_snapshot *s, uint16_t group)
 static int open_part(struct pl_ring_snapshot *s, struct part *part)
 {
     struct pl_part_options options = { part->group, s->checked != NULL, pl_buf_view(&s->table) };
-    const struct pl_role *role;
+    const struct pl_role *role = pl_node_role_in(s->loop->options.node, part->group);
     uint16_t leader;
 
-    if (is_at_rest(s))
-        return pl_snapshot_part_open(s->loop->attachment, &options, answered, part, &part->local);
-    role = pl_node_role_in(s->loop->options.node, part->group);
     if (role == NULL)
         return PL_ENOMEM;
     leader = pl_role_leader(role).node;
@@ -158,7 +147,6 @@ static void remove_part(struct part **at)
 
     *at = part->next;
     pl_remote_part_close(part->remote);
-    pl_snapshot_part_close(part->local);
     free(part);
 }
 
@@ -180,8 +168,6 @@ static int blame(struct pl_ring_snapshot *s, const struct part *part)
     if (part->rc != PL_ENOTLEADER)
         return pl_reason_set(why, part->rc, "g%u: %s", part->group,
                              pl_reason_text(part->row == NULL ? NULL : &part->row->why, part->rc));
-    if (is_at_rest(s))
-        return pl_reason_set(why, PL_ECLOSED, "it has no complete replica of g%u", part->group);
     if (s->round >= PL_PART_SUMMARY)
         return pl_reason_set(why, PL_ECLOSED, "the node with the snapshot of g%u was lost: start again",
                              part->group);
@@ -296,6 +282,14 @@ static int end_probe(struct pl_ring_snapshot *s)
     return begin_round(s, PL_PART_BLOCK);
 }
 
+static bool has_lag(const struct pl_ring_snapshot *s)
+{
+    for (const struct part *part = s->parts; part != NULL; part = part->next)
+        if (part->row->json.len != 1 || part->row->json.data[0] != 0)
+            return true;
+    return false;
+}
+
 static int go_on_in_attempt(struct pl_ring_snapshot *s)
 {
     int rc;
@@ -307,7 +301,9 @@ static int go_on_in_attempt(struct pl_ring_snapshot *s)
     rc = check_answers(s);
     if (rc == GOES_ON)
         (void)blame(s, find_busy(s)); /* in case the time is up */
-    if (rc == 0 && s->round == PL_PART_BLOCK)
+    if (rc == 0 && s->round == PL_PART_CATCH_UP)
+        s->has_lag = has_lag(s);
+    if (rc == 0 && s->round == PL_PART_SNAPSHOT)
         rc = check_claims(s);
     return rc != 0 ? rc : begin_round(s, s->round + 1);
 }
@@ -316,13 +312,8 @@ static int give_up(struct pl_ring_snapshot *s)
 {
     struct pl_reason obstacle = s->row.why;
 
-    if (!is_at_rest(s))
-        return pl_reason_set(&s->row.why, PL_ECLOSED, PL_NO_SNAPSHOT " in %d s: %s. See perilune ring",
-                             PATIENCE_MS / 1000, obstacle.text);
-    return pl_reason_set(
-        &s->row.why, PL_EINVALID,
-        "this directory does not hold every partition of its ring: %s. Start the nodes, and use --connect",
-        obstacle.text);
+    return pl_reason_set(&s->row.why, PL_ECLOSED, PL_NO_SNAPSHOT " in %d s: %s. See perilune ring",
+                         PATIENCE_MS / 1000, obstacle.text);
 }
 
 /* Closing the parts unblocks their groups. */
@@ -344,9 +335,9 @@ static int go_on_in_barrier(struct pl_ring_snapshot *s)
 
     if (s->round == PL_PART_SUMMARY)
         return rc;
-    if (rc == PL_ECORRUPT || (rc < 0 && rc != PL_ECLOSED && is_at_rest(s)))
+    if (rc == PL_ECORRUPT)
         return rc;
-    if (is_at_rest(s) ? rc < 0 : now_ms(s) - s->begun_ms >= PATIENCE_MS + (rc < 0 ? 0 : LAST_ATTEMPT_MS))
+    if (now_ms(s) - s->begun_ms >= PATIENCE_MS + (rc < 0 ? 0 : LAST_ATTEMPT_MS))
         return give_up(s);
     if (rc < 0)
         pause_attempts(s);
@@ -379,7 +370,7 @@ static int sum_summaries(struct pl_ring_snapshot *s)
     }
     s->chain = pl_snapshot_sum_chain(pl_buf_view(sum));
     s->round = PL_PART_READ;
-    return 0;
+    return s->checked != NULL ? pl_snapshot_sum_compare_indexes(sum) : 0;
 }
 
 /* GOES_ON if there were no records. */
@@ -468,7 +459,7 @@ static void advance(uv_timer_t *timer)
 
 bool pl_ring_snapshot_is_needed(const struct pl_loop *loop)
 {
-    return atomic_load(&pl_node_routing(loop->options.node)->is_spread);
+    return loop->role != NULL && atomic_load(&pl_node_routing(loop->options.node)->is_spread);
 }
 
 int pl_ring_snapshot_open(struct pl_loop *loop, const struct pl_link *client, struct pl_bytes table,

@@ -10,11 +10,14 @@
  * (node/snapshot_part.h), and a barrier makes them consistent. Each of its rounds ends before the next begins:
  *
  *     probe     find leaders for all partitions. So a group without a leader makes no other pause its writes
- *     block     each leader holds back its writes, and takes its snapshot
- *     unblock   each confirms that nothing has changed since. So all snapshots show the moment between these two rounds
+ *     block     each leader holds back its writes, and waits until the transactions that it has committed are resolved
+ *     catch up  each waits until its queued index entries have arrived
+ *     snapshot  each takes one
+ *     unblock   each confirms that it was blocked throughout. So all snapshots show one moment
  *
  * The snapshots count if their catalogs are equal, and each partition has exactly one owner. Otherwise the barrier is
- * repeated, for up to 30 s. A directory at rest uses its own replicas, and tries once.
+ * repeated, for up to 30 s. A queue that lags is not waited for: then a backup marks the global indexes for rebuilding, and
+ * CHECK skips them.
  *
  * The rows are those of node/backup.h, or the report of CHECK. All functions belong to the loop's thread.
  */
@@ -23,7 +26,7 @@ struct pl_ring_snapshot;
 /** Begins the error message after those 30 s. A client need not try again at once. */
 #define PL_NO_SNAPSHOT "no consistent snapshot could be taken"
 
-/** True if this node knows of several groups. One that does not know yet gets PL_EMOVED from its BACKUP or CHECK. */
+/** True if this node runs, and knows of several groups. One that does not know yet gets PL_EMOVED from its BACKUP or CHECK. */
 bool pl_ring_snapshot_is_needed(const struct pl_loop *loop);
 
 /**

@@ -8,6 +8,7 @@ add_library(pl_maintenance STATIC
   tokens.c
   trim.c
   verify.c
+  verify_groups.c
   verify_stream.c
   verify_trigger.c
   walk.c)

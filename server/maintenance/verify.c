@@ -8,6 +8,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { SENTENCES_MAX = 100 };
 
@@ -64,11 +65,59 @@ struct walk {
     struct pl_index_work *work;
     struct pl_keyspace space;
     uint64_t count, size_bytes;
+    bool has_all_entries; /* of the global indexes, and all their items */
+    uint32_t *sums;       /* by index and partition; NULL: none are made. See pl_verify_write_sums() */
 };
 
 static bool has_no_function(const struct pl_index *index)
 {
     return index->projection != PL_PROJECT_FUNCTION;
+}
+
+/* ---- global indexes across groups ------------------------------------------------------------------- */
+
+/* NULL if the index is not compared by sums. */
+static uint32_t *sums_of(const struct walk *walk, const struct pl_index *index)
+{
+    if (walk->sums == NULL || !index->global || index->state != PL_INDEX_ACTIVE)
+        return NULL;
+    return walk->sums + (size_t)(index - walk->table->indexes) * walk->verify->partition_count;
+}
+
+/* Of a function's entry, the item's group knows only the place. */
+static uint32_t hash_entry(const struct pl_index *index, struct pl_place place, struct pl_item entry)
+{
+    return (uint32_t)(pl_key_hash(place.key) +
+                      3 * pl_key_hash(has_no_function(index) ? entry.bytes : place.full));
+}
+
+static int add_expected(struct walk *walk, const struct pl_index *index, const struct pl_item *item)
+{
+    static const uint32_t no_epoch;
+    static const struct pl_outbox_routes elsewhere = { .epochs =
+                                                           &no_epoch }; /* so the entry is not looked up */
+    struct pl_index_work work = *walk->work;
+    uint32_t *sums = sums_of(walk, index);
+    struct pl_index_entry entry;
+    int rc;
+
+    if (sums == NULL)
+        return 0;
+    work.routes = &elsewhere;
+    rc = pl_index_entry_stored(&work, index, item, &entry);
+    if (rc == 0)
+        sums[pl_get_be16(entry.place.key.data)] += hash_entry(index, entry.place, entry.item);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int subtract_found(struct walk *walk, struct pl_bytes key, const struct pl_record_entry *entry)
+{
+    uint32_t *sums = sums_of(walk, walk->index);
+
+    if (sums != NULL)
+        sums[pl_get_be16(key.data)] -=
+            hash_entry(walk->index, (struct pl_place){ key, entry->full_key }, entry->item);
+    return 0;
 }
 
 /* ---- an item ---------------------------------------------------------------------------------------- */
@@ -145,7 +194,9 @@ static int check_item(struct walk *walk, struct pl_bytes key, struct pl_item ite
                             (int)walk->table->name.len, walk->table->name.data);
         for (uint32_t i = 0; i < walk->table->index_count && rc == 0; i++)
             if (walk->table->indexes[i].state == PL_INDEX_ACTIVE)
-                rc = check_entry(walk, &walk->table->indexes[i], &item);
+                rc = walk->has_all_entries || !walk->table->indexes[i].global
+                         ? check_entry(walk, &walk->table->indexes[i], &item)
+                         : add_expected(walk, &walk->table->indexes[i], &item);
         if (rc == 0 && walk->table->expiry_id != 0 && !walk->table->expiry_filling)
             rc = check_expiry(walk, &item);
     }
@@ -270,6 +321,9 @@ static int check_one(struct walk *walk, struct pl_bytes key, const struct pl_rec
         return check_collection(walk, key, entry);
     case PL_KIND_EXPIRY:
         return check_expiry_item(walk, key, entry->item);
+    case PL_KIND_GLOBAL_INDEX:
+        return walk->has_all_entries ? check_entry_item(walk, key, entry->item)
+                                     : subtract_found(walk, key, entry);
     default:
         return check_entry_item(walk, key, entry->item);
     }
@@ -360,6 +414,10 @@ static int verify_index(struct walk *walk)
         return rc;
     compare_counts(walk);
     walk->verify->entries += walk->count;
+    if (sums_of(walk, walk->index) != NULL)
+        pl_verify_write_sums(walk->verify, walk->table, walk->index, sums_of(walk, walk->index));
+    if (walk->index->global && !walk->has_all_entries && walk->sums == NULL)
+        walk->verify->skips_indexes = true;
     return has_no_function(walk->index) ? 0 : walk_keyspace(walk, PL_KIND_INDEX_PLACE, walk->index->id);
 }
 
@@ -369,6 +427,13 @@ static int verify_table(struct walk *walk)
 
     walk->index = NULL;
     walk->work->table = walk->table;
+    if (!walk->has_all_entries && walk->verify->sums != NULL) {
+        free(walk->sums);
+        walk->sums =
+            calloc((size_t)walk->table->index_count * walk->verify->partition_count + 1, sizeof *walk->sums);
+        if (walk->sums == NULL)
+            return PL_ENOMEM;
+    }
     rc = walk_keyspace(walk, PL_KIND_ITEM, walk->table->id);
     if (rc == 0)
         compare_counts(walk);
@@ -434,6 +499,11 @@ int pl_verify(struct pl_verify *verify)
     int rc = pl_inflight_new(0, &nothing);
 
     view.inflight = nothing;
+    if (rc == 0)
+        rc = pl_verify_transit(verify);
+    walk.has_all_entries =
+        verify->ownership == NULL || (pl_ownership_is_complete(verify->ownership) &&
+                                      (verify->transit.queued == 0 || verify->sums != NULL));
     for (uint32_t i = 0; i < verify->tables->count && rc == 0; i++) {
         walk.table = verify->tables->tables[i];
         rc = verify_table(&walk);
@@ -444,6 +514,7 @@ int pl_verify(struct pl_verify *verify)
         rc = pl_verify_streams(verify);
     if (rc == 0)
         rc = pl_verify_triggers(verify);
+    free(walk.sums);
     pl_inflight_free(nothing);
     pl_arena_deinit(&arena);
     return rc != 0 ? rc : pl_buf_status(verify->sentences);

@@ -3,7 +3,7 @@
 #define PL_MAINTENANCE_VERIFY_H
 
 #include "model/tables.h"
-#include "partition/ownership.h"
+#include "partition/transit.h"
 
 /**
  * Compares all stored data with each other, on one snapshot. It checks every value's checksum, every item's
@@ -21,7 +21,11 @@ struct pl_verify {
     uint32_t partition_count;
     const struct pl_ownership
         *ownership; /* other partitions may be incoming or half deleted. NULL: it owns all */
+    /* Not NULL: all groups' snapshots are of one moment, with all queued entries delivered. See pl_verify_write_sums(). */
+    struct pl_buf *sums;
     /* Found. */
+    struct pl_transit transit;
+    bool skips_indexes; /* a global index was not compared with its table, and has no sums */
     uint64_t items, entries, expiries, stream_records, size_bytes, faults;
     struct pl_buf *sentences; /* one line for each of the first hundred faults */
 };
@@ -44,6 +48,17 @@ int pl_verify_streams(struct pl_verify *verify);
 
 /** Every trigger's positions and dead letters: readable, and as many dead letters as are counted. */
 int pl_verify_triggers(struct pl_verify *verify);
+
+/** Count the records of queues and transactions between groups, and verify their form. */
+int pl_verify_transit(struct pl_verify *verify);
+
+/**
+ * A group has only some of a global index's entries and items. So for each partition it adds up the hashes of the entries that
+ * its items should have there, and subtracts those that it finds. Over all groups, each such sum must be 0. This appends them to
+ * `verify->sums` as a JSON member and a comma: "Table/Index":[0,..],
+ */
+void pl_verify_write_sums(struct pl_verify *verify, const struct pl_table *table,
+                          const struct pl_index *index, const uint32_t *sums);
 
 /** A copy of the counters, for pl_verify. */
 int pl_counters_copy(struct pl_counters *counters, struct pl_counters **out);

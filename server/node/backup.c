@@ -4,6 +4,7 @@
 #include "model/base64.h"
 #include "node/backup_pace.h"
 #include "node/internal.h"
+#include "node/offline_backup.h"
 #include "shard/backup.h"
 
 #include <semaphore.h>
@@ -21,6 +22,7 @@ struct pl_node_backup {
     bool allows_follower;
     struct pl_buf table, block;
     struct pl_backup *source;
+    struct pl_offline_backup *offline; /* in place of `source` */
     struct pl_backup_pace pace;
     struct pl_node_backup_row row;
     pl_node_backup_fn done;
@@ -43,10 +45,19 @@ static void open_source(struct pl_shard *shard, struct pl_driver_job *job)
     sem_post(&backup->opened);
 }
 
+static int open_offline(struct pl_node_backup *backup)
+{
+    return pl_offline_backup_open(backup->node, pl_buf_view(&backup->table), &backup->row.json,
+                                  &backup->offline, &backup->row.why);
+}
+
 static int read_manifest(struct pl_node_backup *backup)
 {
     struct pl_node_backup_row *row = &backup->row;
 
+    if (backup->node->options.no_background_work &&
+        (backup->node->options.companion_count > 0 || atomic_load(&backup->node->routing.is_spread)))
+        return open_offline(backup);
     if (backup->host == NULL && backup->node->options.no_background_work)
         return pl_reason_set(&row->why, PL_EINVALID,
                              "this node holds no replica: use another node's directory");
@@ -56,6 +67,8 @@ static int read_manifest(struct pl_node_backup *backup)
         while (sem_wait(&backup->opened) != 0)
             continue;
     }
+    if (row->rc == PL_EMOVED && backup->node->options.no_background_work)
+        return open_offline(backup);
     if (row->rc != PL_ENOTLEADER)
         return row->rc;
     if (backup->node->options.no_background_work)
@@ -89,7 +102,10 @@ static void read_row(struct pl_attachment_job *job)
 {
     struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, job);
 
-    backup->row.rc = backup->source == NULL ? read_manifest(backup) : read_block(backup);
+    if (backup->offline != NULL)
+        backup->row.rc = pl_offline_backup_read(backup->offline, &backup->row.json, &backup->row.last);
+    else
+        backup->row.rc = backup->source == NULL ? read_manifest(backup) : read_block(backup);
     pl_attachment_post(&job->message);
 }
 
@@ -142,6 +158,7 @@ void pl_node_backup_close(struct pl_node_backup *backup)
     if (backup == NULL)
         return;
     pl_backup_close(backup->source);
+    pl_offline_backup_close(backup->offline);
     pl_host_release(backup->host);
     atomic_fetch_sub(&backup->node->backups, 1);
     sem_destroy(&backup->opened);

@@ -9,7 +9,8 @@
  * rows of JSON: the manifest, and then each block as a string of base64.
  *
  * It has every write that was acknowledged before it began. So in a cluster it needs the leader's lease, or a
- * read barrier. The first row fails with PL_EMOVED if group 0 does not own all partitions: see snapshot_part.h.
+ * read barrier. The first row fails with PL_EMOVED if group 0 does not own all partitions: see snapshot_part.h. A directory
+ * at rest turns to offline_backup.h instead.
  */
 struct pl_node_backup;
 

@@ -15,7 +15,7 @@ enum { PARTS_MAX = 4 }; /* of one replica: each takes one of the store's spare r
 struct pl_snapshot_part {
     struct pl_host *host; /* held */
     struct pl_attachment *attachment;
-    bool is_check;
+    bool is_check, has_lag;
     struct pl_buf table;
     pl_node_backup_fn done;
     void *state;
@@ -34,11 +34,6 @@ struct pl_snapshot_part {
     struct pl_backup_pace pace;
 };
 
-static bool is_at_rest(const struct pl_snapshot_part *part)
-{
-    return part->host->node->options.no_background_work;
-}
-
 /* ---- on the shard's thread ---------------------------------------------------------------------------- */
 
 static int pin_for_check(struct pl_snapshot_part *part)
@@ -51,19 +46,20 @@ static int pin_for_check(struct pl_snapshot_part *part)
     if (rc != 0)
         return rc;
     pl_snapshot_pin(*snapshot);
+    part->verification.verify.sums = part->has_lag ? NULL : &part->verification.sums;
     return pl_verification_copy(&part->verification, part->host->replica);
 }
 
 /* A missing table is reported only with the summary, when the catalog is known to be the newest. */
 static int take_snapshot(struct pl_snapshot_part *part, struct pl_shard *shard)
 {
+    struct pl_backup_plan plan = { .table = pl_buf_view(&part->table), .rebuilds_indexes = part->has_lag };
     int rc = pl_shard_write_claim(shard, &part->row.json);
 
     if (rc == 0 && part->is_check)
         return pin_for_check(part);
     if (rc == 0)
-        rc = pl_backup_open_part(shard, pl_buf_view(&part->table), &part->manifest, &part->backup,
-                                 &part->row.why);
+        rc = pl_backup_open_part(shard, &plan, &part->manifest, &part->backup, &part->row.why);
     return rc == PL_ENOTABLE ? 0 : rc;
 }
 
@@ -87,7 +83,10 @@ static void ready(struct pl_shard *shard, struct pl_shard_barrier *barrier, int 
 {
     struct pl_snapshot_part *part = pl_container_of(barrier, struct pl_snapshot_part, barrier);
 
-    end_visit(part, rc != 0 ? explain(part, rc) : take_snapshot(part, shard));
+    (void)shard;
+    if (part->step == PL_PART_CATCH_UP)
+        pl_buf_append_byte(&part->row.json, barrier->is_lagging);
+    end_visit(part, rc != 0 ? explain(part, rc) : pl_buf_status(&part->row.json));
 }
 
 static int unblock(struct pl_snapshot_part *part, struct pl_shard *shard)
@@ -98,18 +97,27 @@ static int unblock(struct pl_snapshot_part *part, struct pl_shard *shard)
     return explain(part, rc);
 }
 
-/* A directory at rest is read as it is. */
+static void catch_up(struct pl_snapshot_part *part)
+{
+    int rc = pl_shard_catch_up(&part->barrier);
+
+    if (rc != 0)
+        end_visit(part, explain(part, rc));
+}
+
 static void visit_shard(struct pl_shard *shard, struct pl_driver_job *job)
 {
     struct pl_snapshot_part *part = pl_container_of(job, struct pl_snapshot_part, visit);
 
     if (part->step == PL_PART_UNBLOCK)
         end_visit(part, unblock(part, shard));
-    else if (!is_at_rest(part) && !pl_replica_is_newest(part->host->replica))
+    else if (!pl_replica_is_newest(part->host->replica))
         end_visit(part, PL_ENOTLEADER);
     else if (part->step == PL_PART_PROBE)
         end_visit(part, pl_shard_write_claim(shard, &part->row.json));
-    else if (is_at_rest(part))
+    else if (part->step == PL_PART_CATCH_UP)
+        catch_up(part);
+    else if (part->step == PL_PART_SNAPSHOT)
         end_visit(part, take_snapshot(part, shard));
     else if (pl_shard_block(shard, &part->barrier) == 0)
         part->has_blocked = true;
@@ -210,11 +218,12 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
     return 0;
 }
 
-int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step)
+int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step, bool has_lag)
 {
     if (part->row.rc != 0 || part->row.last || part->due != (step == PL_PART_KEEP ? PL_PART_READ : step))
         return PL_EINVALID;
     part->step = step;
+    part->has_lag = has_lag;
     return pl_attachment_start_job(part->attachment, &part->job);
 }
 

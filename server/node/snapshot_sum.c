@@ -5,6 +5,7 @@
 #include "store/backup_block.h"
 
 #include <cjson/cJSON.h>
+#include <math.h>
 
 enum { FAULTS_MAX = 100 };
 
@@ -76,6 +77,16 @@ int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest)
 
 /* ---- reports ------------------------------------------------------------------------------------------ */
 
+static int move_member(cJSON *to, cJSON *from, const char *name)
+{
+    cJSON *moved = cJSON_DetachItemFromObjectCaseSensitive(from, name);
+
+    if (cJSON_AddItemToObject(to, name, moved))
+        return 0;
+    cJSON_Delete(moved);
+    return PL_ENOMEM;
+}
+
 static int add_faults(cJSON *sum, uint16_t group, const cJSON *part)
 {
     if (!cJSON_IsArray(sum) || !cJSON_IsArray(part))
@@ -93,8 +104,24 @@ static int add_faults(cJSON *sum, uint16_t group, const cJSON *part)
     return 0;
 }
 
+/* Equal catalogs list their indexes in the same order. */
+static int add_index_sums(cJSON *sum, cJSON *part)
+{
+    cJSON *to = member(sum, "index_sums"), *from = member(part, "index_sums");
+
+    if (to == NULL || from == NULL)
+        return to != NULL ? PL_EIO : from == NULL ? 0 : move_member(sum, part, "index_sums");
+    for (to = to->child, from = from->child; to != NULL && from != NULL; to = to->next, from = from->next)
+        for (cJSON *a = to->child, *b = from->child; a != NULL && b != NULL; a = a->next, b = b->next) {
+            if (!(b->valuedouble >= 0 && b->valuedouble <= UINT32_MAX))
+                return PL_EIO;
+            cJSON_SetNumberHelper(a, fmod(a->valuedouble + b->valuedouble, UINT32_MAX + 1.0));
+        }
+    return to == NULL && from == NULL ? 0 : PL_EIO;
+}
+
 /* Each group counts all tables, so that number is not summed. */
-static int add_report(cJSON *sum, uint16_t group, const cJSON *part)
+static int add_report(cJSON *sum, uint16_t group, cJSON *part)
 {
     cJSON *ok = member(sum, "ok"), *tables = member(sum, "tables");
     int rc = ok == NULL || tables == NULL ? PL_EIO
@@ -109,16 +136,47 @@ static int add_report(cJSON *sum, uint16_t group, const cJSON *part)
     for (const cJSON *each = sum->child; each != NULL && rc == 0; each = each->next)
         if (cJSON_IsNumber(each) && each != tables)
             rc = add_number(sum, part, each->string);
-    return rc;
+    if (rc == 0 && member(part, "skipped") != NULL && member(sum, "skipped") == NULL)
+        rc = move_member(sum, part, "skipped");
+    return rc != 0 ? rc : add_index_sums(sum, part);
 }
 
 int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes report)
 {
     static const char nothing[] = "{\"ok\":true,\"tables\":0,\"items\":0,\"index_entries\":0,\"expiries\":0,"
-                                  "\"stream_records\":0,\"size_bytes\":0,\"fault_count\":0,\"faults\":[]}";
+                                  "\"stream_records\":0,\"size_bytes\":0,\"locks\":0,\"commits\":0,"
+                                  "\"queued_entries\":0,\"fault_count\":0,\"faults\":[]}";
     cJSON *json = parse(sum->len == 0 ? pl_str(nothing) : pl_buf_view(sum)), *part = parse(report);
 
     return conclude(add_report(json, group, part), json, part, sum);
+}
+
+static int add_difference(cJSON *report, const char *index, uint32_t partition)
+{
+    cJSON *count = member(report, "fault_count"), *faults = member(report, "faults");
+    struct pl_reason fault;
+
+    member(report, "ok")->type = cJSON_False;
+    cJSON_SetNumberHelper(count, count->valuedouble + 1);
+    pl_reason_set(&fault, 0, "%s: the entries in partition %u differ from their items", index, partition);
+    if (cJSON_GetArraySize(faults) >= FAULTS_MAX)
+        return 0;
+    return cJSON_AddItemToArray(faults, cJSON_CreateString(fault.text)) ? 0 : PL_ENOMEM;
+}
+
+int pl_snapshot_sum_compare_indexes(struct pl_buf *sum)
+{
+    cJSON *json = parse(pl_buf_view(sum)),
+          *sums = cJSON_DetachItemFromObjectCaseSensitive(json, "index_sums");
+    int rc = json == NULL ? PL_ENOMEM : 0;
+
+    for (const cJSON *index = cJSON_IsObject(sums) ? sums->child : NULL; index != NULL; index = index->next) {
+        uint32_t partition = 0;
+
+        for (const cJSON *each = index->child; each != NULL && rc == 0; each = each->next, partition++)
+            rc = each->valuedouble == 0 ? 0 : add_difference(json, index->string, partition);
+    }
+    return conclude(rc, json, sums, sum);
 }
 
 /* ---- blocks ------------------------------------------------------------------------------------------- */

@@ -16,6 +16,9 @@ int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest);
 /** Add a report of CHECK. Its faults begin with the group's name. */
 int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes report);
 
+/** After the last report: replace the sums of global indexes (maintenance/verify.h) with a fault for each difference. */
+int pl_snapshot_sum_compare_indexes(struct pl_buf *sum);
+
 /** The value of `chain` before the first block. */
 uint64_t pl_snapshot_sum_chain(struct pl_bytes manifest);
 

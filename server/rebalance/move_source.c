@@ -191,6 +191,9 @@ static int clean_up(struct pl_mover *mover, struct pl_mover_step *step)
     struct pl_move next = mover->move;
 
     next.state = PL_MOVE_GIVEN;
+    next.must_wipe = false;
+    mover->move.must_wipe =
+        true; /* stored with the first deletes, so that no backup takes the rest for a copy */
     mover->has_pull = false;
     return step->has_memory ? pl_mover_wipe(mover, step, &next) : 0;
 }

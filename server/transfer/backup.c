@@ -80,6 +80,8 @@ static int fill(struct pl_database *db, struct pl_bytes modules, const char *fol
         rc = write_blocks(&reader, modules, folder, meter, why);
     if (rc == 0)
         rc = pl_output_write_file(folder, PL_BACKUP_MANIFEST, pl_buf_view(&reader.manifest_text), why);
+    if (rc == 0)
+        pl_backup_manifest_warn(&reader.manifest);
     pl_backup_reader_close(&reader);
     return rc != 0 ? rc : pl_backup_verify(folder, why);
 }

@@ -80,6 +80,8 @@ static int parse_contents(const cJSON *json, struct pl_backup_manifest *out)
         !pl_manifest_count(json, "partitions", &out->partition_count) ||
         __builtin_popcountll(out->partition_count) != 1 || out->partition_count > PL_DATADIR_PARTITIONS_MAX)
         return PL_ECORRUPT;
+    out->rebuilds_indexes = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "rebuilds_indexes"));
+    out->is_mixed = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "mixed"));
     return parse_tables(cJSON_GetObjectItemCaseSensitive(json, "tables"), out);
 }
 
@@ -99,6 +101,16 @@ void pl_backup_manifest_deinit(struct pl_backup_manifest *manifest)
     for (size_t i = 0; i < manifest->table_count; i++)
         pl_table_unref(manifest->tables[i].definition);
     free(manifest->tables);
+}
+
+void pl_backup_manifest_warn(const struct pl_backup_manifest *manifest)
+{
+    if (manifest->is_mixed)
+        pl_progress_note(
+            "warning: the backup is not of one moment: its groups may lack different amounts of the "
+            "latest writes, and so part of a transaction");
+    if (manifest->rebuilds_indexes)
+        pl_progress_note("the global indexes are rebuilt when the restored database is first served");
 }
 
 /* ---- opening ---------------------------------------------------------------------------------------- */

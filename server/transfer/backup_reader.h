@@ -15,8 +15,9 @@
 struct pl_backup_manifest {
     uint64_t format, at_ms, partition_count;
     uint32_t features;
-    bool needs_modules;  /* a table is defined by a Lua module */
-    uint64_t item_count; /* of all tables */
+    bool rebuilds_indexes, is_mixed; /* see struct pl_backup_plan */
+    bool needs_modules;              /* a table is defined by a Lua module */
+    uint64_t item_count;             /* of all tables */
     struct pl_backup_table {
         struct pl_table *definition;
         uint64_t id, item_count;
@@ -28,6 +29,9 @@ struct pl_backup_manifest {
 /** `out` is zeroed before, and deinitialized after a failure too. PL_EFORMAT, with a sentence: it is newer. PL_ECORRUPT. */
 int pl_backup_manifest_parse(struct pl_bytes text, struct pl_backup_manifest *out, struct pl_reason *why);
 void pl_backup_manifest_deinit(struct pl_backup_manifest *manifest);
+
+/** Print what is unusual about a backup of a ring. */
+void pl_backup_manifest_warn(const struct pl_backup_manifest *manifest);
 
 /**
  * Reads a backup from a database or a folder. A block is verified before anything of it is given, and the end is

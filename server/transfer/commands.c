@@ -56,7 +56,7 @@ static const struct flag {
 } flags[FLAG_COUNT] = {
     [CONNECT] = { "--connect", "HOST:PORT,...", ALL, "the server, or nodes of a cluster [127.0.0.1:7890]" },
     [USER] = { "--user", "ID", ALL, "authenticate with this access key" },
-    [DATA] = { "--data", "DIR", ALL, "use a data directory that no server has open" },
+    [DATA] = { "--data", "DIR", ALL, "use a data directory that no server has open; backup takes several" },
     [SCRIPTS] = { "--scripts", "DIR", IMPORT | BACKUP, "with --data: the Lua modules of its tables" },
     [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", EXPORT | IMPORT,
                  "the file format [from the file's name or content]" },
@@ -83,6 +83,8 @@ struct arguments {
     const char *values[FLAG_COUNT], *words[WORDS_MAX];
     int choices[FLAG_COUNT]; /* from 1; 0: not given */
     int word_count, flag_count;
+    const char **directories; /* all values of --data */
+    size_t directory_count;
     struct pl_transfer transfer;
     struct pl_reason why;
 };
@@ -140,6 +142,8 @@ static int take_value(struct arguments *a, int i, const char *value)
         return pl_reason_set(&a->why, PL_EINVALID, "Amazon Ion is not supported: use DynamoDB's JSON");
     if (value[0] == '\0' || (list == NULL && a->choices[i] == 0 && strchr(flags[i].argument, '|') != NULL))
         return pl_reason_set(&a->why, PL_EINVALID, "expected %s after %s", flags[i].argument, flags[i].name);
+    if (i == DATA)
+        a->directories[a->directory_count++] = value;
     a->values[i] = value;
     return 0;
 }
@@ -239,6 +243,10 @@ static void assign_flags(struct arguments *a)
         (struct pl_directory_options){ .path = a->values[DATA],
                                        .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
                                        .writes = a->command->bit & (IMPORT | RESTORE) };
+    if (a->command->bit == BACKUP && a->directory_count > 1) {
+        transfer->database.directory.companions = a->directories;
+        transfer->database.directory.companion_count = a->directory_count - 1; /* the last one is `path` */
+    }
     transfer->format =
         a->values[FORMAT] == NULL && has_any(a, DELIMITER, QUOTES) ? PL_FORMAT_CSV : a->choices[FORMAT];
     transfer->is_raw = a->values[RAW] != NULL;
@@ -320,14 +328,17 @@ int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_s
 {
     size_t capacity = (size_t)arg_count + 1;
     const char **types = calloc(capacity, sizeof *types), **decimals = calloc(capacity, sizeof *decimals),
-               **nulls = calloc(capacity, sizeof *nulls);
+               **nulls = calloc(capacity, sizeof *nulls),
+               **directories = calloc(capacity, sizeof *directories);
     struct pl_read_options lists = { .types.values = types,
                                      .decimals.values = decimals,
                                      .nulls.values = nulls };
     struct arguments a = { .command = find_command(command),
+                           .directories = directories,
                            .transfer = { .database.find_secret = configured, .read_options = lists } };
-    int rc =
-        types == NULL || decimals == NULL || nulls == NULL ? PL_ENOMEM : read_arguments(&a, arg_count, args);
+    int rc = types == NULL || decimals == NULL || nulls == NULL || directories == NULL
+                 ? PL_ENOMEM
+                 : read_arguments(&a, arg_count, args);
     int failure = rc == PL_EINVALID ? EXIT_USAGE : EXIT_FAILURE;
 
     if (rc == 0)
@@ -337,5 +348,6 @@ int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_s
     free(types);
     free(decimals);
     free(nulls);
+    free(directories);
     return rc == 0 ? EXIT_SUCCESS : failure;
 }

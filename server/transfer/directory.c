@@ -19,6 +19,9 @@ struct pl_directory {
     struct pl_disk system, disk;
     struct pl_node *node;
     struct pl_loop *loop;
+    struct pl_directory *companions; /* without loops */
+    struct pl_node **companion_nodes;
+    uint32_t companion_count; /* that are open */
 };
 
 /* A directory is made only where modules define the tables to import into. */
@@ -50,6 +53,8 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
                                        .transaction_bytes_max = TRANSACTION_BYTES,
                                        .no_background_work = true,
                                        .read_only = !given->writes && access(given->path, W_OK) != 0,
+                                       .companions = directory->companion_nodes,
+                                       .companion_count = directory->companion_count,
                                        .clock = pl_clock_system(),
                                        .random = pl_random_system(),
                                        .disk = &directory->disk };
@@ -66,6 +71,40 @@ static int open_node(struct pl_directory *directory, const struct pl_directory_o
         return pl_reason_set(why, rc, "another process has %s open: if it is a server, use --connect",
                              given->path);
     return rc;
+}
+
+static int open_companions(struct pl_directory *directory, const struct pl_directory_options *options,
+                           struct pl_reason *why)
+{
+    directory->companions = calloc(options->companion_count + 1, sizeof *directory->companions);
+    directory->companion_nodes = calloc(options->companion_count + 1, sizeof(struct pl_node *));
+    if (directory->companions == NULL || directory->companion_nodes == NULL)
+        return PL_ENOMEM;
+    for (size_t i = 0; i < options->companion_count; i++) {
+        struct pl_directory_options other = { .path = options->companions[i] };
+        int rc = open_node(&directory->companions[i], &other, why);
+
+        if (rc != 0)
+            return rc;
+        directory->companion_nodes[directory->companion_count++] = directory->companions[i].node;
+    }
+    return 0;
+}
+
+static int compare_clusters(const struct pl_directory *directory, const struct pl_directory_options *options,
+                            struct pl_reason *why)
+{
+    const struct pl_datadir_facts *first = pl_node_facts(directory->node);
+
+    for (uint32_t i = 0; i < directory->companion_count; i++) {
+        const struct pl_datadir_facts *other = pl_node_facts(directory->companion_nodes[i]);
+
+        if (other->node == 0 || other->partition_count != first->partition_count ||
+            memcmp(other->cluster, first->cluster, sizeof first->cluster) != 0)
+            return pl_reason_set(why, PL_EINVALID, "%s and %s do not belong to the same cluster",
+                                 options->path, options->companions[i]);
+    }
+    return 0;
 }
 
 static int serve(struct pl_directory *directory, int *fd)
@@ -94,8 +133,12 @@ int pl_directory_open(const struct pl_directory_options *options, struct pl_dire
                       struct pl_reason *why)
 {
     struct pl_directory *directory = calloc(1, sizeof *directory);
-    int rc = directory == NULL ? PL_ENOMEM : open_node(directory, options, why);
+    int rc = directory == NULL ? PL_ENOMEM : open_companions(directory, options, why);
 
+    if (rc == 0)
+        rc = open_node(directory, options, why);
+    if (rc == 0)
+        rc = compare_clusters(directory, options, why);
     if (rc == 0)
         rc = serve(directory, fd);
     if (rc != 0) {
@@ -115,6 +158,10 @@ void pl_directory_close(struct pl_directory *directory)
         pl_loop_join(directory->loop);
     }
     pl_node_close(directory->node);
+    for (uint32_t i = 0; i < directory->companion_count; i++)
+        pl_node_close(directory->companion_nodes[i]);
+    free(directory->companions);
+    free(directory->companion_nodes);
     free(directory);
 }
 

@@ -14,6 +14,8 @@ struct pl_directory;
 struct pl_directory_options {
     const char *path, *scripts; /* outlive the directory */
     bool writes;
+    const char *const *companions; /* directories of other nodes of its cluster, which BACKUP reads too */
+    size_t companion_count;
 };
 
 /** The caller closes `fd`, its connection, before the directory. */

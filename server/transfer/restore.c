@@ -177,6 +177,7 @@ static void tell_result(const struct restore *restore)
     pl_progress_end(&restore->meter, manifest->item_count, "to", restore->transfer->destination);
     pl_progress_note("the data is as of %s%s", moment,
                      manifest->needs_modules ? "; serve it with --scripts and its tables' Lua modules" : "");
+    pl_backup_manifest_warn(manifest);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
 }

@@ -283,13 +283,6 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes table, stru
     pl_buf_append_bytes(out, pl_str("{\"writes\":0}"));
 }
 
-void pl_node_spread_table_stats(struct pl_node *node, const struct pl_description *description,
-                                struct pl_buf *out)
-{
-    (void)node;
-    pl_buf_append_format(out, "{\"items\":%lld}", (long long)description->sizes[0].items);
-}
-
 void pl_node_count_order_wait(struct pl_node *node)
 {
     (void)node;
@@ -523,8 +516,9 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
     return PL_EOVERLOAD;
 }
 
-int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step)
+int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step, bool has_lag)
 {
+    (void)has_lag;
     (void)part, (void)step;
     return PL_EOVERLOAD;
 }

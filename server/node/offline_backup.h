@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_OFFLINE_BACKUP_H
+#define PL_NODE_OFFLINE_BACKUP_H
+
+#include "node/node.h"
+
+/**
+ * A backup from the replicas of a cluster's directories at rest. It takes each partition from the newest copy that is owned or
+ * handed off, and resolves the locks that any COMMIT record names. Unless one replica has everything, the result is not of one
+ * moment, and its global indexes are marked for rebuilding. No directory is changed.
+ *
+ * The nodes have no threads. They are `node` and its `options.companions`, and belong to the calling thread.
+ */
+struct pl_offline_backup;
+
+/**
+ * As pl_backup_open(); `table` must last until it is closed. PL_EINVALID, with the partitions in `why`: no replica has those.
+ */
+int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct pl_buf *manifest,
+                           struct pl_offline_backup **out, struct pl_reason *why);
+
+/** Replace `json` with the next row (backup.h). Fails as pl_backup_read(). */
+int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json, bool *last);
+
+/** NULL is allowed. */
+void pl_offline_backup_close(struct pl_offline_backup *backup);
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_BACKUP_SURVEY_H
+#define PL_SHARD_BACKUP_SURVEY_H
+
+#include "shard/shard.h"
+
+/** What a replica at rest can give to a backup that is made from several (node/offline_backup.h). */
+struct pl_backup_survey {
+    /** By partition; 0: it has no complete copy. Of two copies the one with the higher rank is newer, then by `applied_entry`. */
+    uint64_t *ranks;
+    uint64_t applied_entry;
+    uint64_t catalog_version;
+    struct pl_buf catalog; /* see pl_catalog_pack() */
+    bool has_queued;       /* index entries */
+};
+
+/**
+ * Shard's thread. Also appends what its COMMIT records list (partition/lock.h) to `prepares`. `out` is zeroed, and is
+ * deinitialized after a failure too. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ */
+int pl_backup_survey(struct pl_shard *shard, struct pl_buf *prepares, struct pl_backup_survey *out);
+void pl_backup_survey_deinit(struct pl_backup_survey *survey);
+
+#endif
