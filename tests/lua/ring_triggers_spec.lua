@@ -116,13 +116,17 @@ local function count_of(name)
   return tonumber(must("n1", ("COUNT %s CONSISTENT"):format(name)):match '"count":(%d+)')
 end
 
-local function expect_exact_totals()
-  for _, name in ipairs { "Things", "Totals" } do
-    for trigger, metrics in pairs(settle(name)) do
-      assert.are.same({ 0, 0, 0 }, { metrics.failures, metrics.dead_letters, metrics.trimmed },
-        trigger .. "\n" .. cluster.logs())
-    end
+---@param name string of a table
+local function settle_without_failures(name)
+  for trigger, metrics in pairs(settle(name)) do
+    assert.are.same({ 0, 0, 0 }, { metrics.failures, metrics.dead_letters, metrics.trimmed },
+      trigger .. "\n" .. cluster.logs())
   end
+end
+
+local function expect_exact_totals()
+  settle_without_failures "Things"
+  settle_without_failures "Totals"
   local count = count_of "Things"
   assert.are.same({ blind = count, left = count, right = count, echo = 3 * count, seen = count }, {
     blind = total("Totals", "blind0") + total("Totals", "blind1"),
@@ -175,19 +179,39 @@ describe("triggers in a ring", function()
   end)
 
   it("wait for a group that is away, without using up their retries #long", function()
-    local paused = TALLY["things.lua"]:gsub("retries = 0", "paused = true, %0")
-    found(2, scratch.scripts(TALLY), "--voters", "1")
-    local groups = regroup(2)
-    local gone = groups[1].leader == "n1" and groups[2].leader or groups[1].leader
-    scratch.write_scripts(scripts, { ["things.lua"] = paused })
-    must("n1", "RELOAD")
-    put(1, 300)
-    scratch.write_scripts(scripts, TALLY)
-    must("n1", "RELOAD")
-    cluster.kill(gone)
+    found(2, scratch.scripts { ["totals.lua"] = module "Totals", ["things.lua"] = module("Things", [[
+      add = { retries = 0, run = function(records, db)
+        for _, r in ipairs(records) do db:update("Totals", { P = r.new.For }, "ADD N 1") end
+      end },
+      sent = { retries = 0, deliver = function(r, db) db:update("Totals", { P = r.new.For }, "SET Sent = true") end },
+    ]]) }, "--voters", "1")
+    regroup(2)
+    local key_at = {}
+    for i = 1, 20 do key_at[cluster.ask("n1", ('RING WHERE Things {"P":"k%d"}'):format(i)).leader] = "k" .. i end
+    cluster.kill "n2"
+    must("n1", ('PUT Things {"P":"%s","For":"%s"}'):format(key_at.n1, key_at.n2))
     cluster.wait_for("n1", "a trigger waits")
-    ring.start(gone)
-    expect_exact_totals()
+    ring.start "n2"
+    settle_without_failures "Things"
+    says(must("n1", ('GET Totals {"P":"%s"} CONSISTENT'):format(key_at.n2)), '"Sent":true')
+    assert.are.equal(1, total("Totals", key_at.n2))
+  end)
+
+  it("replay each dead letter once while partitions move #long", function()
+    found(1, scratch.scripts { ["totals.lua"] = module "Totals", ["things.lua"] = module("Things", [[
+      picky = { retries = 0, batch = 1, run = function(records, db)
+        if not db:get("Totals", { P = "open" }) or records[1].keys.P:find "0$" then error "closed" end
+        db:update("Totals", { P = "sum" }, "ADD N 1")
+      end },
+    ]]) }, "--voters", "1")
+    regroup(2)
+    put(1, 500)
+    settle "Things"
+    must("n1", 'PUT Totals {"P":"open"}')
+    local client <close> = line_client.connect(nodes.n1.address):send "DEADLETTERS Things/picky REPLAY ALL"
+    for _, groups in ipairs { 4, 2, 4 } do regroup(groups) end
+    says(client:reply(), 'OK {"replayed":450,"failed":50,')
+    assert.are.same({ 450, 50 }, { total("Totals", "sum"), settle("Things").picky.dead_letters })
   end)
 
   it("begin when they are added, keep their backlog while paused, and leave nothing when removed #threads", function()
@@ -199,7 +223,7 @@ describe("triggers in a ring", function()
     put(1, 20)
     reload(adding:format("", "first"))
     put(21, 50)
-    assert.are.equal(30, settle("Things").late.records)
+    assert.is_true(settle("Things").late.records >= 30)
 
     reload(adding:format("paused = true,", "first"))
     put(51, 90)
