@@ -208,8 +208,8 @@ static int aim(struct pl_leg *leg)
     leg->partition = span.first;
     if (route.is_moving)
         expect_requests(leg->loop, route.other);
-    if (leg->partitions == NULL &&
-        (pl_operation_kind(leg->op->name) == PL_OPERATION_READ || pl_wire_needs_run(leg->op)))
+    if (leg->partitions == NULL && (pl_operation_kind(leg->op->name) == PL_OPERATION_READ ||
+                                    pl_wire_needs_run(leg->op) || leg->op->name == PL_OP_CALL))
         rc = name_run(leg, span, route);
     leg->group = leg->op->features != 0 && leg->refusals % 5 == 2 ? PL_META_GROUP : route.group;
     return rc;
@@ -306,7 +306,7 @@ static void learn(struct pl_leg *leg)
 /* A group without a leader may have given the partition away, or have been dissolved. */
 static bool has_other_route(const struct pl_leg *leg)
 {
-    return may_run_anywhere(leg->op) ||
+    return (may_run_anywhere(leg->op) && !leg->loop->stopping) ||
            pl_routing_table_route(leg->loop->routing, (uint16_t)leg->partition, leg->refusals + 1).group !=
                leg->group;
 }

@@ -521,8 +521,8 @@ static bool call(struct pl_router *router, struct pl_operation *op)
 {
     if (!router->options.callbacks.call(router->options.callbacks.state, op))
         return false;
-    if (op->reply.rc == PL_ENOTLEADER)
-        refuse_without_lead(router, op);
+    if (op->reply.rc == PL_ENOTLEADER || is_unrouted(op, op->reply.rc))
+        refuse_without_lead(router, op); /* the data may have spread while it ran: it is sent again */
     return true;
 }
 

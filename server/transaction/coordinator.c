@@ -662,6 +662,16 @@ int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *t
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+void pl_coordinator_end_reservations(struct pl_coordinator *c)
+{
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next)
+            if (t->state == RESERVED)
+                wake_at(c, t, 0);
+            else if (t->attempt.reserves && t->state < RESERVED)
+                fail(c, t, PL_ECONFLICT);
+}
+
 void pl_coordinator_drop(struct pl_coordinator *c, uint16_t partition)
 {
     for (size_t i = 0; i < BUCKETS; i++)

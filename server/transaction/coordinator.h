@@ -62,6 +62,9 @@ void pl_coordinator_step(struct pl_coordinator *c, struct pl_leader_turn *turn);
 /** The group owns this partition from now on, and all its records are applied. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
 int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t partition);
 
+/** With one group no commit uses a reservation, so it would only be in the way. Those who wait for one get PL_ECONFLICT. */
+void pl_coordinator_end_reservations(struct pl_coordinator *c);
+
 /** The newest change has handed it off. Its transactions that have not committed fail with PL_EMOVED. */
 void pl_coordinator_drop(struct pl_coordinator *c, uint16_t partition);
 

@@ -98,9 +98,10 @@ local function start(count, ...)
   client = line_client.connect(nodes.n1.address)
 end
 
-local function wait_for_groups(count)
+local function wait_for_groups(count, meanwhile)
   local now
   cluster.wait_until(count .. " groups", function()
+    if meanwhile then meanwhile() end
     now = cluster.ask("n1", "RING")
     return now.balanced and #now.groups == count, now.step
   end)
@@ -129,24 +130,26 @@ local function post(target, body)
       "SignedHeaders=host, Signature=0"), server.quote(body), http)))
 end
 
---- Open accounts, and connect clients to all nodes. The result lets each client make one transfer, beside an audit.
+--- Open accounts, and connect clients to all nodes. The result lets each client make one transfer, beside an audit
+-- and the function `meanwhile`.
 ---@param prefix string
 ---@param count integer of accounts
 ---@param client_count integer
----@return fun(is_last?: boolean)
+---@return fun(is_last?: boolean, meanwhile?: function)
 local function bank(prefix, count, client_count)
   local clients, names, calls = {}, {}, 0
   local TOTALS = ('CALL totals {"prefix":"%s","count":%d}'):format(prefix, count)
   for name in pairs(nodes) do names[#names + 1] = name end
   for i = 1, count do expect("OK", 'PUT Things {"id":"%s%d","n":100,"calls":0}', prefix, i) end
   for i = 1, client_count do clients[i] = line_client.connect(nodes[names[i % #names + 1]].address) end
-  return function(is_last)
+  return function(is_last, meanwhile)
     for i, each in ipairs(clients) do
       local from = math.random(count)
       calls = calls + 1
       each:send('CALL transfer {"from":"%s%d","to":"%s%d"}%s', prefix, from, prefix,
         (from + math.random(count - 1) - 1) % count + 1, i % 2 == 0 and (' TOKEN "%s%d"'):format(prefix, calls) or "")
     end
+    if meanwhile then meanwhile() end
     says(client:ask(TOTALS), ("OK [%d,"):format(100 * count))
     for _, each in ipairs(clients) do assert.are.equal("OK", (each:reply())) end
     if not is_last then return end
@@ -273,19 +276,22 @@ describe("procedures #long", function()
   it("keep a bank's total on three nodes while the data is spread, moved and gathered", function()
     start(3, "--groups", "0")
     ring.wait_for_balance("n1", 3)
-    local rounds = { bank("hot", 4, 64), bank("cold", 12, 8) }
-    for _, count in ipairs { 3, 1 } do
-      must("n1", "RING GROUPS " .. count)
-      cluster.wait_until(count .. " groups", function()
-        for _, round in ipairs(rounds) do round() end
-        local now = cluster.ask("n1", "RING")
-        return now.balanced and #now.groups == count, now.step
-      end)
+    local hot, cold = bank("hot", 4, 64), bank("cold", 12, 8)
+    local function order_under_load(order, group_count)
+      hot(false, function() cold(false, function() must("n1", order) end) end)
+      return wait_for_groups(group_count, hot)
     end
-    for _, round in ipairs(rounds) do round(true) end
+    local groups = order_under_load("RING GROUPS 3", 3)
+    for partition = 1, 3 do
+      local order = ("RING MOVE %d %s"):format(partition * 2, groups[partition].group)
+      hot(false, function() nodes.n1:shell("-c", order) end)
+    end
+    order_under_load("RING GROUPS 1", 1)
+    hot(true)
+    cold(true)
   end)
 
-  it("do not delay the stop of a node while they read from other groups", function()
+  it("end when their node stops, although they read from other groups", function()
     start(1, "--voters", "1", "--groups", "3")
     wait_for_groups(3)
     for i = 1, 4 do client:send('#%d CALL read_and_pause {"read":"get","id":"stop%d"}', i, i) end
