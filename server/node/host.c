@@ -33,8 +33,6 @@ static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
     bool leads = pl_lease_term(pl_shard_lease(shard)) != 0;
 
     pl_triggers_await_modules(host->triggers, !pl_shard_has_modules(shard));
-    if (host->group != PL_META_GROUP) /* that one leads only with its modules */
-        pl_procedures_await_modules(host->procedures, !pl_shard_has_modules(shard));
     if (leads && pl_triggers_are_defined(host->triggers))
         (void)pl_host_start_triggers(host); /* the next turn tries again */
     host->compared = leads ? pl_shard_newest_tables(shard) : NULL;
@@ -49,6 +47,8 @@ static void shard_turned(void *state, struct pl_shard *shard)
 
     if (!host->node->options.no_background_work)
         pl_loader_turn(&host->loader, shard);
+    if (host->group != PL_META_GROUP) /* that one leads only with its modules */
+        pl_procedures_await_modules(host->procedures, !pl_shard_has_modules(shard));
     if (host->group != PL_META_GROUP && host->triggers != NULL)
         follow_triggers(host, shard);
     if (atomic_load(&host->node->routing.is_ring))
