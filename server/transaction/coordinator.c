@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "partition/change.h"
+#include "partition/ownership.h"
 #include "transaction/attempt.h"
 
 #include <stdlib.h>
@@ -328,15 +329,24 @@ static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *
     pl_resolution_send(c->rpcs, from, PL_MESSAGE_RESOLVE, inquiry, turn->newest_batch(turn));
 }
 
-/* Once the operation's batch is through, only this hold is left. The next leader deletes the record after the resolves. */
-static void watch_orphan(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+/* The next leader deletes the record after the resolves. The cleanup after a handoff deletes it too, which proves nothing. */
+static bool is_record_deleted(const struct pl_coordinator *c, struct pl_snapshot *snapshot,
+                              const struct transaction *t)
 {
     uint8_t key[PL_LOCK_RECORD_KEY_BYTES];
+    struct pl_ownership ownership;
     struct pl_bytes value;
 
+    return pl_ownership_read(snapshot, c->rpcs->group, &ownership) == 0 &&
+           pl_ownership_epoch(&ownership, t->attempt.coordinator) != 0 &&
+           pl_snapshot_get(snapshot, key_of(t, key), &value) == PL_ENOTFOUND;
+}
+
+/* Once the operation's batch is through, only this hold is left. */
+static void watch_orphan(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
     if (t->op->reply.rc == 0 && !pl_leader_turn_is_overdue(turn, t->since_ns) &&
-        (t->op->holds > 0 ||
-         pl_snapshot_get(turn->writer.view->snapshot, key_of(t, key), &value) != PL_ENOTFOUND)) {
+        (t->op->holds > 0 || !is_record_deleted(c, turn->writer.view->snapshot, t))) {
         wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
         return;
     }
