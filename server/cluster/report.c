@@ -476,7 +476,7 @@ static bool add_hot(cJSON *ring, const struct pl_roster *roster)
     cJSON *all = cJSON_AddArrayToObject(ring, "hot");
     bool complete = all != NULL;
 
-    for (uint16_t p = 0; p < roster->ring.partition_count && complete; p++) {
+    for (uint16_t p = 0; p < (uint16_t)roster->ring.partition_count && complete; p++) {
         const struct pl_ring_owner *owner = &roster->ring.owners[p];
         const struct pl_board_group *heard = pl_board_find(&roster->board, owner->group);
         cJSON *row;

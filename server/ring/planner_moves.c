@@ -216,7 +216,7 @@ static void count_partitions(struct pl_plan *plan, struct shares *shares)
         shares->bytes[i] = pl_plan_partition_bytes(plan, &group, 0);
         shares->is_free[i] = group.has_leader && pl_ring_move_of(ring, ring->groups[i].id) == NULL;
     }
-    for (uint16_t p = 0; p < ring->partition_count; p++) {
+    for (uint16_t p = 0; p < (uint16_t)ring->partition_count; p++) {
         uint32_t i = pl_plan_index_of(plan, ring->owners[p].group);
 
         shares->kept[i] += pl_plan_must_stay(plan, p);
@@ -353,7 +353,7 @@ static uint16_t choose_partition(const struct pl_plan *plan, const struct shares
     const struct pl_ring *ring = plan->ring;
     uint32_t best = 0, found = 0;
 
-    for (uint16_t p = 1; p < ring->partition_count; p++) {
+    for (uint16_t p = 1; p < (uint16_t)ring->partition_count; p++) {
         uint32_t from = pl_plan_index_of(plan, ring->owners[p].group);
         bool may_go = sources[from] && (ring->groups[from].is_dissolving || !pl_plan_must_stay(plan, p));
         uint32_t score = may_go ? shares->count[from] << 6 | rank_partition(ring, p, to) : 0;

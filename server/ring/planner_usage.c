@@ -13,7 +13,7 @@
 enum { KIB_MIN = 1 << 20 }; /* a smaller group never counts as too large */
 
 struct survey {
-    const struct pl_usage *usage[PL_RING_GROUPS_MAX]; /* by group */
+    struct pl_usage usage[PL_RING_GROUPS_MAX]; /* by group */
     bool is_hot[PL_RING_GROUPS_MAX];
     uint32_t hot_count;
     uint64_t sum[PL_USAGE_KINDS];   /* without the hot partitions */
@@ -29,13 +29,13 @@ struct move {
 static const struct pl_usage *usage_of_owner(const struct pl_plan *plan, const struct survey *survey,
                                              uint16_t partition)
 {
-    return survey->usage[pl_plan_index_of(plan, plan->ring->owners[partition].group)];
+    return &survey->usage[pl_plan_index_of(plan, plan->ring->owners[partition].group)];
 }
 
 static uint64_t limit_for(const struct pl_plan *plan, enum pl_usage_kind kind, uint64_t sum, uint32_t groups)
 {
     uint64_t least = kind == PL_USAGE_KIB ? KIB_MIN : plan->view->balance_min_writes;
-    uint64_t limit = sum * 5 / 4 / groups;
+    uint64_t limit = groups == 0 ? 0 : sum * 5 / 4 / groups;
 
     return limit > least ? limit : least;
 }
@@ -46,10 +46,10 @@ static bool look_at_groups(struct pl_plan *plan, struct survey *survey)
     struct pl_plan_group group;
 
     for (uint32_t i = 0; i < plan->ring->group_count; i++) {
-        const struct pl_usage *usage;
+        const struct pl_usage *usage = &survey->usage[i];
 
         pl_plan_look(plan, &plan->ring->groups[i], &group);
-        usage = survey->usage[i] = &group.board->usage;
+        survey->usage[i] = group.board->usage;
         if (!group.has_leader || group.listed->is_dissolving || !usage->is_measured ||
             usage->move_epoch < group.listed->last_epoch)
             return false;
@@ -61,14 +61,15 @@ static bool look_at_groups(struct pl_plan *plan, struct survey *survey)
 
 static void set_limits(const struct pl_plan *plan, struct survey *survey)
 {
-    for (uint16_t p = 0; p < plan->ring->partition_count; p++) {
+    for (uint16_t p = 0; p < (uint16_t)plan->ring->partition_count; p++) {
         uint32_t i = pl_plan_index_of(plan, plan->ring->owners[p].group);
 
         if (!plan->ring->owners[p].is_hot)
             continue;
         survey->is_hot[i] = true;
+        survey->hot_count++;
         for (int kind = 0; kind < PL_USAGE_KINDS; kind++)
-            survey->sum[kind] -= pl_usage_of(survey->usage[i], p, kind);
+            survey->sum[kind] -= pl_usage_of(&survey->usage[i], p, kind);
     }
     for (int kind = 0; kind < PL_USAGE_KINDS; kind++)
         survey->limit[kind] =
@@ -103,10 +104,10 @@ static void consider(struct pl_plan *plan, const struct survey *survey, enum pl_
                      uint32_t from, const struct pl_partition_usage *partition, struct move *best)
 {
     enum pl_usage_kind other = kind == PL_USAGE_KIB ? PL_USAGE_WRITES : PL_USAGE_KIB;
-    uint64_t before = survey->usage[from]->total[kind], left = before - partition->of[kind];
+    uint64_t before = survey->usage[from].total[kind], left = before - partition->of[kind];
 
     for (uint32_t to = 0; to < plan->ring->group_count; to++) {
-        const uint32_t *total = survey->usage[to]->total;
+        const uint32_t *total = survey->usage[to].total;
         uint64_t grown = (uint64_t)total[kind] + partition->of[kind], peak = grown > left ? grown : left;
 
         if (peak < best->peak && peak * PL_USAGE_GAIN <= before * (PL_USAGE_GAIN - 1) &&
@@ -131,7 +132,7 @@ static bool relieve_group(struct pl_plan *plan, const struct survey *survey, enu
     uint64_t least = survey->limit[kind];
 
     for (uint32_t from = 0; from < plan->ring->group_count; from++) {
-        const struct pl_usage *usage = survey->usage[from];
+        const struct pl_usage *usage = &survey->usage[from];
         struct move move = { .peak = UINT64_MAX };
 
         if (survey->is_hot[from] || usage->total[kind] < least)
@@ -164,9 +165,9 @@ static bool leave_meta_group(struct pl_plan *plan, const struct survey *survey, 
     struct move best = { .partition = partition, .peak = UINT64_MAX };
 
     for (uint32_t to = 1; to < plan->ring->group_count; to++)
-        if (survey->usage[to]->total[PL_USAGE_WRITES] < best.peak && can_take(plan, survey, to, partition)) {
+        if (survey->usage[to].total[PL_USAGE_WRITES] < best.peak && can_take(plan, survey, to, partition)) {
             best.to = to;
-            best.peak = survey->usage[to]->total[PL_USAGE_WRITES];
+            best.peak = survey->usage[to].total[PL_USAGE_WRITES];
         }
     return begin(plan, &best, PL_USAGE_WRITES);
 }
@@ -177,7 +178,7 @@ static bool isolate_hot(struct pl_plan *plan, const struct survey *survey)
     const struct pl_partition_usage *hot = NULL;
 
     for (uint32_t i = 0; i < plan->ring->group_count; i++) {
-        const struct pl_usage *usage = survey->usage[i];
+        const struct pl_usage *usage = &survey->usage[i];
 
         for (const struct pl_partition_usage *at = usage->heavy; at < usage->heavy + usage->heavy_count; at++)
             if (!survey->is_hot[i] && at->of[PL_USAGE_WRITES] >= least && owns(plan, i, at->partition)) {
@@ -197,7 +198,7 @@ static bool release_cooled(struct pl_plan *plan, const struct survey *survey)
 {
     uint32_t groups = plan->ring->group_count - survey->hot_count + 1;
 
-    for (uint16_t p = 0; p < plan->ring->partition_count; p++) {
+    for (uint16_t p = 0; p < (uint16_t)plan->ring->partition_count; p++) {
         const struct pl_ring_owner *owner = &plan->ring->owners[p];
         uint64_t writes;
 
@@ -217,7 +218,7 @@ bool pl_plan_limit_hot(struct pl_plan *plan)
 
     for (uint32_t i = 0; i < plan->ring->group_count; i++)
         staying += !plan->ring->groups[i].is_dissolving;
-    for (uint16_t p = 0; p < plan->ring->partition_count; p++)
+    for (uint16_t p = 0; p < (uint16_t)plan->ring->partition_count; p++)
         if (plan->ring->owners[p].is_hot && 2 * ++hot_count > staying)
             return mark(plan, p, false);
     return false;
@@ -227,8 +228,6 @@ bool pl_plan_balance_usage(struct pl_plan *plan)
 {
     struct survey survey = { 0 };
 
-    for (uint32_t p = 0; p < plan->ring->partition_count; p++)
-        survey.hot_count += plan->ring->owners[p].is_hot;
     if (plan->ring->move_count > 0 || !pl_plan_may_begin_moves(plan) || !look_at_groups(plan, &survey))
         return false;
     set_limits(plan, &survey);

@@ -97,12 +97,16 @@ static void an_overloaded_group_gives_a_partition_away_and_gets_none_back(void)
 {
     for (int kind = 0; kind < PL_USAGE_KINDS; kind++) {
         uint32_t unit = kind == PL_USAGE_KIB ? GIB_KIB : 1000;
+        uint16_t smallest = 0;
 
         begin("abcabc");
         set_all(kind, unit);
-        usage_of[nth_of(2, 3)][kind] = usage_of[nth_of(2, 4)][kind] = 3 * unit;
+        while (pl_ring_count_owned(&ring, smallest) > PARTITIONS / 6)
+            smallest++;
+        for (uint32_t n = 0; n < 3; n++)
+            usage_of[nth_of(smallest, n)][kind] = unit * 5 / 2;
         rest_after(0);
-        CHECK(moved[2] == 1 && count_moved() == 1);
+        CHECK(moved[smallest] == 1 && count_moved() == 1);
         check_stays_at_rest();
     }
 }
@@ -112,6 +116,18 @@ static void a_move_that_gains_less_than_a_tenth_is_not_made(void)
     begin("abcabc");
     set_all(PL_USAGE_KIB, GIB_KIB);
     usage_of[nth_of(2, 3)][PL_USAGE_KIB] = 20 * GIB_KIB;
+    check_stays_at_rest();
+}
+
+static void a_move_for_load_makes_no_group_too_large(void)
+{
+    begin("abcabc");
+    set_all(PL_USAGE_WRITES, 1000);
+    set_all(PL_USAGE_KIB, GIB_KIB);
+    for (uint32_t n = 0; n < pl_ring_count_owned(&ring, 2); n++) {
+        usage_of[nth_of(2, n)][PL_USAGE_WRITES] = n < 2 ? 3500 : 1000;
+        usage_of[nth_of(2, n)][PL_USAGE_KIB] = n < 2 ? 5 * GIB_KIB : 0;
+    }
     check_stays_at_rest();
 }
 
@@ -174,13 +190,13 @@ static void hot_partitions_get_at_most_half_of_the_groups(void)
     for (uint16_t group = 1; group < 6; group++)
         usage_of[nth_of(group, 0)][PL_USAGE_WRITES] = 1000U << 2 * group;
     rest_after(0);
-    for (uint16_t p = 0; p < PARTITIONS; p++)
+    for (uint16_t p = 0; p < (uint16_t)PARTITIONS; p++)
         alone += ring.owners[p].is_hot && count_beside(p) == 0;
     CHECK(alone == 3);
     for (uint16_t id = 6; id > 3; id--)
         drain(id);
     check_balanced();
-    for (uint16_t p = 0; p < PARTITIONS; p++)
+    for (uint16_t p = 0; p < (uint16_t)PARTITIONS; p++)
         CHECK(!ring.owners[p].is_hot);
 }
 
@@ -286,8 +302,10 @@ static void disturb(void)
         set_all(PL_USAGE_WRITES, pick(500));
     else if (kind == 7)
         pass_time(pick(HOUR_MS));
-    else if (kind == 8 && view.node_count < 12)
+    else if (kind == 8 && view.node_count < 12 && pick(2))
         add_node("abc"[view.node_count % 3]);
+    else if (kind == 8 && groups[PL_META_GROUP].is_led)
+        obey((struct pl_planner_order){ .kind = PL_PLANNER_DRAIN, .node = id }, NULL);
     else if (kind == 9)
         node(id)->is_up = pick(2);
     else if (groups[PL_META_GROUP].is_led)
@@ -319,7 +337,7 @@ static void the_ring_comes_to_rest_whatever_the_usage(void)
         for (int hour = 0; hour < 10; hour++)
             rest_after(HOUR_MS);
         check_stays_at_rest();
-        for (uint16_t p = 0; p < PARTITIONS; p++)
+        for (uint16_t p = 0; p < (uint16_t)PARTITIONS; p++)
             REQUIRE(!ring.owners[p].is_hot || count_beside(p) == 0);
     }
 }
@@ -330,6 +348,7 @@ int main(void)
     RUN(a_small_or_idle_database_is_left_alone);
     RUN(an_overloaded_group_gives_a_partition_away_and_gets_none_back);
     RUN(a_move_that_gains_less_than_a_tenth_is_not_made);
+    RUN(a_move_for_load_makes_no_group_too_large);
     RUN(a_moved_partition_stays_for_an_hour);
     RUN(an_operator_can_give_a_group_more_than_its_share);
     RUN(a_hot_partition_is_alone_until_it_has_cooled);

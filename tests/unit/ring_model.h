@@ -75,7 +75,7 @@ static inline struct pl_usage measure(uint16_t group)
     struct pl_partition_usage owned[PARTITIONS];
     uint32_t count = 0;
 
-    for (uint16_t p = 0; p < PARTITIONS; p++)
+    for (uint16_t p = 0; p < (uint16_t)PARTITIONS; p++)
         if (true_owners[p] == group)
             owned[count++] = (struct pl_partition_usage){ p, { usage_of[p][0], usage_of[p][1] } };
     return pl_usage_sum_up(owned, count, groups[group].truth.move_epoch);
