@@ -16,6 +16,7 @@ add_library(pl_front STATIC
   remote_tail.c
   retry_queue.c
   ring_snapshot.c
+  ring_walk.c
   rpc_client.c
   leg.c
   link_pool.c

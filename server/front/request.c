@@ -3,8 +3,8 @@
 
 #include "front/remote_operation.h"
 #include "front/ring_snapshot.h"
+#include "front/ring_walk.h"
 #include "front/scatter.h"
-#include "node/stats.h"
 #include "partition/prepare.h"
 
 #include <stdlib.h>
@@ -249,6 +249,8 @@ static void own_operation(struct pl_request *request)
 
 static bool scatter(struct pl_request *request)
 {
+    if (pl_ring_walk_takes(&request->op))
+        return pl_ring_walk_run(request->loop, &request->op, request->link);
     return pl_scatter_run(request->loop, &request->op, request->link, false) && !goes_on_counting(request);
 }
 
@@ -430,39 +432,24 @@ static bool run_admin(struct pl_request *request)
     return rc != 0 && end_with(request, rc);
 }
 
-static void write_summed_stats(struct pl_request *request)
-{
-    const struct pl_operation *op = &request->op;
-    struct pl_description description = { .table = op->plan.table,
-                                          .sizes = op->reply.keyspace_sizes,
-                                          .is_incomplete = pl_scatter_is_incomplete(op) };
-
-    if (op->reply.rc == 0)
-        pl_node_spread_table_stats(request->loop->options.node, &description, &request->answer);
-}
-
-static void sizes_summed(struct pl_operation *op)
+static void stats_summed(struct pl_operation *op)
 {
     struct pl_request *request = op->owner;
 
-    write_summed_stats(request);
+    pl_buf_append_bytes(&request->answer, op->reply.text);
     request->done(request);
 }
 
-/* The counts are the leaders', as with one group. */
 static bool sum_stats(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
 
     op->name = PL_OP_DESCRIBE;
     op->asked.table_name = request->line.word;
-    op->asked.consistent = true;
+    op->asked.wants_metrics = true;
     op->owner = request;
-    op->done = sizes_summed;
-    if (!pl_scatter_run(request->loop, op, request->link, false))
-        return false;
-    write_summed_stats(request);
-    return true;
+    op->done = stats_summed;
+    return pl_ring_walk_run(request->loop, op, request->link);
 }
 
 /* A table's figures are the leader's, where its writes and triggers run. */

@@ -30,10 +30,4 @@ bool pl_scatter_takes(const struct pl_loop *loop, const struct pl_operation *op)
 bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct pl_link *client,
                     bool needs_plan);
 
-/** True if the sizes in the reply of a DESCRIBE leave out a group. */
-static inline bool pl_scatter_is_incomplete(const struct pl_operation *op)
-{
-    return op->reply.unprocessed > 0;
-}
-
 #endif

@@ -60,6 +60,13 @@ static uint64_t router_filled(void *state, uint32_t id)
     return stats.background == PL_BACKGROUND_FILLING && stats.background_id == id ? stats.background_done : 0;
 }
 
+static int router_metrics(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out)
+{
+    struct pl_attachment *attachment = state;
+
+    return attachment->source->metrics(attachment, table, span, out);
+}
+
 static void router_dead_letters(void *state, struct pl_operation *op)
 {
     struct pl_attachment *attachment = state;
@@ -95,7 +102,8 @@ static int use_replica(struct pl_attachment *attachment, struct pl_replica *repl
                                        replica->lease,
                                        replica->sequences,
                                        replica->lease == NULL ? NULL : replica->dir,
-                                       replica->group };
+                                       replica->group,
+                                       replica->locks };
     int rc = pl_router_set_replica(attachment->router, &parts);
 
     if (rc == 0)
@@ -168,6 +176,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     options.callbacks = (struct pl_router_callbacks){ .submit = router_submit,
                                                       .tables = router_tables,
                                                       .filled = router_filled,
+                                                      .metrics = router_metrics,
                                                       .dead_letters = router_dead_letters,
                                                       .call = router_call,
                                                       .tell_leader = router_tell_leader,

@@ -32,6 +32,9 @@ struct pl_attachment_source {
     bool threads; /* false: the caller's thread does everything */
     /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: `op` comes back through pl_attachment_return(). */
     void (*dead_letters)(struct pl_replica *replica, struct pl_operation *op);
+    /** As pl_node_metrics_part(). */
+    int (*metrics)(struct pl_attachment *attachment, struct pl_bytes table, struct pl_span span,
+                   struct pl_buf *out);
     /** As pl_procedures_call(). */
     bool (*call)(struct pl_replica *replica, struct pl_operation *op);
     /** As pl_node_tables(), for an attachment without a replica. */

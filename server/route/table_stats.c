@@ -146,17 +146,12 @@ static bool add_hot_keys(cJSON *to, uint32_t id, const struct pl_key_schema *key
 
 /* ---- the table -------------------------------------------------------------------------------------- */
 
-static bool add_size(cJSON *to, struct pl_keyspace_size size)
+static bool add_counts(cJSON *to, struct pl_counters *counters, struct pl_span span, uint32_t id)
 {
-    return cJSON_AddNumberToObject(to, "items", (double)size.items) != NULL &&
-           cJSON_AddNumberToObject(to, "size_bytes", (double)size.size_bytes) != NULL;
-}
+    struct pl_count count = pl_counters_sum(counters, id, span.first, span.last);
 
-static bool add_counts(cJSON *to, struct pl_counters *counters, uint32_t id)
-{
-    struct pl_count count = pl_counters_total(counters, id);
-
-    return add_size(to, (struct pl_keyspace_size){ .items = count.items, .size_bytes = count.size_bytes });
+    return cJSON_AddNumberToObject(to, "items", (double)count.items) != NULL &&
+           cJSON_AddNumberToObject(to, "size_bytes", (double)count.size_bytes) != NULL;
 }
 
 static cJSON *add_index_object(cJSON *to, const struct pl_index *index)
@@ -203,22 +198,24 @@ static bool add_left_out(cJSON *to, struct pl_left_out *left_out, uint32_t index
 
 /* A local index has the table's partition keys and throughput, so it shows neither. */
 static bool add_index(cJSON *to, const struct pl_index *index, struct pl_counters *counters,
-                      struct pl_left_out *left_out, struct pl_hot_keys_set *set, const struct pl_clock *clock)
+                      struct pl_span span, struct pl_left_out *left_out, struct pl_hot_keys_set *set,
+                      const struct pl_clock *clock)
 {
     cJSON *at = add_index_object(to, index);
 
-    if (at == NULL || !add_counts(at, counters, index->id) || !add_left_out(at, left_out, index->id) ||
+    if (at == NULL || !add_counts(at, counters, span, index->id) || !add_left_out(at, left_out, index->id) ||
         !add_throughput(at, index->allowances, clock))
         return false;
     return !index->global || add_hot_keys(at, index->id, &index->keys, set);
 }
 
-int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_left_out *left_out,
-                   struct pl_hot_keys_set *hot_keys, const struct pl_clock *clock, cJSON *to)
+int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_span span,
+                   struct pl_left_out *left_out, struct pl_hot_keys_set *hot_keys,
+                   const struct pl_clock *clock, cJSON *to)
 {
     cJSON *indexes;
 
-    if (!add_counts(to, counters, table->id) || !add_throughput(to, table->allowances, clock) ||
+    if (!add_counts(to, counters, span, table->id) || !add_throughput(to, table->allowances, clock) ||
         !add_hot_keys(to, table->id, &table->keys, hot_keys))
         return PL_ENOMEM;
     if (table->index_count == 0)
@@ -227,21 +224,7 @@ int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, s
     if (indexes == NULL)
         return PL_ENOMEM;
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (!add_index(indexes, &table->indexes[i], counters, left_out, hot_keys, clock))
+        if (!add_index(indexes, &table->indexes[i], counters, span, left_out, hot_keys, clock))
             return PL_ENOMEM;
     return 0;
-}
-
-int pl_table_stats_summed(const struct pl_description *description, struct pl_hot_keys_set *hot_keys,
-                          cJSON *to, cJSON *this_node)
-{
-    const struct pl_table *table = description->table;
-    bool added = add_size(to, description->sizes[0]) &&
-                 (!description->is_incomplete || cJSON_AddTrueToObject(to, "counts_incomplete") != NULL) &&
-                 add_hot_keys(this_node, table->id, &table->keys, hot_keys);
-    cJSON *indexes = table->index_count == 0 ? NULL : cJSON_AddObjectToObject(to, "indexes");
-
-    for (uint32_t i = 0; i < table->index_count && added; i++)
-        added = add_size(add_index_object(indexes, &table->indexes[i]), description->sizes[1 + i]);
-    return added ? 0 : PL_ENOMEM;
 }

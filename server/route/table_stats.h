@@ -4,7 +4,7 @@
 
 #include "partition/counters.h"
 #include "partition/left_out.h"
-#include "route/describe.h"
+#include "partition/read.h"
 #include "route/hot_keys.h"
 
 struct cJSON;
@@ -29,15 +29,9 @@ struct cJSON;
  */
 enum { PL_TABLE_STATS_KEYS_MAX = 16 };
 
-/** `left_out` may be NULL. PL_ENOMEM: some of it is missing. */
-int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_left_out *left_out,
-                   struct pl_hot_keys_set *hot_keys, const struct pl_clock *clock, struct cJSON *to);
-
-/**
- * With several groups: only the counts, from sizes that are summed already, and "counts_incomplete" as in describe.h. The hot
- * keys are added to `this_node`. PL_ENOMEM.
- */
-int pl_table_stats_summed(const struct pl_description *description, struct pl_hot_keys_set *hot_keys,
-                          struct cJSON *to, struct cJSON *this_node);
+/** Items are counted in the partitions of `span`. `left_out` may be NULL. PL_ENOMEM: some of it is missing. */
+int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_span span,
+                   struct pl_left_out *left_out, struct pl_hot_keys_set *hot_keys,
+                   const struct pl_clock *clock, struct cJSON *to);
 
 #endif

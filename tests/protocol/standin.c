@@ -266,6 +266,12 @@ void pl_router_release_snapshot(struct pl_router *router)
     (void)router;
 }
 
+void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
+{
+    (void)router;
+    (void)op;
+}
+
 void pl_router_renew_tables(struct pl_router *router)
 {
     (void)router;

@@ -85,8 +85,9 @@ static void end(struct rig *r)
 static int ask(struct rig *r, char **text)
 {
     cJSON *json = cJSON_CreateObject();
-    int rc =
-        json == NULL ? PL_ENOMEM : pl_table_stats(r->table, r->counters, NULL, &r->set, &fake_clock, json);
+    int rc = json == NULL ? PL_ENOMEM
+                          : pl_table_stats(r->table, r->counters, (struct pl_span){ 0, UINT16_MAX }, NULL,
+                                           &r->set, &fake_clock, json);
 
     *text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
     cJSON_Delete(json);
