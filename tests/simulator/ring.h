@@ -231,10 +231,10 @@ struct ring_request {
     int16_t reads[RING_REGISTERS];  /* the version that it has seen or requires, or RING_UNREAD */
     uint8_t writes[RING_REGISTERS]; /* how many versions it adds */
     bool has_token;
-    bool is_cancelled, has_effects, is_ordered;
-    uint32_t handoffs;     /* of the ring, when it began */
-    uint32_t open_sends;   /* that were not refused */
-    uint64_t begun, ended; /* moments of the history. `ended` is its first success; 0: none */
+    bool has_succeeded, is_cancelled, has_effects, is_ordered;
+    uint32_t handoffs;       /* of the ring, when it began */
+    uint32_t open_sends;     /* that were not refused */
+    uint64_t begun, decided; /* moments of the history; 0: none */
 };
 
 /** Version 0 of a register is its absence. */
@@ -242,6 +242,7 @@ struct ring_history {
     struct ring_request requests[RING_REQUESTS_MAX];
     uint16_t count;
     uint64_t moment;
+    uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
         int16_t version;
         uint16_t writers[2 * RING_REQUESTS_MAX]; /* by version */
@@ -504,6 +505,8 @@ void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operati
 
 /** NULL: the history is full. */
 struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind);
+/** It has succeeded or had an effect, so what begins from now on comes after it. */
+void ring_history_decide(struct ring *ring, struct ring_request *request);
 /** The account that an item or an index entry belongs to; RING_ACCOUNTS if it is of another table. */
 uint16_t ring_account_of(struct pl_item item);
 /** The owner of the partition has applied this PUT. */

@@ -157,7 +157,8 @@ static void end(struct ring *ring)
     if (barrier->index_sum != 0 && !barrier->is_lagging && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted whose global indexes differ from their tables");
     barrier->request->open_sends = 1;
-    barrier->request->ended = barrier->has_failed ? 0 : ++ring->history.moment;
+    if (!barrier->has_failed)
+        ring_history_decide(ring, barrier->request);
     ring->events[RING_LAGGING_BARRIERS] += barrier->is_lagging && !barrier->has_failed;
     ring->events[barrier->has_failed ? RING_BROKEN_BARRIERS : RING_BARRIERS]++;
     ring->events[RING_BARRIERS_IN_MOVES] += !barrier->has_failed && ring->newest.move_count > 0;

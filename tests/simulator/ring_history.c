@@ -27,6 +27,12 @@ struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind)
     return request;
 }
 
+void ring_history_decide(struct ring *ring, struct ring_request *request)
+{
+    if (request->decided == 0)
+        request->decided = ++ring->history.moment;
+}
+
 /* ---- what the logs show ------------------------------------------------------------------------------- */
 
 uint16_t ring_account_of(struct pl_item item)
@@ -67,6 +73,9 @@ static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_
     } else {
         reg->writers[++reg->version] = (uint16_t)writer;
         request->has_effects = true;
+        if (request->decided == 0)
+            ring->history.half_written = (uint16_t)writer;
+        ring_history_decide(ring, request);
     }
 }
 
@@ -87,7 +96,7 @@ void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes v
 
 static bool has_happened(const struct ring_request *request)
 {
-    return request->has_effects || request->ended != 0;
+    return request->decided != 0;
 }
 
 static bool is_outdated(const struct ring *ring, const struct ring_request *request)
@@ -110,7 +119,7 @@ static void check_request(struct ring *ring, const struct ring_request *request)
         if (request->writes[r] > 0 && count_writes(&ring->history.registers[r], number) != request->writes[r])
             RING_FAIL(ring, "request %u (kind %d) lacks its write of register %d", number, request->kind, r);
     ring->events[RING_COMMITTED] += request->has_effects;
-    ring->events[RING_UNCONFIRMED] += request->has_effects && request->ended == 0;
+    ring->events[RING_UNCONFIRMED] += request->has_effects && !request->has_succeeded;
 }
 
 /* ---- a serial order ----------------------------------------------------------------------------------- */
@@ -138,7 +147,7 @@ static int find_obstacle(const struct ring *ring, const struct replay *replay,
     return RING_REGISTERS;
 }
 
-/* Only one that began before all others have ended. NULL: none. */
+/* Only one that began before all others were decided. NULL: none. */
 static struct ring_request *find_next(struct ring *ring, const struct replay *replay,
                                       struct ring_request *first)
 {
@@ -150,8 +159,8 @@ static struct ring_request *find_next(struct ring *ring, const struct replay *re
             continue;
         if (find_obstacle(ring, replay, request) == RING_REGISTERS)
             return request;
-        if (request->ended != 0 && request->ended < first_end)
-            first_end = request->ended;
+        if (request->decided < first_end)
+            first_end = request->decided;
     }
     return NULL;
 }

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
+#include "partition/leader_turn.h"
+
 enum {
     RUN_MS = 3000,
     SETTLE_MS = 40000,
     REST_MS = 10000,
     CALM_THINK_MS = 300,
-    OUTAGE_MS = 3600,
+    OUTAGE_MS = 3700,
     RECOVERY_MS = 2000
 };
 
@@ -245,17 +247,25 @@ static void disturb_move(struct run *run, uint16_t group)
     disturb_group(run, sides[chance(run, 4)]);
 }
 
+/* Without schema changes the groups have the same catalog, so a barrier can succeed while their queues lag. */
+static void begin_outage(struct ring *ring, uint16_t group)
+{
+    ring->unreachable = group;
+    ring->outage_until_ms = ring->machines.now_ms + OUTAGE_MS;
+    ring->schema.due_ms = ring->outage_until_ms;
+    ring->barrier.due_ms = ring->machines.now_ms + PL_CROSS_GROUP_WAIT_MS;
+    ring->barrier.pause_ms = 100;
+}
+
 static void disturb_transaction(struct run *run)
 {
     struct ring *ring = &run->ring;
 
     if (ring->transacting != RING_NOBODY && chance(run, 1000) < run->aimed_at_commits)
         disturb_group(run, chance(run, 2) == 0 ? ring->transacting : any_group(run));
-    if (ring->transacting != RING_NOBODY && run->has_outage && ring->outage_until_ms == 0 &&
-        chance(run, 4) == 0) {
-        ring->unreachable = ring->transacting;
-        ring->outage_until_ms = ring->machines.now_ms + OUTAGE_MS;
-    }
+    if (run->has_outage && ring->outage_until_ms == 0 && ring_is_spread(ring) &&
+        chance(run, ring->transacting != RING_NOBODY ? 8 : 300) == 0)
+        begin_outage(ring, ring->transacting != RING_NOBODY ? ring->transacting : any_group(run));
     ring->transacting = RING_NOBODY;
 }
 

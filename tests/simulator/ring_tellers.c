@@ -101,7 +101,7 @@ static void choose_call(struct ring *ring, struct ring_teller *teller)
     call->name = teller->reads[teller->next_read].is_range ? PL_OP_QUERY : PL_OP_GET;
     call->account = teller->reads[teller->next_read].account;
     call->partition = ring->branch_partitions[call->account / RING_BRANCH_ACCOUNTS];
-    call->uses_index = ring_chance(ring, 3) == 0;
+    call->uses_index = ring_chance(ring, 2) == 0;
     call->waits_for_locks = call->history.conflicts > 0 || ring_chance(ring, 2) == 0;
 }
 
@@ -111,6 +111,14 @@ static void adopt(struct ring *ring, struct ring_teller *teller, const struct ri
     teller->next_read = 0;
     pl_buf_clear(&teller->read_set);
     choose_call(ring, teller);
+}
+
+/* `account` is that of a request for one. */
+static void clear(struct ring_teller *teller, const struct ring_request *request, uint16_t account)
+{
+    teller->call = (struct ring_call){ .account = account };
+    teller->reads[0] = (struct ring_read){ account, request->kind == RING_QUERY };
+    teller->read_count = request->kind == RING_GET || request->kind == RING_QUERY;
 }
 
 static void begin(struct ring *ring, struct ring_teller *teller)
@@ -125,9 +133,7 @@ static void begin(struct ring *ring, struct ring_teller *teller)
 
     if (request == NULL)
         return;
-    teller->call = (struct ring_call){ .account = choose_account(ring) };
-    teller->reads[0] = (struct ring_read){ teller->call.account, request->kind == RING_QUERY };
-    teller->read_count = request->kind == RING_GET || request->kind == RING_QUERY;
+    clear(teller, request, choose_account(ring));
     request->writes[teller->call.account] = request->kind == RING_UPDATE;
     request->has_token =
         (request->kind == RING_TRANSACT_WRITE || request->kind == RING_FUNCTION) && ring_chance(ring, 2) == 0;
@@ -195,7 +201,7 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
                                              .request = ++ring->requests,
                                              .term = leader.term };
     call->epoch = route.epoch;
-    call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->ended != 0;
+    call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->has_succeeded;
     call->sent_ms = ring->machines.now_ms;
     request_of(ring, call)->open_sends += !is_read(call) || request_of(ring, call)->kind >= RING_GET;
     teller->due_ms =
@@ -232,7 +238,7 @@ static bool is_refusal(int rc)
 
 static bool is_expected(const struct ring *ring, const struct ring_call *call)
 {
-    if (call->rc == PL_EFULL || call->rc == PL_ECLOSED)
+    if (call->rc == PL_EFULL || call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS)
         return call->sent_ms < ring->calm_ms;
     if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
         return true;
@@ -262,10 +268,11 @@ static void note_outcome(struct ring *ring, const struct ring_call *call)
     ring->events[RING_CANCELLED] += call->rc == PL_ECANCELLED;
     ring->events[RING_EXPIRED_WAITS] += call->rc == PL_ECLOSED;
     ring->events[RING_RESERVATIONS] += call->rc == PL_ECONFLICT && call->history.reservation.term != 0;
-    ring->events[RING_REPEATED_TOKENS] += call->rc == 0 && request->ended != 0;
-    if (call->rc != 0 || request->ended != 0)
+    ring->events[RING_REPEATED_TOKENS] += call->rc == 0 && request->has_succeeded;
+    if (call->rc != 0 || request->has_succeeded)
         return;
-    request->ended = ++ring->history.moment;
+    request->has_succeeded = true;
+    ring_history_decide(ring, request);
     if (request->kind >= RING_TRANSACT_GET)
         note_reads(request, call);
     ring->events[RING_ACCOUNT_READS] += request->kind >= RING_TRANSACT_GET;
@@ -367,8 +374,33 @@ static void act(struct ring *ring, struct ring_teller *teller)
         send_call(ring, teller);
 }
 
+/* Half a transaction lasts only moments, which reads at random times would seldom hit. */
+static void read_other_half(struct ring *ring, uint16_t number)
+{
+    const struct ring_request *written = &ring->history.requests[number];
+    struct ring_teller *teller = ring->tellers;
+    struct ring_request *read;
+    uint16_t a = 0;
+
+    while (a < RING_ACCOUNTS && (written->writes[a] == 0 || ring_history_version_of(ring, number, a) != 0))
+        a++;
+    while (teller < ring->tellers + RING_TELLERS && teller->call.request != 0)
+        teller++;
+    if (a == RING_ACCOUNTS || teller == ring->tellers + RING_TELLERS)
+        return;
+    read = ring_history_begin(ring, ring_chance(ring, 3) == 0 ? RING_GET : RING_QUERY);
+    if (read == NULL)
+        return;
+    clear(teller, read, a);
+    adopt(ring, teller, read);
+    teller->due_ms = 0;
+}
+
 void ring_tellers_pass_ms(struct ring *ring)
 {
+    if (ring->history.half_written != 0)
+        read_other_half(ring, ring->history.half_written);
+    ring->history.half_written = 0;
     for (struct ring_teller *teller = ring->tellers; teller < ring->tellers + RING_TELLERS; teller++) {
         if (teller->acknowledged != 0)
             check_acknowledged(ring, teller->acknowledged);

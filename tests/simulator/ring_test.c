@@ -10,6 +10,8 @@
  * A ring in simulated disasters:
  *
  *     ring_simulator [COUNT [FIRST_SEED]]
+ *
+ * PL_RING_SEEDS in the environment is the default of COUNT.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
 
@@ -21,7 +23,8 @@ static const char *const descriptions[] = {
 
 int main(int argc, char **argv)
 {
-    uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : (uint64_t)test_count(5, COUNT);
+    const char *asked = argc > 1 ? argv[1] : getenv("PL_RING_SEEDS");
+    uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(5, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[RING_EVENTS] = { 0 };
     char failure[512] = "";
