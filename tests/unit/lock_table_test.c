@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "partition/lock_table.h"
 
+#include "partition/commit.h"
 #include "test.h"
 
 enum { KEY = 7, ITEM = 11, OTHER_ITEM = 13, WHOLE_KEY = 0, OLD = 1, MIDDLE, YOUNG, REQUESTS_MAX = 64 };
@@ -116,6 +117,27 @@ static void items_under_one_shortened_key_have_locks_of_their_own(void)
     CHECK(one.pk_hash == two.pk_hash && one.item_hash != two.item_hash);
 }
 
+static void a_query_of_a_function_locks_its_whole_partition_key(void)
+{
+    struct pl_read_set set = { 0 };
+    struct pl_operation query = { .plan = { .pk = pl_str("key"), .read_set = &set } };
+    struct pl_commit commit = { 0 };
+    struct pl_read_range range;
+    struct pl_buf keys = { 0 };
+    struct pl_lock_key key;
+    bool has_key;
+
+    pl_read_range_begin(&range, &query, &(struct pl_keyspace){ PL_KIND_ITEM, 1, 8 });
+    pl_read_range_end(&range);
+    commit.reads = pl_buf_view(&set.entries);
+    pl_lock_keys_of(&(struct pl_operation){ .name = PL_OP_COMMIT, .plan.commit = &commit }, PL_LOCK_READ,
+                    &keys);
+    has_key = pl_lock_key_take(&(struct pl_fields){ .rest = pl_buf_view(&keys) }, &key);
+    pl_buf_deinit(&keys);
+    pl_buf_deinit(&set.entries);
+    CHECK(has_key && key.pk_hash == pl_key_hash(query.plan.pk) && key.item_hash == WHOLE_KEY);
+}
+
 int main(void)
 {
     RUN(the_older_waits_and_the_younger_dies);
@@ -125,6 +147,7 @@ int main(void)
     RUN(a_reservation_stops_only_younger_writers);
     RUN(readers_wait_until_the_result_can_be_seen);
     RUN(items_under_one_shortened_key_have_locks_of_their_own);
+    RUN(a_query_of_a_function_locks_its_whole_partition_key);
     begin();
     free(table);
     return test_summary();

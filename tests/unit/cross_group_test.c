@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: MIT */
+/* What the simulator of the ring shows seldom, or is too small to show. Group 0 coordinates, and group 1 has the item. */
+#include "partition/ownership.h"
+
+#include "group_rig.h"
+#include "test.h"
+
+/* As a partition key, the first falls into partition 1, and the second into partition 0. */
+#define HERE          1
+#define THERE         0
+#define TEXT(number)  #number
+#define SET_G(number) "SET G = " TEXT(number) " ADD V 1"
+
+static struct rig coordinator, participant;
+static struct pl_operation transaction;
+static struct pl_buf messages, kept;
+
+static void end(void)
+{
+    rig_close(&coordinator);
+    rig_close(&participant);
+    pl_operation_deinit(&transaction);
+}
+
+static void begin(void)
+{
+    end();
+    rig_open(&coordinator, 0);
+    rig_open(&participant, 1);
+}
+
+/* Returns whether there was anything to carry. `to` may be NULL: then it is lost. */
+static bool carry(struct rig *from, struct rig *to)
+{
+    rig_take(from, &messages);
+    if (to != NULL)
+        rig_hear(to, pl_buf_view(&messages));
+    return messages.len > 0;
+}
+
+static void exchange(void)
+{
+    for (int i = 0; i < 4; i++) {
+        carry(&participant, &coordinator);
+        carry(&coordinator, &participant);
+    }
+}
+
+/* `kept` is the PREPARE afterwards. */
+static void lock_the_item(const char *update)
+{
+    rig_begin(&coordinator, &transaction, HERE, update);
+    rig_take(&coordinator, &kept);
+    rig_hear(&participant, pl_buf_view(&kept));
+}
+
+static uint32_t locks(void)
+{
+    return pl_participant_stats(participant.participant).locks;
+}
+
+/* Returns the failure. `update` is NULL for a delete. */
+static int write_item(const char *update)
+{
+    struct pl_operation op;
+    int rc;
+
+    pl_operation_init(&op, update != NULL ? PL_OP_UPDATE : PL_OP_DELETE);
+    rig_ask(&op, HERE, update);
+    rc = pl_prepare(&op, participant.catalog.tables, RIG_PARTITIONS);
+    if (rc == 0)
+        rc = pl_evaluate(&participant.evaluator, &op, op.plan.table, NULL);
+    if (rc == 0)
+        rc = rig_append(&participant.turn.writer, 1, pl_buf_view(&participant.evaluator.change),
+                        PL_JOURNAL_GROW);
+    pl_operation_deinit(&op);
+    return rc;
+}
+
+static int count(struct rig *rig, uint8_t partition, enum pl_key_kind kind)
+{
+    uint8_t first[3] = { 0, partition, (uint8_t)kind };
+    struct pl_snapshot *snapshot = rig->evaluator.view.snapshot;
+    struct pl_bytes prefix = pl_bytes(first, sizeof first), key, value;
+    int found = 0;
+
+    for (int rc = pl_snapshot_seek(snapshot, prefix, &key, &value);
+         rc == 0 && pl_bytes_has_prefix(key, prefix); rc = pl_snapshot_next(snapshot, &key, &value))
+        found++;
+    return found;
+}
+
+static bool has_item(void)
+{
+    return count(&participant, 1, PL_KIND_ITEM) == 1;
+}
+
+/* ---- the commit --------------------------------------------------------------------------------------- */
+
+static void a_late_second_prepare_of_a_committed_attempt_is_aborted(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    carry(&participant, &coordinator);
+    carry(&coordinator, &participant);
+    CHECK(has_item() && write_item(NULL) == 0);
+    rig_hear(&participant, pl_buf_view(&kept));
+    carry(&participant, NULL);
+    CHECK(locks() == 1);
+    rig_pass_ms(&participant, 1100);
+    exchange();
+    CHECK(locks() == 0 && !has_item());
+}
+
+static void nobody_hears_of_a_commit_that_is_still_in_flight(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    coordinator.is_stalled = true;
+    rig_pass_ms(&participant, 1100);
+    exchange();
+    CHECK(count(&coordinator, 0, PL_KIND_COMMIT) == 1 && locks() == 1 && !has_item());
+    coordinator.is_stalled = false;
+    exchange();
+    CHECK(has_item() && coordinator.replies == 1 && transaction.reply.rc == 0);
+}
+
+static void a_prepare_is_answered_when_its_locks_are_committed(void)
+{
+    begin();
+    participant.is_stalled = true;
+    lock_the_item("ADD V 1");
+    CHECK(locks() == 1 && !carry(&participant, NULL));
+}
+
+static void a_lock_stays_while_its_attempt_runs(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    carry(&participant, NULL);
+    rig_pass_ms(&participant, 1100);
+    exchange();
+    CHECK(locks() == 1);
+}
+
+static void a_lock_stays_until_the_owner_of_its_coordinator_answers(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    carry(&participant, NULL);
+    for (int i = 0; i < 100; i++) {
+        rig_pass_ms(&participant, 1100);
+        CHECK(carry(&participant, &participant));
+    }
+    CHECK(locks() == 1);
+}
+
+static void an_attempt_ends_with_its_term(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    pl_coordinator_lose_lead(coordinator.coordinator);
+    coordinator.turn.term++;
+    exchange();
+    CHECK(transaction.reply.rc == PL_ENOTLEADER && locks() == 0 && !has_item());
+}
+
+static void a_deposed_leader_answers_a_commit_after_its_resolves_or_in_the_end(void)
+{
+    struct pl_buf *change = &coordinator.evaluator.change;
+    uint8_t key[PL_LOCK_RECORD_KEY_BYTES];
+
+    begin();
+    lock_the_item("ADD V 1");
+    carry(&participant, &coordinator);
+    pl_coordinator_lose_lead(coordinator.coordinator);
+    /* Its successor hands the partition off, and cleans up. */
+    pl_ownership_put(coordinator.epochs, RIG_PARTITIONS, 0, 0, change);
+    pl_change_delete(change, pl_lock_record_key(key, PL_KIND_COMMIT, 0,
+                                                (struct pl_lock_id){ .term = 1, .counter = 1, .retry = 1 }));
+    CHECK(rig_append(&coordinator.turn.writer, 0, pl_buf_view(change), PL_JOURNAL_SHRINK) == 0);
+    rig_pass_ms(&coordinator, 10);
+    CHECK(count(&coordinator, 0, PL_KIND_COMMIT) == 0 && coordinator.replies == 0);
+    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0);
+}
+
+static void an_attempt_ends_with_the_handoff_of_its_partition(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    coordinator.epochs[0] = 0;
+    pl_coordinator_drop(coordinator.coordinator, 0);
+    exchange();
+    CHECK(transaction.reply.rc == PL_EMOVED && locks() == 0 && !has_item());
+}
+
+static void a_group_that_has_handed_the_lock_off_does_not_end_the_commit(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    carry(&participant, &coordinator);
+    participant.epochs[1] = 0;
+    pl_participant_drop(participant.participant, &participant.turn, 1);
+    exchange();
+    CHECK(pl_coordinator_stats(coordinator.coordinator).unresolved == 1);
+}
+
+static void a_resolve_waits_for_disk_space_with_its_lock(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    participant.turn.space_error = PL_EFULL;
+    exchange();
+    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    exchange();
+    CHECK(coordinator.replies == 1 && transaction.reply.rc == 0 && locks() == 1 && !has_item());
+    participant.turn.space_error = 0;
+    rig_pass_ms(&coordinator, 1000);
+    exchange();
+    CHECK(locks() == 0 && has_item());
+}
+
+static void an_abort_needs_no_disk_space(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    participant.turn.space_error = PL_EFULL;
+    carry(&participant, NULL);
+    rig_pass_ms(&coordinator, PL_CROSS_GROUP_WAIT_MS);
+    exchange();
+    CHECK(transaction.reply.rc == PL_ECLOSED && locks() == 0 && !has_item());
+}
+
+/* ---- the queues --------------------------------------------------------------------------------------- */
+
+static int entries(struct rig *rig)
+{
+    return count(rig, 0, PL_KIND_GLOBAL_INDEX);
+}
+
+static void a_full_queue_throttles_neither_deletes_nor_resolves(void)
+{
+    static const uint64_t full[RIG_PARTITIONS] = { PL_OUTBOX_BYTES_MAX };
+
+    begin();
+    lock_the_item(SET_G(THERE));
+    participant.routes.queued_bytes = full;
+    exchange();
+    CHECK(has_item() && entries(&coordinator) == 1);
+    CHECK(write_item("ADD V 1") == PL_ETHROUGHPUT);
+    CHECK(write_item(NULL) == 0);
+}
+
+static void a_direct_write_does_not_overtake_a_queued_one(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    participant.epochs[0] = 2;
+    CHECK(write_item(NULL) == 0);
+    rig_pass_ms(&participant, 10);
+    CHECK(count(&participant, 1, PL_KIND_OUTBOX) == 1 && entries(&participant) == 0);
+}
+
+static void a_delivery_that_comes_again_changes_nothing(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    rig_take(&participant, &kept);
+    rig_hear(&coordinator, pl_buf_view(&kept));
+    CHECK(entries(&coordinator) == 1 && write_item(NULL) == 0);
+    exchange();
+    rig_hear(&coordinator, pl_buf_view(&kept));
+    CHECK(entries(&coordinator) == 0);
+}
+
+static void a_delivery_is_acknowledged_when_it_is_committed(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    coordinator.is_stalled = true;
+    carry(&participant, &coordinator);
+    CHECK(entries(&coordinator) == 1 && !carry(&coordinator, NULL));
+}
+
+static void a_target_with_an_older_catalog_takes_nothing(void)
+{
+    begin();
+    participant.catalog.tables->catalog_version++;
+    CHECK(write_item(SET_G(THERE)) == 0);
+    exchange();
+    CHECK(count(&coordinator, 0, PL_KIND_INBOX) == 0 && pl_outbox_stats(participant.outbox).records == 1);
+}
+
+static void an_entry_of_a_dropped_index_only_moves_the_number(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    CHECK(pl_catalog_forget_table(&coordinator.catalog, coordinator.catalog.tables->tables[0]->id) == 0);
+    exchange();
+    CHECK(entries(&coordinator) == 0 && pl_outbox_stats(participant.outbox).records == 0);
+}
+
+static void nobody_waits_for_a_queue_that_lags(void)
+{
+    begin();
+    CHECK(write_item(SET_G(THERE)) == 0);
+    rig_pass_ms(&participant, PL_CROSS_GROUP_WAIT_MS - 1);
+    CHECK(pl_outbox_stats(participant.outbox).is_delivering);
+    rig_pass_ms(&participant, 10);
+    CHECK(!pl_outbox_stats(participant.outbox).is_delivering &&
+          pl_outbox_stats(participant.outbox).is_lagging);
+    CHECK(write_item("ADD V 1") == 0);
+    CHECK(!pl_outbox_await(participant.outbox, &(struct pl_outbox_waiter){ 0 }, participant.turn.now_ns));
+}
+
+int main(void)
+{
+    RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
+    RUN(nobody_hears_of_a_commit_that_is_still_in_flight);
+    RUN(a_prepare_is_answered_when_its_locks_are_committed);
+    RUN(a_lock_stays_while_its_attempt_runs);
+    RUN(a_lock_stays_until_the_owner_of_its_coordinator_answers);
+    RUN(an_attempt_ends_with_its_term);
+    RUN(a_deposed_leader_answers_a_commit_after_its_resolves_or_in_the_end);
+    RUN(an_attempt_ends_with_the_handoff_of_its_partition);
+    RUN(a_group_that_has_handed_the_lock_off_does_not_end_the_commit);
+    RUN(a_resolve_waits_for_disk_space_with_its_lock);
+    RUN(an_abort_needs_no_disk_space);
+    RUN(a_full_queue_throttles_neither_deletes_nor_resolves);
+    RUN(a_direct_write_does_not_overtake_a_queued_one);
+    RUN(a_delivery_that_comes_again_changes_nothing);
+    RUN(a_delivery_is_acknowledged_when_it_is_committed);
+    RUN(a_target_with_an_older_catalog_takes_nothing);
+    RUN(an_entry_of_a_dropped_index_only_moves_the_number);
+    RUN(nobody_waits_for_a_queue_that_lags);
+    end();
+    pl_buf_deinit(&messages);
+    pl_buf_deinit(&kept);
+    return test_summary();
+}
