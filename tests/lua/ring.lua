@@ -11,6 +11,9 @@ local folder, nodes, common, words_of, writers, written
 ---@type table<string, string> another server than this build's, by the node's name
 ring.programs = {}
 
+---@type table<string, table> a node's own file system (`mount`), by the node's name. ring.close() removes it
+ring.disks = {}
+
 ---@type string the client that ring.start_writers() starts. ring.open() resets it
 ring.writer = nil
 
@@ -23,7 +26,8 @@ function ring.open(...)
   ring.writer = "ring_writer"
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
-    return "exec " .. server.quote(ring.programs[name] or server.program) .. flags
+    local command, disk = "exec " .. server.quote(ring.programs[name] or server.program) .. flags, ring.disks[name]
+    return disk and "exec " .. disk:command(("%s --data %s/%s"):format(command, disk.path, name)) or command
   end)
   return folder, nodes
 end
@@ -34,6 +38,8 @@ function ring.close()
     writer.pipe:close()
   end
   cluster.close()
+  for _, disk in pairs(ring.disks) do disk:remove() end
+  ring.disks = {}
 end
 
 --- Start a node. A new one joins any that is up.

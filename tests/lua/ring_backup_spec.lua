@@ -157,6 +157,9 @@ describe("a ring with several groups", function()
       says(said, "this directory does not hold every partition")
       says(said, "use --connect")
     end
+    server.execute(("cp -a %s %s/same"):format(data, folder))
+    assert.matches("these directories do not hold every partition of the ring: no copy of %d%-7 was found",
+      (server.run("backup", folder .. "/none", "--data", data, "--data", folder .. "/same")))
 
     server.execute(("cp %s/new_ring %s/ring; rm %s/data/2.mdb"):format(folder, data, data))
     local said, code = server.run("check", data)
