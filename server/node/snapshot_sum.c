@@ -5,7 +5,6 @@
 #include "store/backup_block.h"
 
 #include <cjson/cJSON.h>
-#include <math.h>
 
 enum { FAULTS_MAX = 100 };
 
@@ -104,6 +103,11 @@ static int add_faults(cJSON *sum, uint16_t group, const cJSON *part)
     return 0;
 }
 
+static bool is_u32(const cJSON *json)
+{
+    return json->valuedouble >= 0 && json->valuedouble <= UINT32_MAX;
+}
+
 /* Equal catalogs list their indexes in the same order. */
 static int add_index_sums(cJSON *sum, cJSON *part)
 {
@@ -113,9 +117,9 @@ static int add_index_sums(cJSON *sum, cJSON *part)
         return to != NULL ? PL_EIO : from == NULL ? 0 : move_member(sum, part, "index_sums");
     for (to = to->child, from = from->child; to != NULL && from != NULL; to = to->next, from = from->next)
         for (cJSON *a = to->child, *b = from->child; a != NULL && b != NULL; a = a->next, b = b->next) {
-            if (!(b->valuedouble >= 0 && b->valuedouble <= UINT32_MAX))
+            if (!is_u32(a) || !is_u32(b))
                 return PL_EIO;
-            cJSON_SetNumberHelper(a, fmod(a->valuedouble + b->valuedouble, UINT32_MAX + 1.0));
+            cJSON_SetNumberHelper(a, (uint32_t)a->valuedouble + (uint32_t)b->valuedouble);
         }
     return to == NULL && from == NULL ? 0 : PL_EIO;
 }
