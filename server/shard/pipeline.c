@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "partition/change.h"
+#include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
 #include "shard/cross_group.h"
@@ -128,10 +129,13 @@ static bool anything_unapplied(const struct pl_shard *shard)
     return pipeline->gathering->change_count > 0 || pipeline->in_flight != NULL || pipeline->durable != NULL;
 }
 
+/* A schema change that changes nothing may repeat one that the other groups still lack. */
 void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op)
 {
     if (anything_unapplied(shard) || (shard->member && !pl_shard_may_answer(shard)))
         pl_batch_add_operation(shard->pipeline->gathering, op);
+    else if (shard->is_spread && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+        pl_shard_finish_when_synced(shard, op, pl_shard_catalog(shard)->tables->catalog_version);
     else
         pl_shard_finish(shard, op);
 }
