@@ -256,6 +256,11 @@ static void run_prepare(struct pl_participant *participant, struct pl_leader_tur
     int rc = evaluate(participant, turn, waiter->prepare);
 
     prepared.out_of_time = rc == PL_ECANCELLED && participant->options.transact->out_of_time;
+    if (rc == PL_ECANCELLED) {
+        /* The reasons of all groups must be of one moment, so its items stay locked until the abort. */
+        pl_buf_clear(&participant->intents);
+        (void)store_locks(participant, turn, waiter, prepared.prepare);
+    }
     op->reply.rc = rc != 0 ? rc : store_locks(participant, turn, waiter, prepared.prepare);
     prepared.result = op->reply.rc == 0 ? PL_PREPARED_LOCKED : PL_PREPARED_REFUSED;
     answer(participant, turn, waiter, prepared);
