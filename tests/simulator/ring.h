@@ -53,6 +53,7 @@ enum {
         RING_ACCOUNTS + RING_PARTITIONS, /* after the accounts, a trigger's progress in each partition */
     RING_REQUESTS_MAX = 2048,
     RING_KEYSPACES_MAX = 512,
+    RING_PREPARES_MAX = 64,
     RING_UNREAD = -1,
 };
 
@@ -242,6 +243,7 @@ struct ring_history {
     struct ring_request requests[RING_REQUESTS_MAX];
     uint16_t count;
     uint64_t moment;
+    bool is_at_leader; /* the effects that are noted now: a follower may apply them before readers see them */
     uint16_t half_written; /* a request that has just had its first effect; 0: none */
     struct ring_register {
         int16_t version;
@@ -314,6 +316,10 @@ struct ring_barrier {
     enum { RING_BLOCK, RING_CATCH_UP, RING_TAKE, RING_UNBLOCK } round;
     struct ring_request *request;
     uint64_t index_sum;
+    struct ring_prepares {
+        struct pl_lock_id ids[RING_PREPARES_MAX];
+        uint32_t count;
+    } locked, committed; /* by the snapshots' LOCK and COMMIT records */
     struct {
         uint16_t group, claims;
         uint64_t effects;
@@ -372,6 +378,7 @@ struct ring {
     uint64_t outage_until_ms; /* for so long one group gets no RPCs from the others */
     uint16_t unreachable;
     uint16_t transacting; /* a group that has just applied a step of a transaction, or RING_NOBODY */
+    bool has_committed;   /* that step was a commit */
     uint16_t last_moved;  /* a partition */
     uint16_t stepped;     /* a group whose move has just taken a step, or RING_NOBODY */
     uint64_t events[RING_EVENTS];
@@ -505,7 +512,7 @@ void ring_call_conclude(struct ring_call_memory *memory, const struct pl_operati
 
 /** NULL: the history is full. */
 struct ring_request *ring_history_begin(struct ring *ring, enum ring_kind kind);
-/** It has succeeded or had an effect, so what begins from now on comes after it. */
+/** It has succeeded or had an effect at a leader, so what begins from now on comes after it. */
 void ring_history_decide(struct ring *ring, struct ring_request *request);
 /** The account that an item or an index entry belongs to; RING_ACCOUNTS if it is of another table. */
 uint16_t ring_account_of(struct pl_item item);

@@ -12,6 +12,51 @@ static struct ring_barrier *barrier_of(const struct replica *replica)
     return &ring_of(replica->machine)->barrier;
 }
 
+static void add_prepare(struct ring_prepares *prepares, struct pl_lock_id id)
+{
+    if (prepares->count < RING_PREPARES_MAX)
+        prepares->ids[prepares->count++] = id;
+}
+
+static void take_record(struct ring_barrier *barrier, struct pl_bytes key, struct pl_bytes value)
+{
+    struct pl_commit_record commit;
+    struct pl_lock_record lock;
+
+    if (key.data[2] == PL_KIND_LOCK && pl_lock_record_read(key, value, &lock) == 0)
+        add_prepare(&barrier->locked, lock.prepare);
+    if (key.data[2] != PL_KIND_COMMIT || pl_commit_record_read(key, value, &commit) != 0)
+        return;
+    for (struct pl_fields in = { .rest = commit.prepares }; pl_fields_remain(&in);) {
+        (void)pl_fields_take_u16(&in); /* the partition */
+        add_prepare(&barrier->committed, pl_lock_id_take(&in));
+    }
+}
+
+static void take_records(struct replica *replica, uint8_t partition)
+{
+    uint8_t first[3] = { 0, partition, PL_KIND_LOCK };
+    struct pl_bytes key, value;
+    int rc = pl_snapshot_renew(replica->snapshot);
+
+    if (rc == 0)
+        rc = pl_snapshot_seek(replica->snapshot, pl_bytes(first, sizeof first), &key, &value);
+    for (; rc == 0 && pl_get_be16(key.data) == partition;
+         rc = pl_snapshot_next(replica->snapshot, &key, &value))
+        take_record(barrier_of(replica), key, value);
+    pl_snapshot_reset(replica->snapshot);
+}
+
+/* A backup leaves locks out, so it would have that transaction's token or step without its writes. */
+static bool has_committed_lock(const struct ring_barrier *barrier)
+{
+    for (uint32_t i = 0; i < barrier->locked.count; i++)
+        for (uint32_t j = 0; j < barrier->committed.count; j++)
+            if (pl_lock_id_equal(barrier->locked.ids[i], barrier->committed.ids[j]))
+                return true;
+    return false;
+}
+
 static void take_claim(struct ring_part *part, struct pl_bytes claim)
 {
     struct ring *ring = ring_of(part->replica->machine);
@@ -21,6 +66,7 @@ static void take_claim(struct ring_part *part, struct pl_bytes claim)
         if (claim.data[8 + p] == 0)
             continue;
         ring->barrier.index_sum += ring_indexes_sum(part->replica, (uint16_t)p, ring->barrier.request->reads);
+        take_records(part->replica, (uint8_t)p);
         ring->barrier.taken[p].claims++;
         ring->barrier.taken[p].group = part->group;
         ring->barrier.taken[p].effects = ring->partitions[p].effects;
@@ -154,6 +200,8 @@ static void end(struct ring *ring)
 
     if (barrier->is_mixed && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted whose snapshots are not of one moment");
+    if (has_committed_lock(barrier) && !barrier->has_failed)
+        RING_FAIL(ring, "a barrier is accepted while a committed transaction is not resolved");
     if (barrier->index_sum != 0 && !barrier->is_lagging && !barrier->has_failed)
         RING_FAIL(ring, "a barrier is accepted whose global indexes differ from their tables");
     barrier->request->open_sends = 1;

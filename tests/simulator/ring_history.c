@@ -73,8 +73,9 @@ static void add_version(struct ring *ring, unsigned r, uint64_t version, uint64_
     } else {
         reg->writers[++reg->version] = (uint16_t)writer;
         request->has_effects = true;
-        if (request->decided == 0)
-            ring->history.half_written = (uint16_t)writer;
+    }
+    if (ring->history.is_at_leader && request->decided == 0) {
+        ring->history.half_written = (uint16_t)writer;
         ring_history_decide(ring, request);
     }
 }
@@ -96,7 +97,7 @@ void ring_history_note(struct ring *ring, struct pl_bytes key, struct pl_bytes v
 
 static bool has_happened(const struct ring_request *request)
 {
-    return request->decided != 0;
+    return request->has_effects || request->decided != 0;
 }
 
 static bool is_outdated(const struct ring *ring, const struct ring_request *request)
@@ -159,7 +160,7 @@ static struct ring_request *find_next(struct ring *ring, const struct replay *re
             continue;
         if (find_obstacle(ring, replay, request) == RING_REGISTERS)
             return request;
-        if (request->decided < first_end)
+        if (request->decided != 0 && request->decided < first_end)
             first_end = request->decided;
     }
     return NULL;

@@ -45,7 +45,7 @@ struct run {
     uint32_t floods;           /* and so many by a flood (struct ring) */
     uint32_t aimed_at_commits; /* the same for the steps of transactions */
     bool has_one_group;        /* for good */
-    bool has_outage;           /* that outlasts the waits between groups */
+    bool has_outage;           /* is still to come, and outlasts the waits between groups */
     uint64_t resume_ms;        /* of a ring that is paused */
 };
 
@@ -248,13 +248,24 @@ static void disturb_move(struct run *run, uint16_t group)
 }
 
 /* Without schema changes the groups have the same catalog, so a barrier can succeed while their queues lag. */
-static void begin_outage(struct ring *ring, uint16_t group)
+static void begin_outage(struct run *run, uint16_t group)
 {
+    struct ring *ring = &run->ring;
+
+    run->has_outage = false;
     ring->unreachable = group;
     ring->outage_until_ms = ring->machines.now_ms + OUTAGE_MS;
     ring->schema.due_ms = ring->outage_until_ms;
     ring->barrier.due_ms = ring->machines.now_ms + PL_CROSS_GROUP_WAIT_MS;
     ring->barrier.pause_ms = 100;
+}
+
+/* The group then lacks resolves or index entries for longer than a barrier's rounds would take. */
+static void aim_barrier(struct ring *ring, uint16_t group)
+{
+    ring->unreachable = group;
+    ring->outage_until_ms = ring->machines.now_ms + 100;
+    ring->barrier.due_ms = 0;
 }
 
 static void disturb_transaction(struct run *run)
@@ -263,10 +274,15 @@ static void disturb_transaction(struct run *run)
 
     if (ring->transacting != RING_NOBODY && chance(run, 1000) < run->aimed_at_commits)
         disturb_group(run, chance(run, 2) == 0 ? ring->transacting : any_group(run));
-    if (run->has_outage && ring->outage_until_ms == 0 && ring_is_spread(ring) &&
+    if (ring->has_committed && ring->calm_ms != 0 && ring->barrier.pause_ms != 0 &&
+        ring->machines.now_ms < RUN_MS && ring->machines.now_ms >= ring->outage_until_ms &&
+        chance(run, 3) == 0)
+        aim_barrier(ring, any_group(run));
+    if (run->has_outage && ring_is_spread(ring) &&
         chance(run, ring->transacting != RING_NOBODY ? 8 : 300) == 0)
-        begin_outage(ring, ring->transacting != RING_NOBODY ? ring->transacting : any_group(run));
+        begin_outage(run, ring->transacting != RING_NOBODY ? ring->transacting : any_group(run));
     ring->transacting = RING_NOBODY;
+    ring->has_committed = false;
 }
 
 static void disturb_step(struct run *run)

@@ -277,6 +277,7 @@ static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *
         ring_history_note(ring, effect->key, effect->value);
     if (kind == PL_KIND_LOCK || kind == PL_KIND_COMMIT)
         ring->transacting = group;
+    ring->has_committed = ring->has_committed || kind == PL_KIND_COMMIT;
     ring->events[RING_PREPARES] += kind == PL_KIND_LOCK;
     ring->events[RING_COMMITS] += kind == PL_KIND_COMMIT;
     ring->events[RING_QUEUED] += kind == PL_KIND_OUTBOX && !pl_outbox_read_head_key(effect->key, &pair);
@@ -460,6 +461,7 @@ void ring_truth_follow(struct replica *replica, const struct pl_shard_role *role
     if (!role->whole || role->applied_entry <= group->entry)
         return;
     note_term(ring, group, role->term);
+    ring->history.is_at_leader = role->lead_term != 0;
     while (group->entry < role->applied_entry && !machines_failed(&ring->machines))
         note_entry(ring, replica, ++group->entry);
     group->members = pl_shard_members(replica->shard);

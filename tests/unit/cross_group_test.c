@@ -155,6 +155,19 @@ static void a_lock_stays_until_the_owner_of_its_coordinator_answers(void)
     CHECK(locks() == 1);
 }
 
+static void a_prepared_attempt_does_not_commit_during_a_barrier(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    coordinator.turn.is_blocked = true;
+    exchange();
+    CHECK(count(&coordinator, 0, PL_KIND_COMMIT) == 0);
+    coordinator.turn.is_blocked = false;
+    rig_pass_ms(&coordinator, 1);
+    exchange();
+    CHECK(has_item());
+}
+
 static void an_attempt_ends_with_its_term(void)
 {
     begin();
@@ -321,6 +334,7 @@ int main(void)
     RUN(a_prepare_is_answered_when_its_locks_are_committed);
     RUN(a_lock_stays_while_its_attempt_runs);
     RUN(a_lock_stays_until_the_owner_of_its_coordinator_answers);
+    RUN(a_prepared_attempt_does_not_commit_during_a_barrier);
     RUN(an_attempt_ends_with_its_term);
     RUN(a_deposed_leader_answers_a_commit_after_its_resolves_or_in_the_end);
     RUN(an_attempt_ends_with_the_handoff_of_its_partition);
