@@ -140,9 +140,9 @@ static int admit(void *state, const struct pl_hello *hello, struct pl_reason *wh
     return pl_neighbours_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
 }
 
-static bool is_member(void *state, uint16_t node)
+static bool may_share_name(void *state, uint16_t node, uint16_t other)
 {
-    return pl_neighbours_is_member(&((struct pl_cluster *)state)->neighbours, node);
+    return pl_neighbours_may_share_name(&((struct pl_cluster *)state)->neighbours, node, other);
 }
 
 static void calling(void *state, const struct pl_address *to, struct pl_hello *hello)
@@ -297,7 +297,7 @@ static struct pl_peers_options peers_options(struct pl_cluster *cluster)
         .logger = cluster->options.logger,
         .events = { .received = received,
                     .admit = admit,
-                    .is_member = is_member,
+                    .may_share_name = may_share_name,
                     .calling = calling,
                     .met_foreign = met_foreign,
                     .posted = posted,

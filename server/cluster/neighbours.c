@@ -339,14 +339,20 @@ int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello 
     return pl_exclusion_explain(exclusion, hello->name, why);
 }
 
-bool pl_neighbours_is_member(struct pl_neighbours *neighbours, uint16_t node)
+/*
+ * A member shares its name with its replacement. A node that a ring has replaced must connect too, because only the
+ * metadata tells it so. A new node has no number yet, and is refused.
+ */
+bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other)
 {
-    bool is_member;
+    const struct pl_roster *roster = &neighbours->roster;
+    bool may_share;
 
     pthread_mutex_lock(&neighbours->lock);
-    is_member = pl_roster_is_member(&neighbours->roster, &(struct pl_roster_node){ .node = node });
+    may_share = pl_roster_is_member(roster, &(struct pl_roster_node){ .node = node }) ||
+                (node != 0 && pl_ring_find_node(&roster->ring, other) != NULL);
     pthread_mutex_unlock(&neighbours->lock);
-    return is_member;
+    return may_share;
 }
 
 void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_address *address,

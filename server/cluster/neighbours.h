@@ -62,7 +62,7 @@ int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello 
 bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
 
 /** On the peers thread: see the events of these names in peers.h. */
-bool pl_neighbours_is_member(struct pl_neighbours *neighbours, uint16_t node);
+bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other);
 void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_address *address,
                            struct pl_hello *hello);
 void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello);

@@ -40,10 +40,20 @@ void pl_report_missing(const struct pl_roster *roster, struct pl_buf *out)
         pl_buf_append_format(out, " %s missing", count == 1 ? "is" : "are");
 }
 
+/* By its own, older metadata it is still a member. A newcomer has no metadata, or asks to join. */
+static bool has_left_ring(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    const struct pl_ring_status *status = &node->status.ring;
+
+    return status->version != 0 && status->version < roster->ring.version && !status->wants_to_join &&
+           !pl_roster_is_member(roster, node);
+}
+
 /* It may still be connected for a moment. */
 static bool is_removed(const struct pl_roster *roster, const struct pl_roster_node *node)
 {
-    return node != roster->each && pl_members_has_removed(&roster->standing.members, node->node);
+    return node != roster->each &&
+           (pl_members_has_removed(&roster->standing.members, node->node) || has_left_ring(roster, node));
 }
 
 /* Those that are connected and no members, though this node could take them in. */

@@ -35,7 +35,7 @@ struct pl_tls {
     struct pl_bytes in; /* of the call that is under way */
     struct pl_buf *out;
     uint64_t records; /* written with the present key */
-    bool open;
+    bool dials, open;
     bool other_secret; /* the other side named one that is not ours */
 };
 
@@ -191,6 +191,7 @@ int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct 
     if (tls == NULL)
         return PL_ENOMEM;
     tls->keys = keys;
+    tls->dials = dials;
     tls->out = out;
     tls->ssl = SSL_new(keys->context);
     rc = tls->ssl == NULL ? PL_ENOMEM : attach(tls);
@@ -249,6 +250,10 @@ static int explain(const struct pl_tls *tls, struct pl_reason *why)
     if (tls->open)
         return pl_reason_set(why, PL_ESYNTAX, "what it sends was altered on its way (%s)",
                              text == NULL ? "no reason" : text);
+    if (tls->dials && ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER)
+        return pl_reason_set(why, PL_EAUTH,
+                             "no node answers there (the reply is not TLS): nodes are reached at the address "
+                             "of their --peer");
     return pl_reason_set(
         why, PL_EAUTH,
         "it does not prove that it has the cluster's secret (%s): is it a node, and started with the "

@@ -406,6 +406,9 @@ void pl_contact_end(struct pl_contact *contact, const struct pl_reason *why)
 
 static void ended(struct pl_peer_link *link, const struct pl_reason *why)
 {
+    /* A caller that hangs up during the handshake has given up dialling. A wrong secret fails the handshake instead. */
+    if (!link->dials && !link->open && link->hung_up)
+        return;
     pl_peer_node_lost(of_link(link), why);
 }
 

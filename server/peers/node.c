@@ -212,7 +212,7 @@ static int check_names(const struct pl_peers_events *events, const struct pl_hel
     if (is_same(hello->directory, other->directory))
         return 0;
     if (strcmp(hello->name, other->name) == 0 &&
-        (events->is_member == NULL || !events->is_member(events->state, hello->node)))
+        (events->may_share_name == NULL || !events->may_share_name(events->state, hello->node, other->node)))
         return pl_reason_set(why, PL_EINUSE, "the name %s is in use: start the node with another --name",
                              hello->name);
     if (hello->node != 0 && hello->node == other->node)

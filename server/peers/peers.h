@@ -38,8 +38,8 @@ struct pl_peers_events {
     void (*met)(void *state, const struct pl_hello *hello);
     /** May this node of the cluster connect? 0, or a failure with the sentence that both sides log. */
     int (*admit)(void *state, const struct pl_hello *hello, struct pl_reason *why);
-    /** A member may connect although its name is in use: it shares the name with its replacement. */
-    bool (*is_member)(void *state, uint16_t node);
+    /** May `node` connect although `other` has the same name, because one of them replaces the other? */
+    bool (*may_share_name)(void *state, uint16_t node, uint16_t other);
     /** May add to the HELLO that is about to be sent to the node dialled at `address`. */
     void (*calling)(void *state, const struct pl_address *address, struct pl_hello *hello);
     /** A node of another cluster is being refused. */

@@ -22,6 +22,7 @@ struct command {
     struct pl_admin admin;
     bool json, has_timeout;
     unsigned long timeout_s;
+    unsigned long node_count; /* --nodes; 0: not given */
 };
 
 struct action {
@@ -37,6 +38,7 @@ void pl_ring_print_flags(FILE *out)
     pl_admin_print_flags(out);
     fprintf(out, "  %-24s %s\n", "--json", "print the ring, or the place of a key, as JSON");
     fprintf(out, "  %-24s %s\n", "--timeout S", "seconds after which wait gives up; 0 checks once");
+    fprintf(out, "  %-24s %s\n", "--nodes N", "wait also until the ring has at least N nodes");
 }
 
 /* ---- asking ------------------------------------------------------------------------------------------- */
@@ -130,6 +132,17 @@ struct wait {
     uint64_t first_ms;     /* when the first of these was done; 0: none is yet */
 };
 
+/* The ring cannot know of nodes that have yet to connect. */
+static bool lacks_nodes(const struct command *command, struct wait *wait)
+{
+    unsigned long count = (unsigned long)cJSON_GetArraySize(cJSON_GetObjectItem(wait->ring, "nodes"));
+
+    if (count >= command->node_count)
+        return false;
+    pl_reason_set(&wait->step, 0, "%lu of %lu nodes have joined", count, command->node_count);
+    return true;
+}
+
 /* Fails only if asking again cannot help. */
 static int look(struct command *command, struct wait *wait, struct pl_reason *why)
 {
@@ -149,6 +162,8 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
         pl_ring_describe_step(wait->ring, &wait->step);
     if (cJSON_HasObjectItem(wait->ring, "version") && !cJSON_HasObjectItem(wait->ring, "stuck"))
         state = cJSON_IsTrue(cJSON_GetObjectItem(wait->ring, "balanced")) ? BALANCED : BUSY;
+    if (state == BALANCED && lacks_nodes(command, wait))
+        state = BUSY;
     if (state != wait->state)
         wait->state_ms = pl_admin_now_ms();
     wait->state = state;
@@ -245,9 +260,7 @@ static const struct action actions[] = {
     { "resume", "RESUME", 0, NULL, order, "OK" },
     { "on", "ON", 0, NULL, turn_on,
       "OK: the ring is on, and data spreads from the fourth node on. Older releases cannot open these "
-      "directories any "
-      "more.\nA global index, a trigger, a procedure or enforced throughput keeps a database in one group.\n"
-      "With several groups these are refused, and so are transactions across groups." },
+      "directories any more." },
 };
 
 static int read_action(struct command *command, const char *name, struct pl_reason *why)
@@ -261,18 +274,28 @@ static int read_action(struct command *command, const char *name, struct pl_reas
                          "expected wait, where, move, groups, pause, resume or on, found %s", name);
 }
 
+static int read_node_count(struct command *command, const char *value, struct pl_reason *why)
+{
+    if (pl_admin_read_seconds(value, &command->node_count) && command->node_count > 0)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "expected a number from 1 on after --nodes, found %s", value);
+}
+
 static int read_flag(struct command *command, int count, char **args, int *at, struct pl_reason *why)
 {
     const char *flag = args[*at], *value;
     bool is_timeout = pl_flag_is(flag, "--timeout"), is_connect = pl_flag_is(flag, "--connect");
+    bool is_nodes = pl_flag_is(flag, "--nodes");
 
     if (strcmp(flag, "--json") == 0)
         command->json = true;
-    else if (!is_timeout && !is_connect && !pl_flag_is(flag, "--user"))
-        return pl_reason_set(why, PL_EINVALID, "expected --connect, --user, --json or --timeout, found %s",
-                             flag);
+    else if (!is_timeout && !is_connect && !is_nodes && !pl_flag_is(flag, "--user"))
+        return pl_reason_set(why, PL_EINVALID,
+                             "expected --connect, --user, --json, --nodes or --timeout, found %s", flag);
     else if ((value = pl_flag_take_value(count, args, at)) == NULL)
         return pl_reason_set(why, PL_EINVALID, "a value is missing after %s", flag);
+    else if (is_nodes)
+        return read_node_count(command, value, why);
     else if (!is_timeout)
         *(is_connect ? &command->admin.addresses : &command->admin.user) = value;
     else if (!pl_admin_read_seconds(value, &command->timeout_s))
@@ -300,8 +323,10 @@ static int read_arguments(struct command *command, int count, char **args, struc
     if (rc == 0 && words < command->action->word_count)
         return pl_reason_set(why, PL_EINVALID, "expected: perilune ring %s %s", command->action->name,
                              command->action->words);
-    if (rc == 0 && command->has_timeout && command->action->run != wait_until_balanced)
-        return pl_reason_set(why, PL_EINVALID, "--timeout is only for perilune ring wait");
+    if (rc == 0 && (command->has_timeout || command->node_count > 0) &&
+        command->action->run != wait_until_balanced)
+        return pl_reason_set(why, PL_EINVALID, "%s is only for perilune ring wait",
+                             command->has_timeout ? "--timeout" : "--nodes");
     return rc;
 }
 

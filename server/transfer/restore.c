@@ -175,8 +175,10 @@ static void tell_result(const struct restore *restore)
 
     strftime(moment, sizeof moment, "%F %T UTC", gmtime_r(&seconds, &calendar));
     pl_progress_end(&restore->meter, manifest->item_count, "to", restore->transfer->destination);
-    pl_progress_note("the data is as of %s%s", moment,
-                     manifest->needs_modules ? "; serve it with --scripts and its tables' Lua modules" : "");
+    /* The data can be older: the backup may be of directories whose nodes had stopped long before. */
+    pl_progress_note("the backup was made at %s%s", moment,
+                     manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules"
+                                             : "");
     pl_backup_manifest_warn(manifest);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);

@@ -46,9 +46,14 @@ describe("a cluster keeps out", function()
       assert.are.equal(0, select(2, server.run("secret", folder .. "/" .. name)))
     end
     found { "--cluster-secret", folder .. "/right" }
+    local hang_up = "exec 3<>/dev/tcp/" .. nodes.n1.peer:gsub(":", "/")
+    assert.are.equal(0, select(2, server.execute("bash -c " .. server.quote(hang_up))))
+    says(words_of("--data", folder .. "/lost", "--peer", "127.0.0.1:0", "--join", nodes.n1.address,
+      "--cluster-secret", folder .. "/right"), "nodes are reached at the address of their --peer")
     says(try_to_join("--cluster-secret", folder .. "/wrong"),
       "it has another cluster secret than this node: both need the same file")
     wait_for("n1", "it has another cluster secret than this node: both need the same file")
+    assert.is_nil(cluster.logs():find "before it had proven")
     says(try_to_join(), "has it a cluster secret, which this node lacks? Then start both with the same file")
     wait_for("n1", "is it a node, and started with the secret?")
     stop "n1"

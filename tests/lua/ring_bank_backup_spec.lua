@@ -103,7 +103,9 @@ local function back_up(...)
   server.remove(folder .. "/backup")
   server.remove(folder .. "/restored")
   local said = run("backup", folder .. "/backup", ...)
-  assert.is_nil(run("restore", folder .. "/backup", folder .. "/restored"):find "faults")
+  local result = run("restore", folder .. "/backup", folder .. "/restored")
+  assert.is_nil(result:find "faults" or result:find "as of", result)
+  says(result, "the backup was made at")
   says(run("check", folder .. "/backup"), '"format":1')
   return sum(run("export", "--data", folder .. "/restored", "Accounts", "-")), said
 end

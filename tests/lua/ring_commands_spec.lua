@@ -47,7 +47,9 @@ describe("perilune ring", function()
       ["unexpected argument: 1\nDROP Things"] = { "groups", "1\nDROP Things" },
       ["--timeout is only for perilune ring wait"] = { "--timeout", "1" },
       ["expected a number of seconds after --timeout, found soon"] = { "wait", "--timeout=soon" },
-      ["expected --connect, --user, --json or --timeout, found --all"] = { "--all" },
+      ["expected --connect, --user, --json, --nodes or --timeout, found --all"] = { "--all" },
+      ["--nodes is only for perilune ring wait"] = { "--nodes", "3" },
+      ["expected a number from 1 on after --nodes, found 0"] = { "wait", "--nodes=0" },
     } do
       local said, code = server.run("ring", table.unpack(words))
       says(said, sentence)
@@ -80,7 +82,8 @@ describe("perilune ring", function()
     must("n1", CREATE_INDEXED)
     must("n1", 'PUT Things {"P":"a"}')
     ring.start_in_zones(4)
-    expect("n4", "ring wait", "balanced: each node holds 4 to 8 of 8 partitions")
+    expect("n4", "ring wait --nodes 4", "balanced: each node holds 4 to 8 of 8 partitions")
+    expect("n4", "ring wait --nodes 5 --timeout 0", "timed out after 0 s: 4 of 5 nodes have joined", 1)
     expect("n4", "ring", "The ring is on: 4 nodes, and 8 partitions in 4 groups.\n      0      7  leader, followers\n")
     expect("n4", "node list", "4 nodes in 3 zones: a write is on two disks when it is acknowledged, and any one zone")
     expect("n4", "node list", "n2 is alone in zone b, so it holds all data.")
@@ -110,6 +113,30 @@ describe("perilune ring", function()
     expect("n4", "ring groups 1", "OK")
     assert.are.equal(1, #ring.wait_for_balance("n4", 4).groups)
     says(must("n4", 'GET Things {"P":"a"} CONSISTENT'), '"a"')
+  end)
+
+  it("ends a node whose name another has taken, and does not list one that was removed #long", function()
+    folder, nodes = ring.open("--partitions", "8")
+    ring.start_in_zones(4)
+    ring.wait_for_balance("n4", 4)
+    says(cluster.words_of("--data", folder .. "/twin", "--name", "n4", "--peer", "127.0.0.1:0",
+      "--join", nodes.n4.peer), "the name n4 is in use")
+    cluster.kill "n4"
+    assert(os.rename(folder .. "/n4", folder .. "/old"))
+    nodes.n4 = nil
+    ring.start "n4"
+    for i = 4, 1, -1 do
+      cluster.wait_until("the new n4 is up", function() return cluster.row("n" .. i, "n4").state == "up" end)
+      ring.wait_for_balance("n" .. i, 4)
+    end
+    cluster.start("old", { "--name", "n4" })
+    assert.are.equal(78, cluster.wait_for_end "old")
+    cluster.wait_for("old", "n4 was removed from its cluster")
+
+    local leader = ring.wait_for_balance("n1", 4).leader
+    local name = leader == "n4" and "n3" or "n4"
+    expect(leader, "node remove " .. name, "OK\n")
+    for _, row in ipairs(cluster.ask(leader, "NODES")) do assert.are_not.equal("joining", row.state) end
   end)
 end)
 

@@ -185,12 +185,13 @@ static void who_speaks_no_tls_is_refused(void)
 
     for (int dials = 0; dials < 2; dials++)
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+            const char *expected = dials && i == 1 ? "the address of their --peer" : "does not prove";
             struct end end;
 
             open_end(&end, one, dials);
             hear(&end, pl_str(texts[i]));
-            CHECK_MSG(end.rc == PL_EAUTH && strstr(end.why.text, "does not prove") != NULL, "%s",
-                      end.why.text);
+            CHECK(end.rc == PL_EAUTH);
+            CHECK_MSG(strstr(end.why.text, expected) != NULL, "%s", end.why.text);
             close_end(&end);
         }
 }
