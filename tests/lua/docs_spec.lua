@@ -14,6 +14,7 @@ local NOT_RUN = {
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
   ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
   ["systemctl stop perilune"] = "package_spec runs it on a copy of the machine",
+  ["perilune backup --data n1 --data n3 --data n6 rescued"] = "ring_bank_backup_spec runs it on a stopped ring",
   ['aws dynamodb export-table-to-point-in-time --table-arn "$ARN" --s3-bucket "$BUCKET" --s3-prefix users'] =
     "it needs an account at AWS",
   ["podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune"] = "it needs a container engine",
