@@ -96,7 +96,6 @@ enum ring_note {
     X(MOVED_RECORDS, "records of locks, commits and queues that were copied in a move")                      \
     X(QUEUED, "queued records of index entries")                                                             \
     X(INDEXES, "global indexes that several groups have filled")                                             \
-    X(LAGGING_BARRIERS, "barriers that were accepted while a queue lagged")                                  \
     X(CALM, "seeds without faults")                                                                          \
     X(SPARE_REQUESTS, "answers through a node without a replica")                                            \
     X(NEARBY_READS, "reads at another node that does not lead")                                              \
@@ -378,7 +377,6 @@ struct ring {
     uint64_t outage_until_ms; /* for so long one group gets no RPCs from the others */
     uint16_t unreachable;
     uint16_t transacting; /* a group that has just applied a step of a transaction, or RING_NOBODY */
-    bool has_committed;   /* that step was a commit */
     uint16_t last_moved;  /* a partition */
     uint16_t stepped;     /* a group whose move has just taken a step, or RING_NOBODY */
     uint64_t events[RING_EVENTS];
@@ -547,6 +545,8 @@ void ring_schema_check(struct ring *ring);
 /* ring_barrier.c */
 
 void ring_barrier_pass_ms(struct ring *ring);
+/** A COMMIT record was just applied, and its resolves have not left yet. */
+void ring_barrier_aim(struct ring *ring);
 void ring_barrier_closing(struct replica *replica);
 
 /* ring_truth.c */

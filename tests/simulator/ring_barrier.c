@@ -2,8 +2,8 @@
 #include "ring.h"
 
 /*
- * Barriers for backups, as in front/ring_snapshot.c. When the last group has taken its snapshot, these are compared with what
- * the ring has committed. If they differ, the barrier must not be accepted. The accounts in them count as one read of the history.
+ * Barriers for backups, as in front/ring_snapshot.c. When the last group has taken its snapshot, all are compared with what
+ * the ring has committed. If they differ, the barrier must not be accepted. Their accounts count as one read of the history.
  */
 enum { SLOW_MS = 1100, QUICK_MS = 15 };
 
@@ -207,7 +207,6 @@ static void end(struct ring *ring)
     barrier->request->open_sends = 1;
     if (!barrier->has_failed)
         ring_history_decide(ring, barrier->request);
-    ring->events[RING_LAGGING_BARRIERS] += barrier->is_lagging && !barrier->has_failed;
     ring->events[barrier->has_failed ? RING_BROKEN_BARRIERS : RING_BARRIERS]++;
     ring->events[RING_BARRIERS_IN_MOVES] += !barrier->has_failed && ring->newest.move_count > 0;
     ring->has_backup = ring->has_backup || (ring->is_resting && !barrier->has_failed);
@@ -230,6 +229,17 @@ static void end_round(struct ring *ring)
         part->state = RING_PART_ASKED;
         part->due_ms = draw_arrival(ring);
     }
+}
+
+/* The resolves are lost, and come again only when a barrier that did not wait for them would be over. */
+void ring_barrier_aim(struct ring *ring)
+{
+    if (ring->machines.healed || ring->calm_ms == 0 || ring->barrier.pause_ms == 0 ||
+        ring->barrier.count != 0 || ring_chance(ring, 4) != 0)
+        return;
+    ring->flood_until_ms = ring->machines.now_ms + 2;
+    ring->flooded = RING_NOBODY;
+    ring->barrier.due_ms = 0;
 }
 
 void ring_barrier_pass_ms(struct ring *ring)

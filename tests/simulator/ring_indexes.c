@@ -50,9 +50,9 @@ void ring_indexes_follow(struct ring *ring, const struct pl_tables *tables)
     }
     if (added->state != PL_INDEX_ACTIVE || added->id != indexes->filling_id)
         return;
-    for (uint16_t a = 0; a < RING_ACCOUNTS; a++)
-        if (!ring_index_has(ring, added->id, a, indexes->to_fill[a]))
-            RING_FAIL(ring, "index %u is active, and lacks account %u", added->id, a);
+    for (int a = 0; a < RING_ACCOUNTS; a++)
+        if (!ring_index_has(ring, added->id, (uint16_t)a, indexes->to_fill[a]))
+            RING_FAIL(ring, "index %u is active, and lacks account %d", added->id, a);
     indexes->filling_id = 0;
     ring->events[RING_INDEXES] += ring->newest.group_count > 1;
 }

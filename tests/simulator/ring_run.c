@@ -247,7 +247,7 @@ static void disturb_move(struct run *run, uint16_t group)
     disturb_group(run, sides[chance(run, 4)]);
 }
 
-/* Without schema changes the groups have the same catalog, so a barrier can succeed while their queues lag. */
+/* The schema stays as it is meanwhile, so that a barrier can succeed while the queues lag. */
 static void begin_outage(struct run *run, uint16_t group)
 {
     struct ring *ring = &run->ring;
@@ -260,29 +260,16 @@ static void begin_outage(struct run *run, uint16_t group)
     ring->barrier.pause_ms = 100;
 }
 
-/* The group then lacks resolves or index entries for longer than a barrier's rounds would take. */
-static void aim_barrier(struct ring *ring, uint16_t group)
-{
-    ring->unreachable = group;
-    ring->outage_until_ms = ring->machines.now_ms + 100;
-    ring->barrier.due_ms = 0;
-}
-
 static void disturb_transaction(struct run *run)
 {
     struct ring *ring = &run->ring;
 
     if (ring->transacting != RING_NOBODY && chance(run, 1000) < run->aimed_at_commits)
         disturb_group(run, chance(run, 2) == 0 ? ring->transacting : any_group(run));
-    if (ring->has_committed && ring->calm_ms != 0 && ring->barrier.pause_ms != 0 &&
-        ring->machines.now_ms < RUN_MS && ring->machines.now_ms >= ring->outage_until_ms &&
-        chance(run, 3) == 0)
-        aim_barrier(ring, any_group(run));
     if (run->has_outage && ring_is_spread(ring) &&
         chance(run, ring->transacting != RING_NOBODY ? 8 : 300) == 0)
         begin_outage(run, ring->transacting != RING_NOBODY ? ring->transacting : any_group(run));
     ring->transacting = RING_NOBODY;
-    ring->has_committed = false;
 }
 
 static void disturb_step(struct run *run)

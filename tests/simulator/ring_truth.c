@@ -277,7 +277,8 @@ static void note_put(struct ring *ring, uint16_t group, const struct pl_effect *
         ring_history_note(ring, effect->key, effect->value);
     if (kind == PL_KIND_LOCK || kind == PL_KIND_COMMIT)
         ring->transacting = group;
-    ring->has_committed = ring->has_committed || kind == PL_KIND_COMMIT;
+    if (kind == PL_KIND_COMMIT)
+        ring_barrier_aim(ring);
     ring->events[RING_PREPARES] += kind == PL_KIND_LOCK;
     ring->events[RING_COMMITS] += kind == PL_KIND_COMMIT;
     ring->events[RING_QUEUED] += kind == PL_KIND_OUTBOX && !pl_outbox_read_head_key(effect->key, &pair);
