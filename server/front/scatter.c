@@ -62,6 +62,10 @@ static void gather(struct pl_operation *batch)
     uint64_t size_bytes = 0;
     int rc = 0;
 
+    /* Without memory for this, the indexes' capacity counts as the table's. */
+    if (batch->asked.report == PL_CAPACITY_INDEXES)
+        batch->reply.capacity.indexes =
+            pl_arena_alloc(&batch->arena, PL_CAPACITY_INDEXES_MAX * sizeof(struct pl_index_capacity));
     for (struct pl_operation *child = batch->children;
          child < batch->children + batch->child_count && rc == 0; child++) {
         if (child->reply.rc == PL_ENOTLEADER || child->reply.rc == PL_EMOVED) {
