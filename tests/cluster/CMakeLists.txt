@@ -19,8 +19,9 @@ add_dependencies(trio surroundings)
 add_executable(histories_test histories_test.c customers.c parties.c)
 target_link_libraries(histories_test PRIVATE trio bank recorded)
 
-add_executable(moves_test moves_test.c parties.c shuffler.c witnesses.c)
-target_link_libraries(moves_test PRIVATE trio recorded PkgConfig::CJSON)
+add_executable(moves_test moves_test.c auditor.c customers.c parties.c rivals.c shuffler.c witnesses.c)
+target_compile_definitions(moves_test PRIVATE BANK_MODULES="${CMAKE_CURRENT_SOURCE_DIR}/bank")
+target_link_libraries(moves_test PRIVATE trio bank recorded PkgConfig::CJSON)
 
 # Short runs for the quick tier.
 add_test(NAME cluster/kills COMMAND kills_test $<TARGET_FILE:perilune> $<TARGET_FILE:surroundings> leader)

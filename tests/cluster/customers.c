@@ -12,8 +12,17 @@ static bool is_excuse(const char *reply)
     return caller_is_unsure(reply) || caller_finds_no_leader(reply);
 }
 
-static bool visit(struct bank_client *client)
+static bool is_excuse_of_ring(const char *reply)
 {
+    return is_excuse(reply) || caller_finds_no_owner(reply);
+}
+
+static bool visit(struct customer *customer)
+{
+    struct bank_client *client = &customer->client;
+
+    if (customer->calls_procedure)
+        return bank_share(client);
     if (test_random(&client->random) % READ_ONE_IN != 0)
         return bank_move(client);
     return bank_read(client, (unsigned)(test_random(&client->random) % BANKS));
@@ -24,7 +33,7 @@ static void *run(void *arg)
     struct customer *customer = arg;
 
     while (caller_connect(&customer->caller)) {
-        if (visit(&customer->client))
+        if (visit(customer))
             caller_go_to(&customer->caller, customer->home);
         else
             caller_lose(&customer->caller);
@@ -34,14 +43,15 @@ static void *run(void *arg)
     return NULL;
 }
 
-bool customers_start(struct customers *customers, const struct trio *trio, uint64_t seed)
+bool customers_start(struct customers *customers, const struct trio *trio, bool is_ring, uint64_t seed)
 {
     memset(customers, 0, sizeof *customers);
-    customers->books.is_excuse = is_excuse;
+    customers->books.is_excuse = is_ring ? is_excuse_of_ring : is_excuse;
     for (; customers->started < 2 * TRIO_NODES; customers->started++) {
         struct customer *customer = &customers->each[customers->started];
 
-        customer->home = customers->started % TRIO_NODES;
+        customer->home = customers->started % trio->count;
+        customer->calls_procedure = is_ring && customers->started == 0;
         caller_init(&customer->caller, trio, PATIENCE_MS);
         customer->caller.gives_up = &customers->ends;
         customer->client = (struct bank_client){ .books = &customers->books,

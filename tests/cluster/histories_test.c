@@ -144,7 +144,7 @@ static void transactions_are_strictly_serializable_whatever_happens_to_nodes(voi
     const struct bank_books *books = &customers.books;
 
     begin();
-    CHECK(customers_start(&customers, &trio, test_random(&seed)));
+    CHECK(customers_start(&customers, &trio, false, test_random(&seed)));
     check_histories(true);
     customers_stop(&customers);
     printf("banks: %lu moves, %lu sums read, %lu wrong\n", books->moves, books->reads, books->wrong);

@@ -29,7 +29,12 @@ static struct link *connect_client(void *state, unsigned client)
 /* What was under way may still be done when a node goes on, or its link is mended. */
 static bool lose_node(void *state, unsigned client, uint64_t *ended_ns)
 {
-    caller_lose(&((struct party *)state)->callers[client]);
+    struct party *party = state;
+
+    /* A transaction with a token is sent until it is answered, and across groups it can take longer than a client waits at first. */
+    if (party->is_in_ring)
+        party->callers[client].patience_ms = 2 * party->callers[client].patience_ms + IMPATIENT_MS;
+    caller_lose(&party->callers[client]);
     *ended_ns = UINT64_MAX;
     return !atomic_load(&is_lost);
 }
@@ -59,8 +64,14 @@ bool parties_begin(struct parties *parties, bool transactions, uint64_t *random)
     size_t before = test_random(random) % (CALLS * HISTORY_CLIENTS_MAX / 4);
 
     for (int i = 0; i < PARTIES; i++) {
-        for (int j = 0; j < HISTORY_CLIENTS_MAX; j++)
-            caller_go_to(&parties->each[i].callers[j], (i + j) % parties->trio->count);
+        for (int j = 0; j < HISTORY_CLIENTS_MAX; j++) {
+            struct caller *caller = &parties->each[i].callers[j];
+
+            caller->patience_ms = j % 2 == 0 ? PATIENT_MS : IMPATIENT_MS;
+            if (caller->link.fd >= 0)
+                link_be_patient(&caller->link, caller->patience_ms);
+            caller_go_to(caller, (i + j) % parties->trio->count);
+        }
         recorder_begin(&parties->each[i].recorder, &plan, CALLS);
     }
     return recorder_await(&parties->each[0].recorder, before);
@@ -129,7 +140,7 @@ bool parties_init(struct parties *parties, struct trio *trio, bool is_ring, uint
         party->recorder.rest_us = REST_US;
         party->is_in_ring = is_ring;
         for (int j = 0; j < HISTORY_CLIENTS_MAX; j++) {
-            caller_init(&party->callers[j], trio, j % 2 == 0 ? PATIENT_MS : IMPATIENT_MS);
+            caller_init(&party->callers[j], trio, PATIENT_MS);
             party->callers[j].gives_up = &is_lost;
         }
     }

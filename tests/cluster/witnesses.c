@@ -18,6 +18,7 @@ enum {
     PIPELINE = 16,
     UNTOUCHED = 640,
     UNTOUCHED_BYTES = 8000,
+    FILL_BATCH = 20, /* divides UNTOUCHED */
     TOUCHED = 64,
     PAGE_MAX = 100,
     REST_US = 100000,
@@ -399,11 +400,17 @@ static void *run(void *arg)
 
 static bool fill_ballast(const struct trio *trio)
 {
-    static char line[UNTOUCHED_BYTES + 64];
+    static char line[FILL_BATCH * (UNTOUCHED_BYTES + 64)];
     bool is_done = true;
 
-    for (int key = 0; key < UNTOUCHED && is_done; key++) {
-        snprintf(line, sizeof line, "PUT Ballast {\"K\":%d,\"V\":\"%0*d\"}\n", key, UNTOUCHED_BYTES, key);
+    for (int key = 0; key < UNTOUCHED && is_done;) {
+        size_t len = (size_t)snprintf(line, sizeof line, "TRANSACT ");
+
+        for (int i = 0; i < FILL_BATCH; i++, key++)
+            len += (size_t)snprintf(line + len, sizeof line - len,
+                                    "%c{\"put\":\"Ballast\",\"item\":{\"K\":%d,\"V\":\"%0*d\"}}",
+                                    i == 0 ? '[' : ',', key, UNTOUCHED_BYTES, key);
+        snprintf(line + len, sizeof line - len, "]\n");
         is_done = caller_insist(trio, line);
     }
     return is_done;

@@ -6,9 +6,7 @@
 #include <stdarg.h>
 
 enum {
-    ACCOUNTS = 100, /* of a bank: as many as a transaction takes */
-    DEPOSIT = 1000, /* what an account begins with */
-    WORTH = ACCOUNTS * DEPOSIT,
+    DEPOSIT = BANK_WORTH / BANK_ACCOUNTS, /* what an account begins with */
     PAYEES_MAX = 6,
 };
 
@@ -53,12 +51,13 @@ static bool is_done(struct bank_client *client, const char *line)
 bool bank_open_accounts(struct bank_client *client)
 {
     bool done =
+        is_done(client, "DESCRIBE Accounts\n") ||
         is_done(client, "CREATE Accounts {\"partition_key\":\"Id:S\",\"stream\":\"new_and_old_images\"}\n");
 
     for (unsigned bank = 0; bank < BANKS && done; bank++) {
         client->len = 0;
         say(client, "TRANSACT [");
-        for (unsigned account = 0; account < ACCOUNTS; account++)
+        for (unsigned account = 0; account < BANK_ACCOUNTS; account++)
             say(client, "%s{\"put\":\"Accounts\",\"item\":{\"Id\":\"b%u.%u\",\"Money\":%d}}",
                 account == 0 ? "" : ",", bank, account, DEPOSIT);
         say(client, "]\n");
@@ -90,27 +89,27 @@ static void say_receive(struct bank_client *client, unsigned bank, unsigned acco
 static void say_move(struct bank_client *client, unsigned bank)
 {
     unsigned payees = 1 + below(client, PAYEES_MAX), amount = 1 + below(client, DEPOSIT / 4);
-    unsigned payer = below(client, ACCOUNTS), step = 1 + below(client, ACCOUNTS / PAYEES_MAX - 1);
+    unsigned payer = below(client, BANK_ACCOUNTS), step = 1 + below(client, BANK_ACCOUNTS / PAYEES_MAX - 1);
 
     client->len = 0;
     say(client, "TRANSACT [");
     say_pay(client, bank, payer, amount * payees);
     for (unsigned i = 1; i <= payees; i++)
-        say_receive(client, bank, (payer + i * step) % ACCOUNTS, amount);
+        say_receive(client, bank, (payer + i * step) % BANK_ACCOUNTS, amount);
     say(client, "]\n");
 }
 
 /* As a move, but the last condition can not hold: none of it must happen. */
 static void say_vain_move(struct bank_client *client, unsigned bank)
 {
-    unsigned payer = below(client, ACCOUNTS - 2);
+    unsigned payer = below(client, BANK_ACCOUNTS - 2);
 
     client->len = 0;
     say(client, "TRANSACT [");
     say_receive(client, bank, payer + 1, 1 + below(client, DEPOSIT));
     client->line[strlen("TRANSACT [")] = ' '; /* the comma */
     say(client, ",{\"check\":\"Accounts\",\"key\":{\"Id\":\"b%u.%u\"},\"if\":\"Money > %d\"}]\n", bank, payer,
-        WORTH);
+        BANK_WORTH);
 }
 
 /* -1: there is no such account. */
@@ -153,8 +152,8 @@ static void say_unchanged(struct bank_client *client, long money)
 /* One account is closed, and another has what was in it, if both are still as they were. False: the server is gone. */
 static bool say_closing(struct bank_client *client, unsigned bank)
 {
-    unsigned first = below(client, ACCOUNTS);
-    unsigned accounts[2] = { first, (first + 1 + below(client, ACCOUNTS - 1)) % ACCOUNTS };
+    unsigned first = below(client, BANK_ACCOUNTS);
+    unsigned accounts[2] = { first, (first + 1 + below(client, BANK_ACCOUNTS - 1)) % BANK_ACCOUNTS };
     long money[2];
 
     if (!look_at_two(client, bank, accounts, money))
@@ -212,13 +211,23 @@ bool bank_move(struct bank_client *client)
            take_answer(client, in_vain);
 }
 
+bool bank_share(struct bank_client *client)
+{
+    unsigned bank = below(client, BANKS), one = below(client, BANK_ACCOUNTS);
+
+    client->len = 0;
+    say(client, "CALL share {\"one\":\"b%u.%u\",\"other\":\"b%u.%u\"}\n", bank, one, bank,
+        (one + 1 + below(client, BANK_ACCOUNTS - 1)) % BANK_ACCOUNTS);
+    return link_send(client->link, client->line) && take_answer(client, false);
+}
+
 /* ---- reading ---------------------------------------------------------------------------------------- */
 
 static void say_read(struct bank_client *client, unsigned bank)
 {
     client->len = 0;
     say(client, "TRANSACT [");
-    for (unsigned account = 0; account < ACCOUNTS; account++)
+    for (unsigned account = 0; account < BANK_ACCOUNTS; account++)
         say(client, "%s{\"get\":\"Accounts\",\"key\":{\"Id\":\"b%u.%u\"},\"project\":\"Money\"}",
             account == 0 ? "" : ",", bank, account);
     say(client, "]\n");
@@ -241,9 +250,9 @@ bool bank_read(struct bank_client *client, unsigned bank)
     }
     if (line == NULL)
         return false;
-    if (strncmp(line, "END ", 4) != 0 || rows != ACCOUNTS)
+    if (strncmp(line, "END ", 4) != 0 || rows != BANK_ACCOUNTS)
         note_wrong(client, line, rows);
-    if (sum != WORTH)
+    if (sum != BANK_WORTH)
         note_wrong(client, "a bank has", sum);
     client->books->reads++;
     return true;

@@ -36,8 +36,9 @@ const char *judge_history(struct history *history, uint64_t *random, struct tall
                                           : "no order was found for this history in reasonable time";
     if (!tell_a_lie(history, random, &falsehood))
         return "there is no place for a falsehood in this history";
-    if (search_order(history) != VERDICT_REFUSED)
+    verdict = search_order(history);
+    if (verdict == VERDICT_EXPLAINED)
         return falsehood_sentence(falsehood);
-    tally->lies++;
+    tally->lies += verdict == VERDICT_REFUSED; /* with many calls of unknown outcome, the search gives up */
     return NULL;
 }

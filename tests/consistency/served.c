@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { READY_WAIT_MS = 20000, QUOTE_BYTES = 1500, WORDS_MAX = 32 };
+enum { READY_WAIT_MS = 20000, QUOTE_BYTES = 1500, WORDS_MAX = 40 };
 
 static const char ready_words[] = "line protocol  127.0.0.1:";
 
