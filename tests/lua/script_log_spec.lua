@@ -121,7 +121,8 @@ describe("the functions of tables", function()
       end } ]])
     start_with_scripts()
     assert.are.equal("OK\n", ask 'PUT Things {"id":"a","list":[1,"ü"]}')
-    assert.are.equal(1, logged " info  script: things.lua:1: loaded")
+    local loads = logged " info  script: things.lua:1: loaded"
+    assert.is_true(loads == 1 or running.is_in_ring and loads > 1) -- each node loads it
     assert.are.equal(1, logged [[ info  script: things.lua:3: hello\u00091.5\u0009nil\u0009{"id":"a","list":[1,"ü"]}]])
     assert.are.equal(1, logged " info  script: things.lua:4: informed")
     assert.are.equal(1, logged [=[ warn  script: things.lua:5: warned\u0009line\u000abreak\u0009[1,"ü"]]=])

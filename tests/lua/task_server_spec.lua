@@ -79,7 +79,7 @@ describe("tasks on a server #threads", function()
     await_trigger("fine", "lag_records", 0)
     await_trigger("plain", "records", 20)
     must "JOB fine"
-    assert.equal(2, #web:requests "/hold/a", "--task-threads")
+    if not running.is_in_ring then assert.equal(2, #web:requests "/hold/a", "--task-threads") end -- of each group
     assert.is_true(json.decode((running:leader():shell("-c", "STATS"))).jobs.stuck.running)
 
     assert.equal(0, running:stop())

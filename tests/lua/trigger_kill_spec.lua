@@ -69,9 +69,9 @@ local function put_lines(from, to, poisoned)
 end
 
 local function load(path)
-  local text, code = server.execute(("%s shell --connect %s --file %s/%s >/dev/null"):format(server.program,
+  local text, code = server.execute(("%s shell --connect %s --file %s/%s"):format(server.program,
     running.address, folder, path))
-  assert.are.equal(0, code, text)
+  assert.are.equal(0, code, (text:gsub("OK\n", "")))
 end
 
 local function kill()

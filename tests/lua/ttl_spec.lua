@@ -184,7 +184,7 @@ describe("a server", function()
     local told = tail_until('by.*expiry')
     assert.is_truthy(told:find('"event":"insert"', 1, true))
     assert.is_truthy(told:match('"event":"remove"[^\n]*"by":"expiry"[^\n]*"old":{"P":"a"'), told)
-    await("STATS", '"expired":1,')
+    if not running.is_in_ring then await("STATS", '"expired":1,') end -- there, another node may have counted it
     assert.is_nil(shell("SCAN Things"):find('"P":"a"', 1, true))
     assert.is_truthy(shell("SCAN Things"):find('"P":"b"', 1, true))
     assert.is_truthy(shell("CHECK"):find('"expiries":1', 1, true))

@@ -72,6 +72,7 @@ describe("ProvisionedThroughput with --provisioned-throughput enforced", () => {
     await assert.rejects(async () => {
       for (; written < 2 * BURST; written++) await db.ask("PutItem", { TableName, Item: Item(written) });
     }, { name: "ProvisionedThroughputExceededException" });
-    assert.ok(written >= BURST && written <= BURST + (Date.now() - began) / 1000 + 2, `${written} were written`);
+    const unreported = process.env.PL_RING ? BURST : 0; // the nodes of a ring learn of each other's charges with a delay
+    assert.ok(written >= BURST && written <= BURST + unreported + (Date.now() - began) / 1000 + 2, `${written} were written`);
   });
 });

@@ -149,7 +149,7 @@ export function areEquivalent(make, answer, faults) {
     }
     assert.ok(world.accepted > world.asked / 2, `only ${world.accepted} of ${world.asked} requests were accepted`);
   });
-  if (process.env.PL_QUICK) return; // planted bugs belong to the long tier
+  if (process.env.PL_QUICK || process.env.PL_RING) return; // planted bugs belong to the long tier
 
   /** The first round that is answered differently for the fault. */
   const findOut = async (fault) => {

@@ -140,7 +140,11 @@ describe("streams", () => {
       const write = (v) => ask(brief.client, "PutItem", { TableName: "Brief", Item: { p: { S: "a" }, v: { N: String(v) } } });
       const oldest = async (ShardId) => {
         const { ShardIterator } = await read("GetShardIterator", { StreamArn, ShardId, ShardIteratorType: "TRIM_HORIZON" });
-        return (await read("GetRecords", { ShardIterator })).Records[0]?.dynamodb.SequenceNumber;
+        try {
+          return (await read("GetRecords", { ShardIterator })).Records[0]?.dynamodb.SequenceNumber;
+        } catch (error) {
+          if (error.name !== "TrimmedDataAccessException") throw error; // it may go between the two calls
+        }
       };
       const { Shards } = (await read("DescribeStream", { StreamArn })).StreamDescription;
       let shard, first;
