@@ -89,7 +89,8 @@ struct pl_node_options {
     bool threads;                      /* false: everything runs in the caller's thread (embedding) */
     bool no_background_work;           /* read only: nothing is filled, swept, trimmed or expired */
     bool read_only; /* with `no_background_work`: its disk takes no writes (pl_disk_read_only()) */
-    struct pl_node *const *companions; /* at rest: other nodes that a backup reads too. They outlive this one */
+    struct pl_node *const
+        *companions; /* at rest: other nodes that a backup reads too. They outlive this one */
     uint32_t companion_count;
     struct pl_clock clock;
     struct pl_random random;
@@ -178,8 +179,8 @@ struct pl_node_standing {
     bool lacks_modules;        /* it cannot load those of the catalog */
     struct pl_copy_progress copying;
     uint64_t applied_entry, last_entry;
-    uint64_t safe_entry;      /* the log here reaches it after any restart */
-    uint64_t behind_ms;       /* for so long the oldest entry has waited here to be applied; 0: none waits */
+    uint64_t safe_entry; /* the log here reaches it after any restart */
+    uint64_t behind_ms;  /* for so long the oldest entry has waited here to be applied; 0: none waits */
     uint64_t disk_bytes, disk_free_bytes; /* 0: not known */
     uint64_t store_bytes;
     uint32_t features; /* enabled (base/feature.h) */

@@ -114,7 +114,7 @@ bool pl_outbox_is_full(const struct pl_outbox_routes *routes, struct pl_bytes en
     return false;
 }
 
-/* Returns the lowest target after `target` that an entry has, or UINT32_MAX. `out` may be NULL. */
+/* Append those for `target`. Returns the next higher target that an entry has, or UINT32_MAX. */
 static uint32_t copy_entries(struct pl_bytes entries, int32_t target, struct pl_buf *out)
 {
     struct pl_fields in = { .rest = entries };
@@ -133,7 +133,7 @@ static uint32_t copy_entries(struct pl_bytes entries, int32_t target, struct pl_
 int pl_outbox_push(const struct pl_write_view *view, uint16_t source, uint32_t table_id,
                    struct pl_bytes entries, struct pl_buf *change)
 {
-    for (uint32_t target = copy_entries(entries, -1, NULL); target != UINT32_MAX;) {
+    for (uint32_t target = copy_entries(entries, -1, change); target != UINT32_MAX;) {
         struct pl_outbox_pair pair = { source, (uint16_t)target };
         uint8_t key[PL_OUTBOX_KEY_BYTES];
         struct pl_outbox_head head;

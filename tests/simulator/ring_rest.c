@@ -199,8 +199,8 @@ void ring_check_data(struct ring *ring)
     int16_t versions[RING_ACCOUNTS] = { 0 };
     uint64_t sum = 0;
 
-    for (uint16_t p = 0; p < RING_PARTITIONS; p++)
-        sum += ring_indexes_sum(find_owner(ring, p), p, versions);
+    for (int p = 0; p < RING_PARTITIONS; p++)
+        sum += ring_indexes_sum(find_owner(ring, (uint16_t)p), (uint16_t)p, versions);
     if (sum != 0)
         RING_FAIL(ring, "a global index differs from its table");
     for (int a = 0; a < RING_ACCOUNTS; a++)
