@@ -22,7 +22,7 @@ describe(("a ring of %d nodes"):format(COUNT), function()
       now = cluster.ask("n1", "RING")
       assert(os.time() < started_s + 900, now.step)
     until now.balanced and #now.nodes == COUNT
-    print(server.run("ring", "--connect", nodes.n1.address))
+    print((server.run("ring", "--connect", nodes.n1.address)))
     print(("started in %d s, and balanced %d s later"):format(started_s - began_s, os.time() - started_s))
 
     local held, leaders = {}, {}
