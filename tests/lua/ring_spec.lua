@@ -16,10 +16,11 @@ local function expect_items(at)
   ring.expect_items(function(request) return must(at, request) end)
 end
 
---- The ring keeps one group.
+--- The ring keeps one group. The previous release has no flag for that.
 ---@param name string
 ---@param ... string flags
 local function start(name, ...)
+  if ring.programs[name] then return ring.start(name, ...) end
   return ring.start(name, "--groups", "0", ...)
 end
 

@@ -19,7 +19,7 @@ enum {
     TICK_MS = 10,
     LAZY_TICK_MS = 25,
     CHECKPOINT_MS = 200,
-    LAZY_DIGESTS = 16, /* at one of so many entries */
+    LAZY_DIGESTS = 32, /* at one of so many entries */
 };
 
 #define MS UINT64_C(1000000)

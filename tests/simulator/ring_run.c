@@ -504,7 +504,7 @@ static void draw_settings(struct run *run)
     run->has_one_group = chance(run, 5) == 0;
     ring->replace_after_ms = run->has_one_group && chance(run, 8) == 0 ? 20000 : 800 + chance(run, 1000);
     ring->found_ms = chance(run, 400);
-    ring->think_ms = 20 + (uint32_t)chance(run, 130);
+    ring->think_ms = 30 + (uint32_t)chance(run, 220);
     ring->teller_think_ms = chance(run, 4) == 0 ? 10 : 20 + (uint32_t)chance(run, 100);
     ring->hot_branches = 2 + (uint32_t)chance(run, RING_BRANCHES - 1);
     ring->scribble_bytes = chance(run, 3) == 0 ? 2000 : 100;

@@ -18,11 +18,11 @@ static inline char *scratch_path(const char *dir, const char *name)
 {
     static char ring[16][PATH_MAX];
     static unsigned next;
-    char *path = ring[next++ % 16];
+    char path[PATH_MAX]; /* `dir` may be in the ring too */
 
     if (snprintf(path, PATH_MAX, "%s/%s", dir, name) >= PATH_MAX)
         abort(); /* no test means another folder than it names */
-    return path;
+    return memcpy(ring[next++ % 16], path, strlen(path) + 1);
 }
 
 static inline int scratch_remove_one(const char *path, const struct stat *info, int kind, struct FTW *walk)

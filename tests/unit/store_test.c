@@ -230,14 +230,12 @@ static void the_same_file_is_opened_once(void)
     struct pl_store *store = fresh_store("twice", (struct pl_store_options){ 0 }), *second = NULL;
     struct pl_store_options options = { .create = true };
     struct pl_reason why = { 0 };
-    char other[PATH_MAX];
 
-    snprintf(other, sizeof other, "%s/./twice", scratch());
-    CHECK(pl_store_open(other, &options, &second, &why) == PL_EINUSE);
+    CHECK(pl_store_open(scratch_path(scratch(), "./twice"), &options, &second, &why) == PL_EINUSE);
     CHECK(second == NULL && strstr(why.text, "already") != NULL);
     CHECK(put_one(store, "a", pl_str("still mine")) == 0);
     pl_store_close(store);
-    CHECK(pl_store_open(other, &options, &second, &why) == 0);
+    CHECK(pl_store_open(scratch_path(scratch(), "./twice"), &options, &second, &why) == 0);
     pl_store_close(second);
 }
 
