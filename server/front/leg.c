@@ -238,7 +238,8 @@ static int write_request(struct pl_leg *leg, const struct pl_port *port)
     leg->forward = (struct pl_forward){
         .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
     };
-    leg->op->asked.needs_lease = lacks_watermark(leg, port) || needs_lease;
+    leg->forward.raises_watermark = lacks_watermark(leg, port);
+    leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
     rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
     leg->op->asked.needs_lease = needs_lease;
     if (leg->refusals > 0)

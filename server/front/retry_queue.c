@@ -66,7 +66,7 @@ void pl_forward_replied(struct pl_forward *forward, const struct pl_rpc_reply *r
     forward->state = PL_FORWARD_ANSWERED;
     forward->outcome = reply->outcome;
     forward->status = reply->status;
-    forward->entry = may_have_written(forward) ? reply->entry : 0;
+    forward->entry = may_have_written(forward) || forward->raises_watermark ? reply->entry : 0;
     forward->since_ms = now_ms;
     pl_buf_clear(forward->reply);
     pl_buf_append_bytes(forward->reply, reply->bytes);

@@ -58,6 +58,7 @@ static void tell_what_was_done(struct pl_operation *batch)
 void pl_gather_write(struct pl_operation *batch, struct pl_operation *child)
 {
     batch->reply.scanned++;
+    batch->reply.crosses_groups = batch->reply.crosses_groups || child->reply.crosses_groups;
     if (child->reply.rc == PL_ETHROUGHPUT || child->reply.rc == PL_EMOVED) {
         leave_out(batch, child);
         return;

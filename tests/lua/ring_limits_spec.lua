@@ -164,6 +164,19 @@ describe("the nodes of a ring #long", function()
     assert(writes.left < 0 and writes.left > -400, writes.left)
   end)
 
+  it("show a write's index entry to all later reads of the node that took it", function()
+    must("n1", 'CREATE Things {"partition_key":"P:S","indexes":{"ByG":{"partition_key":"G:S"}}}')
+    local keys = places(4)
+    for round = 0, 31 do
+      local item, entry = keys[round % 4 + 1].key, keys[round // 4 % 4 + 1].key
+      local written = ('{"G":"%s","P":"%s","V":%d}'):format(entry, item, round)
+      says(ask("n2", round < 16 and "PUT Things %s" or 'BATCH WRITE {"Things":{"put":[%s]}}', written), "OK")
+      for _ = 1, 2 do -- only the first goes to the leader
+        says(table.concat((select(2, ask("n2", 'QUERY Things/ByG WHERE G = "%s"', entry)))), written)
+      end
+    end
+  end)
+
   it("show the lag of an index whose group is away, and catch up when it returns", function()
     local COUNT = 24
     must("n1", 'CREATE Things {"partition_key":"P:S","indexes":{"ByG":{"partition_key":"G:S"}}}')
