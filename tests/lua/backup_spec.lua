@@ -38,7 +38,8 @@ describe("a backup", function()
     local before = everything()
     at:run "perilune backup $AT live"
     at:kill()
-    at:run "perilune backup --data data rest && mkdir rest.data"
+    local directories = at.server.is_in_ring and "--data=data{,.n{2..6}}" or "--data data"
+    at:run(("perilune backup %s rest && mkdir rest.data"):format(directories))
     for _, name in ipairs { "live", "rest" } do
       at:run(("perilune restore %s %s.data && perilune check %s.data"):format(name, name, name), "with --scripts")
       at:serve(name .. ".data", "--scripts", CHAT)
@@ -217,8 +218,10 @@ describe("a backup", function()
   end)
 
   it("keeps its place among a connection's replies, and is one of eight at most #threads", function()
-    assert.matches('^OK\nROW {[^\n]*"items":4[^\n]*\nROW "%S+"\nROW "%S+"\nEND {"count":3}\n#1 OK\n$',
-      at:ask 'PUT Users {"UserID":"x","Name":"X"}\nBACKUP Users\n#1 PING')
+    local reply = at:ask 'PUT Users {"UserID":"x","Name":"X"}\nBACKUP Users\n#1 PING'
+    local rest, blocks = reply:gsub('ROW "%S+"\n', "")
+    assert.matches(('^OK\nROW {[^\n]*"items":4[^\n]*\nEND {"count":%d}\n#1 OK\n$'):format(1 + blocks), rest)
+    assert.is_true(blocks == 2 or at.server.is_in_ring and blocks > 2) -- there each group sends its own
     fill(400, ("v"):rep(100000))
     local files = {}
     for i = 1, 9 do

@@ -109,7 +109,8 @@ for request in requests:
     at:expect(2, "perilune shell --connect", "a value is missing after --connect")
   end)
 
-  it("gives up on a paused server, ends on a signal, and keeps waiting for a live one #long", function()
+  -- After the pause, a node of a ring takes the others for missing until it hears from them.
+  it("gives up on a paused server, ends on a signal, and keeps waiting for a live one #long #one_node", function()
     other = workbench.open()
     other:ask(CREATE)
     -- A file is sent without a greeting, so that shell depends on PINGs, as with an older server.

@@ -221,7 +221,8 @@ perilune import: 1 row would be rejected
     at:fails("ulimit -f 40000; echo Id,V | cat - /dev/zero | perilune import $AT Things", ":2: the line is longer")
   end)
 
-  it("ends at a signal while it waits for input, inspects CSV or waits for the server", function()
+  -- After the pause, a node of a ring takes the others for missing until it hears from them.
+  it("ends at a signal while it waits for input, inspects CSV or waits for the server #one_node", function()
     -- Opening the FIFO returns once the import has opened it too.
     local start = "rm -f in; mkfifo in; " .. IMPORT .. "& import=$!; exec 3>in; "
     local stop = "kill -TERM $import; wait $import"

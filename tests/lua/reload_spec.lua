@@ -47,16 +47,17 @@ describe("a reload", function()
         running:stop()
         start()
       end
-      local lines = {}
-      for line in markdown.read(folder .. "/log"):gmatch("backlog: table Things, trigger ([^\n]*)") do
-        lines[#lines + 1] = line
+      local sums = {} -- in a ring, each group logs its share
+      local pattern = "backlog: table Things, trigger ([^\n]*): (%d+) unhandled records and (%d+) dead letters\n"
+      for reason, records, letters in markdown.read(folder .. "/log"):gmatch(pattern) do
+        local sum = sums[reason] or { 0, 0 }
+        sums[reason] = { sum[1] + records, sum[2] + letters }
       end
-      table.sort(lines)
       assert.are.same({
-        "fails was removed or renamed: 0 unhandled records and 3 dead letters",
-        "narrows listens to fewer events: 2 unhandled records and 0 dead letters",
-        "waits was removed or renamed: 3 unhandled records and 0 dead letters",
-      }, lines)
+        ["fails was removed or renamed"] = { 0, 3 },
+        ["narrows listens to fewer events"] = { 2, 0 },
+        ["waits was removed or renamed"] = { 3, 0 },
+      }, sums)
     end)
   end
 end)

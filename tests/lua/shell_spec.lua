@@ -297,7 +297,8 @@ describe("a read without LIMIT", function()
     assert.is_truthy(said:find('}\nOK\n{"count":29,"scanned":29}\nOK\n', 1, true))
   end)
 
-  it("fails when one of its pages does", function()
+  -- In a ring, each node admits a page before it hears what the others have charged.
+  it("fails when one of its pages does #one_node", function()
     local text = { 'CREATE Slow {"partition_key":"Id:N"}' }
     for i = 1, ROWS do text[#text + 1] = ('PUT Slow {"Id":%d,"Data":"%s"}'):format(i, ("d"):rep(100000)) end
     text[#text + 1] = 'ALTER Slow {"throughput":{"read":1,"write":1}}'
