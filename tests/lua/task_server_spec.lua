@@ -63,7 +63,8 @@ describe("tasks on a server #threads", function()
     assert.equal(0, code)
   end)
 
-  it("are not delayed by receivers that hang or never finish, and lose nothing at a shutdown", function()
+  -- In a ring, each group has its own workers, and a move repeats the runs that wrote nothing.
+  it("are not delayed by receivers that hang or never finish, and lose nothing at a shutdown #one_node", function()
     write_module [[
       triggers = { a = { retries = 0, deliver = deliver "/hold/a" }, b = { deliver = deliver "/hold/b" },
                    endless = { deliver = deliver "/drip" },
@@ -79,7 +80,7 @@ describe("tasks on a server #threads", function()
     await_trigger("fine", "lag_records", 0)
     await_trigger("plain", "records", 20)
     must "JOB fine"
-    if not running.is_in_ring then assert.equal(2, #web:requests "/hold/a", "--task-threads") end -- of each group
+    assert.equal(2, #web:requests "/hold/a", "--task-threads")
     assert.is_true(json.decode((running:leader():shell("-c", "STATS"))).jobs.stuck.running)
 
     assert.equal(0, running:stop())
