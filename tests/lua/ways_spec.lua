@@ -128,15 +128,16 @@ describe("HTTP, the line protocol and the embedded engine", function()
     same_line_by_line(streams.embedded, streams["line protocol"])
   end)
 
+  -- The rest tests the comparison, not the server.
   for _, fault in ipairs(FAULTS) do
-    it("are told apart when one of them " .. fault[2] .. " #long", function()
+    it("are told apart when one of them " .. fault[2] .. " #long #one_node", function()
       plant(ways.ways[fault[1]], fault[3])
       local done = assert(run(ways, SEED, 5000), "not found out: PL_SEED=" .. SEED)
       assert(differs(ways, done), "not found again: PL_SEED=" .. SEED)
     end)
   end
 
-  it("are told apart by as few operations as it takes #long", function()
+  it("are told apart by as few operations as it takes #long #one_node", function()
     plant(ways.ways[2], function(o) return o.filter and changed(o, "filter", nil) end)
     local done = assert(run(ways, SEED, 5000))
     local list = shrink(ways, done)

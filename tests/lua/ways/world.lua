@@ -15,7 +15,8 @@ local world = {}
 world.__index = world
 
 local function serve_alone(folder, name)
-  return assert(server.start(folder .. "/log", "--data", folder .. "/" .. name, "--sync", "never", "--io-threads", "1"))
+  return assert(server.start(folder .. "/log", "--data", folder .. "/" .. name, "--sync", "never", "--io-threads", "1",
+    "--partitions", "64")) -- as the embedded engine has: stream records name theirs
 end
 
 ---@param serve? fun(folder: string, name: string): table starts the server that is asked; by default one node
