@@ -131,7 +131,8 @@ function normal.stream_text(records)
   local lines, stories = {}, {}
   table.sort(records, function(a, b) return a.place < b.place end)
   for i, record in ipairs(records) do
-    lines[i] = record.place
+    -- Preparing a transaction across groups leaves gaps in the sequence numbers.
+    lines[i] = os.getenv "PL_RING" and record.place:match "%d+" or record.place
     stories[record.key] = (stories[record.key] or "") .. "\n  " .. record.event
   end
   for _, key in ipairs(json.names(stories)) do lines[#lines + 1] = key .. stories[key] end
