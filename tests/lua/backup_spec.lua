@@ -28,6 +28,7 @@ describe("a backup", function()
 
   local function everything()
     local all = { at:ask "DESCRIBE Messages\nCHECK", at:ask "TAIL Messages FROM oldest":match "END.*" }
+    if at.server.is_in_ring then all[2] = all[2]:match '"count":%d+' end -- a restore raises a ring's positions
     for _, name in ipairs { "Things", "Users", "Inbox", "Messages", "Messages/ByUser" } do
       all[name] = at:items(name)
     end
@@ -217,11 +218,15 @@ describe("a backup", function()
     at:run "PERILUNE_ACCESS_KEYS=app:correct-horse perilune backup $AT --user app b"
   end)
 
-  it("keeps its place among a connection's replies, and is one of eight at most #threads", function()
+  it("keeps its place among a connection's replies #threads", function()
     local reply = at:ask 'PUT Users {"UserID":"x","Name":"X"}\nBACKUP Users\n#1 PING'
     local rest, blocks = reply:gsub('ROW "%S+"\n', "")
     assert.matches(('^OK\nROW {[^\n]*"items":4[^\n]*\nEND {"count":%d}\n#1 OK\n$'):format(1 + blocks), rest)
     assert.is_true(blocks == 2 or at.server.is_in_ring and blocks > 2) -- there each group sends its own
+  end)
+
+  -- In a ring, the limit counts the groups of each backup that a node leads.
+  it("is one of eight at most #threads #one_node", function()
     fill(400, ("v"):rep(100000))
     local files = {}
     for i = 1, 9 do
