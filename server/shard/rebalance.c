@@ -141,8 +141,9 @@ void pl_shard_rebalance(struct pl_shard *shard)
     shard->is_paused = false;
     if (!shard->is_spread || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
         return;
+    /* A target waits for the catalog version that the source has named, so that must not be lost in a failover. */
     if (pl_mover_has_work(&rebalance->mover) && pl_shard_has_loaded(shard) &&
-        is_applied(shard, rebalance->move_batch))
+        is_applied(shard, rebalance->move_batch) && pl_shard_catalog_is_applied(shard))
         step_mover(shard);
     shard->is_paused =
         !pl_shard_has_modules(shard) ||
