@@ -362,12 +362,13 @@ struct ring {
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     uint32_t teller_think_ms, hot_branches;
-    uint64_t calm_ms;      /* what is sent from then on must succeed */
-    uint32_t long_turn_ms; /* see struct ring_port */
-    uint32_t torn;         /* of 1000 changes of the metadata or a replica, the power goes in so many */
-    bool is_resting;       /* clients only verify */
-    bool is_silent;        /* not even that */
-    bool has_backup;       /* a barrier was accepted since then */
+    uint64_t calm_ms;         /* what is sent from then on must succeed */
+    uint64_t abandoned_ms[2]; /* when tellers last lost track of a reservation, the newest first */
+    uint32_t long_turn_ms;    /* see struct ring_port */
+    uint32_t torn;            /* of 1000 changes of the metadata or a replica, the power goes in so many */
+    bool is_resting;          /* clients only verify */
+    bool is_silent;           /* not even that */
+    bool has_backup;          /* a barrier was accepted since then */
     uint32_t handoffs;
     uint64_t runs, requests;
     struct pl_buf old_rpcs[RING_OLD_RPCS];

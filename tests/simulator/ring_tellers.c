@@ -4,6 +4,7 @@
 #include "partition/leader_turn.h"
 
 enum {
+    RESERVATION_MS = 1000,
     PATIENCE_MS = 300, /* a reply that comes later still counts for the history */
     SENDS_MAX = 8,
     CALM_RUNS_MAX = 12,
@@ -180,6 +181,13 @@ static void send_later(struct ring *ring, struct ring_teller *teller)
         rest(ring, teller);
 }
 
+/* Unlike a server's worker, a teller may repeat a run or change its coordinator. Its reservation then lasts until it expires. */
+static void abandon_reservation(struct ring *ring)
+{
+    ring->abandoned_ms[1] = ring->abandoned_ms[0];
+    ring->abandoned_ms[0] = ring->machines.now_ms;
+}
+
 static void send_call(struct ring *ring, struct ring_teller *teller)
 {
     struct ring_call *call = &teller->call;
@@ -200,6 +208,9 @@ static void send_call(struct ring *ring, struct ring_teller *teller)
                                              .group = route.group,
                                              .request = ++ring->requests,
                                              .term = leader.term };
+    if (!is_read(call) && call->history.reservation.term != 0 &&
+        call->history.reservation.group != route.group)
+        abandon_reservation(ring);
     call->epoch = route.epoch;
     call->is_repeated = request_of(ring, call)->has_token && request_of(ring, call)->has_succeeded;
     call->sent_ms = ring->machines.now_ms;
@@ -238,6 +249,9 @@ static bool is_refusal(int rc)
 
 static bool is_expected(const struct ring *ring, const struct ring_call *call)
 {
+    if (call->rc == PL_ECLOSED && ring->abandoned_ms[1] != 0 &&
+        ring->abandoned_ms[1] + RESERVATION_MS >= call->sent_ms)
+        return true; /* it may have waited for several in a row */
     if (call->rc == PL_EFULL || call->rc == PL_ECLOSED || call->rc == PL_EINPROGRESS)
         return call->sent_ms < ring->calm_ms;
     if (call->rc == 0 || is_refusal(call->rc) || call->rc == PL_EUNSURE)
@@ -321,8 +335,11 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
                   pl_error_name(call->rc));
     if (is_last)
         note_outcome(ring, call);
-    if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request)
+    if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request) {
+        if (call->rc == PL_ECONFLICT && call->history.reservation.term != 0)
+            abandon_reservation(ring);
         return;
+    }
     if (call->rc == 0 && !is_last)
         go_on_reading(ring, teller, call, read_set);
     else if (call->rc == 0)
