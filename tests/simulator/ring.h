@@ -331,6 +331,7 @@ struct ring_barrier {
 /** As of the newest entry that any replica has applied. */
 struct ring_group {
     uint64_t entry, term;
+    uint64_t data_entry;   /* the last one that a barrier would have held back */
     uint64_t gained_entry; /* with its last new partition */
     struct pl_members members;
     struct pl_tables *tables;

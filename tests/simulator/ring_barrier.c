@@ -78,7 +78,7 @@ static void take_snapshot(struct ring *ring, struct ring_part *part)
     struct pl_shard_role role = pl_shard_role(part->replica->shard);
     struct pl_buf claim = { 0 };
 
-    ring->barrier.is_mixed |= role.applied_entry < ring->groups[part->group].entry;
+    ring->barrier.is_mixed |= role.applied_entry < ring->groups[part->group].data_entry;
     ring->barrier.is_lagging |= part->barrier.is_lagging;
     if (pl_shard_write_claim(part->replica->shard, &claim) == 0)
         take_claim(part, pl_buf_view(&claim));

@@ -318,8 +318,11 @@ static void note_entry(struct ring *ring, struct replica *replica, uint64_t inde
         return;
     }
     while (pl_entry_take_record(&entry, &record) == 1)
-        while (record.kind == PL_JOURNAL_CHANGE && pl_change_take(&record.payload, &effect) == 1)
+        while (record.kind == PL_JOURNAL_CHANGE && pl_change_take(&record.payload, &effect) == 1) {
             note_effect(ring, replica->group, &effect);
+            if (effect.kind != PL_EFFECT_COUNT && stops_in_barrier(effect.key))
+                ring->groups[replica->group].data_entry = index;
+        }
 }
 
 /* ---- a group's state ---------------------------------------------------------------------------------- */
