@@ -485,6 +485,8 @@ void ring_clients_watch_source(struct ring_port *port);
 /* ring_tellers.c */
 
 void ring_tellers_deinit(struct ring *ring);
+/** A node is about to send this reply, which may never arrive. */
+void ring_tellers_note_reply(struct ring *ring, const struct ring_call *call);
 void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, struct pl_bytes read_set);
 void ring_tellers_pass_ms(struct ring *ring);
 

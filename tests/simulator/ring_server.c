@@ -182,6 +182,7 @@ static void send_result(struct ring_served *served)
     struct pl_buf note = { 0 };
 
     ring_call_conclude(&served->teller, &served->op);
+    ring_tellers_note_reply(ring_of(served->port->node->machine), &served->teller.call);
     pl_buf_append_byte(&note, RING_RESULT);
     pl_buf_append(&note, &served->teller.call, sizeof served->teller.call);
     pl_buf_append_bytes(&note, pl_buf_view(&served->teller.read_set.entries));

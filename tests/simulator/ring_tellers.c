@@ -181,11 +181,20 @@ static void send_later(struct ring *ring, struct ring_teller *teller)
         rest(ring, teller);
 }
 
-/* Unlike a server's worker, a teller may repeat a run or change its coordinator. Its reservation then lasts until it expires. */
+/* Unlike a server's worker, a teller may give up, repeat a run or change its coordinator. Its reservation then lasts until it expires. */
 static void abandon_reservation(struct ring *ring)
 {
     ring->abandoned_ms[1] = ring->abandoned_ms[0];
     ring->abandoned_ms[0] = ring->machines.now_ms;
+}
+
+void ring_tellers_note_reply(struct ring *ring, const struct ring_call *call)
+{
+    const struct ring_call *awaited = &ring->tellers[call->envelope.client].call;
+
+    if (call->rc == PL_ECONFLICT && call->history.reservation.term != 0 &&
+        (call->sent_ms < ring->calm_ms || awaited->envelope.request != call->envelope.request))
+        abandon_reservation(ring);
 }
 
 static void send_call(struct ring *ring, struct ring_teller *teller)
@@ -335,11 +344,8 @@ void ring_tellers_take_result(struct ring *ring, const struct ring_call *call, s
                   pl_error_name(call->rc));
     if (is_last)
         note_outcome(ring, call);
-    if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request) {
-        if (call->rc == PL_ECONFLICT && call->history.reservation.term != 0)
-            abandon_reservation(ring);
+    if (teller->call.request != call->request || teller->call.envelope.request != call->envelope.request)
         return;
-    }
     if (call->rc == 0 && !is_last)
         go_on_reading(ring, teller, call, read_set);
     else if (call->rc == 0)
