@@ -2,7 +2,7 @@
 /* What the simulator of the ring shows seldom, or is too small to show. Group 0 coordinates, and group 1 has the item. */
 #include "partition/ownership.h"
 
-#include "group_rig.h"
+#include "cross_group_rig.h"
 #include "test.h"
 
 /* As a partition key, the first falls into partition 1, and the second into partition 0. */

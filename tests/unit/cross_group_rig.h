@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TESTS_UNIT_GROUP_RIG_H
-#define PL_TESTS_UNIT_GROUP_RIG_H
+#ifndef PL_TESTS_UNIT_CROSS_GROUP_RIG_H
+#define PL_TESTS_UNIT_CROSS_GROUP_RIG_H
 
 #include "catalog/schema.h"
 #include "model/json/json.h"
