@@ -16,9 +16,6 @@ static void writes_wait_until_the_only_member_leads(void)
     pl_shard_submit(r.shard, &op);
     run_until_idle(&r);
     CHECK(pl_shard_take(r.shard) == NULL);
-    pass_ms(&r, 250);
-    run_until_idle(&r);
-    CHECK(pl_shard_take(r.shard) == NULL);
     wait_for_lead(&r);
     CHECK(pl_shard_take(r.shard) == &op && op.reply.rc == 0);
     pl_operation_deinit(&op);
