@@ -611,7 +611,7 @@ static void go_on_leading(struct pl_consensus *c)
 void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step)
 {
     begin(c, now_ns, step);
-    if (c->term == 0 && is_alone(c))
+    if (c->term == 0 && is_alone(c) && now_ns > c->heard_ns)
         c->due_ns = now_ns; /* a new group has had no leader whose lease could still hold */
     if (c->role == PL_CONSENSUS_LEADER)
         go_on_leading(c);
