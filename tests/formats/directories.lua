@@ -176,19 +176,20 @@ local function interrupt_ring(stage)
 end
 
 local function look_at_ring(say, keys)
-  local function look(count)
+  local function look(count, questions)
     say.await("COUNT Things CONSISTENT", ('"count":%d,'):format(count))
     say.await("SCAN Things/ByColour", ('"count":%d,'):format(count))
-    all(say, LOOK)
+    all(say, questions)
   end
   say.at(BEGIN_MS + MINUTE_MS, "--voters", "1", "--groups", "4")
-  look(8 + 4 + 3 + 2)
+  look(8 + 4 + 3 + 2, LOOK)
   for _, question in ipairs { "SCAN Orders/ByCustomer", "SCAN Told", "DEADLETTERS Orders/hasty" } do
     say.await(question, '"count":1')
   end
   say.await(transaction(101, keys[1][1], keys[2][1], keys[3][1]), "^OK") -- no lock is left
   say.await(transaction(104, keys[0][2], keys[3][2]), "^OK")
-  look(8 + 4 + 3 + 2 + 2)
+  -- Each attempt of a transaction draws sequence numbers, so those of the last two vary.
+  look(8 + 4 + 3 + 2 + 2, (LOOK:gsub("  TAIL[^\n]*\n", "")))
   say.await("CHECK", '"locks":0,"commits":0,"queued_entries":0,"fault_count":0')
 end
 
