@@ -220,7 +220,7 @@ describe("perilune ring on #long", function()
     ring.start_writers("n1", "n2", "n3")
     assert.are.equal(0, ring.wait_for_answer("n3", "ring on", "OK: the ring is on"))
     ring.start "n4"
-    ring.wait_for_rest("n4", 4)
+    assert.are.equal(4, #ring.wait_for_balance("n4", 4).groups)
     ring.stop_writers(true)
     expect_items "n4"
     cluster.stop "n1"
@@ -229,7 +229,7 @@ describe("perilune ring on #long", function()
     says(said, "format 4")
     assert.is_true(code ~= 0 and code ~= 124)
     ring.start "n1"
-    ring.wait_for_rest("n1", 4)
+    ring.wait_for_balance("n1", 4)
     expect_items "n1"
   end)
 end)

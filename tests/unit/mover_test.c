@@ -92,6 +92,37 @@ static void after_a_trimmed_log_the_target_wipes_what_it_has(void)
     pl_mover_deinit(&mover);
 }
 
+__typeof__(pl_group_position) __wrap_pl_group_position;
+
+uint64_t __wrap_pl_group_position(const struct pl_group *group, uint64_t index)
+{
+    (void)group;
+    return index;
+}
+
+static void ask_for_handoff(uint32_t epoch)
+{
+    struct pl_move_pull pull = { epoch, PARTITION, .wants_handoff = true, .cursor.has_pages = true };
+    struct pl_buf bytes = { 0 };
+
+    pl_move_write_pull(&pull, SOURCE, &bytes);
+    pl_mover_hear(&mover, PL_GROUP_RPC_PULL, SOURCE, pl_bytes(bytes.data + 3, bytes.len - 3));
+    pl_buf_deinit(&bytes);
+    take_step();
+}
+
+static void a_late_pull_of_an_earlier_move_causes_no_handoff(void)
+{
+    begin();
+    answer(10, 12, PL_MOVE_LAST);
+    take_step();
+    ask_for_handoff(EPOCH - 1);
+    CHECK(mover.move.state == PL_MOVE_GAINED && mover.epochs[PARTITION] == EPOCH);
+    ask_for_handoff(EPOCH + 1);
+    CHECK(mover.move.state == PL_MOVE_HANDED_OFF && mover.epochs[PARTITION] == 0);
+    pl_mover_deinit(&mover);
+}
+
 static void writes_wait_for_a_target_that_lags_and_still_pulls(void)
 {
     struct pl_mover source = { .answered_ns = 1000 * MS, .answered_position = 100 };
@@ -108,6 +139,7 @@ int main(void)
     RUN(a_handoff_ends_on_a_full_disk);
     RUN(an_answer_to_another_cursor_is_ignored);
     RUN(after_a_trimmed_log_the_target_wipes_what_it_has);
+    RUN(a_late_pull_of_an_earlier_move_causes_no_handoff);
     RUN(writes_wait_for_a_target_that_lags_and_still_pulls);
     pl_catalog_deinit(&catalog);
     return test_summary();
