@@ -126,7 +126,7 @@ static inline void rig_create_table(struct rig *rig)
 {
     static const char text[] = "{\"table\":\"Items\",\"partition_key\":\"P:N\","
                                "\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\",\"project\":\"all\"}}}";
-    struct pl_table *definition;
+    struct pl_table *definition = NULL;
     struct pl_buf change = { 0 };
 
     rig_require(pl_catalog_init(&rig->catalog) == 0 && pl_schema_parse(pl_str(text), &definition, NULL) == 0);
