@@ -2,6 +2,7 @@
 #include "shard/applier.h"
 #include "shard/health.h"
 #include "shard/internal.h"
+#include "shard/ring.h"
 #include "shard/state_receiver.h"
 
 /* The leader's side of a state transfer. It keeps nothing between two requests. */
@@ -37,6 +38,13 @@ static int add_heads(struct pl_shard *shard, struct pl_buf *answer)
     return pl_heads_pack(&heads, answer);
 }
 
+/* Until its node has stored the ring's metadata, it takes replica ids for node numbers, and may have called a stranger. */
+static bool lacks_routes(struct pl_shard *shard)
+{
+    return shard->options.routing != NULL && !atomic_load(&shard->options.routing->is_ring) &&
+           pl_shard_may_have_ring(shard);
+}
+
 /* What is applied now is all that another thread's snapshot can have seen a moment ago. */
 int pl_shard_complete_copy(struct pl_shard *shard, struct pl_buf *answer)
 {
@@ -45,7 +53,7 @@ int pl_shard_complete_copy(struct pl_shard *shard, struct pl_buf *answer)
     int rc = 0;
 
     if (pl_shard_has_failed(shard) || term == 0 || pl_shard_applied(shard)->entry == 0 ||
-        pl_shard_is_receiving(shard))
+        pl_shard_is_receiving(shard) || lacks_routes(shard))
         return PL_ENOTLEADER;
     if (!pl_state_transfer_read_answer(pl_buf_view(answer), &read))
         return PL_EINVALID;
