@@ -38,7 +38,8 @@ describe("a backup", function()
   it("restores items, indexes, streams and triggers, from a server or a killed one's directory #threads", function()
     local before = everything()
     at:run "perilune backup $AT live"
-    at:kill()
+    -- The directories of a killed ring do not prove that each group's last entry was committed.
+    if at.server.is_in_ring then at:stop() else at:kill() end
     local directories = at.server.is_in_ring and "--data=data{,.n{2..6}}" or "--data data"
     at:run(("perilune backup %s rest && mkdir rest.data"):format(directories))
     for _, name in ipairs { "live", "rest" } do
@@ -48,8 +49,10 @@ describe("a backup", function()
       assert.are.same(before, everything())
       at:ask 'PUT Messages {"ChatID":"chat#lunch","MsgID":"9","UserID":"u_ada","Text":"more"}'
       at.server:wait_for_triggers "Messages" -- in a cluster, only a later entry proves that this one is committed
+      assert.matches('"stream_records":5', at:ask "CHECK")
       at:kill()
-      at:run(("perilune check %s.data"):format(name), '"stream_records":5')
+      -- A node of a ring holds only some of the records.
+      at:run(("perilune check %s.data"):format(name), at.server.is_in_ring and "" or '"stream_records":5')
     end
   end)
 
