@@ -47,7 +47,7 @@ struct pl_forward {
     bool abandoned;               /* the same for a request without a client; it may be set at any time */
     bool is_eventual;             /* a read that any replica may answer */
     bool is_routed;               /* by scatter.h: its reply does not wait until this node has applied it */
-    bool raises_watermark;        /* even if it writes nothing */
+    bool raises_watermark;        /* its reply does so even if it has written nothing */
     struct pl_buf *reply;         /* gets the reply's bytes, in place of what it held */
     /** 0: `reply` and `status` are the leader's. `why` may be NULL. The forward is the owner's again. */
     void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why);

@@ -38,7 +38,10 @@ static int add_heads(struct pl_shard *shard, struct pl_buf *answer)
     return pl_heads_pack(&heads, answer);
 }
 
-/* Until its node has stored the ring's metadata, it takes replica ids for node numbers, and may have called a stranger. */
+/*
+ * Until its node has stored the ring's metadata, a leader takes replica ids for node numbers. So the node that asks for a
+ * copy may not be a member.
+ */
 static bool lacks_routes(struct pl_shard *shard)
 {
     return shard->options.routing != NULL && !atomic_load(&shard->options.routing->is_ring) &&
