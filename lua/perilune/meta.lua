@@ -149,6 +149,7 @@ function perilune.json.decode(text) end
 ---@field task_time_ms? integer       time limit of one delivery or job; 300000 by default
 ---@field script_time_ms? integer     time limit of one call of a module's function; 100 by default
 ---@field script_memory_bytes? integer
+---@field memory_bytes? integer       for writes between checkpoints; at most 128 MiB if unset
 ---@field item_collection_bytes? integer  of one partition key in a table with local indexes; 10 GiB
 ---@field provisioned_throughput? "described"|"enforced"  rates given through DynamoDB's API; "described" if unset
 ---@field ttl_sweep_ms? integer       between two looks for what has expired, which open and writes take; 1000 if unset

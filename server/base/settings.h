@@ -79,6 +79,9 @@
            "number of partitions in a new data directory, a power of two", 4096)                             \
     ENGINE(sync, SYNC, "sync", "always", 0, 0, "always|interval:MS|never",                                   \
            "when to flush writes to disk; only always is safe against power loss", 1)                        \
+    ENGINE(memory_bytes, MEGABYTES, "memory-mb", "0", 0, 1048576, "MB",                                      \
+           "memory for writes between checkpoints; 0 takes an eighth of what is available, up to 1024",      \
+           INT64_MAX)                                                                                        \
     SERVER(log_format, CHOICE, "log-format", "text", 0, 0, "text|json", "format of the log on stderr")       \
     SERVER(log_level, CHOICE, "log-level", "info", 0, 0, "debug|info|warn|error",                            \
            "lowest severity that is logged")                                                                 \

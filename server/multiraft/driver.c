@@ -14,6 +14,7 @@ enum {
     REST_TICK_MS = 250,  /* while nothing does */
     MEMBER_TICK_MS = 10, /* in a cluster, where others wait for signs of life */
     HEARD_TICK_MS = 30,  /* an idle member that has just heard another has no timer about to run out */
+    PACED_TICK_MS = 1,
     STUCK_MS_MAX = 5000, /* a durable write waits so long for memory */
     SYNC_TIMEOUTS = 5,   /* a leader hands over when a sync takes this many election time-outs */
     INLINE_STUCK_TURNS_MAX = 3,
@@ -253,6 +254,8 @@ static bool work_waits(const struct pl_driver *driver)
 
 static uint32_t tick_ms(const struct pl_driver *driver)
 {
+    if (pl_shard_is_paced(driver->shard))
+        return PACED_TICK_MS;
     if (driver->member)
         return driver->has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) ? HEARD_TICK_MS
                                                                                            : MEMBER_TICK_MS;

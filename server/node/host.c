@@ -153,6 +153,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .settings = node->options.settings,
                                         .checkpoint_interval_ms = node->options.checkpoint_interval_ms,
                                         .checkpoint_journal_bytes = node->options.checkpoint_journal_bytes,
+                                        .shard_count = &node->shard_count,
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,
                                         .clock_in_doubt = node->cluster.clock_in_doubt,

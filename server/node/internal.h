@@ -42,6 +42,7 @@ struct pl_node {
     uint64_t opened_ns;
 
     struct pl_replica_set replicas;
+    atomic_uint shard_count; /* of those that are open, and share the memory budget */
     /* Of group 0, for who opens and closes it; NULL: none. In a cluster, others use pl_host_hold(). */
     struct pl_host *host;
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "base/machine.h"
 #include "node/stats.h"
 
 #include <stdlib.h>
@@ -112,6 +113,15 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
     return pl_host_open(node->host, 0, false, why);
 }
 
+/* Most of the memory is left to the page cache. Without threads the caller waits for each checkpoint, so they stay short. */
+static uint64_t default_memory_bytes(const struct pl_node_options *options)
+{
+    uint64_t bytes = pl_machine_memory_bytes() / 8 >> 20 << 20;
+    uint64_t most = options->threads ? PL_SHARD_MEMORY_BYTES_DEFAULT : PL_SHARD_MEMORY_BYTES_DEFAULT / 8;
+
+    return bytes < most ? bytes : most;
+}
+
 int pl_node_open(const struct pl_node_options *options, struct pl_node **out, struct pl_reason *why)
 {
     struct pl_node *node = calloc(1, sizeof *node);
@@ -121,6 +131,8 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
         return PL_ENOMEM;
     node->options = *options;
     pl_engine_settings_complete(&node->options.settings);
+    if (options->settings.memory_bytes == 0)
+        node->options.settings.memory_bytes = default_memory_bytes(options);
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
     if (node->cluster.clock.wall_ms != NULL)

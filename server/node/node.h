@@ -82,9 +82,9 @@ struct pl_node_options {
     const struct pl_node_cluster
         *cluster; /* NULL: a one-node database. Copied. Without `threads`: at rest (driver.h) */
     uint32_t checkpoint_interval_ms;   /* 0: 5000 */
-    uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: 64 MiB */
+    uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: see shard/memory.h */
     uint64_t journal_segment_bytes;    /* 0: 64 MiB */
-    uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 16 MiB */
+    uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 4 MiB */
     uint32_t reader_count;             /* routers that will attach, and a few more for backups and checks */
     bool threads;                      /* false: everything runs in the caller's thread (embedding) */
     bool no_background_work;           /* read only: nothing is filled, swept, trimmed or expired */

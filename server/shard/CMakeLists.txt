@@ -16,7 +16,9 @@ add_library(pl_shard STATIC
   health.c
   leadership.c
   maintain.c
-  meter.c modules.c
+  memory.c
+  meter.c
+  modules.c
   pipeline.c
   progress.c
   rebalance.c

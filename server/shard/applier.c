@@ -221,7 +221,7 @@ static int apply_entry(struct pl_shard *shard, uint64_t index, struct pl_reason 
 /* Who has a long backlog fills its memory at once, whatever the bound is: more of it would only make checkpoints longer. */
 static uint64_t unflushed_bytes_max(const struct pl_shard *shard)
 {
-    uint64_t usual = shard->options.checkpoint_journal_bytes;
+    uint64_t usual = shard->memory_limits.checkpoint_bytes;
     uint64_t backlog = pl_journal_end(shard->files.journal) - shard->applier->applied.position;
 
     return backlog > usual ? usual : CATCH_UP_FACTOR_MAX * usual;
@@ -233,7 +233,7 @@ static bool has_more_to_apply(const struct pl_shard *shard)
     if (pl_shard_lacks_records(shard) || pl_group_applicable(shard->group) <= shard->applier->applied.entry)
         return false;
     return pl_shard_leads(shard) || shard->applier->half_applied || !pl_shard_is_dirty(shard) ||
-           pl_shard_unflushed_bytes(shard) < unflushed_bytes_max(shard);
+           (pl_shard_unflushed_bytes(shard) < unflushed_bytes_max(shard) && pl_shard_memory_has_room(shard));
 }
 
 /* What it saw is applied, and either this node still leads for sure or a later entry has proved that it did. */

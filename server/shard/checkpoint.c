@@ -13,8 +13,7 @@
 enum {
     COPY_MS = 500,
     REPLAYED_BYTES = 1 << 20,
-    MEMORY_FACTOR_MAX = 2, /* times the journal bytes between two checkpoints */
-    EASE_DIVISOR = 4,      /* of the journal bytes between two checkpoints */
+    BUSY_INTERVALS = 60, /* between the checkpoints of a large store whose writes never pause */
 };
 
 struct pl_checkpointer {
@@ -30,6 +29,8 @@ struct pl_checkpointer {
 
     /* When the last checkpoint began, and what was applied then (struct pl_applied). */
     uint64_t begun_ns, position, changes;
+    /* The last tick that found new changes, and their count then. */
+    uint64_t changed_ns, seen_changes;
 };
 
 struct pl_checkpointer *pl_checkpointer_new(void)
@@ -44,7 +45,11 @@ void pl_checkpointer_free(struct pl_checkpointer *checkpointer)
 
 void pl_shard_start_checkpoints(struct pl_shard *shard)
 {
-    shard->checkpointer->begun_ns = pl_shard_now_ns(shard);
+    struct pl_store_room room = { 0 };
+
+    (void)pl_store_room(shard->files.store, &room); /* without it, the limits are those of a small store */
+    pl_shard_set_memory_limits(shard, &room);
+    shard->checkpointer->begun_ns = shard->checkpointer->changed_ns = pl_shard_now_ns(shard);
     /* The replayed records still need a checkpoint: otherwise each restart would have more to replay. */
     shard->checkpointer->position = shard->files.replay_from;
     if (shard->files.replayed_records > 0)
@@ -73,21 +78,9 @@ uint64_t pl_shard_unflushed_bytes(const struct pl_shard *shard)
     return pl_shard_applied(shard)->position - shard->checkpointer->position;
 }
 
-static bool is_flushing(const struct pl_shard *shard)
+bool pl_shard_is_flushing(const struct pl_shard *shard)
 {
     return shard->checkpointer->phase == CHECKPOINT_BEGUN || shard->checkpointer->phase == CHECKPOINT_WAITING;
-}
-
-bool pl_shard_memory_has_room(const struct pl_shard *shard)
-{
-    return !is_flushing(shard) ||
-           pl_state_active_bytes(shard->state) < MEMORY_FACTOR_MAX * shard->options.checkpoint_journal_bytes;
-}
-
-bool pl_shard_memory_has_slack(const struct pl_shard *shard)
-{
-    return !is_flushing(shard) ||
-           pl_state_active_bytes(shard->state) < shard->options.checkpoint_journal_bytes / EASE_DIVISOR;
 }
 
 /* ---- hooks -------------------------------------------------------------------------------------------- */
@@ -177,7 +170,7 @@ static bool has_pages_to_keep(const struct pl_shard *shard, uint64_t now_ns)
 
     return pl_shard_is_receiving(shard) &&
            (bytes >= pl_state_transfer_checkpoint_bytes(pl_shard_transfer(shard)) ||
-            bytes >= shard->options.checkpoint_journal_bytes ||
+            bytes >= shard->memory_limits.checkpoint_bytes ||
             pl_deadline_passed(now_ns, shard->checkpointer->begun_ns, COPY_MS));
 }
 
@@ -186,6 +179,18 @@ static bool has_replayed_much(const struct pl_shard *shard, uint64_t behind)
 {
     return shard->member && shard->files.replayed_records > 0 &&
            shard->checkpointer->position == shard->files.replay_from && behind >= REPLAYED_BYTES;
+}
+
+/* A large store waits for a pause of the writes, so that more of them share each page. */
+static bool is_time(const struct pl_shard *shard, uint64_t now_ns)
+{
+    const struct pl_checkpointer *checkpointer = shard->checkpointer;
+    uint64_t interval_ms = shard->options.checkpoint_interval_ms;
+
+    if (!shard->memory_limits.is_store_large)
+        return pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms);
+    return pl_deadline_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
+           pl_deadline_passed(now_ns, checkpointer->begun_ns, BUSY_INTERVALS * interval_ms);
 }
 
 static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
@@ -201,9 +206,8 @@ static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
         return true;
     if (!pl_shard_is_dirty(shard))
         return false;
-    return behind >= shard->options.checkpoint_journal_bytes || has_pages_to_keep(shard, now_ns) ||
-           has_replayed_much(shard, behind) ||
-           pl_deadline_passed(now_ns, checkpointer->begun_ns, shard->options.checkpoint_interval_ms);
+    return pl_shard_memory_needs_checkpoint(shard) || has_pages_to_keep(shard, now_ns) ||
+           has_replayed_much(shard, behind) || is_time(shard, now_ns);
 }
 
 void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
@@ -211,6 +215,11 @@ void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
     struct pl_checkpointer *checkpointer = shard->checkpointer;
     int rc;
 
+    pl_state_release_some(shard->state);
+    if (checkpointer->seen_changes != pl_shard_applied(shard)->changes) {
+        checkpointer->seen_changes = pl_shard_applied(shard)->changes;
+        checkpointer->changed_ns = now_ns;
+    }
     if (checkpointer->phase == CHECKPOINT_WAITING)
         checkpointer->phase = CHECKPOINT_BEGUN;
     if (!checkpoint_is_due(shard, now_ns))
@@ -312,8 +321,8 @@ void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_rea
         give_up(shard, rc, why);
         return;
     }
-    pl_state_drop_frozen(shard->state);
     pl_shard_drop_view(shard);
+    pl_state_drop_frozen(shard->state);
     pl_shard_tell_flushed(shard, 0);
     record_checkpoint(shard);
 }

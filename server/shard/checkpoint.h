@@ -32,18 +32,15 @@ int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why);
 
 bool pl_shard_is_checkpointing(const struct pl_shard *shard);
 
+/** True while a checkpoint has frozen writes that are not all in the store. */
+bool pl_shard_is_flushing(const struct pl_shard *shard);
+
 /** True if the state has changed since the last checkpoint began. */
 bool pl_shard_is_dirty(const struct pl_shard *shard);
 void pl_shard_mark_dirty(struct pl_shard *shard);
 
 /** How much of the journal was applied since the last checkpoint began. */
 uint64_t pl_shard_unflushed_bytes(const struct pl_shard *shard);
-
-/** False: the present flush must end before more is written into memory. */
-bool pl_shard_memory_has_room(const struct pl_shard *shard);
-
-/** True if there is so much room that work which can wait takes none from clients' writes. */
-bool pl_shard_memory_has_slack(const struct pl_shard *shard);
 
 /* The hooks of pl_shard_on_checkpoint(). */
 bool pl_shard_has_hooks(const struct pl_shard *shard);

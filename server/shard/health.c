@@ -105,6 +105,7 @@ static void measure_space(struct pl_shard *shard)
 
     if (!health->files_missing && pl_store_room(shard->files.store, &room) != 0)
         return;
+    pl_shard_set_memory_limits(shard, &room);
     /* What is in memory will need room in the store, and so will copies of the pages around it. */
     full_here = room.low || room.disk_free_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
                 pl_journal_full(shard->files.journal) || health->starved != 0;

@@ -8,6 +8,7 @@
 #include "partition/evaluate.h"
 #include "partition/transact.h"
 #include "shard/heads.h"
+#include "shard/memory.h"
 
 /**
  * What the parts of a shard share. Only files of this folder include it. Each part keeps its own state private, and
@@ -41,6 +42,7 @@ struct pl_shard {
     struct pl_sequences sequences;
     struct pl_counters *counters;
     struct pl_left_out *left_out;
+    struct pl_memory_limits memory_limits; /* set by memory.c */
 
     /* Working memory for evaluating writes. The view's snapshot belongs to the shard. */
     struct pl_evaluator evaluator;

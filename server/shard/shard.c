@@ -20,7 +20,6 @@
 
 enum {
     CHECKPOINT_INTERVAL_MS = 5000,
-    CHECKPOINT_JOURNAL_BYTES = 64 << 20,
     MEMBER_SCRIPTS_MS_MAX = 1000, /* for one operation: a leader that is held up for 5 s is taken for dead */
 };
 
@@ -193,8 +192,10 @@ int pl_shard_open(const struct pl_shard_options *options, struct pl_shard **out,
     pl_engine_settings_complete(&shard->options.settings);
     if (shard->options.checkpoint_interval_ms == 0)
         shard->options.checkpoint_interval_ms = CHECKPOINT_INTERVAL_MS;
-    if (shard->options.checkpoint_journal_bytes == 0)
-        shard->options.checkpoint_journal_bytes = CHECKPOINT_JOURNAL_BYTES;
+    if (shard->options.settings.memory_bytes == 0)
+        shard->options.settings.memory_bytes = PL_SHARD_MEMORY_BYTES_DEFAULT;
+    if (options->shard_count != NULL)
+        atomic_fetch_add(options->shard_count, 1);
     if (shard->options.member_id == 0)
         shard->options.member_id = pl_datadir_facts(options->dir)->node;
     if (options->recovery.journal.random.next != NULL)
@@ -254,6 +255,8 @@ struct pl_shard_stats pl_shard_stats(const struct pl_shard *shard)
     stats.journal_durable = pl_journal_durable(shard->files.journal);
     stats.applied_position = pl_shard_applied(shard)->position;
     stats.applied_entry = pl_shard_applied(shard)->entry;
+    if (pl_shard_is_dirty(shard) || pl_shard_is_checkpointing(shard))
+        stats.unflushed_bytes = pl_state_active_bytes(shard->state) + pl_state_frozen_bytes(shard->state);
     stats.queued = pl_shard_queue_length(shard);
     stats.inflight_keys = pl_inflight_count(shard->inflight);
     stats.script_bytes = script == NULL ? 0 : pl_script_used_bytes(script);
@@ -310,6 +313,8 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     pl_counters_free(shard->counters);
     pl_left_out_free(shard->left_out);
     pl_sequences_deinit(&shard->sequences);
+    if (shard->options.shard_count != NULL)
+        atomic_fetch_sub(shard->options.shard_count, 1);
     free(shard->heads);
     free(shard);
     return rc;

@@ -52,6 +52,9 @@ struct pl_feature_check {
     void *state;
 };
 
+/** For `settings.memory_bytes`. A restart replays up to this much, which takes a few seconds. */
+enum { PL_SHARD_MEMORY_BYTES_DEFAULT = 1 << 30 };
+
 struct pl_shard_options {
     const struct pl_disk *disk; /* outlives the shard */
     struct pl_datadir *dir;
@@ -59,7 +62,8 @@ struct pl_shard_options {
     struct pl_recovery_options recovery;
     struct pl_engine_settings settings; /* zeroes: the defaults */
     uint32_t checkpoint_interval_ms;    /* 0: 5000 */
-    uint64_t checkpoint_journal_bytes;  /* 0: 64 MiB */
+    uint64_t checkpoint_journal_bytes;  /* 0: it follows the size of the store (memory.h) */
+    atomic_uint *shard_count; /* of the open shards that share `settings.memory_bytes`; NULL: it is alone */
     struct pl_clock clock;
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
@@ -162,6 +166,8 @@ void pl_shard_stop_background_work(struct pl_shard *shard);
 
 /** What was applied is frozen and waits for pl_shard_run_checkpoint(). */
 bool pl_shard_wants_checkpoint(const struct pl_shard *shard);
+/** Writes wait for the running checkpoint to advance. Nothing signals that, so give the shard a turn each millisecond. */
+bool pl_shard_is_paced(const struct pl_shard *shard);
 /** Worker; no other thread may write to the store. Hand the result to pl_shard_end_checkpoint(). */
 int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why);
 /** After PL_EFULL or PL_ENOMEM puts stop, and a later tick tries again. Any other failure is final. */
@@ -328,6 +334,7 @@ struct pl_cross_group_stats {
 struct pl_shard_stats {
     uint64_t writes, transactions, conditions_failed, batches, changes, checkpoints;
     uint64_t journal_start, journal_end, journal_durable, applied_position;
+    uint64_t unflushed_bytes; /* of memory, for writes that no checkpoint has completed */
     size_t queued, inflight_keys, script_bytes;
     uint64_t applied_entry, last_entry; /* of a cluster's log */
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */

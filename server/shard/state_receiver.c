@@ -132,7 +132,7 @@ static bool has_room(const struct pl_shard *shard)
 
     return pl_shard_check_space(shard) == 0 && !pl_shard_is_starved(shard) && !pl_shard_is_stuck(shard) &&
            (!pl_shard_is_checkpointing(shard) ||
-            (bytes < shard->options.checkpoint_journal_bytes &&
+            (pl_shard_memory_has_room(shard) && bytes < shard->memory_limits.checkpoint_bytes &&
              bytes < pl_state_transfer_checkpoint_bytes(&shard->receiver->transfer)));
 }
 

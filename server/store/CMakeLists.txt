@@ -19,10 +19,12 @@ add_library(pl_store STATIC
   state.c
   store.c
   store_cursor.c
+  store_fetch.c
   store_lock.c
   store_prefetch.c
   store_reader.c
-  store_room.c)
+  store_room.c
+  store_write_behind.c)
 target_link_libraries(pl_store PUBLIC pl_base PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads)
 
 # Where libxxhash can choose the widest instructions that the processor has, all that is stored is verified with those.

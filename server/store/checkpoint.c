@@ -146,13 +146,7 @@ int pl_checkpoint_begin(struct pl_checkpoint *checkpoint, uint64_t replay_from, 
 
 int pl_checkpoint_run(struct pl_checkpoint *checkpoint, struct pl_reason *why)
 {
-    int rc;
-
     PL_ASSERT(checkpoint->busy);
-    rc = pl_store_write_back(checkpoint->store,
-                             (checkpoint->next.last_page + 1) * checkpoint->next.page_bytes);
-    if (rc != 0)
-        return pl_reason_set(why, rc, "writing back %s failed", pl_store_path(checkpoint->store));
     return pl_disk_sync(checkpoint->disk, checkpoint->file, why);
 }
 

@@ -394,6 +394,14 @@ void pl_journal_trim(struct pl_journal *journal, uint64_t position)
     memmove(journal->live, journal->live + gone, journal->live_count * sizeof journal->live[0]);
 }
 
+void pl_journal_keep_spares(struct pl_journal *journal, uint64_t bytes)
+{
+    enum { EXTRA_MAX = PL_JOURNAL_SPARES_MAX * 3 / 4 }; /* a record that fits no spare needs another one */
+    uint64_t count = bytes / journal->pool.segment_bytes;
+
+    atomic_store(&journal->pool.extra_spares, count < EXTRA_MAX ? count : EXTRA_MAX);
+}
+
 bool pl_journal_wants_prepare(struct pl_journal *journal)
 {
     bool low = journal->plan_room < journal->plan_bytes / 4 * 3;

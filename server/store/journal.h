@@ -189,6 +189,9 @@ bool pl_journal_full(struct pl_journal *journal);
  */
 void pl_journal_trim(struct pl_journal *journal, uint64_t position);
 
+/** Use about `bytes` more of the trimmed segments again. A new segment costs twice the writing, as it is filled with zeros first. */
+void pl_journal_keep_spares(struct pl_journal *journal, uint64_t bytes);
+
 /** True when pl_journal_prepare() has something to do. Cheap; ask after each turn. */
 bool pl_journal_wants_prepare(struct pl_journal *journal);
 

@@ -290,7 +290,8 @@ static int reuse_trimmed(struct pl_journal_pool *pool, struct pl_reason *why)
     struct pl_journal_segment old;
 
     while (oldest_trimmed(pool, &old)) {
-        bool keep = old.bytes == pool->segment_bytes && spare_count(pool) < PL_JOURNAL_SPARES_KEPT;
+        bool keep = old.bytes == pool->segment_bytes &&
+                    spare_count(pool) < PL_JOURNAL_SPARES_KEPT + atomic_load(&pool->extra_spares);
         int rc = keep ? recycle(pool, &old, why) : discard(pool, &old, why);
 
         if (rc != 0)

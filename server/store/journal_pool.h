@@ -5,13 +5,14 @@
 #include "store/journal_segment.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 /**
  * The segments that are not in use: spares, and trimmed ones that become spares or are removed. The journal's
  * owner takes and trims, one worker prepares. `lock` guards the fields; `making` lets one thread at a time
  * make or recycle files.
  */
-enum { PL_JOURNAL_SPARES_KEPT = 2, PL_JOURNAL_SPARES_MAX = 8 };
+enum { PL_JOURNAL_SPARES_KEPT = 2, PL_JOURNAL_SPARES_MAX = 32 };
 
 struct pl_journal_pool {
     const struct pl_journal_files *files;
@@ -19,6 +20,8 @@ struct pl_journal_pool {
     pthread_mutex_t lock;
     struct pl_journal_segment spares[PL_JOURNAL_SPARES_MAX]; /* oldest first, open */
     size_t spare_count;
+    atomic_size_t
+        extra_spares; /* trimmed segments are recycled up to so many more than PL_JOURNAL_SPARES_KEPT */
     struct pl_journal_segment *trimmed; /* oldest first, still named *.journal, not open */
     size_t trimmed_count;
     size_t trimmed_capacity;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "store/memtable.h"
 
+#include "base/block.h"
+
 #include <stdalign.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -9,6 +11,9 @@
 
 /* With a quarter of the nodes reaching each next level, 12 levels serve 16 million keys. */
 enum { LEVELS_MAX = 12, CHUNK_BYTES = 256 * 1024, FIRST_CHUNK_BYTES = 8 * 1024, FIRST_SLOTS = 256 };
+
+/* From this size on, a table grows by huge pages. */
+enum { LARGE_TABLE_BYTES = 4 * PL_BLOCK_HUGE_BYTES };
 
 struct value {
     struct value *older; /* the value that it replaced; NULL: none */
@@ -50,8 +55,8 @@ struct pl_memtable {
     size_t count;
     struct chunk *chunks;
     size_t used_bytes; /* of the newest chunk */
-    atomic_size_t size_bytes;
-    uint64_t version; /* of what is set now */
+    size_t size_bytes; /* of all chunks and slots */
+    uint64_t version;  /* of what is set now */
     uint64_t random;
     uint64_t seed;                 /* of the hashes */
     struct pl_memtable_node *head; /* LEVELS_MAX levels and no key */
@@ -96,19 +101,21 @@ static struct pl_memtable_node *next_at(const struct pl_memtable_node *node, int
 
 static struct chunk *grow(struct pl_memtable *table, size_t len)
 {
-    size_t size = table->chunks == NULL ? FIRST_CHUNK_BYTES : CHUNK_BYTES;
+    size_t size = table->chunks == NULL                   ? FIRST_CHUNK_BYTES
+                  : table->size_bytes < LARGE_TABLE_BYTES ? CHUNK_BYTES
+                                                          : PL_BLOCK_HUGE_BYTES - sizeof(struct chunk);
     struct chunk *chunk;
 
     if (size < len)
         size = len;
-    chunk = malloc(sizeof *chunk + size);
+    chunk = pl_block_new(sizeof *chunk + size);
     if (chunk == NULL)
         return NULL;
     chunk->older = table->chunks;
     chunk->size_bytes = size;
     table->chunks = chunk;
     table->used_bytes = 0;
-    atomic_fetch_add_explicit(&table->size_bytes, size, memory_order_relaxed);
+    table->size_bytes += size;
     return chunk;
 }
 
@@ -168,6 +175,20 @@ static void place(struct slots *slots, struct pl_memtable_node *node)
     atomic_store_explicit(&slots->at[i], node, memory_order_release);
 }
 
+/* Writes wait for this. Going by the old slots and not along the list lets the nodes be prefetched. */
+static void place_all(struct slots *slots, struct slots *old)
+{
+    enum { AHEAD = 32 };
+
+    for (size_t i = 0; i <= old->mask; i++) {
+        struct pl_memtable_node *node = atomic_load_explicit(&old->at[i], memory_order_relaxed);
+
+        __builtin_prefetch(atomic_load_explicit(&old->at[(i + AHEAD) & old->mask], memory_order_relaxed));
+        if (node != NULL)
+            place(slots, node);
+    }
+}
+
 /* A table of `count` slots, filled with all present nodes. */
 static int make_slots(struct pl_memtable *table, size_t count)
 {
@@ -178,9 +199,9 @@ static int make_slots(struct pl_memtable *table, size_t count)
         return PL_ENOMEM;
     slots->older = old;
     slots->mask = count - 1;
-    for (struct pl_memtable_node *node = next_at(table->head, 0); node != NULL; node = next_at(node, 0))
-        place(slots, node);
-    atomic_fetch_add_explicit(&table->size_bytes, count * sizeof slots->at[0], memory_order_relaxed);
+    if (old != NULL)
+        place_all(slots, old);
+    table->size_bytes += count * sizeof slots->at[0];
     atomic_store_explicit(&table->slots, slots, memory_order_release);
     return 0;
 }
@@ -227,23 +248,47 @@ struct pl_memtable *pl_memtable_ref(struct pl_memtable *table)
     return table;
 }
 
+static void free_newest_chunk(struct pl_memtable *table)
+{
+    struct chunk *chunk = table->chunks;
+
+    table->chunks = chunk->older;
+    table->size_bytes -= chunk->size_bytes;
+    pl_block_free(chunk, sizeof *chunk + chunk->size_bytes);
+}
+
 void pl_memtable_unref(struct pl_memtable *table)
 {
     if (table == NULL || atomic_fetch_sub_explicit(&table->references, 1, memory_order_acq_rel) != 1)
         return;
     free_slots(atomic_load_explicit(&table->slots, memory_order_relaxed));
-    while (table->chunks != NULL) {
-        struct chunk *chunk = table->chunks;
-
-        table->chunks = chunk->older;
-        free(chunk);
-    }
+    while (table->chunks != NULL)
+        free_newest_chunk(table);
     free(table);
+}
+
+bool pl_memtable_free_some(struct pl_memtable *table, size_t bytes)
+{
+    size_t left_bytes = table->size_bytes > bytes ? table->size_bytes - bytes : 0;
+
+    if (atomic_load_explicit(&table->references, memory_order_acquire) > 1)
+        return false;
+    while (table->chunks != NULL && table->size_bytes > left_bytes)
+        free_newest_chunk(table);
+    if (table->chunks != NULL)
+        return false;
+    pl_memtable_unref(table);
+    return true;
 }
 
 size_t pl_memtable_size_bytes(const struct pl_memtable *table)
 {
-    return atomic_load_explicit(&((struct pl_memtable *)table)->size_bytes, memory_order_relaxed);
+    return table->size_bytes - (table->chunks->size_bytes - table->used_bytes);
+}
+
+size_t pl_memtable_count(const struct pl_memtable *table)
+{
+    return table->count;
 }
 
 /* ---- finding ---------------------------------------------------------------------------------------- */

@@ -37,6 +37,12 @@ struct pl_memtable *pl_memtable_ref(struct pl_memtable *table);
 void pl_memtable_unref(struct pl_memtable *table); /* NULL is allowed; any thread */
 
 /**
+ * Give up a reference in steps, because freeing a large table takes long. Once it is the last reference, each call frees
+ * about `bytes`. True: the table is gone. Until then, only this function and pl_memtable_unref() may be called.
+ */
+bool pl_memtable_free_some(struct pl_memtable *table, size_t bytes);
+
+/**
  * Set `key` or, with `tombstone`, delete it. Only the writer's thread. PL_ENOMEM changes nothing. `key` has
  * at most 65535 bytes.
  */
@@ -57,8 +63,12 @@ int pl_memtable_set_many(struct pl_memtable *table, const struct pl_memtable_ent
 /** Values that are set from now on belong to `version`; at first to 0. Only the writer's thread. */
 void pl_memtable_set_version(struct pl_memtable *table, uint64_t version);
 
-/** Memory taken so far, old values included. Any thread. */
+/* Both are for the writer's thread, or for a table that is no longer written. */
+
+/** Memory taken so far, old values included. */
 size_t pl_memtable_size_bytes(const struct pl_memtable *table);
+/** The number of keys. */
+size_t pl_memtable_count(const struct pl_memtable *table);
 
 /** The hash that pl_memtable_get() needs with a key. Several tables with the same seed can share it. */
 uint64_t pl_memtable_hash(const struct pl_memtable *table, struct pl_bytes key);

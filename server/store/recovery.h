@@ -37,7 +37,7 @@ struct pl_recovery_options {
     struct pl_store_options store;     /* `create` is not read */
     struct pl_journal_options journal; /* `disk` is not read */
     uint64_t verify_pages;    /* verify so many pages before LMDB reads them; 0: 4096; UINT64_MAX: all */
-    uint64_t dirty_bytes_max; /* of one transaction of a flush; 0: 16 MiB */
+    uint64_t dirty_bytes_max; /* of one transaction of a flush; 0: 4 MiB */
     const struct pl_logger *logger; /* may be NULL */
     pl_journal_visit_fn
         visit; /* sees every record of the journal before anything else is done; may be NULL */

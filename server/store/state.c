@@ -5,17 +5,21 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define DIRTY_BYTES_DEFAULT (UINT64_C(16) << 20)
+#define DIRTY_BYTES_DEFAULT (UINT64_C(4) << 20)
+#define RELEASE_STEP_BYTES  (UINT64_C(32) << 20)
 
 struct pl_state {
     struct pl_store *store;
     uint64_t dirty_bytes_max;
     pthread_mutex_t lock; /* of the two pointers: a snapshot must take both as of the same moment */
     struct pl_memtable *active;
-    struct pl_memtable *frozen; /* NULL: none */
-    _Atomic uint64_t freezes;   /* how many there have been */
-    _Atomic uint64_t published; /* readers see the tables as of this version */
-    uint64_t version;           /* what is set now belongs to this version: the published one, or the next */
+    struct pl_memtable *frozen;  /* NULL: none */
+    struct pl_memtable *retired; /* flushed, and not yet freed; NULL: none */
+    size_t reserved_bytes;       /* that the active table had when the other was frozen */
+    atomic_size_t flushed_count; /* of the frozen table's keys */
+    _Atomic uint64_t freezes;    /* how many there have been */
+    _Atomic uint64_t published;  /* readers see the tables as of this version */
+    uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
 };
 
 int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out)
@@ -48,6 +52,7 @@ void pl_state_free(struct pl_state *state)
         return;
     pl_memtable_unref(state->active);
     pl_memtable_unref(state->frozen);
+    pl_memtable_unref(state->retired);
     pthread_mutex_destroy(&state->lock);
     free(state);
 }
@@ -75,7 +80,21 @@ void pl_state_publish(struct pl_state *state)
 
 size_t pl_state_active_bytes(const struct pl_state *state)
 {
-    return pl_memtable_size_bytes(state->active);
+    return pl_memtable_size_bytes(state->active) - (state->frozen == NULL ? 0 : state->reserved_bytes);
+}
+
+size_t pl_state_frozen_bytes(const struct pl_state *state)
+{
+    return state->frozen == NULL ? 0 : pl_memtable_size_bytes(state->frozen) + state->reserved_bytes;
+}
+
+double pl_state_flush_progress(const struct pl_state *state)
+{
+    size_t count = state->frozen == NULL ? 0 : pl_memtable_count(state->frozen);
+
+    return count == 0
+               ? 1
+               : (double)atomic_load_explicit(&state->flushed_count, memory_order_relaxed) / (double)count;
 }
 
 int pl_state_freeze(struct pl_state *state)
@@ -90,6 +109,8 @@ int pl_state_freeze(struct pl_state *state)
     /* The store has no versions, so half a change must not get there. */
     PL_ASSERT(atomic_load_explicit(&state->published, memory_order_relaxed) == state->version);
     pl_memtable_set_version(fresh, state->version);
+    state->reserved_bytes = pl_memtable_size_bytes(fresh);
+    atomic_store_explicit(&state->flushed_count, 0, memory_order_relaxed);
     pthread_mutex_lock(&state->lock);
     state->frozen = state->active;
     state->active = fresh;
@@ -100,13 +121,18 @@ int pl_state_freeze(struct pl_state *state)
 
 void pl_state_drop_frozen(struct pl_state *state)
 {
-    struct pl_memtable *done;
-
+    pl_memtable_unref(state->retired); /* a snapshot has kept it, and will free it */
     pthread_mutex_lock(&state->lock);
-    done = state->frozen;
+    state->retired = state->frozen;
     state->frozen = NULL;
     pthread_mutex_unlock(&state->lock);
-    pl_memtable_unref(done);
+    pl_state_release_some(state);
+}
+
+void pl_state_release_some(struct pl_state *state)
+{
+    if (state->retired != NULL && pl_memtable_free_some(state->retired, RELEASE_STEP_BYTES))
+        state->retired = NULL;
 }
 
 /* ---- flushing --------------------------------------------------------------------------------------- */
@@ -123,46 +149,63 @@ static int flush_entry(struct pl_txn *txn, const struct pl_memtable_node *node)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-/*
- * Flush one transaction's worth, beginning at `*node`. Afterwards `*node` is the first that is left. Neighbours in the order of
- * keys lie anywhere in memory, so the nodes that come next are prefetched.
- */
-static int flush_some(struct pl_state *state, const struct pl_memtable_node **node)
+/* Read the pages for up to `count` keys from `*node` on, which then is the first that is left. True: some were not cached. */
+static bool fetch_pages(struct pl_txn *txn, const struct pl_memtable_node **node, size_t count)
 {
-    enum { AHEAD = 3 };
-    const struct pl_memtable_node *at = *node, *ahead = at;
+    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    size_t n = 0;
+
+    for (; *node != NULL && n < count; *node = pl_memtable_next(*node))
+        ranges[n++] = (struct pl_store_range){ .key = pl_memtable_key(*node) };
+    return pl_txn_fetch(txn, ranges, n) > 0;
+}
+
+/* How far a flush has come. */
+struct flush {
+    const struct pl_memtable_node *node; /* the first that is left */
+    size_t count;                        /* of those before it */
+};
+
+/*
+ * Flush one transaction's worth. Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are
+ * prefetched. So are the store's pages, if a sample shows that they are not cached.
+ */
+static int flush_some(struct pl_state *state, struct flush *flush)
+{
+    enum { AHEAD = 3, SAMPLE = 8 };
+    const struct pl_memtable_node *ahead = flush->node, *unfetched = flush->node;
     struct pl_txn *txn;
+    bool is_cold;
     int rc = pl_txn_begin(state->store, &txn);
 
     if (rc != 0)
         return rc;
+    is_cold = fetch_pages(txn, &unfetched, SAMPLE);
     for (int i = 0; i < AHEAD; i++)
         ahead = pl_memtable_next_ahead(ahead);
-    while (at != NULL && rc == 0 && pl_txn_dirty_bytes(txn) < state->dirty_bytes_max) {
+    while (flush->node != NULL && rc == 0 && pl_txn_dirty_bytes(txn) < state->dirty_bytes_max) {
+        if (is_cold && flush->node == unfetched)
+            is_cold = fetch_pages(txn, &unfetched, PL_STORE_FETCH_MAX);
         ahead = pl_memtable_next_ahead(ahead);
-        rc = flush_entry(txn, at);
-        at = pl_memtable_next(at);
+        rc = flush_entry(txn, flush->node);
+        flush->node = pl_memtable_next(flush->node);
+        flush->count++;
     }
     if (rc != 0) {
         pl_txn_abort(txn);
         return rc;
     }
     rc = pl_txn_commit(txn);
-    if (rc == 0)
-        *node = at;
-    return rc;
+    return rc != 0 ? rc : pl_store_write_behind(state->store);
 }
 
 int pl_state_flush(struct pl_state *state)
 {
-    const struct pl_memtable_node *node;
+    struct flush flush = { .node = state->frozen == NULL ? NULL : pl_memtable_first(state->frozen) };
     int rc = 0;
 
-    if (state->frozen == NULL)
-        return 0;
-    node = pl_memtable_first(state->frozen);
-    while (node != NULL && rc == 0)
-        rc = flush_some(state, &node);
+    while (flush.node != NULL && (rc = flush_some(state, &flush)) == 0)
+        atomic_store_explicit(&state->flushed_count, flush.count, memory_order_relaxed);
     return rc;
 }
 
@@ -349,6 +392,15 @@ void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *k
             pl_memtable_prefetch(snapshot->tables[t], hashes, count);
     count = unknown_of(snapshot, keys, hashes, count, unknown);
     (void)pl_txn_prefetch(snapshot->txn, unknown, count);
+}
+
+bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range)
+{
+    uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], range->key);
+    struct pl_bytes unknown;
+
+    return (range->prefix_len > 0 || unknown_of(snapshot, &range->key, &hash, 1, &unknown) > 0) &&
+           pl_txn_is_cold(snapshot->txn, range->key);
 }
 
 /* ---- the walk --------------------------------------------------------------------------------------- */

@@ -21,7 +21,7 @@
  */
 struct pl_state;
 
-/** A flush puts about `dirty_bytes_max` into each of its transactions; 0: 16 MiB. `seed`: see pl_memtable_new(). */
+/** A flush puts about `dirty_bytes_max` into each of its transactions; 0: 4 MiB. `seed`: see pl_memtable_new(). */
 int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out);
 /**
  * The table that recovery has filled (with the same seed) becomes the active one, before anything else is
@@ -44,8 +44,12 @@ int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *en
 void pl_state_hold(struct pl_state *state);
 void pl_state_publish(struct pl_state *state);
 
-/** Memory taken by what is not yet in the store. */
+/** The memory that each of the two tables takes. What a freeze allocates for the next table counts as frozen. */
 size_t pl_state_active_bytes(const struct pl_state *state);
+size_t pl_state_frozen_bytes(const struct pl_state *state);
+
+/** The share of the frozen table's keys that is in the store, from 0 to 1. */
+double pl_state_flush_progress(const struct pl_state *state);
 
 /** The active table becomes the frozen one, and an empty one takes over. PL_EINUSE: one is frozen already. */
 int pl_state_freeze(struct pl_state *state);
@@ -56,8 +60,9 @@ int pl_state_freeze(struct pl_state *state);
  */
 int pl_state_flush(struct pl_state *state);
 
-/** What was frozen is in the store, so its memory is released. */
+/** What was frozen is in the store. Its memory is released in steps: call pl_state_release_some() several times a second. */
 void pl_state_drop_frozen(struct pl_state *state);
+void pl_state_release_some(struct pl_state *state);
 
 /* ---- reading ---- */
 
@@ -87,6 +92,9 @@ int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl
 
 /** Prefetch the memory that pl_snapshot_get() needs for these keys: at most PL_STORE_PREFETCH_MAX. */
 void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *keys, size_t count);
+
+/** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
+bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
 
 /* One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. */
 int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,

@@ -70,6 +70,12 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out);
  */
 int pl_txn_commit(struct pl_txn *txn);
 
+/**
+ * Start writing what was committed to the disk. Call it after each transaction of a long series, so that the sync at their
+ * end does not hold up the journal's. It waits for the pages of the last call, and replaces no sync. PL_EIO is final.
+ */
+int pl_store_write_behind(struct pl_store *store);
+
 /** Drop all changes and free the transaction. NULL is allowed. */
 void pl_txn_abort(struct pl_txn *txn);
 
@@ -99,13 +105,50 @@ int pl_txn_get(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *out);
 /**
  * Look for these keys, all of them together, so that they wait for memory together. For callers that know
  * several keys before they read them: pl_txn_get() in the same order then needs no search. Only for a reader's
- * transaction. It cannot fail. The result, the number of keys that it found, is only informative.
+ * transaction. Pages that are not cached are read together too. It cannot fail. The result, the number of keys that it found, is only informative.
  */
 enum { PL_STORE_PREFETCH_MAX = 16 };
 size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count);
 
 /** The number of the state it sees: grows by one with each commit that changed something. */
 uint64_t pl_txn_id(const struct pl_txn *txn);
+
+/* ---- pages that are not in the page cache ---- */
+
+/** One key, or the beginning of a walk. */
+struct pl_store_range {
+    struct pl_bytes key;
+    uint16_t
+        prefix_len; /* a walk ends where keys no longer begin with this much of `key`; 0: it is no walk */
+    uint16_t leaves_max; /* that the walk is likely to need after its first */
+    bool is_descending;
+};
+
+/** True if pl_txn_get() would have to wait for the disk. It takes a system call, and rarely waits itself. */
+bool pl_txn_is_cold(struct pl_txn *txn, struct pl_bytes key);
+
+/**
+ * Read the pages of these ranges into the page cache, all at the same time, and wait for them. Returns the number of reads
+ * from the disk. A write transaction must make its first call before its first write.
+ */
+enum { PL_STORE_FETCH_MAX = 128 };
+size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count);
+
+/**
+ * Decides which reads are worth a check of whether they are cold: a small sample, and all of them for as long as that saves
+ * more time than it takes. Zeroes are a new one.
+ */
+struct pl_cold_sampler {
+    uint32_t skips_left, checks_left;
+};
+
+/** After true, call pl_cold_sampler_note(). */
+static inline bool pl_cold_sampler_is_due(struct pl_cold_sampler *sampler)
+{
+    return sampler->skips_left == 0 || --sampler->skips_left == 0;
+}
+
+void pl_cold_sampler_note(struct pl_cold_sampler *sampler, size_t checked, size_t cold);
 
 /* ---- reading: one reader for each thread or loop ---- */
 
@@ -199,12 +242,6 @@ int pl_pin_open(struct pl_store *store, struct pl_reader **out);
 
 /** Pin the newest committed state, whose number is put into `txn_id`. pl_reader_reset() releases it. */
 int pl_pin_take(struct pl_reader *pin, uint64_t *txn_id);
-
-/**
- * Worker: write the file's first `bytes` to disk, a bounded part at a time, so that the journal's syncs do
- * not have to wait for all of it. It does not replace a sync. PL_EIO is final.
- */
-int pl_store_write_back(struct pl_store *store, uint64_t bytes);
 
 /**
  * The store's own record, which identifies the data directory that it belongs to. PL_ENOTFOUND when it was

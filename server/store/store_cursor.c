@@ -6,6 +6,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Of a walk that comes to pages which are not cached. It reads further ahead the longer it lasts. */
+struct read_ahead {
+    struct pl_cold_sampler sampler;
+    uint32_t left;  /* of those that were asked for, how many the walk has not reached */
+    uint32_t count; /* to ask for next */
+};
+
 /*
  * LMDB finds the place where a walk begins, and the way from one leaf to the next. Within a leaf the neighbours of a node are
  * the next slots of its page, so a reader's cursor takes them from there, and LMDB's own stays behind:
@@ -24,9 +31,12 @@ struct pl_cursor {
 
     const uint8_t *page; /* the leaf; NULL: only LMDB knows the place */
     uint32_t at, count;  /* the node there, and how many it has */
+
+    struct pl_txn *txn;
+    struct read_ahead leaves, values;
 };
 
-enum { LINE_BYTES = 64 };
+enum { LINE_BYTES = 64, READ_AHEAD_MIN = 4, READ_AHEAD_MAX = 128 };
 
 /* ---- within a leaf ---- */
 
@@ -96,6 +106,54 @@ static bool step_in_leaf(struct pl_cursor *cursor, int by, struct pl_bytes *key,
     return true;
 }
 
+/* ---- reading ahead ---- */
+
+static void restart_read_ahead(struct pl_cursor *cursor)
+{
+    cursor->leaves.left = cursor->values.left = 0;
+    cursor->leaves.count = READ_AHEAD_MIN;
+    cursor->values.count = 1;
+}
+
+static bool is_due(struct read_ahead *ahead)
+{
+    if (ahead->left == 0)
+        return pl_cold_sampler_is_due(&ahead->sampler);
+    ahead->left--;
+    return false;
+}
+
+static void note_started(struct read_ahead *ahead, uint32_t count)
+{
+    pl_cold_sampler_note(&ahead->sampler, 1, count);
+    if (count == 0)
+        return;
+    ahead->left = count - 1;
+    if (ahead->count < READ_AHEAD_MAX)
+        ahead->count *= 2;
+}
+
+/* The next step leaves the leaf. */
+static void read_leaves_ahead(struct pl_cursor *cursor, int by)
+{
+    const uint8_t *node = node_at(cursor, cursor->at);
+    struct pl_bytes key = pl_bytes(node + PL_PAGE_NODE_HEADER_BYTES, pl_page_node_key_len(node));
+
+    if (is_due(&cursor->leaves))
+        note_started(&cursor->leaves, pl_txn_read_leaves_ahead(cursor->txn, key, by, cursor->leaves.count));
+}
+
+/* The next step comes to a long value, in node `index` of the leaf. */
+static void read_values_ahead(struct pl_cursor *cursor, uint32_t index, int by)
+{
+    struct pl_store_slot slot = {
+        .page = cursor->page, .index = index, .count = cursor->count, .is_leaf = true
+    };
+
+    if (is_due(&cursor->values))
+        note_started(&cursor->values, pl_txn_read_values_ahead(cursor->txn, slot, by, cursor->values.count));
+}
+
 /* ---- cursors ---- */
 
 int pl_cursor_open(struct pl_txn *txn, struct pl_cursor **out)
@@ -106,6 +164,7 @@ int pl_cursor_open(struct pl_txn *txn, struct pl_cursor **out)
     if (cursor == NULL)
         return PL_ENOMEM;
     cursor->store = txn->store;
+    cursor->txn = txn;
     /* A map begins on a page of the system's, so only pages that are no longer are found by their address. */
     cursor->reads_pages = !txn->writable && txn->store->page_bytes <= (unsigned long)sysconf(_SC_PAGESIZE);
     rc = mdb_cursor_open(txn->mdb, txn->store->dbi, &cursor->mdb);
@@ -119,6 +178,7 @@ int pl_cursor_open(struct pl_txn *txn, struct pl_cursor **out)
 
 int pl_cursor_renew(struct pl_cursor *cursor, struct pl_txn *txn)
 {
+    cursor->txn = txn;
     cursor->page = NULL;
     cursor->ahead = false;
     return pl_store_error_from_mdb(mdb_cursor_renew(txn->mdb, cursor->mdb));
@@ -165,6 +225,7 @@ int pl_cursor_seek(struct pl_cursor *cursor, struct pl_bytes at_least, struct pl
     MDB_val k = { .mv_size = at_least.len, .mv_data = (void *)(uintptr_t)at_least.data };
     MDB_val v;
 
+    restart_read_ahead(cursor);
     /* LMDB has no empty key, and nothing sorts before the first. */
     return arrive(cursor, mdb_cursor_get(cursor->mdb, &k, &v, at_least.len == 0 ? MDB_FIRST : MDB_SET_RANGE),
                   &k, &v, key, value);
@@ -179,6 +240,7 @@ int pl_cursor_seek_before(struct pl_cursor *cursor, struct pl_bytes below, struc
 
     if (below.len == 0)
         return PL_ENOTFOUND;
+    restart_read_ahead(cursor);
     rc = mdb_cursor_get(cursor->mdb, &k, &v, MDB_SET_RANGE);
     rc = mdb_cursor_get(cursor->mdb, &k, &v, rc == 0 ? MDB_PREV : MDB_LAST);
     while (rc == 0 && pl_store_is_own_key(pl_bytes(k.mv_data, k.mv_size)))
@@ -208,6 +270,10 @@ static int step(struct pl_cursor *cursor, int by, struct pl_bytes *key, struct p
 
     if (step_in_leaf(cursor, by, &found, &stored))
         return give(cursor, found, stored, key, value);
+    if (cursor->page != NULL && cursor->at + (uint32_t)by < cursor->count)
+        read_values_ahead(cursor, cursor->at + (uint32_t)by, by);
+    else if (cursor->page != NULL)
+        read_leaves_ahead(cursor, by);
     rc = catch_up(cursor);
     if (rc == 0)
         rc = mdb_cursor_get(cursor->mdb, &k, &v, by > 0 ? MDB_NEXT : MDB_PREV);

@@ -52,6 +52,7 @@ struct pl_store_tree {
     uint64_t txn_id;    /* the commit; 0: none yet */
     uint64_t last_page, root;
     uint32_t page_bytes;
+    uint32_t depth; /* 1: the root is a leaf */
 };
 
 /* Where a key that was looked for ahead is, or would be. */
@@ -73,6 +74,7 @@ struct pl_txn {
     struct pl_store_tree tree;
     struct pl_store_place places[PL_STORE_PREFETCH_MAX]; /* in the order in which they were asked for */
     size_t place, place_count;                           /* the next one to be asked for again, and the end */
+    struct pl_cold_sampler sampler, branch_sampler;
 };
 
 struct pl_reader {
@@ -117,6 +119,28 @@ static inline int pl_store_note_read(struct pl_store *store, int rc)
  */
 enum pl_prefetched { PL_PREFETCHED_NOTHING, PL_PREFETCHED_FOUND, PL_PREFETCHED_ABSENT };
 enum pl_prefetched pl_txn_prefetched(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *stored);
+
+/* Fill in `txn->tree`. A write transaction gets the commit that it began from. False: only LMDB can read it. */
+bool pl_txn_find_tree(struct pl_txn *txn);
+
+/* The last node of a page that is not above a key. */
+struct pl_store_slot {
+    const uint8_t *page, *node;
+    uint32_t index, count; /* of the page's nodes */
+    bool is_leaf, exact;
+};
+
+/* False: there is none, or the page is not as expected. */
+bool pl_store_tree_search(const struct pl_store_tree *tree, uint64_t page, struct pl_bytes key,
+                          struct pl_store_slot *out);
+
+/*
+ * For a walk that goes `by` 1 or -1. If the leaf after that of `key` is not cached, start to read it and those that follow,
+ * `count` at most. Returns how many, without waiting.
+ */
+uint32_t pl_txn_read_leaves_ahead(struct pl_txn *txn, struct pl_bytes key, int by, uint32_t count);
+/* The same for long values: that of the node in `slot`, and those that follow in its leaf. */
+uint32_t pl_txn_read_values_ahead(struct pl_txn *txn, struct pl_store_slot slot, int by, uint32_t count);
 
 /* Where LMDB finds its lock file while it opens a store. LMDB's own descriptor of it stays open. */
 struct pl_store_lock {

@@ -56,10 +56,10 @@ static bool find_map(struct pl_txn *txn)
  * Find the tree that `txn` sees. Its meta page stays as it is until the second commit after it, which cannot
  * have begun while this commit is still the newest.
  */
-static bool find_tree(struct pl_txn *txn)
+bool pl_txn_find_tree(struct pl_txn *txn)
 {
     struct pl_store_tree *tree = &txn->tree;
-    uint64_t txn_id = mdb_txn_id(txn->mdb);
+    uint64_t txn_id = mdb_txn_id(txn->mdb) - txn->writable;
     const uint8_t *meta;
     MDB_envinfo info;
 
@@ -72,6 +72,7 @@ static bool find_tree(struct pl_txn *txn)
         return false;
     tree->last_page = pl_meta_last_page(meta);
     tree->root = pl_meta_tree(meta, PL_META_MAIN_TREE).root;
+    tree->depth = pl_meta_tree(meta, PL_META_MAIN_TREE).depth;
     atomic_thread_fence(memory_order_acquire);
     if (tree->last_page >= txn->store->map_bytes / tree->page_bytes ||
         mdb_env_info(txn->store->env, &info) != 0 || info.me_last_txnid != txn_id)
@@ -219,6 +220,15 @@ static bool step(const struct pl_store_tree *tree, struct descent *d)
     return d->low >= d->high || ask_for(tree, d, middle(d));
 }
 
+static size_t fetch_keys(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
+{
+    struct pl_store_range ranges[PL_STORE_PREFETCH_MAX];
+
+    for (size_t i = 0; i < count; i++)
+        ranges[i] = (struct pl_store_range){ .key = keys[i] };
+    return pl_txn_fetch(txn, ranges, count);
+}
+
 size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t count)
 {
     struct descent descents[PL_STORE_PREFETCH_MAX], *going[PL_STORE_PREFETCH_MAX];
@@ -226,8 +236,10 @@ size_t pl_txn_prefetch(struct pl_txn *txn, const struct pl_bytes *keys, size_t c
 
     PL_ASSERT(count <= PL_STORE_PREFETCH_MAX && !txn->writable);
     txn->place = txn->place_count = 0;
-    if (count == 0 || !find_tree(txn))
+    if (count == 0 || !pl_txn_find_tree(txn))
         return 0;
+    if (pl_cold_sampler_is_due(&txn->sampler))
+        pl_cold_sampler_note(&txn->sampler, count, fetch_keys(txn, keys, count));
     for (size_t i = 0; i < count; i++) {
         descents[i] = (struct descent){ .key = keys[i] };
         if (go_to(&txn->tree, &descents[i], txn->tree.root))
@@ -296,15 +308,30 @@ static bool search_page(const struct pl_store_tree *tree, struct descent *d)
     return true;
 }
 
+/* False: the page has no node that is not above the key, or is not as expected. */
+static inline bool find_in_page(const struct pl_store_tree *tree, struct descent *d, uint64_t page)
+{
+    return go_to(tree, d, page) && enter_page(tree, d) && search_page(tree, d) && d->low > 0 &&
+           go_to_node(tree, d, d->low - 1) && fits(tree, d);
+}
+
+bool pl_store_tree_search(const struct pl_store_tree *tree, uint64_t page, struct pl_bytes key,
+                          struct pl_store_slot *out)
+{
+    struct descent d = { .key = key };
+
+    if (!find_in_page(tree, &d, page))
+        return false;
+    *out = (struct pl_store_slot){ d.page, d.node, d.low - 1, d.count, d.leaf, d.exact };
+    return true;
+}
+
 /* Down to the leaf: `node` is then its last one that is not above the key. False: LMDB has to search. */
 static bool go_down(const struct pl_store_tree *tree, struct descent *d)
 {
     uint64_t page = tree->root;
 
-    while (go_to(tree, d, page)) {
-        if (!enter_page(tree, d) || !search_page(tree, d) || d->low == 0 ||
-            !go_to_node(tree, d, d->low - 1) || !fits(tree, d))
-            return false;
+    while (find_in_page(tree, d, page)) {
         if (d->leaf)
             return true;
         page = pl_page_node_child(d->node);
@@ -317,7 +344,7 @@ static enum pl_prefetched search(struct pl_txn *txn, struct pl_bytes key, struct
 {
     struct descent d = { .key = key };
 
-    if (!find_tree(txn) || !go_down(&txn->tree, &d))
+    if (!pl_txn_find_tree(txn) || !go_down(&txn->tree, &d))
         return PL_PREFETCHED_NOTHING;
     return tell(&txn->tree, &(struct pl_store_place){ .at = d.node, .exact = d.exact }, stored);
 }

@@ -1,15 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "store/store_internal.h"
 
-#include "base/deadline.h"
-
-#include <errno.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 
-/* How full a store is, which readers keep old pages in use, and how its pages reach the disk early. */
+/* How full a store is, and which readers keep old pages in use. */
 
 #define RESERVE_DEFAULT (UINT64_C(256) << 20)
 #define FREE_LIST_DBI   0
@@ -72,66 +67,6 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
     room.disk_free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
     room.low = room.used_bytes >= most || room.disk_free_bytes < reserve_bytes(store, &disk);
     *out = room;
-    return 0;
-}
-
-/* ---- writing back ----------------------------------------------------------------------------------- */
-
-/*
- * The journal's syncs wait for whatever the disk is doing. So a part is as large as the disk writes in about a
- * millisecond, and then the disk belongs to others for as long as the part took.
- */
-#define PART_BYTES_MIN (UINT64_C(64) << 10)
-#define PART_BYTES_MAX (UINT64_C(2) << 20)
-#define PART_NS        PL_MS_NS
-#define PAUSE_NS_MAX   (20 * PL_MS_NS)
-
-static uint64_t now_ns(void)
-{
-    struct timespec at;
-
-    clock_gettime(CLOCK_MONOTONIC, &at);
-    return (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
-}
-
-static uint64_t next_part(uint64_t part, uint64_t took_ns)
-{
-    if (took_ns > 2 * PART_NS && part > PART_BYTES_MIN)
-        return part / 2;
-    return took_ns < PART_NS / 2 && part < PART_BYTES_MAX ? part * 2 : part;
-}
-
-static void pause_after(uint64_t took_ns)
-{
-    if (took_ns >= PART_NS / 2)
-        nanosleep(&(struct timespec){ .tv_nsec = (long)(took_ns < PAUSE_NS_MAX ? took_ns : PAUSE_NS_MAX) },
-                  NULL);
-}
-
-int pl_store_write_back(struct pl_store *store, uint64_t bytes)
-{
-    const unsigned whole = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    uint64_t part = PART_BYTES_MIN, at = 0;
-    mdb_filehandle_t fd;
-    int rc = pl_store_usable(store);
-
-    if (rc != 0)
-        return rc;
-    if (mdb_env_get_fd(store->env, &fd) != 0)
-        return PL_EIO;
-    while (at < bytes) {
-        uint64_t began_ns = now_ns(), took_ns;
-
-        rc = sync_file_range(fd, (off_t)at, (off_t)part, whole);
-        if (rc != 0 && (errno == ENOSYS || errno == EINVAL || errno == ESPIPE))
-            return 0; /* not possible on this file system: the sync will write everything at once */
-        if (rc != 0)
-            return pl_error_from_errno(errno);
-        took_ns = now_ns() - began_ns;
-        at += part;
-        part = next_part(part, took_ns);
-        pause_after(took_ns);
-    }
     return 0;
 }
 

@@ -354,8 +354,33 @@ static void what_is_set_again_takes_no_memory(void)
     pl_memtable_unref(table);
 }
 
+static void a_large_table_is_freed_in_steps_after_its_last_reader(void)
+{
+    enum { STEP_BYTES = 4 << 20, COUNT = 200 };
+    static const char value[100000] = "first";
+    struct pl_memtable *table = pl_memtable_new(1);
+    struct pl_memtable_entry entry;
+    int steps = 1;
+
+    for (uint32_t n = 0; n < COUNT; n++)
+        CHECK(pl_memtable_set(table, pl_bytes(&n, sizeof n), pl_bytes(value, sizeof value), false) == 0);
+    pl_memtable_ref(table);
+    CHECK(!pl_memtable_free_some(table, SIZE_MAX));
+    for (uint32_t n = 0; n < COUNT; n++) {
+        struct pl_bytes key = pl_bytes(&n, sizeof n);
+
+        CHECK(pl_memtable_get(table, key, pl_memtable_hash(table, key), &entry) &&
+              pl_bytes_equal(entry.value, pl_bytes(value, sizeof value)));
+    }
+    pl_memtable_unref(table);
+    while (!pl_memtable_free_some(table, STEP_BYTES))
+        steps++;
+    CHECK_MSG(steps >= 4 && steps <= 7, "%d", steps);
+}
+
 int main(void)
 {
+    RUN(a_large_table_is_freed_in_steps_after_its_last_reader);
     RUN(an_empty_table_has_no_place_to_stand_on);
     RUN(keys_stand_in_byte_order_a_prefix_first);
     RUN(zero_bytes_count_in_a_key);

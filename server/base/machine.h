@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_BASE_MACHINE_H
+#define PL_BASE_MACHINE_H
+
+#include <stdint.h>
+
+/** The memory that this process may use: that of the machine, or the limit of its container if that is lower. */
+uint64_t pl_machine_memory_bytes(void);
+
+/**
+ * The lowest memory limit of a process's control groups and their parents, for versions 1 and 2. `membership_path` is a file
+ * like /proc/self/cgroup, and `mount_path` a directory like /sys/fs/cgroup. UINT64_MAX: there is none, or it cannot be read.
+ */
+uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *mount_path);
+
+#endif

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+#include "base/machine.h"
+
+#include "scratch_tree.h"
+#include "test.h"
+
+static void write_text(const char *name, const char *text)
+{
+    scratch_write(scratch_path(scratch(), name), text, strlen(text));
+}
+
+static uint64_t limit_of(const char *membership)
+{
+    write_text("cgroup", membership);
+    return pl_machine_cgroup_limit_bytes(scratch_path(scratch(), "cgroup"), scratch());
+}
+
+static void the_lowest_limit_on_the_way_to_the_root_counts(void)
+{
+    CHECK(mkdir(scratch_path(scratch(), "slice"), 0700) == 0);
+    CHECK(mkdir(scratch_path(scratch(), "slice/service"), 0700) == 0);
+    write_text("slice/service/memory.max", "max\n");
+    CHECK(limit_of("0::/slice/service\n") == UINT64_MAX);
+    write_text("slice/memory.max", "2000\n");
+    CHECK(limit_of("0::/slice/service\n") == 2000);
+    write_text("slice/service/memory.max", "1000\n");
+    CHECK(limit_of("0::/slice/service\n") == 1000);
+    CHECK(limit_of("0::/slice\n") == 2000);
+}
+
+static void a_container_of_version_1_has_its_group_as_the_root(void)
+{
+    CHECK(mkdir(scratch_path(scratch(), "memory"), 0700) == 0);
+    write_text("memory/memory.limit_in_bytes", "536870912\n");
+    CHECK(limit_of("5:cpu:/docker/1f\n4:memory:/docker/1f\n0::/\n") == 536870912);
+    CHECK(limit_of("5:cpu:/docker/1f\n") == UINT64_MAX);
+}
+
+static void without_control_groups_the_machine_is_the_limit(void)
+{
+    CHECK(pl_machine_cgroup_limit_bytes(scratch_path(scratch(), "absent"), scratch()) == UINT64_MAX);
+    CHECK(limit_of("") == UINT64_MAX);
+    CHECK(pl_machine_memory_bytes() > 0 &&
+          pl_machine_memory_bytes() <= (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)getpagesize());
+}
+
+int main(void)
+{
+    RUN(the_lowest_limit_on_the_way_to_the_root_counts);
+    RUN(a_container_of_version_1_has_its_group_as_the_root);
+    RUN(without_control_groups_the_machine_is_the_limit);
+    return test_summary();
+}
