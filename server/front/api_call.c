@@ -87,6 +87,14 @@ static enum pl_dynamo_step advance(struct pl_api_call *call)
     return pl_dynamo_advance(&call->dynamo, &context);
 }
 
+static void resume(struct pl_operation *op)
+{
+    struct pl_api_call *call = op->owner;
+
+    if (pl_router_run(call->loop->router, op))
+        op->done(op);
+}
+
 /* Run the call's operations. Those that do not end at once continue in done(). */
 static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
 {
@@ -100,6 +108,8 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
             if (!pl_scatter_run(call->loop, op, call->client, true))
                 return;
         } else if (!pl_rpc_client_takes(call->loop->role, op)) {
+            /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
+            op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
             if (!pl_router_run(call->loop->router, op))
                 return;
         } else if (may_send(call)) {

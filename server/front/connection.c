@@ -299,6 +299,11 @@ static bool may_leave(struct pl_request *request)
     return c->held == NULL;
 }
 
+static bool is_single_read(const struct pl_verb *verb)
+{
+    return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY];
+}
+
 static void run(struct pl_connection *c, const struct pl_line *line)
 {
     struct pl_request *request = pl_request_take(loop_of(c));
@@ -310,7 +315,8 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->line = *line;
     request->link = &c->client.link;
     request->rows = out(c);
-    request->deferrable = true;
+    request->deferrable = request->may_park = true;
+    request->sequence = line->tag.len > 0 && is_single_read(line->verb) ? NULL : &c->sequence;
     request->may_leave = may_leave;
     request->done = done;
     request->owner = c;

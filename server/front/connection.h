@@ -35,7 +35,8 @@ struct pl_connection {
     struct pl_client client;
     size_t scanned_bytes; /* how much of the input's last, unfinished line was searched for its end */
     bool skipping;        /* the line was too long: drop bytes up to its end */
-    struct pl_request *first, *last; /* those without tags, in order */
+    struct pl_request *first, *last;       /* those without tags, in order */
+    struct pl_operation_sequence sequence; /* of all but reads with a tag */
     /* With several groups (order.h). */
     struct pl_request
         *held; /* the last request without a tag, while it may not leave. No other begins meanwhile */

@@ -134,6 +134,16 @@ static void done(struct pl_operation *op)
     answer(request, begun);
 }
 
+static void run(struct pl_request *request);
+
+static void resume(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    pl_rpc_server_release(request->owner, request->frame_bytes);
+    run(request);
+}
+
 static void run(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
@@ -210,5 +220,7 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
     request->number = number;
     request->frame_bytes = asked->body.len;
     request->rows = pl_rpc_server_out(server);
+    request->op.resume = pl_operation_kind(request->op.name) == PL_OPERATION_READ ? resume : NULL;
+    request->op.sequence = request->op.name == PL_OP_GET ? pl_rpc_server_sequence(server) : NULL;
     run(request);
 }

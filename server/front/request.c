@@ -118,7 +118,9 @@ static bool ends_at_once(const struct pl_request *request)
     if (request->loop->is_spread)
         return false;
     if (is_verb(request, PL_VERB_GET))
-        return !request->deferrable;
+        return !request->deferrable && !request->may_park;
+    if (is_verb(request, PL_VERB_QUERY) && request->may_park)
+        return false;
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
         return false;
     return verb->kind == PL_VERB_OPERATION && pl_operation_kind(verb->operation) == PL_OPERATION_READ &&
@@ -220,6 +222,21 @@ static void operation_done(struct pl_operation *op)
         request->done(request);
 }
 
+/* As in pl_request_run(), a lease may end between two rows. */
+static void resume(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+    size_t before_rows = request->rows->len;
+
+    if (request->link->closing)
+        op->row = NULL;
+    if (!pl_router_run(request->loop->router, op))
+        return;
+    if (op->reply.rc == PL_ENOTLEADER)
+        request->rows->len = before_rows;
+    operation_done(op);
+}
+
 static bool is_for_leader(const struct pl_request *request)
 {
     return pl_rpc_client_takes(request->loop->role, &request->op) ||
@@ -282,6 +299,8 @@ static bool run_operation(struct pl_request *request)
         return leave_to_others(request);
     own_operation(request);
     op->asked.deferrable = request->deferrable;
+    op->resume = request->may_park && request->kept ? resume : NULL;
+    op->sequence = request->sequence;
     return pl_router_run(request->loop->router, op) && !goes_on_counting(request);
 }
 

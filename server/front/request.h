@@ -19,8 +19,10 @@ struct pl_request {
     struct pl_line line;        /* views into the input, into op.arena, or into `text` */
     struct pl_bytes modules;    /* of a RELOAD that another node has forwarded; lent while it begins */
     const struct pl_link *link; /* once it is closing, nobody waits for the reply */
-    struct pl_buf *rows;        /* they are appended within pl_request_run() */
+    struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
     bool deferrable;            /* a GET may wait for the end of the turn */
+    bool may_park;              /* it may wait for the disk elsewhere (route/parking.h) */
+    struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
     bool (*may_leave)(struct pl_request *request);

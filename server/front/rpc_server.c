@@ -33,6 +33,7 @@ struct pl_rpc_server {
     struct pl_rpc_session *sessions;
     uint32_t session_count;
     struct pl_request *writes, **writes_end; /* that are scattered; only the first has left */
+    struct pl_operation_sequence gets;
     struct served_call *spare;
     uint32_t spare_count;
     uint64_t closing_ms; /* when CLOSE was sent; 0: it was not */
@@ -202,6 +203,11 @@ struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *c)
     return c->port;
 }
 
+struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c)
+{
+    return c->loop->is_spread ? NULL : &c->gets;
+}
+
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *c)
 {
     return &c->frames;
@@ -313,7 +319,7 @@ static void line_done(struct pl_request *request)
     pl_request_leave(next);
 }
 
-/* Reads are not deferred: each is answered before the next begins, so unsent replies can hold the link in time. */
+/* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
 static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_line *line,
                      struct pl_bytes modules)
 {
@@ -328,6 +334,8 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     request->modules = modules;
     request->link = &c->link.link;
     request->rows = &c->frames;
+    request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */
+    request->sequence = pl_rpc_server_sequence(c);
     request->done = line_done;
     request->may_leave = may_leave;
     request->owner = c;

@@ -37,6 +37,12 @@ struct pl_loop *pl_rpc_server_loop(const struct pl_rpc_server *server);
 /** Of the group that the link is for. It has an attachment. */
 struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *server);
 
+/**
+ * For GETs, which a client may have pipelined. NULL with several groups, where the sender keeps the order. Writes are never
+ * parked: one from a link that was given up must not run after those of the next link.
+ */
+struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c);
+
 /** Between the next two calls, append the reply's bytes here. */
 struct pl_buf *pl_rpc_server_out(struct pl_rpc_server *server);
 size_t pl_rpc_server_begin_reply(struct pl_rpc_server *server);

@@ -1,5 +1,6 @@
 add_library(pl_multiraft STATIC
   driver.c
+  fetcher.c
   lag.c
   membership_change.c
   replica.c

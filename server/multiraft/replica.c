@@ -193,7 +193,9 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
     r->shard = NULL;
     r->is_running = true;
     sender.driver = replica->driver;
-    return r->transport.send_copy == NULL ? 0 : pl_state_sender_start(&sender, &replica->sender);
+    if (r->threads)
+        rc = pl_fetcher_start(replica->store, finished, r, &replica->fetcher);
+    return rc != 0 || r->transport.send_copy == NULL ? rc : pl_state_sender_start(&sender, &replica->sender);
 }
 
 int pl_replica_stop(struct pl_replica *replica, struct pl_reason *why)
@@ -205,6 +207,7 @@ int pl_replica_stop(struct pl_replica *replica, struct pl_reason *why)
     if (!r->is_running)
         return 0;
     r->is_running = false;
+    pl_fetcher_stop(replica->fetcher);
     pl_state_sender_stop(replica->sender);
     return pl_driver_stop(replica->driver, why);
 }

@@ -3,6 +3,7 @@
 #define PL_MULTIRAFT_REPLICA_H
 
 #include "multiraft/driver.h"
+#include "multiraft/fetcher.h"
 #include "multiraft/role.h"
 #include "multiraft/state_sender.h"
 #include "ring/routing_table.h"
@@ -14,7 +15,7 @@
  *     open ─▸ (the caller loads modules into the shard) ─▸ start ─▸ stop ─▸ free
  */
 struct pl_replica_callbacks {
-    /** Operations are finished: a list linked by `next`. Called on the shard's thread, as are the others. */
+    /** Operations are finished: a list linked by `next`. Called on the shard's thread, as are the others, and on the fetcher's. */
     void (*finished)(void *state, struct pl_operation *first);
     /** Stream records were applied, or the tables have changed. */
     void (*changed)(void *state);
@@ -37,6 +38,7 @@ struct pl_replica_options {
 struct pl_replica {
     struct pl_driver *driver;       /* NULL before pl_replica_start() */
     struct pl_state_sender *sender; /* NULL if the transport carries no state transfers */
+    struct pl_fetcher *fetcher;     /* NULL without threads */
     struct pl_store *store;
     struct pl_state *state;
     struct pl_counters *counters;

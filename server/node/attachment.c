@@ -6,6 +6,11 @@
 #include <sched.h>
 #include <stdlib.h>
 
+/* Operations of this turn, linked by `next`. */
+struct outgoing {
+    struct pl_operation *first, *last;
+};
+
 struct pl_attachment {
     const struct pl_attachment_source *source;
     struct pl_replica *replica; /* a reference, unless it is the source's */
@@ -13,7 +18,7 @@ struct pl_attachment {
     struct pl_router *router;
     void (*wake)(void *state);
     void *wake_state;
-    struct pl_operation *outgoing_first, *outgoing_last; /* of this turn */
+    struct outgoing to_shard, to_fetcher;
 
     pthread_mutex_t lock; /* of what comes back */
     struct pl_operation *returned_first, *returned_last;
@@ -29,18 +34,30 @@ struct pl_attachment {
 
 /* ---- attachments ------------------------------------------------------------------------------------ */
 
+static void send_later(struct pl_attachment *attachment, struct outgoing *outgoing, struct pl_operation *op)
+{
+    op->origin = attachment;
+    op->next = NULL;
+    if (outgoing->last == NULL)
+        outgoing->first = op;
+    else
+        outgoing->last->next = op;
+    outgoing->last = op;
+}
+
 static void router_submit(void *state, uint32_t shard, struct pl_operation *op)
 {
     struct pl_attachment *attachment = state;
 
     (void)shard; /* there is one */
-    op->origin = attachment;
-    op->next = NULL;
-    if (attachment->outgoing_last == NULL)
-        attachment->outgoing_first = op;
-    else
-        attachment->outgoing_last->next = op;
-    attachment->outgoing_last = op;
+    send_later(attachment, &attachment->to_shard, op);
+}
+
+static void router_fetch(void *state, struct pl_operation *op)
+{
+    struct pl_attachment *attachment = state;
+
+    send_later(attachment, &attachment->to_fetcher, op);
 }
 
 static struct pl_tables *router_tables(void *state)
@@ -174,6 +191,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     pl_watcher_init(&attachment->watcher, source->watchers, wake, state);
     pl_watcher_init(&attachment->set_watcher, &source->replicas->watchers, wake, state);
     options.callbacks = (struct pl_router_callbacks){ .submit = router_submit,
+                                                      .fetch = source->threads ? router_fetch : NULL,
                                                       .tables = router_tables,
                                                       .filled = router_filled,
                                                       .metrics = router_metrics,
@@ -202,7 +220,8 @@ void pl_attachment_close(struct pl_attachment *attachment)
 {
     if (attachment == NULL)
         return;
-    PL_ASSERT(attachment->returned_first == NULL && attachment->outgoing_first == NULL);
+    PL_ASSERT(attachment->returned_first == NULL && attachment->to_shard.first == NULL &&
+              attachment->to_fetcher.first == NULL);
     PL_ASSERT(atomic_load(&attachment->jobs) == 0 && attachment->watcher.watches == NULL);
     while (atomic_load(&attachment->wakers) > 0)
         sched_yield();
@@ -231,14 +250,16 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment)
 
 void pl_attachment_flush(struct pl_attachment *attachment)
 {
-    struct pl_operation *first, *last;
+    struct outgoing to_shard, to_fetcher;
 
     pl_router_flush(attachment->router);
-    first = attachment->outgoing_first;
-    last = attachment->outgoing_last;
-    attachment->outgoing_first = attachment->outgoing_last = NULL;
-    if (first != NULL)
-        pl_driver_submit(attachment->replica->driver, first, last);
+    to_shard = attachment->to_shard;
+    to_fetcher = attachment->to_fetcher;
+    attachment->to_shard = attachment->to_fetcher = (struct outgoing){ 0 };
+    if (to_shard.first != NULL)
+        pl_driver_submit(attachment->replica->driver, to_shard.first, to_shard.last);
+    if (to_fetcher.first != NULL)
+        pl_fetcher_submit(attachment->replica->fetcher, to_fetcher.first, to_fetcher.last);
     if (attachment->source->threads)
         return;
     do

@@ -14,7 +14,7 @@
 struct totals {
     uint32_t replica_count;
     struct pl_shard_stats shard; /* positions in the log, its term and its lease are those of group 0 */
-    uint64_t lag_entries, lag_ms, log_kept_bytes;
+    uint64_t lag_entries, lag_ms, log_kept_bytes, cold_requests;
     uint64_t store_bytes, disk_free_bytes, readers, oldest_reader_lag;
     int room_rc; /* not 0: the sizes of store and disk are not known */
 };
@@ -44,6 +44,7 @@ static void sum_shard(struct pl_shard_stats *sum, const struct pl_shard_stats *s
     sum->batches += shard->batches;
     sum->changes += shard->changes;
     sum->checkpoints += shard->checkpoints;
+    sum->unflushed_bytes += shard->unflushed_bytes;
     sum->queued += shard->queued;
     sum->inflight_keys += shard->inflight_keys;
     sum->script_bytes += shard->script_bytes;
@@ -80,6 +81,7 @@ static void sum_replica(struct totals *totals, struct pl_replica *replica, bool 
     else
         sum_shard(&totals->shard, &shard);
     totals->replica_count++;
+    totals->cold_requests += pl_fetcher_count(replica->fetcher);
     totals->lag_entries += shard.last_entry - shard.applied_entry;
     totals->log_kept_bytes += shard.journal_end - shard.journal_start;
     if (replica->lease != NULL)
@@ -129,6 +131,9 @@ static void add_stats(cJSON *json, struct pl_node *node, const struct totals *to
         { "batches", (double)shard.batches },
         { "changes", (double)shard.changes },
         { "checkpoints", (double)shard.checkpoints },
+        { "unflushed_bytes", (double)shard.unflushed_bytes },
+        { "memory_budget_bytes", (double)node->options.settings.memory_bytes },
+        { "cold_requests", (double)totals->cold_requests },
         { "queued", (double)shard.queued },
         { "inflight_keys", (double)shard.inflight_keys },
         { "journal_start", (double)shard.journal_start },

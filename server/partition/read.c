@@ -487,18 +487,22 @@ static int charge(struct walk *walk)
     return 0;
 }
 
+struct pl_keyspace pl_read_keyspace(const struct pl_operation *op, uint32_t partition_count)
+{
+    const struct pl_index *index = op->plan.index;
+
+    if (index == NULL)
+        return (struct pl_keyspace){ PL_KIND_ITEM, op->plan.table->id, partition_count };
+    return (struct pl_keyspace){ index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id,
+                                 partition_count };
+}
+
 static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
 {
     struct walk walk = { .context = context, .op = op, .asked = &op->asked.walk, .plan = &op->plan.walk };
     int rc;
 
-    walk.space = (struct pl_keyspace){ .kind = PL_KIND_ITEM,
-                                       .id = op->plan.table->id,
-                                       .partition_count = context->partition_count };
-    if (op->plan.index != NULL) {
-        walk.space.kind = op->plan.index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX;
-        walk.space.id = op->plan.index->id;
-    }
+    walk.space = pl_read_keyspace(op, context->partition_count);
     walk.page_bytes = op->asked.walk.page_bytes;
     if (op->name == PL_OP_SCAN)
         rc = scan(&walk);

@@ -46,4 +46,7 @@ struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_co
 /** The partitions that a prepared GET, QUERY or SCAN may read. Of a SCAN, only those within its run count. */
 struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count);
 
+/** The items or index entries that a prepared QUERY or SCAN walks over. */
+struct pl_keyspace pl_read_keyspace(const struct pl_operation *op, uint32_t partition_count);
+
 #endif

@@ -8,6 +8,7 @@
 #include "partition/read.h"
 #include "route/describe.h"
 #include "route/gather.h"
+#include "route/parking.h"
 #include "route/records.h"
 
 #include <stdlib.h>
@@ -21,6 +22,8 @@ struct pl_router {
     bool has_ownership;
     struct pl_hot_keys *hot_keys;
     struct pl_operation *deferred_first, *deferred_last; /* GETs, prepared */
+    struct pl_parking parking;
+    uint32_t generation; /* counts the changes of `replica` */
 };
 
 int pl_router_new(const struct pl_router_options *options, struct pl_router **out)
@@ -50,6 +53,7 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
     pl_snapshot_close(router->read_context.snapshot);
     router->read_context.snapshot = NULL;
     router->replica = (struct pl_router_replica){ 0 };
+    router->generation++;
     if (replica == NULL)
         return 0;
     rc = pl_snapshot_open(replica->state, &router->read_context.snapshot);
@@ -259,11 +263,8 @@ static int read_since(struct pl_router *router, struct pl_operation *op, uint64_
 static int read_here(struct pl_router *router, struct pl_operation *op)
 {
     uint64_t term = begin_to_read(router);
-    int rc =
-        op->plan.has_waited ? 0 : pl_prepare(op, pl_router_tables(router), router->options.partition_count);
+    int rc = take_snapshot(router);
 
-    if (rc == 0)
-        rc = take_snapshot(router);
     if (rc == 0)
         rc = read_since(router, op, term);
     op->reply.rc = rc;
@@ -336,9 +337,6 @@ static int describe(struct pl_router *router, struct pl_operation *op)
 
 static bool put_off(struct pl_router *router, struct pl_operation *op)
 {
-    op->reply.rc = pl_prepare(op, pl_router_tables(router), router->options.partition_count);
-    if (op->reply.rc != 0)
-        return true;
     op->next = NULL;
     if (router->deferred_last == NULL)
         router->deferred_first = op;
@@ -453,20 +451,9 @@ static void submit(struct pl_router *router, struct pl_operation *op)
                                      op->plan.partition % router->options.shard_count, op);
 }
 
-/* Both kinds go to the shard, which handles all children at the same moment. */
-static bool transact(struct pl_router *router, struct pl_operation *op)
-{
-    op->reply.rc = pl_prepare_transaction(op, pl_router_tables(router), router->options.partition_count);
-    if (op->reply.rc != 0)
-        return true;
-    submit(router, op);
-    return false;
-}
-
 static bool write_children(struct pl_router *router, struct pl_operation *batch)
 {
-    batch->reply.rc = begin_batch(router, batch);
-    if (batch->reply.rc != 0 || batch->child_count == 0)
+    if (batch->child_count == 0)
         return true;
     batch->pending = batch->child_count;
     for (uint32_t i = 0; i < batch->child_count; i++)
@@ -501,13 +488,6 @@ void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op
         read_here(router, op);
 }
 
-static int read_batch(struct pl_router *router, struct pl_operation *batch)
-{
-    int rc = begin_batch(router, batch);
-
-    return rc != 0 ? rc : read_children(router, batch);
-}
-
 static int list_dead_letters(struct pl_router *router, struct pl_operation *op)
 {
     int rc = take_snapshot(router);
@@ -526,7 +506,29 @@ static bool call(struct pl_router *router, struct pl_operation *op)
     return true;
 }
 
-static bool run(struct pl_router *router, struct pl_operation *op)
+static int prepare(struct pl_router *router, struct pl_operation *op)
+{
+    switch (op->name) {
+    case PL_OP_GET:
+    case PL_OP_QUERY:
+    case PL_OP_SCAN:
+    case PL_OP_PUT:
+    case PL_OP_UPDATE:
+    case PL_OP_DELETE:
+        return pl_prepare(op, pl_router_tables(router), router->options.partition_count);
+    case PL_OP_BATCH_GET:
+    case PL_OP_BATCH_WRITE:
+        return op->reply.rc = begin_batch(router, op);
+    case PL_OP_TRANSACT_GET:
+    case PL_OP_TRANSACT_WRITE:
+        return op->reply.rc =
+                   pl_prepare_transaction(op, pl_router_tables(router), router->options.partition_count);
+    default:
+        return 0;
+    }
+}
+
+static bool start(struct pl_router *router, struct pl_operation *op)
 {
     switch (op->name) {
     case PL_OP_GET:
@@ -542,12 +544,9 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     case PL_OP_RECORDS:
         return complete(op, read_records(router, op));
     case PL_OP_BATCH_GET:
-        return complete(op, read_batch(router, op));
+        return complete(op, read_children(router, op));
     case PL_OP_BATCH_WRITE:
         return write_children(router, op);
-    case PL_OP_TRANSACT_GET:
-    case PL_OP_TRANSACT_WRITE:
-        return transact(router, op);
     case PL_OP_DEAD_LETTERS:
         return complete(op, list_dead_letters(router, op));
     case PL_OP_RUN_JOB:
@@ -561,13 +560,11 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     case PL_OP_DRY_RUN:
     case PL_OP_UPDATE_JOB:
     case PL_OP_UPDATE_PROGRESS: /* a worker has prepared it, and knows the partition */
-        submit(router, op);
-        return false;
+    case PL_OP_TRANSACT_GET:    /* the shard handles all children at the same moment */
+    case PL_OP_TRANSACT_WRITE:
     case PL_OP_PUT:
     case PL_OP_UPDATE:
     case PL_OP_DELETE:
-        if (pl_prepare(op, pl_router_tables(router), router->options.partition_count) != 0)
-            return true;
         submit(router, op);
         return false;
     default:
@@ -575,6 +572,45 @@ static bool run(struct pl_router *router, struct pl_operation *op)
         submit(router, op);
         return false;
     }
+}
+
+static bool park_or_start(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_snapshot *snapshot = take_snapshot(router) == 0 ? router->read_context.snapshot : NULL;
+    int rc = pl_parking_add(&router->parking, snapshot, router->options.partition_count, op);
+
+    if (rc != 0)
+        return complete(op, rc);
+    if (op->parked == NULL)
+        return start(router, op);
+    op->parked->generation = router->generation;
+    if (op->parked->is_fetching)
+        callbacks->fetch(callbacks->state, op);
+    return false;
+}
+
+/* A replica that has replaced the one it was parked at may still be empty. */
+static bool resume(struct pl_router *router, struct pl_operation *op)
+{
+    uint32_t generation = op->parked->generation;
+
+    op->parked = NULL;
+    return generation == router->generation ? start(router, op)
+                                            : complete(op, refuse_without_lead(router, op));
+}
+
+static bool run(struct pl_router *router, struct pl_operation *op)
+{
+    if (op->parked != NULL)
+        return resume(router, op);
+    if (router->replica.state == NULL)
+        return complete(op, refuse_without_lead(router, op));
+    if (prepare(router, op) != 0)
+        return true;
+    if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op))
+        return park_or_start(router, op);
+    return start(router, op);
 }
 
 /* A table or an index that is not there: who follows may hear of it a moment after it was made. */
@@ -587,13 +623,8 @@ static bool misses_something(const struct pl_operation *op)
 bool pl_router_run(struct pl_router *router, struct pl_operation *op)
 {
     uint64_t term = begin_to_read(router);
-    bool complete;
+    bool complete = run(router, op);
 
-    if (router->replica.state == NULL) {
-        refuse_without_lead(router, op);
-        return true;
-    }
-    complete = run(router, op);
     if (complete && (op->reply.rc != 0 ? misses_something(op) : op->asked.needs_lease) &&
         !is_newest(router, term))
         refuse_without_lead(router, op);
@@ -622,6 +653,10 @@ void pl_router_returned(struct pl_router *router, struct pl_operation *op)
 {
     struct pl_operation *batch = op->parent;
 
+    if (op->parked != NULL) {
+        pl_parking_fetched(&router->parking, op);
+        return;
+    }
     /* The next read must see what was acknowledged. */
     pl_router_release_snapshot(router);
     if (op->reply.rc != 0 && op->name == PL_OP_CALL && !call(router, op))

@@ -33,6 +33,8 @@ struct pl_router;
 struct pl_router_callbacks {
     /** Hand `op` to shard `shard`. From now on it belongs to the shard, until pl_router_returned(). */
     void (*submit)(void *state, uint32_t shard, struct pl_operation *op);
+    /** Hand a cold `op` to the replica's fetcher, until pl_router_returned(). NULL: nothing is parked (parking.h). */
+    void (*fetch)(void *state, struct pl_operation *op);
     /** The newest set of tables, with a reference for the caller. Never NULL. */
     struct pl_tables *(*tables)(void *state);
     /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
@@ -79,7 +81,8 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
 
 /**
  * Run or send `op`. True: it is complete, `op->reply` is set, and `op->done` is not called. Rows were given
- * to `op->row`. False: it travels, and `op->done` will be called exactly once, later, on this thread.
+ * to `op->row`. False: it travels, and `op->done` will be called exactly once, later, on this thread. If it is
+ * parked, `op->resume` is called instead.
  */
 bool pl_router_run(struct pl_router *router, struct pl_operation *op);
 
@@ -92,7 +95,7 @@ void pl_router_flush(struct pl_router *router);
 /** `done` of a routed read calls this if `op->plan.has_waited`. Then the read is complete, as after pl_router_run(). */
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op);
 
-/** A write came back from its shard: completes it (or its batch) by calling `done`. */
+/** A write came back from its shard: completes it (or its batch) by calling `done`. One that is back from the fetcher resumes. */
 void pl_router_returned(struct pl_router *router, struct pl_operation *op);
 
 /**

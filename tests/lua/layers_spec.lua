@@ -20,7 +20,7 @@ local SEES = {
   transaction = { "base", "model", "store", "ring", "partition", "catalog", "outbox" },
   shard = { "base", "model", "script", "store", "replica", "ring", "partition", "catalog", "maintenance", "rebalance",
     "outbox", "transaction" },
-  multiraft = { "base", "model", "store", "replica", "ring", "shard" },
+  multiraft = { "base", "model", "store", "replica", "ring", "shard", "route" },
   route = { "base", "model", "store", "replica", "partition" },
   procedure = { "base", "model", "script", "partition" },
   task = { "base", "model", "script", "partition", "procedure" },

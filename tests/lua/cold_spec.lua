@@ -1,0 +1,205 @@
+-- Requests whose items are not in the page cache wait for the disk on another thread. Their results and order must not show it.
+local cluster = require "cluster"
+local http = require "ways.http"
+local line_client = require "line_client"
+local server = require "server"
+
+local GROUPS, GROUP_ITEMS = 2000, 10
+local PADDING = ("x"):rep(600)
+local SEED = tonumber(os.getenv "PL_SEED") or 29
+
+local is_in_memory = server.execute 'stat -f -c %T "${TMPDIR:-/tmp}"' == "tmpfs\n"
+local on_disk = is_in_memory and function(name) pending(name .. ": the temporary directory is in memory") end or it
+
+local function key(p, s) return ('{"P":"%d","S":%d}'):format(p, s) end
+local function item(p, s, version) return ('{"P":"%d","Pad":"%s","S":%d,"V":%d}'):format(p, PADDING, s, version) end
+
+--- Send requests in pipelines of 200. Each step has a `line`, and the `reply` and `rows` that it must get.
+local function run(address, steps)
+  local connection <close> = line_client.connect(address)
+  for first = 1, #steps, 200 do
+    local last, lines = math.min(first + 199, #steps), {}
+    for i = first, last do lines[#lines + 1] = steps[i].line end
+    connection:send("%s", table.concat(lines, "\n"))
+    for i = first, last do
+      local reply, rows = connection:reply()
+      local context = ("seed %d, request %d: %s"):format(SEED, i, steps[i].line:sub(1, 70))
+      assert.equal(steps[i].reply, steps[i].reply:find " " and reply or reply:match "^%u+", context)
+      assert.same(steps[i].rows or {}, rows, context)
+    end
+  end
+end
+
+--- Returns the items' versions.
+local function fill(address)
+  local steps, versions = { { line = 'CREATE Things {"partition_key":"P:S","sort_key":"S:N"}', reply = "OK" } }, {}
+  for p = 1, GROUPS do
+    versions[p] = {}
+    for s = 1, GROUP_ITEMS do
+      versions[p][s], steps[#steps + 1] = 0, { line = "PUT Things " .. item(p, s, 0), reply = "OK" }
+    end
+  end
+  run(address, steps)
+  return versions
+end
+
+local KINDS = {
+  function(versions, p, s)
+    return { line = ("GET Things %s CONSISTENT"):format(key(p, s)), reply = "OK " .. item(p, s, versions[p][s]) }
+  end,
+  function(versions, p, s)
+    versions[p][s] = versions[p][s] + 1
+    return { line = ("PUT Things %s IF V = %d"):format(item(p, s, versions[p][s]), versions[p][s] - 1), reply = "OK" }
+  end,
+  function(versions, p, s)
+    versions[p][s] = versions[p][s] + 1
+    return { line = ('TRANSACT [{"put":"Things","item":%s}]'):format(item(p, s, versions[p][s])), reply = "OK" }
+  end,
+  function(versions, p, from)
+    local rows, is_descending = {}, from % 2 == 0
+    for s = from, GROUP_ITEMS do table.insert(rows, is_descending and 1 or #rows + 1, item(p, s, versions[p][s])) end
+    return { line = ('QUERY Things WHERE P = "%d" AND S >= %d CONSISTENT%s'):format(p, from, is_descending and " DESC" or ""),
+      reply = "END", rows = rows }
+  end,
+}
+
+--- Runs of one kind of request. Half of them use a key that was used just before, so cached ones follow cold ones.
+local function random_steps(versions)
+  math.randomseed(SEED)
+  local steps, p, s = {}, 1, 1
+  while #steps < 1200 do
+    local kind = KINDS[math.random(#KINDS)]
+    for _ = 1, math.random(8) do
+      if math.random(2) == 1 then p, s = math.random(GROUPS), math.random(GROUP_ITEMS) end
+      steps[#steps + 1] = kind(versions, p, s)
+    end
+  end
+  return steps
+end
+
+--- Mapped pages stay, and a start reads a small store to verify it. So call this right after a restart.
+local function evict(folder)
+  local said, code = server.execute(("find %s -name '*.mdb' -exec dd if={} iflag=nocache count=0 ';'"):format(folder))
+  assert(code == 0, said)
+end
+
+local function cold_requests(nodes)
+  local sum = 0
+  for _, node in pairs(nodes) do sum = sum + tonumber(node:shell("-c", "STATS"):match '"cold_requests":(%d+)') end
+  return sum
+end
+
+--- A server checks only a sample of the requests, until one of them is cold.
+local function read_until_noticed(address, nodes, versions)
+  for first = GROUPS, 1, -50 do
+    local steps = {}
+    for p = first - 49, first do steps[#steps + 1] = KINDS[1](versions, p, 5) end
+    run(address, steps)
+    if cold_requests(nodes) > 10 then return cold_requests(nodes) end
+  end
+  error "no request was cold"
+end
+
+describe("a cold store #direct #threads", function()
+  describe("on one server", function()
+    local folder, running, versions, before
+
+    local function start()
+      running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--partitions", "4"))
+    end
+
+    setup(function()
+      folder = server.new_folder()
+      start()
+      versions = fill(running.address)
+    end)
+
+    before_each(function()
+      assert.equal(0, running:stop())
+      start()
+      evict(folder)
+      before = read_until_noticed(running.address, { running }, versions)
+    end)
+
+    teardown(function()
+      assert.equal(0, running:stop())
+      server.remove(folder)
+    end)
+
+    on_disk("runs a connection's requests in their order", function()
+      run(running.address, random_steps(versions))
+      assert.is_true(cold_requests { running } > before + 50)
+    end)
+
+    on_disk("keeps the order of writes with tags", function()
+      local connection <close> = line_client.connect(running.address)
+      for p = 1, 300 do
+        versions[p][1] = versions[p][1] + 1
+        connection:send("#%d PUT Things %s IF V = %d", p, item(p, 1, versions[p][1]), versions[p][1] - 1)
+        versions[1][2] = versions[1][2] + 1
+        connection:send("#h%d PUT Things %s IF V = %d", p, item(1, 2, versions[1][2]), versions[1][2] - 1)
+      end
+      for _ = 1, 600 do assert.matches("^#%w+ OK", (connection:reply())) end
+      assert.is_true(cold_requests { running } > before + 50)
+    end)
+
+    on_disk("answers the DynamoDB API", function()
+      local api = http.connect(running.http:match "[%d.]+:%d+")
+      for p = 1, 600, 3 do
+        local status, text = api:post("DynamoDB_20120810.Query", ('{"TableName":"Things","KeyConditionExpression":"P = :p",' ..
+          '"ExpressionAttributeValues":{":p":{"S":"%d"}}}'):format(p))
+        assert.same({ 200, GROUP_ITEMS }, { status, select(2, text:gsub(PADDING, "")) })
+        status, text = api:post("DynamoDB_20120810.BatchGetItem",
+          ('{"RequestItems":{"Things":{"Keys":[{"P":{"S":"%d"},"S":{"N":"1"}},{"P":{"S":"%d"},"S":{"N":"1"}}]}}}'):format(p + 1, p + 2))
+        assert.same({ 200, 2 }, { status, select(2, text:gsub(PADDING, "")) })
+      end
+      api:close()
+      assert.is_true(cold_requests { running } > before + 50)
+    end)
+
+    on_disk("outlives clients that leave while they wait", function()
+      for p = 1, 300, 3 do
+        local connection <close> = line_client.connect(running.address)
+        connection:send('GET Things %s\nGET Things %s\n#1 QUERY Things WHERE P = "%d"', key(p, 1), key(p + 1, 1), p + 2)
+      end
+      run(running.address, { KINDS[1](versions, GROUPS, 1) })
+      assert.is_true(cold_requests { running } > before)
+    end)
+  end)
+
+  describe("behind another node", function()
+    local folder, nodes
+
+    -- n1 has the only vote, so it leads however slow the machine is.
+    local function start(...)
+      local words = { "--voters", "1", "--partitions", "4", "--log-level", "warn", ... }
+      cluster.start("n1", { "--bootstrap-expect", "1", table.unpack(words) })
+      cluster.start("n2", { "--join", nodes.n1.peer, "--election-timeout-ms", "60000", table.unpack(words) })
+      cluster.wait_until("n2 reaches the leader", function()
+        local said = nodes.n2:shell("-c", ("GET Things %s CONSISTENT"):format(key(0, 0)))
+        return not said:find "ERR" or said:find "ResourceNotFound", said
+      end)
+    end
+
+    local function check_order(...)
+      folder, nodes = cluster.open()
+      start(...)
+      local versions = fill(nodes.n1.address)
+      cluster.wait_until("n2 needs no copy, which would read the whole store", function()
+        return cluster.ask("n2", "STATS").applied_entry == cluster.ask("n1", "STATS").applied_entry
+      end)
+      cluster.stop "n2"
+      cluster.stop "n1"
+      start(...)
+      evict(folder)
+      local before = read_until_noticed(nodes.n2.address, nodes, versions)
+      run(nodes.n2.address, random_steps(versions))
+      assert.is_true(cold_requests(nodes) > before + 50)
+    end
+
+    after_each(cluster.close)
+
+    on_disk("keeps the order of forwarded lines", function() check_order() end)
+    on_disk("keeps the order of a ring's RPCs", function() check_order("--ring", "--groups", "0") end)
+  end)
+end)
