@@ -43,14 +43,24 @@ export async function startRedis(directory) {
   return { pid: Number(redis.pid), port, protocol: "resp", stop };
 }
 
+/** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
+/** @typedef {Rates & { requests: number, windows: Rates[] }} Result `windows` needs the option --window */
+
 /**
- * @param {Contender} server
+ * One run of the load generator.
+ * @param {{ protocol: string, port: number }} server
  * @param {number} keys
  * @param {...(string | number)} options of the load generator
- * @returns {Promise<number>} requests per second
+ * @returns {Promise<Result>}
  */
-export async function load({ protocol, port }, keys, ...options) {
+export async function generate({ protocol, port }, keys, ...options) {
   const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", protocol, "--port", port, "--keys", keys,
     "--value-bytes", VALUE_BYTES, "--connections", CONNECTIONS, ...options].map(String));
-  return JSON.parse(stdout).per_second;
+  return JSON.parse(stdout);
 }
+
+/**
+ * The requests per second of one run.
+ * @param {Parameters<typeof generate>} args
+ */
+export const load = async (...args) => (await generate(...args)).per_second;

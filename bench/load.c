@@ -2,7 +2,8 @@
 #include "load/auth.h"
 #include "load/connection.h"
 #include "load/grpc.h"
-#include "load/histogram.h"
+#include "load/timeline.h"
+#include "load/zipf.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -27,6 +28,9 @@
  * With a number of requests, or with --load, which makes each key once, there is no warming up and
  * it ends with the last reply. What is still in flight when the time is over is waited for and its
  * latency is counted, for a stall at the end is a stall.
+ *
+ * With --rate, `pipeline` requests at a time are due at fixed times instead, whatever the server does.
+ * Latency counts from that time, also for a request that had to wait because all connections were full.
  */
 
 enum { PORTS_MAX = 128 };
@@ -39,16 +43,21 @@ struct options {
     uint16_t ports[PORTS_MAX]; /* connections take them in turn */
     uint32_t port_count, connections, pipeline, value_bytes;
     uint64_t keys, requests; /* requests 0: by time */
-    double seconds, warmup_seconds;
+    uint64_t rate;           /* requests per second; 0: as many as the server answers */
+    uint32_t write_percent;  /* of a mix with gets or queries */
+    double seconds, warmup_seconds, window_seconds;
     long server_pid; /* 0: unknown */
-    bool load;
+    bool load, zipf;
     bool order_key; /* each connection begins with ORDER KEY */
 };
 
 struct load {
     struct options options;
     struct request request, get; /* `get` is the first half of get-transact */
+    struct request write;        /* of a mix */
     struct connection *connections;
+    uint32_t next_connection; /* with a rate, they take turns */
+    uint64_t started_ns;
     int poll_fd;
     uint64_t made, answered, in_flight;
     uint64_t made_max; /* make no more than that */
@@ -56,7 +65,9 @@ struct load {
     uint64_t first_sequence; /* another in each run: a put of the value that is there writes nothing */
     bool measuring;
     uint64_t measured; /* answered within the measured time */
+    struct zipf zipf;
     struct histogram latency;
+    struct timeline timeline;
     struct reply_totals totals;
 };
 
@@ -76,6 +87,7 @@ static const char *const operations[] = { "put",
                                           "call",
                                           "check-transact",
                                           "get-transact",
+                                          "query-from",
                                           NULL };
 
 static void die(const char *format, ...) __attribute__((format(printf, 1, 2), noreturn));
@@ -145,6 +157,13 @@ static uint64_t next_random(struct load *l)
     return l->random;
 }
 
+/* Queries choose among partition keys. */
+static uint64_t key_count(const struct options *o)
+{
+    return o->operation == OPERATION_QUERY || o->operation == OPERATION_QUERY_FROM ? o->keys / RANGE_ITEMS
+                                                                                   : o->keys;
+}
+
 static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 {
     uint64_t number = l->made++, key, sort = 0;
@@ -156,10 +175,15 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
         sort = RANGE_FIRST + number % RANGE_ITEMS;
     } else if (l->options.load) {
         key = number;
-    } else if (l->options.operation == OPERATION_QUERY) {
-        key = next_random(l) % (l->options.keys / RANGE_ITEMS);
     } else {
-        key = next_random(l) % l->options.keys;
+        key = l->options.zipf ? zipf_rank(&l->zipf, next_random(l)) : next_random(l) % key_count(&l->options);
+    }
+    if (l->options.operation == OPERATION_QUERY_FROM)
+        sort = RANGE_FIRST + next_random(l) % RANGE_ITEMS;
+    if (l->options.write_percent > 0 && next_random(l) % 100 < l->options.write_percent) {
+        request = &l->write;
+        if (l->options.operation == OPERATION_QUERY_FROM)
+            key = key_count(&l->options) + number / RANGE_ITEMS; /* an insert, where no query reads */
     }
     if (l->options.operation == OPERATION_GET_TRANSACT) {
         request = c->has_read ? request : &l->get;
@@ -197,6 +221,32 @@ static void fill_window(struct load *l, struct connection *c, uint64_t made_ns)
     send_requests(l, c);
 }
 
+static uint64_t due_ns(const struct load *l)
+{
+    uint64_t first = l->made - l->made % l->options.pipeline;
+
+    return l->started_ns + (uint64_t)((double)first * 1e9 / (double)l->options.rate);
+}
+
+static bool may_make_due(const struct load *l)
+{
+    return l->options.rate > 0 && l->made < l->made_max &&
+           l->in_flight < (uint64_t)l->options.connections * l->options.pipeline;
+}
+
+static void make_due(struct load *l)
+{
+    uint64_t at_ns = now_ns();
+
+    while (may_make_due(l) && due_ns(l) <= at_ns) {
+        struct connection *c = &l->connections[l->next_connection++ % l->options.connections];
+
+        while (c->in_flight < c->pipeline && due_ns(l) <= at_ns)
+            add_request(l, c, due_ns(l));
+        send_requests(l, c);
+    }
+}
+
 static void take_replies(struct load *l, struct connection *c)
 {
     static char bytes[256 * 1024];
@@ -213,13 +263,17 @@ static void take_replies(struct load *l, struct connection *c)
         die("this is not the reply of a server for --protocol %s: %.60s", protocols[l->options.protocol],
             c->replies.head);
     at_ns = now_ns();
-    for (int64_t i = 0; i < replies; i++)
-        histogram_add(&l->latency, at_ns - connection_take_reply(c));
+    for (int64_t i = 0; i < replies; i++) {
+        uint64_t latency_ns = at_ns - connection_take_reply(c);
+
+        histogram_add(&l->latency, latency_ns);
+        timeline_add(&l->timeline, at_ns, latency_ns);
+    }
     l->answered += (uint64_t)replies;
     l->in_flight -= (uint64_t)replies;
     if (l->measuring)
         l->measured += (uint64_t)replies;
-    if (replies > 0)
+    if (replies > 0 && l->options.rate == 0)
         fill_window(l, c, at_ns);
 }
 
@@ -247,6 +301,7 @@ static void prepare_connection(const struct options *o, const struct connection 
 static void open_connections(struct load *l)
 {
     struct sockaddr_in address = { .sin_family = AF_INET };
+    uint32_t request_bytes = l->write.len > l->request.len ? l->write.len : l->request.len;
 
     if (inet_pton(AF_INET, l->options.host, &address.sin_addr) != 1)
         die("--host: %s is no IPv4 address", l->options.host);
@@ -259,23 +314,39 @@ static void open_connections(struct load *l)
         struct epoll_event event = { .events = EPOLLIN, .data.ptr = c };
 
         address.sin_port = htons(l->options.ports[i % l->options.port_count]);
-        if (connection_open(c, &address, l->options.protocol, l->options.pipeline, l->request.len) != 0 ||
+        if (connection_open(c, &address, l->options.protocol, l->options.pipeline, request_bytes) != 0 ||
             epoll_ctl(l->poll_fd, EPOLL_CTL_ADD, c->fd, &event) != 0)
             die("%s:%u: %s", l->options.host, ntohs(address.sin_port), strerror(errno));
         prepare_connection(&l->options, c);
     }
 }
 
+enum { EVENTS_MAX = 256, PATIENCE_MS = 30000 };
+
+/* Waits for input, or until the next request is due. */
+static int wait_for_events(struct load *l, struct epoll_event events[EVENTS_MAX])
+{
+    int count;
+
+    if (may_make_due(l)) {
+        uint64_t at_ns = now_ns(), wait_ns = due_ns(l) > at_ns ? due_ns(l) - at_ns : 0;
+        struct timespec wait = { (time_t)(wait_ns / 1000000000), (long)(wait_ns % 1000000000) };
+
+        return epoll_pwait2(l->poll_fd, events, EVENTS_MAX, &wait, NULL);
+    }
+    count = epoll_wait(l->poll_fd, events, EVENTS_MAX, PATIENCE_MS);
+    if (count == 0)
+        die("no reply in %d s", PATIENCE_MS / 1000);
+    return count;
+}
+
 static void turn(struct load *l)
 {
-    enum { EVENTS_MAX = 256, PATIENCE_MS = 30000 };
     struct epoll_event events[EVENTS_MAX];
-    int count = epoll_wait(l->poll_fd, events, EVENTS_MAX, PATIENCE_MS);
+    int count = wait_for_events(l, events);
 
     if (count < 0 && errno != EINTR)
         die("epoll_wait: %s", strerror(errno));
-    if (count == 0)
-        die("no reply in %d s", PATIENCE_MS / 1000);
     for (int i = 0; i < count; i++) {
         struct connection *c = events[i].data.ptr;
 
@@ -284,6 +355,8 @@ static void turn(struct load *l)
         if ((events[i].events & EPOLLOUT) != 0)
             send_requests(l, c);
     }
+    if (l->options.rate > 0)
+        make_due(l);
 }
 
 static void run_for(struct load *l, double seconds)
@@ -302,7 +375,8 @@ static void drain(struct load *l)
 
 static void start_all(struct load *l)
 {
-    for (uint32_t i = 0; i < l->options.connections; i++)
+    l->started_ns = now_ns();
+    for (uint32_t i = 0; i < l->options.connections && l->options.rate == 0; i++)
         fill_window(l, &l->connections[i], now_ns());
 }
 
@@ -324,6 +398,7 @@ static void run(struct load *l)
     server_cpu_s = cpu_seconds(o->server_pid);
     own_cpu_s = own_cpu_seconds();
     begun_ns = now_ns();
+    timeline_start(&l->timeline, begun_ns, (uint64_t)(o->window_seconds * 1e9));
     if (o->requests == 0) {
         run_for(l, o->seconds);
     } else {
@@ -347,6 +422,11 @@ static void run(struct load *l)
                : 0,
            l->answered > 0 ? (double)l->totals.rows / (double)l->answered : 0, took_s,
            (double)l->measured / took_s);
+    if (o->window_seconds > 0) {
+        printf("\"windows\":");
+        timeline_print(&l->timeline, now_ns(), stdout);
+        printf(",");
+    }
     printf("\"p50_us\":%.1f,\"p99_us\":%.1f,\"p999_us\":%.1f,\"max_us\":%.1f,"
            "\"server_cpu_s\":%.2f,\"cpu_s_per_100k\":%.3f,\"client_cpu_s\":%.2f}\n",
            (double)histogram_percentile_ns(&l->latency, 0.5) / 1e3,
@@ -360,13 +440,16 @@ static void run(struct load *l)
 static const char usage[] =
     "usage: load --protocol line|resp|grpc --operation "
     "put|get|query|expire|transact-2|transact-10|put-stream|\n"
-    "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact\n"
+    "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact|query-from\n"
     "            --port PORT [--port PORT]... [--order-key]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
+    "            [--rate PER_SECOND] [--zipf] [--writes PERCENT] [--window SECONDS]\n"
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
     "protocol only)]\n"
     "--protocol grpc is for etcd, with --operation put or get-consistent.\n"
+    "--rate sends at fixed times, and counts latency from them. --zipf skews the keys as YCSB does.\n"
+    "--writes mixes puts into --operation get, or inserts into query-from. --window adds results over time.\n"
     "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
     "--load makes every key once: of Bench, with --operation query of BenchRange, 100 to a partition key, "
     "or with\n--operation expire of BenchExpiry, all of whose items have expired (line protocol only).\n";
@@ -428,6 +511,10 @@ static struct options parse_options(int argc, char **argv)
         { "seconds", required_argument, NULL, 's' },
         { "warmup", required_argument, NULL, 'w' },
         { "requests", required_argument, NULL, 'r' },
+        { "rate", required_argument, NULL, 'R' },
+        { "writes", required_argument, NULL, 'W' },
+        { "window", required_argument, NULL, 'T' },
+        { "zipf", no_argument, NULL, 'z' },
         { "load", no_argument, NULL, 'l' },
         { "order-key", no_argument, NULL, 'O' },
         { "pid", required_argument, NULL, 'i' },
@@ -484,6 +571,18 @@ static struct options parse_options(int argc, char **argv)
         case 'r':
             o.requests = number_option("requests", optarg, 1, UINT64_MAX / 2);
             break;
+        case 'R':
+            o.rate = number_option("rate", optarg, 1, 100000000);
+            break;
+        case 'W':
+            o.write_percent = (uint32_t)number_option("writes", optarg, 0, 100);
+            break;
+        case 'T':
+            o.window_seconds = seconds_option("window", optarg, 0.01);
+            break;
+        case 'z':
+            o.zipf = true;
+            break;
         case 'l':
             o.load = true;
             break;
@@ -513,6 +612,12 @@ static struct options parse_options(int argc, char **argv)
         die("--user: of Perilune only");
     if (o.order_key && o.protocol != PROTOCOL_LINE)
         die("--order-key: of Perilune only");
+    if (o.write_percent > 0 && o.operation != OPERATION_GET && o.operation != OPERATION_QUERY_FROM)
+        die("--writes: only with --operation get or query-from");
+    if (o.rate > 0 && (o.load || o.requests > 0 || o.operation == OPERATION_GET_TRANSACT))
+        die("--rate: only for a run by time, of requests that do not depend on replies");
+    if (o.zipf && key_count(&o) < 3)
+        die("--zipf: there are too few keys");
     if (o.load && o.operation > OPERATION_EXPIRE)
         die("--load: --operation %s makes no key once", operations[o.operation]);
     if (o.load) {
@@ -527,9 +632,18 @@ int main(int argc, char **argv)
 {
     static struct load l = { .random = UINT64_C(0x9E3779B97F4A7C15) };
     const struct reply_totals *totals = &l.totals;
+    const struct options *o = &l.options;
 
     l.options = parse_options(argc, argv);
     l.first_sequence = now_ns();
+    l.random ^= l.first_sequence; /* or each run would find the keys of the last one in the caches */
+    if (o->zipf)
+        zipf_init(&l.zipf, key_count(o));
+    if (o->write_percent > 0 &&
+        request_init(&l.write, o->protocol,
+                     o->operation == OPERATION_GET ? OPERATION_PUT : OPERATION_FILL_RANGES,
+                     o->value_bytes) != 0)
+        die("out of memory");
     if (request_init(&l.get, PROTOCOL_LINE, OPERATION_GET_CONSISTENT, VALUE_BYTES_MIN) != 0 ||
         request_init(&l.request, l.options.protocol, l.options.operation, l.options.value_bytes) != 0)
         die("out of memory");
@@ -540,6 +654,7 @@ int main(int argc, char **argv)
     free(l.connections);
     close(l.poll_fd);
     request_deinit(&l.get);
+    request_deinit(&l.write);
     request_deinit(&l.request);
     if (totals->errors > 0)
         die("%llu errors; the first: %s", (unsigned long long)totals->errors, totals->first_error);

@@ -2,6 +2,8 @@
 #include "load/histogram.h"
 #include "load/reply.h"
 #include "load/request.h"
+#include "load/timeline.h"
+#include "load/zipf.h"
 
 #include "test.h"
 
@@ -26,6 +28,52 @@ static void the_ends_of_the_histogram_hold(void)
     CHECK(histogram_percentile_ns(&h, 0.99) == 0);
     histogram_add(&h, UINT64_MAX);
     CHECK(h.max_ns == UINT64_MAX && h.total == 2);
+}
+
+static void a_stall_shows_as_empty_windows(void)
+{
+    static struct timeline t;
+    char text[512] = { 0 };
+    FILE *out = fmemopen(text, sizeof text, "w");
+
+    timeline_start(&t, 1000, 1000000);
+    timeline_add(&t, 2000, 5000);
+    timeline_add(&t, 3000, 5000);
+    timeline_add(&t, 2500000, 2000000);
+    timeline_print(&t, 3500000, out);
+    fclose(out);
+    CHECK(strcmp(text, "[{\"per_second\":2000,\"p99_us\":5.0,\"max_us\":5.0},"
+                       "{\"per_second\":0,\"p99_us\":0.0,\"max_us\":0.0},"
+                       "{\"per_second\":1000,\"p99_us\":2000.0,\"max_us\":2000.0}]") == 0);
+}
+
+/* Of a million ranks, the first has 6.5 % of the weight, and the first thousand have 50 %. */
+static void zipf_ranks_have_their_weights(void)
+{
+    enum { COUNT = 1000000, DRAWS = 10000 };
+    uint32_t first = 0, low = 0;
+    struct zipf zipf;
+
+    zipf_init(&zipf, COUNT);
+    for (uint64_t i = 0; i < DRAWS; i++) {
+        uint64_t rank = zipf_rank(&zipf, UINT64_MAX / DRAWS * i);
+
+        first += rank == 0;
+        low += rank < 1000;
+    }
+    CHECK(first > 640 && first < 660 && low > 4900 && low < 5200);
+    CHECK(zipf_rank(&zipf, UINT64_MAX) == COUNT - 1);
+}
+
+static void keys_beyond_ten_million_differ(void)
+{
+    struct request r;
+    char out[64] = { 0 };
+
+    CHECK(request_init(&r, PROTOCOL_LINE, OPERATION_GET, 16) == 0);
+    request_write(&r, 19000042, 0, 0, out);
+    CHECK(strstr(out, "kj000042") != NULL);
+    request_deinit(&r);
 }
 
 static bool request_is(enum protocol protocol, enum operation operation, const char *wanted)
@@ -140,6 +188,9 @@ int main(void)
 {
     RUN(a_percentile_is_known_to_a_hundredth);
     RUN(the_ends_of_the_histogram_hold);
+    RUN(a_stall_shows_as_empty_windows);
+    RUN(zipf_ranks_have_their_weights);
+    RUN(keys_beyond_ten_million_differ);
     RUN(requests_are_as_the_protocols_write_them);
     RUN(line_replies_count_however_they_are_cut);
     RUN(resp_replies_count_however_they_are_cut);

@@ -33,6 +33,7 @@ static const char *single_pattern(enum protocol protocol, enum operation operati
         [OPERATION_CALL] = "CALL write_two {\"k\":\"k\1\",\"v\":\"\3\"}\n",
         [OPERATION_CHECK_TRANSACT] = check_transact,
         [OPERATION_GET_TRANSACT] = check_transact,
+        [OPERATION_QUERY_FROM] = "QUERY BenchRange WHERE P = \"p\1\" AND S >= \2\n",
         [OPERATION_FILL_RANGES] = "PUT BenchRange {\"P\":\"p\1\",\"S\":\2,\"V\":\"\4\"}\n",
     };
     static const char *const resp[] = {
@@ -163,10 +164,11 @@ void request_deinit(struct request *r)
 
 static void write_digits(char *out, uint32_t digits, uint64_t number)
 {
-    while (digits > 0) {
+    while (digits > 1) {
         out[--digits] = (char)('0' + number % 10);
         number /= 10;
     }
+    out[0] = "0123456789abcdefghijklmnopqrstuvwxyz"[number % 36];
 }
 
 void request_write(const struct request *r, uint64_t key, uint64_t sort, uint64_t sequence, char *out)

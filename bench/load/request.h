@@ -20,12 +20,13 @@ enum operation {
     OPERATION_CALL,
     OPERATION_CHECK_TRANSACT,
     OPERATION_GET_TRANSACT, /* a consistent get, and after its reply a check-transact of the same key */
+    OPERATION_QUERY_FROM,   /* from a random sort key on, so of 1 to 100 items */
     OPERATION_FILL_RANGES
 };
 
 enum {
     KEY_DIGITS = 7,
-    KEYS_MAX = 10000000, /* numbered from 0 on */
+    KEYS_MAX = 36000000, /* numbered from 0 on. After 9, the first digit goes on with letters */
     RANGE_ITEMS = 100,   /* items under one partition key of BenchRange, and the limit of a query */
     RANGE_FIRST = 100,   /* their sort keys: 100 to 199, so that all have three digits */
     VALUE_BYTES_MIN = 16,

@@ -1,0 +1,46 @@
+// Long runs on large tables. Without --items or --nodes, it takes 0.5, 5 and 20 million items, each on one node and on three.
+//
+//   node bench/sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [redis|puts|memory|cold|mixes]...
+import { rmSync } from "node:fs";
+import { parseArgs } from "node:util";
+import { CONNECTIONS, VALUE_BYTES } from "./contenders.mjs";
+import { coldReads } from "./sustained/cold.mjs";
+import { Database, ms, whole } from "./sustained/database.mjs";
+import { besideRedis, mixes, steadyPuts, withinBudget } from "./sustained/writes.mjs";
+
+/** @type {Record<string, (database: Database) => Promise<void>>} */
+const PARTS = { redis: besideRedis, puts: steadyPuts, memory: withinBudget, cold: coldReads, mixes };
+
+const { values, positionals: [directory, ...wanted] } = parseArgs({
+  allowPositionals: true,
+  options: { quick: { type: "boolean" }, items: { type: "string" }, nodes: { type: "string" }, seconds: { type: "string" }, pairs: { type: "string" } },
+});
+if (!directory || wanted.some((name) => !Object.hasOwn(PARTS, name))) {
+  throw new Error(`usage: sustained.mjs DIRECTORY [--quick] [--items N] [--nodes 1|3] [--seconds N] [--pairs N] [${Object.keys(PARTS).join("|")}]...`);
+}
+const seconds = Number(values.seconds ?? (values.quick ? 1 : 40));
+const pairs = Number(values.pairs ?? (values.quick ? 1 : 3));
+
+/**
+ * All parts run on one node with the middle size. Redis would not fit into memory beside the largest table.
+ * @param {number} items
+ * @param {number} nodes
+ */
+function partsFor(items, nodes) {
+  if (wanted.length > 0) return wanted;
+  return nodes === 1 && (values.quick || items === 5e6) ? Object.keys(PARTS) : ["puts", "mixes"];
+}
+
+for (const items of values.items ? [Number(values.items)] : values.quick ? [20000] : [0.5e6, 5e6, 20e6]) {
+  for (const nodes of values.nodes ? [Number(values.nodes)] : [1, 3]) {
+    const database = new Database(`${directory}/sustained`, { items, nodes, seconds, pairs });
+    await database.start();
+    const loaded = await database.load("--load", "--operation", "put", "--pipeline", 16);
+    console.log(`${whole(items)} items of ${VALUE_BYTES} bytes on ${nodes === 1 ? "one node" : "three nodes"}, ${CONNECTIONS} connections. ` +
+      `Loaded at ${whole(loaded.per_second)}/s; the longest wait was ${ms(loaded.max_us)}.\n`);
+    await database.settle();
+    for (const name of partsFor(items, nodes)) await PARTS[name](database);
+    await database.stop("SIGKILL");
+    rmSync(database.directory, { recursive: true });
+  }
+}
