@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
+#include "injected.h"
 #include "script/bind_json.h"
 #include "script/call.h"
 #include "script/call_methods.h"
@@ -14,17 +15,55 @@
 struct handle {
     struct pl_perilune *db;                 /* NULL: closed */
     struct pl_logger logger, script_logger; /* both write to stderr */
+    struct pl_program program;
+    struct pl_http_sender http;
+    bool has_clock;
 };
+
+enum { PROGRAM_VALUE = PL_INJECTED_COUNT + 1 }; /* the last user value of a handle */
 
 /* In the registry: the handles that have settings, as weak keys. A later one has a higher number as its value. */
 static const char with_settings_key;
 
-struct pl_perilune *pl_database_check(lua_State *L, int arg)
+static struct handle *check_open(lua_State *L, int arg)
 {
     struct handle *handle = luaL_checkudata(L, arg, DATABASE_TYPE);
 
     luaL_argcheck(L, handle->db != NULL, arg, "the database is closed");
+    return handle;
+}
+
+/* The engine is in the middle of its work while it calls a function of the program. */
+static void refuse_within_function(lua_State *L, const struct handle *handle)
+{
+    if (handle->program.depth == 0)
+        return;
+    luaL_error(
+        L,
+        handle->program.callbacks != NULL
+            ? "a trigger, procedure or job can only read and write items of its database"
+            : "the database cannot be used within its before_write, conditions, projections, clock or http");
+}
+
+static struct pl_perilune *enter(lua_State *L, struct handle *handle)
+{
+    refuse_within_function(L, handle);
+    if (handle->has_clock)
+        pl_perilune_set_time(handle->db, pl_injected_time_ms(L, &handle->program));
     return handle->db;
+}
+
+struct pl_perilune *pl_database_check(lua_State *L, int arg)
+{
+    return enter(L, check_open(L, arg));
+}
+
+bool pl_database_is_callable(lua_State *L, int index)
+{
+    if (luaL_getmetafield(L, index, "__call") == LUA_TNIL)
+        return lua_isfunction(L, index);
+    lua_pop(L, 1);
+    return true;
 }
 
 /* ---- opening ---------------------------------------------------------------------------------------- */
@@ -87,7 +126,8 @@ static void refuse_option(lua_State *L, const char *name)
         luaL_addstring(&known, row->field);
     }
     luaL_pushresult(&known);
-    luaL_error(L, "open: there is no option '%s'; there are %s and log", name, lua_tostring(L, -1));
+    luaL_error(L, "open: there is no option '%s'; there are %s, memory, clock, http and log", name,
+               lua_tostring(L, -1));
 }
 
 /*
@@ -116,6 +156,12 @@ static void log_field(lua_State *L, int options, struct handle *handle)
         handle->logger.least = PL_LOG_WARN;
 }
 
+static bool is_own_option(const char *name)
+{
+    return strcmp(name, "memory") == 0 || strcmp(name, "clock") == 0 || strcmp(name, "http") == 0 ||
+           strcmp(name, "log") == 0;
+}
+
 static void check_known(lua_State *L, int options)
 {
     for (lua_pushnil(L); lua_next(L, options) != 0; lua_pop(L, 1)) {
@@ -124,23 +170,58 @@ static void check_known(lua_State *L, int options)
 
         while (row != NULL && strcmp(name, row->field) != 0)
             row = next_option(row + 1);
-        if (row == NULL && strcmp(name, "log") != 0)
+        if (row == NULL && !is_own_option(name))
             refuse_option(L, luaL_tolstring(L, -2, NULL));
     }
 }
 
-static void read_options(lua_State *L, struct pl_engine_settings *out)
+static void read_options(lua_State *L, struct pl_perilune_options *out)
 {
     if (lua_type(L, 1) == LUA_TSTRING) {
-        out->path = lua_tostring(L, 1);
+        out->settings.path = lua_tostring(L, 1);
         return;
     }
     luaL_argexpected(L, lua_istable(L, 1), 1, "string or table");
     check_known(L, 1);
     for (const struct pl_setting *row = next_option(pl_engine_setting_rows); row != NULL;
          row = next_option(row + 1))
-        read_option(L, row, out);
-    luaL_argcheck(L, out->path != NULL, 1, "path: expected where the data directory is");
+        read_option(L, row, &out->settings);
+    if (lua_getfield(L, 1, "memory") != LUA_TNIL && !lua_isboolean(L, -1))
+        luaL_error(L, "open: memory: expected true or false, got %s", luaL_typename(L, -1));
+    out->in_memory = lua_toboolean(L, -1);
+    if (out->in_memory)
+        luaL_argcheck(L, out->settings.path == NULL, 1, "path: a database in memory has none");
+    else
+        luaL_argcheck(L, out->settings.path != NULL, 1, "path: expected where the data directory is");
+}
+
+/* If the option is given, it becomes a user value of the handle on top of the stack. */
+static bool take_function(lua_State *L, const char *name, int user_value)
+{
+    if (!lua_istable(L, 1))
+        return false;
+    if (lua_getfield(L, 1, name) == LUA_TNIL) {
+        lua_pop(L, 1);
+        return false;
+    }
+    if (!pl_database_is_callable(L, -1))
+        luaL_error(L, "open: %s: expected a function, got %s", name, luaL_typename(L, -1));
+    lua_setiuservalue(L, -2, user_value);
+    return true;
+}
+
+/* The handle is on top of the stack. */
+static void connect_program(lua_State *L, struct handle *handle, struct pl_perilune_options *options)
+{
+    pl_program_init(&handle->program, L, -1);
+    lua_setiuservalue(L, -2, PROGRAM_VALUE);
+    options->program = &handle->program;
+    handle->http = (struct pl_http_sender){ .send = pl_injected_send, .state = &handle->program };
+    if (take_function(L, "http", PL_INJECTED_HTTP))
+        options->http = &handle->http;
+    handle->has_clock = options->has_given_clock = take_function(L, "clock", PL_INJECTED_CLOCK);
+    if (handle->has_clock)
+        options->wall_ms = pl_injected_time_ms(L, &handle->program);
 }
 
 /* The handle is on top of the stack. */
@@ -187,13 +268,14 @@ int pl_database_open(lua_State *L)
     int rc;
 
     lua_settop(L, 1);
-    read_options(L, &options.settings);
-    handle = lua_newuserdatauv(L, sizeof *handle, 0);
+    read_options(L, &options);
+    handle = lua_newuserdatauv(L, sizeof *handle, PROGRAM_VALUE);
     *handle =
         (struct handle){ .db = NULL }; /* closed first, opened second: an error in between leaks nothing */
     luaL_setmetatable(L, DATABASE_TYPE);
     log_field(L, 1, handle);
     luaL_checkstack(L, 4, NULL);
+    connect_program(L, handle, &options);
     if (options.settings.script_settings != NULL)
         register_settings(L);
     options.logger = &handle->logger;
@@ -204,11 +286,22 @@ int pl_database_open(lua_State *L)
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
 
+/* These are the requests that a module's functions can make too. */
+static bool is_for_items(enum pl_operation_name name)
+{
+    return name <= PL_OP_TRANSACT_WRITE || name == PL_OP_CALL;
+}
+
 /* A finalizer may have closed the database while the call's box was made, so check again. */
 static void begin_call(lua_State *L, int arg, enum pl_operation_name name, struct pl_call *call)
 {
-    struct pl_perilune_call *inner = pl_perilune_begin(pl_database_check(L, arg), name);
+    struct handle *handle = check_open(L, arg);
+    struct pl_perilune_call *inner;
 
+    if (handle->program.callbacks == NULL || !is_for_items(name))
+        enter(L, handle);
+    pl_call_end(call); /* the clock may have used the box, for another database */
+    inner = pl_perilune_begin(handle->db, name);
     if (inner == NULL)
         luaL_error(L, "out of memory");
     call->owner = inner;
@@ -226,7 +319,7 @@ static int run_call(lua_State *L, struct pl_call *call)
         inner->site = pl_call_site_of(L);
     rc = pl_perilune_run(inner);
     call->lost = inner->running;
-    if (transaction != NULL && *transaction->aborted)
+    if (transaction != NULL && transaction->aborted != NULL && *transaction->aborted)
         luaL_error(L, "%s", pl_reply_sentence(&call->op->reply)); /* db:transact returns the error */
     return rc;
 }
@@ -250,7 +343,7 @@ static void failed(lua_State *L, struct pl_call *call, int rc)
     const struct pl_perilune_call *inner = call->owner;
     const struct pl_db_callbacks *transaction = pl_perilune_transaction(inner->db);
 
-    if (transaction != NULL)
+    if (transaction != NULL && transaction->failed != NULL)
         transaction->failed(transaction->state, call->op, rc, pl_call_site_of(L));
 }
 
@@ -268,8 +361,10 @@ static int close(lua_State *L)
     struct handle *handle = luaL_checkudata(L, 1, DATABASE_TYPE);
     struct pl_perilune *db = handle->db;
 
+    refuse_within_function(L, handle);
     handle->db = NULL;
     pl_perilune_close(db);
+    pl_program_deinit(&handle->program);
     lua_pushboolean(L, 1);
     return 1;
 }
@@ -285,15 +380,60 @@ static int describe_handle(lua_State *L)
     return 1;
 }
 
+static int answer(lua_State *L, int rc, const struct pl_reason *why)
+{
+    if (rc != 0)
+        return pl_call_fail(L, rc, why);
+    lua_pushboolean(L, 1);
+    return 1;
+}
+
 static int reload(lua_State *L)
 {
     struct pl_reason why = { 0 };
-    int rc = pl_perilune_reload(pl_database_check(L, 1), &why);
 
-    if (rc != 0)
-        return pl_call_fail(L, rc, &why);
-    lua_pushboolean(L, 1);
-    return 1;
+    return answer(L, pl_perilune_reload(pl_database_check(L, 1), &why), &why);
+}
+
+/* A definition has no text, so the position that begins a module's messages would say nothing. */
+static void drop_position(struct pl_reason *why)
+{
+    const char *rest = strstr(why->text, ": ");
+
+    if (rest != NULL && pl_bytes_has_prefix(pl_str(why->text), pl_str(PL_PROGRAM_MODULE ":")))
+        memmove(why->text, rest + 2, strlen(rest + 2) + 1);
+}
+
+static int define(lua_State *L)
+{
+    struct handle *handle = check_open(L, 1);
+    struct pl_program_definition *definition;
+    struct pl_reason why = { 0 };
+    int rc;
+
+    luaL_checktype(L, 2, LUA_TTABLE);
+    if (pl_perilune_transaction(enter(L, handle)) != NULL)
+        return luaL_error(L, "define: it cannot be part of a transaction");
+    rc = pl_program_read(&handle->program, L, 2, &definition, &why);
+    if (rc == 0)
+        rc = pl_perilune_define(handle->db, definition, &why);
+    else
+        pl_program_settle(&handle->program, false);
+    drop_position(&why);
+    return answer(L, rc, &why);
+}
+
+static int backup(lua_State *L)
+{
+    struct pl_reason why = { 0 };
+    const char *path;
+
+    check_open(L, 1);
+    luaL_checktype(L, 2, LUA_TSTRING);
+    path = lua_tostring(L, 2);
+    luaL_argcheck(L, path[0] != '\0' && strlen(path) == lua_rawlen(L, 2), 2,
+                  "expected the path of a directory");
+    return answer(L, pl_perilune_backup(pl_database_check(L, 1), path, &why), &why);
 }
 
 /* The call is only a place for its memory: when Lua raises while the JSON is read, that frees it. */
@@ -317,8 +457,9 @@ static int stats(lua_State *L)
 }
 
 static const luaL_Reg methods[] = {
-    { "tail", pl_tail_open }, { "close", close }, { "reload", reload },
-    { "check", check },       { "stats", stats }, { NULL, NULL },
+    { "tail", pl_tail_open }, { "close", close },           { "reload", reload },
+    { "check", check },       { "stats", stats },           { "define", define },
+    { "backup", backup },     { "load", pl_database_load }, { NULL, NULL },
 };
 
 static const luaL_Reg metamethods[] = {

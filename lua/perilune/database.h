@@ -14,11 +14,20 @@ void pl_database_register(lua_State *L);
 /** perilune.open */
 int pl_database_open(lua_State *L);
 
-/** Raises when the value at `arg` is no database, or a closed one. */
+/**
+ * Raises when the value at `arg` is no database, a closed one, or one that is running a function of the program.
+ * Calls the database's `clock`, if it has one.
+ */
 struct pl_perilune *pl_database_check(lua_State *L, int arg);
+
+/** True for a function, and for a value with __call, such as a tail or a spy of a test library. */
+bool pl_database_is_callable(lua_State *L, int index);
 
 /** db:transact(function), in transaction.c. */
 int pl_database_transact(lua_State *L);
+
+/** db:load, in load.c. */
+int pl_database_load(lua_State *L);
 
 /** perilune.setting(name): from the most recently opened database that has the setting and is still open. */
 int pl_database_setting(lua_State *L);

@@ -14,6 +14,7 @@
  *     db:purge_dead_letters(name, id)                { purged = }
  *     db:run_job(name)                               true
  *     db:run_triggers()                              ms until one is due, 0 when one is now, or nil
+ *     db:run_due()                                   the same, with expiry and interval syncs
  */
 enum { SOURCE = 2, OPTIONS };
 
@@ -98,10 +99,8 @@ static int run_job(lua_State *L)
     return 1;
 }
 
-static int run_triggers(lua_State *L)
+static int push_due(lua_State *L, uint64_t due_ms)
 {
-    uint64_t due_ms = pl_perilune_run_triggers(pl_database_check(L, 1));
-
     if (due_ms > INT64_MAX)
         lua_pushnil(L);
     else
@@ -109,7 +108,22 @@ static int run_triggers(lua_State *L)
     return 1;
 }
 
+static int run_triggers(lua_State *L)
+{
+    return push_due(L, pl_perilune_run_triggers(pl_database_check(L, 1)));
+}
+
+static int run_due(lua_State *L)
+{
+    struct pl_perilune *db = pl_database_check(L, 1);
+
+    if (pl_perilune_transaction(db) != NULL)
+        return luaL_error(L, "run_due: it cannot be part of a transaction");
+    return push_due(L, pl_perilune_run_due(db));
+}
+
 const luaL_Reg pl_dead_letter_methods[] = {
     { "dead_letters", list }, { "replay_dead_letters", replay }, { "purge_dead_letters", purge },
-    { "run_job", run_job },   { "run_triggers", run_triggers },  { NULL, NULL },
+    { "run_job", run_job },   { "run_triggers", run_triggers },  { "run_due", run_due },
+    { NULL, NULL },
 };

@@ -139,7 +139,10 @@ function perilune.json.encode(value) end
 function perilune.json.decode(text) end
 
 ---@class perilune.open_options
----@field path string                 the data directory; created when it is missing
+---@field path? string                the data directory; created when it is missing
+---@field memory? boolean             keep the data in memory, instead of under a path
+---@field clock? fun(): number        seconds since 1970, in place of the machine's time
+---@field http? fun(request: perilune.http_request): perilune.http_answer?, string? in place of the network
 ---@field scripts? string             a directory of table modules
 ---@field script_settings? string     a file with the values of perilune.setting()
 ---@field sync? string                "always" (default), "interval:MS" or "never"
@@ -199,6 +202,12 @@ local database = {}
 ---@field on_failure? "ALL_OLD"       a condition that fails gives the item as fourth result
 ---@field capacity? perilune.capacity
 
+---@class perilune.changes            each name is one top-level attribute
+---@field set? table<string, perilune.value>
+---@field add? table<string, number|perilune.decimal|perilune.set>
+---@field delete? table<string, perilune.set>  elements to take out of sets
+---@field remove? string[]
+
 ---@class perilune.read_options
 ---@field project? string|string[]    a projection expression, or a list of names
 ---@field names? table<string, string>
@@ -245,13 +254,13 @@ function database:put(table, item, options) end
 function database:get(table, key, options) end
 ---@param table string
 ---@param key perilune.item
----@param expression? string
+---@param changes? string|perilune.changes  an update expression, or a table
 ---@param options? perilune.write_options
 ---@return true|perilune.item|nil result
 ---@return string? sentence
 ---@return string? code
 ---@return perilune.item? old
-function database:update(table, key, expression, options) end
+function database:update(table, key, changes, options) end
 ---@param table string
 ---@param key perilune.item
 ---@param options? perilune.write_options
@@ -304,6 +313,15 @@ function database:batch_get(keys, options) end
 ---@return string|table? sentence  or, after true, the unprocessed writes: write them again
 ---@return string? code
 function database:batch_write(writes, options) end
+---Put any number of items in order, with shared syncs. `raw` skips before_write and triggers.
+---@param table string
+---@param items perilune.item[]|fun(): perilune.item?
+---@param options? { raw?: boolean }
+---@return integer? count
+---@return string? message
+---@return string? code
+---@return integer? stored  after a failure: the number of items before the one that failed
+function database:load(table, items, options) end
 
 ---One member names the action and the table. Updates take `expression`. Gets take only `project` and `names`.
 ---@class perilune.transaction_item
@@ -314,7 +332,7 @@ function database:batch_write(writes, options) end
 ---@field get? string                 a table; with `key`. A transaction with gets has nothing else
 ---@field item? perilune.item
 ---@field key? perilune.item
----@field expression? string
+---@field expression? string|perilune.changes
 ---@field condition? string           an expression, or "@name" of a condition in the table's module
 ---@field args? perilune.value        for "@name"
 ---@field names? table<string, string>
@@ -402,6 +420,11 @@ function database:tail(table, options) end
 ---@field headers table<string, string> by lower-case name
 ---@field body string
 
+---@class perilune.http_answer        what the option `http` of perilune.open returns
+---@field status integer
+---@field headers? table<string, string|number>
+---@field body? string
+
 ---An argument of deliver functions and jobs. A status other than 2xx gives nil, a message and the response.
 ---@class perilune.http
 ---@field request fun(request: perilune.http_request): perilune.http_response?, string?, perilune.http_response?
@@ -426,7 +449,7 @@ function database:tail(table, options) end
 ---@field max_age_s? integer
 ---@field parallel? integer
 
----Only modules may have functions; create_table and alter_table take data.
+---Modules and define may have functions; create_table and alter_table take data.
 ---@class perilune.table_definition
 ---@field table string
 ---@field partition_key string        "Name:S", "Name:N" or "Name:B"
@@ -472,7 +495,20 @@ function database:run_job(name) end
 ---Run the triggers and jobs that are due. A call that writes does this itself, for about 100 ms at most.
 ---@return integer? ms until one is due; 0 when one is due now, nil when none is
 function database:run_triggers() end
+---Run all triggers, jobs, expiry and interval syncs that are due.
+---@return integer? ms until it should be called again; nil when nothing is pending
+function database:run_due() end
 
+---@class perilune.routines           a definition without a table
+---@field procedures? table<string, perilune.procedure>
+---@field jobs? table<string, perilune.job_definition>
+
+---Create or update a table, procedures and jobs, whose functions are closures. Only for an embedded database.
+---@param definition perilune.table_definition|perilune.routines
+---@return true?
+---@return string? message
+---@return string? code
+function database:define(definition) end
 ---@param definition perilune.table_definition
 ---@return true|table|nil
 ---@return string? sentence
@@ -506,6 +542,12 @@ function database:tables() end
 ---@field stream_records integer
 ---@field faults string[]
 
+---Write a backup into a new or empty directory. Only for an embedded database.
+---@param path string
+---@return true?
+---@return string? message
+---@return string? code
+function database:backup(path) end
 ---Compare all stored data with each other.
 ---@return perilune.check?
 ---@return string? sentence

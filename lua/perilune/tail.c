@@ -121,6 +121,7 @@ static int fail_next(lua_State *L, int rc)
     return luaL_error(L, "%s: %s", pl_error_code(rc),
                       rc == PL_ETRIMMED
                           ? "records that were not read yet are kept no longer: start from oldest"
+                      : rc == PL_EINUSE  ? "a tail cannot be read within a function of its database"
                       : rc == PL_ECLOSED ? "the database is closed"
                                          : pl_error_sentence(rc));
 }

@@ -1,16 +1,24 @@
 /* SPDX-License-Identifier: MIT */
 #include "embed/perilune.h"
 
+#include "base/deadline.h"
+#include "embed/given_clock.h"
+#include "node/embedded.h"
 #include "node/scripts.h"
 #include "node/stream_reader.h"
+#include "script/program.h"
+#include "store/disk_memory.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { TRIGGERS_MS = 100 }; /* after a call that wrote something */
+enum { TRIGGERS_MS = 100 };  /* after a call that wrote something */
+enum { DUE_MS_MAX = 60000 }; /* a job may be due again by the time it ends */
 enum { TICKS_PER_SYNC_INTERVAL = 8 };
+enum { SEGMENT_BYTES = 8 << 20 }; /* of the journal, which keeps about three while it is open */
 
 struct pl_perilune {
     struct pl_node *node;
@@ -32,7 +40,13 @@ struct pl_perilune {
 
     struct pl_arena texts; /* of the settings, which the node uses until it is closed */
 
+    struct pl_program *program;    /* NULL: none */
+    struct pl_disk_memory *memory; /* NULL: the data is on a disk */
+    bool syncs_each_write;         /* as opposed to batches of them */
+
     struct pl_clock clock;
+    struct pl_given_clock given_clock;
+    bool has_given_clock;
     uint64_t tick_every_ns; /* 0: there is no sync interval to keep */
     uint64_t next_tick_ns;
 };
@@ -82,35 +96,110 @@ static int keep_settings(struct pl_perilune *db, struct pl_engine_settings *sett
     return rc;
 }
 
+/*
+ * The program waits while a journal segment is made, so pauses would help nobody. Zeros that are really written make
+ * the syncs of single writes faster. Otherwise they only double what is written.
+ */
+static int allocate_segment(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
+                            struct pl_reason *why)
+{
+    const struct pl_perilune *db = state;
+    struct pl_disk system = pl_disk_system();
+
+    (void)paced;
+    if (!db->syncs_each_write && fallocate(file->fd, 0, (off_t)from, (off_t)(to - from)) == 0)
+        return pl_disk_sync(&system, file, why);
+    return pl_disk_allocate(&system, file, from, to, false, why);
+}
+
+static int choose_disk(struct pl_perilune *db, const struct pl_perilune_options *options,
+                       struct pl_engine_settings *settings, struct pl_disk *out, struct pl_reason *why)
+{
+    int rc = options->in_memory ? pl_disk_memory_new(&db->memory, why) : 0;
+
+    if (db->memory != NULL) {
+        *out = pl_disk_memory_functions(db->memory);
+        settings->path = pl_disk_memory_path(db->memory);
+        settings->sync = (struct pl_sync){ .mode = PL_SYNC_NEVER };
+    } else if (options->disk != NULL) {
+        *out = *options->disk;
+    } else {
+        *out = pl_disk_system();
+        out->allocate = allocate_segment;
+        out->state = db;
+    }
+    db->syncs_each_write = settings->sync.mode == PL_SYNC_ALWAYS;
+    return rc;
+}
+
+/* A job counts its runs from when it is first looked at, which must be before the program moves its clock. */
+static void plan_jobs(struct pl_perilune *db)
+{
+    if (db->has_given_clock && db->transaction.run == NULL)
+        pl_perilune_run_triggers(db);
+}
+
+static void free_db(struct pl_perilune *db)
+{
+    pl_disk_memory_free(db->memory);
+    pl_buf_deinit(&db->report);
+    pl_arena_deinit(&db->texts);
+    free(db);
+}
+
+static int open_node(struct pl_perilune *db, const struct pl_perilune_options *options, struct pl_reason *why)
+{
+    struct pl_disk disk;
+    struct pl_node_options node = { .settings = options->settings,
+                                    .journal_segment_bytes = SEGMENT_BYTES,
+                                    .shrinks_journal = !options->in_memory,
+                                    .reader_count = 1,
+                                    .program = options->program,
+                                    .http = options->http,
+                                    .clock = db->clock,
+                                    .random = pl_random_system(),
+                                    .disk = &disk,
+                                    .logger = options->logger,
+                                    .script_logger = options->script_logger };
+    int rc = choose_disk(db, options, &node.settings, &disk, why);
+
+    if (rc == 0)
+        rc = keep_settings(db, &node.settings, why);
+    if (rc == 0)
+        rc = pl_node_open(&node, &db->node, why);
+    if (db->memory != NULL)
+        pl_disk_memory_hide(db->memory);
+    return rc != 0 ? rc : pl_node_attach(db->node, NULL, NULL, &db->attachment);
+}
+
 int pl_perilune_open(const struct pl_perilune_options *options, struct pl_perilune **out,
                      struct pl_reason *why)
 {
-    struct pl_node_options node = { .settings = options->settings,
-                                    .reader_count = 1,
-                                    .clock = pl_clock_system(),
-                                    .random = pl_random_system(),
-                                    .disk = options->disk,
-                                    .logger = options->logger,
-                                    .script_logger = options->script_logger };
     struct pl_perilune *db = calloc(1, sizeof *db);
     int rc;
 
     if (db == NULL)
         return PL_ENOMEM;
-    db->clock = node.clock;
-    rc = keep_settings(db, &node.settings, why);
-    if (rc == 0)
-        rc = pl_node_open(&node, &db->node, why);
-    if (rc == 0)
-        rc = pl_node_attach(db->node, NULL, NULL, &db->attachment);
+    db->program = options->program;
+    db->has_given_clock = options->has_given_clock;
+    db->clock =
+        db->has_given_clock ? pl_given_clock_init(&db->given_clock, options->wall_ms) : pl_clock_system();
+    rc = open_node(db, options, why);
     if (rc != 0) {
         pl_node_close(db->node);
-        pl_arena_deinit(&db->texts);
-        free(db);
+        free_db(db);
         return rc;
     }
+    if (db->program != NULL)
+        db->program->clock = db->clock;
+    plan_jobs(db);
     *out = db;
     return 0;
+}
+
+void pl_perilune_set_time(struct pl_perilune *db, int64_t wall_ms)
+{
+    pl_given_clock_set(&db->given_clock, wall_ms);
 }
 
 static void free_call(struct pl_perilune_call *call)
@@ -149,9 +238,7 @@ void pl_perilune_close(struct pl_perilune *db)
     }
     if (db->spare != NULL)
         free_call(db->spare);
-    pl_buf_deinit(&db->report);
-    pl_arena_deinit(&db->texts);
-    free(db);
+    free_db(db);
 }
 
 /* ---- calls ------------------------------------------------------------------------------------------ */
@@ -276,6 +363,29 @@ static void keep_sync_interval(struct pl_perilune *db)
     pl_attachment_tick(db->attachment);
 }
 
+static bool is_in_program(const struct pl_perilune *db)
+{
+    return db->program != NULL && db->program->depth > 0;
+}
+
+static int change_program(struct pl_perilune *db, struct pl_program_definition *added,
+                          struct pl_bytes removed, struct pl_reason *why);
+
+/* No table can be dropped while a loaded script defines it. */
+static int forget_definition(struct pl_perilune *db, struct pl_operation *drop)
+{
+    const struct pl_table *table =
+        db->program == NULL ? NULL : pl_program_table(db->program, drop->asked.table_name);
+
+    if (table == NULL)
+        return 0;
+    if (table->deletion_protection)
+        return pl_operation_refuse(drop, PL_EINVALID,
+                                   "the table is protected against deletion: define it without "
+                                   "deletion_protection first");
+    return change_program(db, NULL, drop->asked.table_name, pl_operation_why(drop));
+}
+
 int pl_perilune_run(struct pl_perilune_call *call)
 {
     struct pl_operation *op = &call->op;
@@ -285,12 +395,17 @@ int pl_perilune_run(struct pl_perilune_call *call)
 
     if (db == NULL)
         return pl_operation_refuse(op, PL_ECLOSED, "the database is closed");
+    op->row = keep_row;
+    if (is_in_program(db))
+        return db->program->callbacks->run(db->program->callbacks->state, op, call->site);
     keep_sync_interval(db);
     if (writes || op->name == PL_OP_TRANSACT_GET)
         end_snapshot(db);
-    op->row = keep_row;
     if (db->transaction.run != NULL)
         return db->transaction.run(db->transaction.state, op, call->site);
+    rc = op->name == PL_OP_DROP ? forget_definition(db, op) : 0;
+    if (rc != 0)
+        return pl_operation_fail(op, rc, NULL);
     op->done = finished;
     op->owner = call;
     call->running = true;
@@ -304,6 +419,41 @@ int pl_perilune_run(struct pl_perilune_call *call)
     if (writes)
         pl_perilune_run_triggers(db);
     return rc;
+}
+
+static void child_finished(struct pl_operation *child)
+{
+    struct pl_perilune_call *call = child->owner;
+
+    if (--call->op.pending == 0)
+        finished(&call->op);
+}
+
+int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count)
+{
+    struct pl_perilune *db = call->db;
+    bool syncs_each_write = db->syncs_each_write;
+
+    end_snapshot(db);
+    call->op.owner = call;
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_operation *child = &call->op.children[i];
+
+        child->owner = call;
+        child->done = child_finished;
+        if (!pl_router_run(pl_attachment_router(db->attachment), child))
+            call->op.pending++;
+        else if (child->reply.rc != 0)
+            break; /* the later ones are not run, and their replies stay empty */
+    }
+    call->running = call->op.pending > 0;
+    db->syncs_each_write = false;
+    pl_attachment_flush(db->attachment);
+    db->syncs_each_write = syncs_each_write;
+    if (call->running)
+        return PL_EUNSURE;
+    pl_perilune_run_triggers(db);
+    return 0;
 }
 
 /* ---- function transactions -------------------------------------------------------------------------- */
@@ -321,6 +471,8 @@ int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts)
 
 const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *db)
 {
+    if (db != NULL && is_in_program(db))
+        return db->program->callbacks;
     return db != NULL && db->transaction.run != NULL ? &db->transaction : NULL;
 }
 
@@ -465,6 +617,8 @@ int pl_perilune_tail_next(struct pl_perilune_tail *tail, struct pl_perilune_reco
 
     if (tail->db == NULL)
         return PL_ECLOSED;
+    if (is_in_program(tail->db))
+        return PL_EINUSE;
     keep_sync_interval(tail->db);
     if (tail->taken_bytes == tail->batch.len)
         rc = read_batch(tail);
@@ -513,13 +667,9 @@ static void take_answer(void *state, int rc, const struct pl_reason *why, struct
     pl_reason_set(&db->why, rc, "%s", pl_reason_text(why, rc));
 }
 
-int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why)
+/* `rc` is the result of starting the reload. */
+static int outcome_of_reload(struct pl_perilune *db, int rc, struct pl_reason *why)
 {
-    int rc;
-
-    end_snapshot(db);
-    db->answered = false;
-    rc = pl_node_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db);
     if (rc != 0)
         return rc;
     if (!db->answered)
@@ -527,6 +677,50 @@ int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why)
     if (db->answer != 0)
         pl_reason_set(why, db->answer, "%s", pl_reason_text(&db->why, db->answer));
     return db->answer;
+}
+
+int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why)
+{
+    int rc;
+
+    end_snapshot(db);
+    db->answered = false;
+    rc = outcome_of_reload(db, pl_node_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db), why);
+    plan_jobs(db);
+    return rc;
+}
+
+static int change_program(struct pl_perilune *db, struct pl_program_definition *added,
+                          struct pl_bytes removed, struct pl_reason *why)
+{
+    bool has_switched = false;
+    int rc = pl_program_stage(db->program, added, removed);
+
+    end_snapshot(db);
+    db->answered = false;
+    if (rc == 0)
+        rc = pl_node_apply_program(db->attachment, take_answer, db, &has_switched, why);
+    pl_program_settle(db->program, has_switched);
+    return outcome_of_reload(db, rc, why);
+}
+
+int pl_perilune_define(struct pl_perilune *db, struct pl_program_definition *definition,
+                       struct pl_reason *why)
+{
+    int rc = change_program(db, definition, pl_str(""), why);
+
+    /* A table without functions is an ordinary one from now on, which ALTER may change. */
+    if (rc == 0 && definition->module.table != NULL && !definition->has_table_functions)
+        rc = change_program(db, NULL, definition->module.table->name, why);
+    if (rc == 0)
+        pl_perilune_run_triggers(db);
+    return rc;
+}
+
+int pl_perilune_backup(struct pl_perilune *db, const char *path, struct pl_reason *why)
+{
+    end_snapshot(db);
+    return pl_node_write_backup(db->node, path, why);
 }
 
 static void take_report(void *state, int rc, struct pl_bytes report)
@@ -559,6 +753,24 @@ uint64_t pl_perilune_run_triggers(struct pl_perilune *db)
     keep_sync_interval(db);
     end_snapshot(db);
     return pl_node_run_triggers(db->node, TRIGGERS_MS);
+}
+
+uint64_t pl_perilune_run_due(struct pl_perilune *db)
+{
+    uint64_t start_ns = pl_clock_monotonic_ns(&db->clock), triggers_ms, timed_ms;
+
+    do {
+        bool has_written;
+
+        end_snapshot(db);
+        has_written = pl_node_run_timed_work(db->node);
+        triggers_ms = pl_node_run_triggers(db->node, TRIGGERS_MS);
+        if (triggers_ms > 0 && !has_written) {
+            timed_ms = pl_node_timed_work_ms(db->node);
+            return triggers_ms < timed_ms ? triggers_ms : timed_ms;
+        }
+    } while (!pl_deadline_passed(pl_clock_monotonic_ns(&db->clock), start_ns, DUE_MS_MAX));
+    return 0;
 }
 
 void pl_perilune_stats(struct pl_perilune *db, struct pl_bytes table, struct pl_buf *out)

@@ -19,8 +19,9 @@
  *     pl_perilune_end(call);
  *     pl_perilune_close(db);
  *
- * The engine never calls back into the host language. So a host that unwinds by longjmp may do that between any
- * two of these functions.
+ * A host that unwinds by longjmp may do that between any two of these functions. The engine calls the host only
+ * through `program` and `http`, which must return. Meanwhile the host may only begin and end calls, close tails, and
+ * run calls if the program has `callbacks`.
  */
 struct pl_perilune;
 
@@ -29,7 +30,12 @@ struct pl_perilune_options {
     const struct pl_disk *disk;         /* NULL: the machine's own. Copied */
     const struct pl_logger *logger;     /* NULL: silent. Must outlive the database */
     const struct pl_logger
-        *script_logger; /* for the log lines and failures of the tables' functions; NULL: `logger` */
+        *script_logger;         /* for the log lines and failures of the tables' functions; NULL: `logger` */
+    bool in_memory;             /* then `path`, `sync` and `disk` are not used */
+    bool has_given_clock;       /* see pl_perilune_set_time() */
+    int64_t wall_ms;            /* the first time of that clock */
+    struct pl_program *program; /* for pl_perilune_define(); may be NULL. Must outlive the database */
+    const struct pl_http_sender *http; /* NULL: the network. Must outlive the database */
 };
 
 /** PL_ELOCKED when the directory is open already, here or in another process, which `why` names. */
@@ -41,6 +47,9 @@ int pl_perilune_open(const struct pl_perilune_options *options, struct pl_perilu
  * for them.
  */
 void pl_perilune_close(struct pl_perilune *db);
+
+/** With a given clock (given_clock.h): set it. Do this before each call. */
+void pl_perilune_set_time(struct pl_perilune *db, int64_t wall_ms);
 
 /** One request: an operation to fill in, and its result. Its memory is kept for the next one. */
 struct pl_perilune_call {
@@ -62,6 +71,12 @@ struct pl_perilune_call *pl_perilune_begin(struct pl_perilune *db, enum pl_opera
  */
 int pl_perilune_run(struct pl_perilune_call *call);
 
+/**
+ * Run the first `count` children of the call, which are PUTs, in order and with shared syncs. Each gets its own
+ * reply. The call may be run again. PL_EUNSURE: the replies must not be read. Not within a transaction.
+ */
+int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count);
+
 /** NULL is allowed. */
 void pl_perilune_end(struct pl_perilune_call *call);
 
@@ -70,7 +85,7 @@ void pl_perilune_end(struct pl_perilune_call *call);
  * counts earlier attempts. There must be no open transaction. PL_ENOMEM, PL_EIO.
  */
 int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts);
-/** The callbacks of the open transaction. NULL: there is none, or `db` is NULL. */
+/** The callbacks of the open transaction, or of the program's running function. NULL: there is none, or `db` is NULL. */
 const struct pl_db_callbacks *pl_perilune_transaction(const struct pl_perilune *db);
 /**
  * Commit, or roll back if `rc`, the function's result, is an error. Returns the outcome, with its message in
@@ -97,7 +112,7 @@ struct pl_perilune_record {
     bool by_expiry, has_new, has_old;
     struct pl_item keys, new, old;
 };
-/** PL_ENOTFOUND: no more for now. PL_ECLOSED; PL_ETRIMMED, PL_ECORRUPT, PL_EIO, PL_ENOMEM. */
+/** PL_ENOTFOUND: no more for now. PL_ECLOSED; PL_EINUSE within the program's functions; PL_ETRIMMED, PL_ECORRUPT, PL_EIO, PL_ENOMEM. */
 int pl_perilune_tail_next(struct pl_perilune_tail *tail, struct pl_perilune_record *out);
 
 /** Append the position after the last record taken. PL_ECLOSED, PL_ENOMEM. */
@@ -105,6 +120,13 @@ int pl_perilune_tail_position(struct pl_perilune_tail *tail, struct pl_buf *out)
 
 /** Load the scripts directory again. When the new modules are wrong, the old ones stay. */
 int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why);
+
+/** Add a definition that the program has read (script/program.h). When it is refused, the old ones stay. */
+int pl_perilune_define(struct pl_perilune *db, struct pl_program_definition *definition,
+                       struct pl_reason *why);
+
+/** See pl_node_write_backup(). */
+int pl_perilune_backup(struct pl_perilune *db, const char *path, struct pl_reason *why);
 
 /**
  * Check all stored data against each other, as `perilune check` does. The result, a JSON object, is appended
@@ -118,6 +140,12 @@ int pl_perilune_check(struct pl_perilune *db, struct pl_buf *report);
  * trigger will be due. 0: there is more to do now. UINT64_MAX: nothing until something is written.
  */
 uint64_t pl_perilune_run_triggers(struct pl_perilune *db);
+
+/**
+ * Run triggers, jobs, expiry and interval syncs until nothing more is due, for about a minute at most. Returns as
+ * pl_perilune_run_triggers(), for all of these.
+ */
+uint64_t pl_perilune_run_due(struct pl_perilune *db);
 
 /** The figures of the database, or of one table when `table` is not empty: a JSON object, appended to `out`. */
 void pl_perilune_stats(struct pl_perilune *db, struct pl_bytes table, struct pl_buf *out);

@@ -215,6 +215,13 @@ static bool step_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl
     return rc == 1 && !m->is_busy;
 }
 
+void pl_maintenance_hasten(struct pl_maintenance *m)
+{
+    m->is_busy = false;
+    for (int i = 0; i < TIMED_KINDS; i++)
+        m->timed[i].due_ns = 0;
+}
+
 static void note_load(struct pl_maintenance *m, bool has_clients, uint64_t now_ns)
 {
     if (has_clients) {

@@ -56,6 +56,9 @@ void pl_maintenance_free(struct pl_maintenance *m);
 bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
                          const struct pl_maintenance_conditions *conditions);
 
+/** Make all timed work due at the next step, however recently clients have written. */
+void pl_maintenance_hasten(struct pl_maintenance *m);
+
 /** Call this regularly: it makes failed background work due again. */
 void pl_maintenance_tick(struct pl_maintenance *m, uint64_t now_ns);
 

@@ -6,6 +6,7 @@ add_library(pl_node STATIC
   cluster_api.c
   command.c
   discarded.c
+  embedded.c
   host.c
   jobs.c
   loader.c

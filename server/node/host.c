@@ -86,24 +86,36 @@ static bool may_run_triggers(const struct pl_node_options *options)
     return !options->no_background_work && (options->settings.scripts != NULL || options->cluster != NULL);
 }
 
-static int new_workers(struct pl_host *host, struct pl_reason *why)
+static struct pl_workers_options workers_options(struct pl_host *host)
 {
     struct pl_node *node = host->node;
-    struct pl_workers_options options = { .attachments = &host->attachments,
-                                          .settings = &node->options.settings,
-                                          .threads = node->options.threads,
-                                          .clock = node->options.clock,
-                                          .random = node->options.random,
-                                          .logger = node->options.logger,
-                                          .script_log = node->script_log,
-                                          .run_lock = &host->run_lock };
-    int rc = pl_procedures_new(&options, &node->procedure_counts, &host->procedures);
 
-    if (rc != 0 || !may_run_triggers(&node->options))
-        return rc;
-    rc = pl_triggers_new(&options, &host->triggers);
+    return (struct pl_workers_options){ .attachments = &host->attachments,
+                                        .settings = &node->options.settings,
+                                        .threads = node->options.threads,
+                                        .clock = node->options.clock,
+                                        .random = node->options.random,
+                                        .logger = node->options.logger,
+                                        .script_log = node->script_log,
+                                        .http = node->options.http,
+                                        .run_lock = &host->run_lock };
+}
+
+static int new_triggers(struct pl_host *host, struct pl_reason *why)
+{
+    struct pl_workers_options options = workers_options(host);
+    int rc = pl_triggers_new(&options, &host->triggers);
+
     return rc != 0 ? rc
                    : pl_tasks_new(&options, host->triggers, host->group == PL_META_GROUP, &host->tasks, why);
+}
+
+static int new_workers(struct pl_host *host, struct pl_reason *why)
+{
+    struct pl_workers_options options = workers_options(host);
+    int rc = pl_procedures_new(&options, &host->node->procedure_counts, &host->procedures);
+
+    return rc != 0 || !may_run_triggers(&host->node->options) ? rc : new_triggers(host, why);
 }
 
 /* The workers must not be running. */
@@ -154,6 +166,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .checkpoint_interval_ms = node->options.checkpoint_interval_ms,
                                         .checkpoint_journal_bytes = node->options.checkpoint_journal_bytes,
                                         .shard_count = &node->shard_count,
+                                        .shrinks_journal = node->options.shrinks_journal,
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,
                                         .clock_in_doubt = node->cluster.clock_in_doubt,
@@ -235,6 +248,14 @@ int pl_host_start_triggers(struct pl_host *host)
     return rc;
 }
 
+static int open_triggers(struct pl_host *host)
+{
+    int rc = pl_triggers_open(host->triggers);
+
+    atomic_store(&host->may_start, rc == 0);
+    return rc == 0 && host->group == PL_META_GROUP ? pl_host_start_triggers(host) : rc;
+}
+
 /* After a failure none is running. */
 static int start_workers(struct pl_host *host)
 {
@@ -242,14 +263,30 @@ static int start_workers(struct pl_host *host)
 
     host->attachments = host->node->attachments;
     host->attachments.replica = host->replica;
-    if (host->triggers == NULL)
-        return 0;
-    rc = pl_triggers_open(host->triggers);
-    atomic_store(&host->may_start, rc == 0);
-    if (rc == 0 && host->group == PL_META_GROUP)
-        rc = pl_host_start_triggers(host);
+    rc = host->triggers == NULL ? 0 : open_triggers(host);
     if (rc != 0)
         pl_host_stop_workers(host);
+    return rc;
+}
+
+int pl_host_add_triggers(struct pl_host *host, struct pl_reason *why)
+{
+    int rc;
+
+    if (host->triggers != NULL)
+        return 0;
+    rc = new_triggers(host, why);
+    if (rc == 0)
+        rc = open_triggers(host);
+    if (rc == 0)
+        return 0;
+    atomic_store(&host->may_start, false);
+    pl_tasks_stop(host->tasks);
+    pl_triggers_stop(host->triggers);
+    pl_tasks_free(host->tasks);
+    pl_triggers_free(host->triggers);
+    host->tasks = NULL;
+    host->triggers = NULL;
     return rc;
 }
 

@@ -51,6 +51,9 @@ int pl_host_open(struct pl_host *host, uint16_t member_id, bool founds, struct p
  */
 int pl_host_start_triggers(struct pl_host *host);
 
+/** Without threads: let an open host run triggers and tasks, though it began without modules. Errors as pl_tasks_new(). */
+int pl_host_add_triggers(struct pl_host *host, struct pl_reason *why);
+
 /** See pl_node_end_triggers(). One thread at a time. */
 void pl_host_stop_workers(struct pl_host *host);
 

@@ -27,6 +27,7 @@ struct pl_group_role {
  *     backup.c            BACKUP
  *     stats.c             STATS
  *     command.c           NODE, RING
+ *     embedded.c          what only an embedding program asks
  *     missing_modules.c   tables whose modules are not loaded
  *     cluster_api.c       what cluster/ asks of the engine
  */

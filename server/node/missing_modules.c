@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
+#include "script/program.h"
+
 /* Without the function, an index entry that it computes cannot be made. */
 static bool refuses_writes(const struct pl_table *table)
 {
@@ -52,6 +54,9 @@ static void warn(void *state, const struct pl_missing_module *missing)
 {
     const struct pl_node *node = state;
 
+    /* A program can define its tables only after it has opened the database. */
+    if (node->options.program != NULL && pl_bytes_equal(missing->module, pl_str(PL_PROGRAM_MODULE)))
+        return;
     pl_log(node->options.logger, PL_LOG_WARN, "a table's module is not loaded", "table %.*s, module %.*s: %s",
            (int)missing->table.len, missing->table.data, (int)missing->module.len, missing->module.data,
            missing->refuses_writes ? "writes are refused" : "its triggers wait");

@@ -92,6 +92,9 @@ struct pl_node_options {
     struct pl_node *const
         *companions; /* at rest: other nodes that a backup reads too. They outlive this one */
     uint32_t companion_count;
+    bool shrinks_journal;              /* when the node is closed; not for a member */
+    struct pl_program *program;        /* of an embedding program (script/program.h); may be NULL. Kept */
+    const struct pl_http_sender *http; /* for tasks; NULL: the network. Kept */
     struct pl_clock clock;
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */

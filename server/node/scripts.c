@@ -57,7 +57,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     const struct pl_node *node = host->node;
     struct pl_script_limits limits = { .time_ms = (uint32_t)node->options.settings.script_time_ms,
                                        .memory_bytes = node->options.settings.script_memory_bytes,
-                                       .settings = node->script_settings };
+                                       .settings = node->script_settings,
+                                       .program = node->options.program };
     int rc = pl_buf_status(&scripts->packed);
 
     if (rc == 0 && node->options.cluster != NULL && scripts->packed.len > PL_PACK_BYTES_MAX)

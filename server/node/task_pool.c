@@ -197,6 +197,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
     const struct pl_workers_options *options = &base->pool->options;
     struct pl_task_options task = { .settings = options->settings,
                                     .executor = &base->executor,
+                                    .http = options->http,
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,

@@ -22,8 +22,9 @@ struct pl_workers_options {
     struct pl_clock clock;
     struct pl_random random;
     const struct pl_logger *logger;
-    struct pl_script_log *script_log; /* NULL: failures are not logged */
-    struct pl_run_lock *run_lock;     /* procedure/run_lock.h */
+    struct pl_script_log *script_log;  /* NULL: failures are not logged */
+    const struct pl_http_sender *http; /* for tasks; NULL: the network */
+    struct pl_run_lock *run_lock;      /* procedure/run_lock.h */
 };
 
 struct pl_worker {

@@ -15,6 +15,8 @@ add_library(pl_script STATIC
   call_options.c
   call_pages.c
   call_transactions.c
+  call_update.c
+  closure_hash.c
   decimal.c
   decimal_format.c
   environment.c
@@ -26,6 +28,7 @@ add_library(pl_script STATIC
   module.c
   pack.c
   pattern.c
+  program.c
   require.c
   routine.c
   sandbox.c

@@ -4,6 +4,7 @@
 #include "script/call.h"
 #include "script/call_methods.h"
 #include "script/call_options.h"
+#include "script/call_update.h"
 
 /* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
  * db:update(table, key, expression, opts)
@@ -73,9 +74,9 @@ static int update(lua_State *L)
     call = pl_call_begin(L, 1, PL_OP_UPDATE);
     rc = take(L, call, 3, 5, PL_LUA_CONDITIONAL);
     if (!lua_isnil(L, 4)) {
-        luaL_checktype(L, 4, LUA_TSTRING);
+        luaL_argexpected(L, lua_type(L, 4) == LUA_TSTRING || lua_istable(L, 4), 4, "string or table");
         if (rc == 0)
-            rc = pl_call_text(L, 4, call, "update expression", &call->op->asked.update_text);
+            rc = pl_update_take(L, 4, call);
     }
     return answer_write(L, call, 5, rc);
 }

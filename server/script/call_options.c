@@ -347,6 +347,8 @@ static int take_option(lua_State *L, enum pl_lua_option option, struct pl_call *
     case PL_LUA_TOKEN:
         return take_expression(L, "token", call, &op->asked.token);
     case PL_LUA_EXPRESSION:
+        if (lua_istable(L, -1))
+            break; /* read where the transaction's items are made, after the placeholders */
         return take_expression(L, "expression", call, &op->asked.update_text);
     case PL_LUA_PUT: /* read where the transaction's items are made */
     case PL_LUA_UPDATE:

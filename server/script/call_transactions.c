@@ -5,6 +5,7 @@
 #include "script/call.h"
 #include "script/call_methods.h"
 #include "script/call_options.h"
+#include "script/call_update.h"
 
 /*
  *     db:transact({ { put = "Users", item = {..} }, { check = "Users", key = {..}, condition = ".." } }, opts)
@@ -95,6 +96,8 @@ static int take_child(lua_State *L, struct pl_call *call, lua_Integer i)
     rc = pl_call_text(L, -1, call, "table's name", &child->asked.table_name);
     if (rc == 0)
         rc = pl_options_read(L, ENTRY, action->allowed, call);
+    if (rc == 0 && action->name == PL_OP_UPDATE && lua_getfield(L, ENTRY, "expression") == LUA_TTABLE)
+        rc = pl_update_take(L, -1, call);
     if (rc != 0)
         return rc;
     hand_down(op, child);

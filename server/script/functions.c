@@ -3,6 +3,7 @@
 
 #include "script/bind_item.h"
 #include "script/bind_value.h"
+#include "script/program.h"
 #include "script/sandbox.h"
 #include "script/sentence.h"
 
@@ -36,26 +37,13 @@ struct call {
     struct pl_reason *why;
 };
 
-static int run_unlimited(lua_State *L, struct pl_loan *loan, lua_CFunction body, void *arg,
-                         struct pl_reason *why)
+static int run_closure(struct call *call, lua_CFunction body)
 {
-    int top = lua_gettop(L), rc = 0, status;
+    const struct pl_db *db = call->batch != NULL ? call->batch->db : call->db;
+    int rc = pl_program_call(call->functions->definition->program, body, call,
+                             db != NULL ? db->callbacks : NULL, call->why);
 
-    if (!lua_checkstack(L, 4))
-        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
-    loan->call++;
-    lua_pushcfunction(L, body);
-    lua_pushlightuserdata(L, arg);
-    status = lua_pcall(L, 1, 0, 0);
-    loan->call++;
-    if (status == LUA_ERRMEM)
-        rc = pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
-    else if (status != LUA_OK && lua_type(L, -1) == LUA_TSTRING)
-        rc = pl_sentence_set(why, PL_ESCRIPT, pl_bytes(lua_tostring(L, -1), lua_rawlen(L, -1)));
-    else if (status != LUA_OK)
-        rc = pl_reason_set(why, PL_ESCRIPT, "the function raised an error that is no string");
-    lua_settop(L, top);
-    return rc;
+    return rc != 0 ? rc : call->rc;
 }
 
 /* Lua gives no line for a lack of memory or for error({}), so name the line at which the function begins. */
@@ -79,21 +67,47 @@ static int run(struct call *call, lua_CFunction body)
 
     if (call->function == LUA_NOREF)
         return pl_reason_set(call->why, PL_ESCRIPT, "%s: there is no function %s", f->file, call->what);
-    if (f->sandbox == NULL)
-        rc = run_unlimited(f->L, f->loan, body, call, call->why);
-    else
-        rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
-    if (rc == PL_ESCRIPT && f->sandbox != NULL && (call->routine != NULL || call->batch != NULL))
+    if (f->definition != NULL)
+        return run_closure(call, body);
+    rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
+    if (rc == PL_ESCRIPT && (call->routine != NULL || call->batch != NULL))
         name_function(call);
     if (rc == PL_ESCRIPT)
         pl_sentence_name_file(call->why, f->file);
     return rc != 0 ? rc : call->rc;
 }
 
+static void push_function(lua_State *L, const struct call *call, int reference)
+{
+    if (call->functions->definition != NULL)
+        pl_program_push_function(call->functions->definition, L, reference);
+    else
+        lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
+}
+
+static void push_db(lua_State *L, const struct call *call, struct pl_db *db)
+{
+    if (call->functions->definition != NULL)
+        pl_program_push_db(call->functions->definition->program, L);
+    else
+        pl_db_push(L, call->functions->loan, db);
+}
+
+static void push_http(lua_State *L, const struct call *call, const struct pl_script_http *http)
+{
+    http->push(L, call->functions->loan, http->state);
+    if (call->functions->definition == NULL)
+        return;
+    lua_getfield(L, -1, "request"); /* a closure may keep it until after the database is closed */
+    pl_program_lend(call->functions->definition->program, L);
+}
+
 static void push_item(lua_State *L, const struct call *call, const struct pl_item *item)
 {
     if (item == NULL)
         lua_pushnil(L);
+    else if (call->functions->definition != NULL)
+        pl_item_push_copy(L, *item);
     else
         pl_item_push(L, call->functions->loan, item);
 }
@@ -152,12 +166,17 @@ static int before_write_body(lua_State *L)
     struct call *call = lua_touserdata(L, 1);
 
     lua_settop(L, 0);
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    push_function(L, call, call->function);
     push_item(L, call, call->old);
     push_item(L, call, call->new);
+    lua_pushvalue(L, -1);
+    lua_insert(L, 1);
     lua_call(L, 2, 2);
+    lua_rotate(L, 1, -1);
     if (!lua_toboolean(L, 1))
         take_refusal(L, call);
+    else if (lua_isboolean(L, 1) && lua_istable(L, 3))
+        take_item(L, call, 3); /* a closure has a table as `new`, and may have changed it */
     else if (lua_isboolean(L, 1) || is_view_of(L, 1, call->new))
         call->same = true;
     else if (call->new == NULL)
@@ -197,10 +216,12 @@ static int condition_body(lua_State *L)
     struct pl_item none = { 0 };
 
     lua_settop(L, 0);
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    push_function(L, call, call->function);
     push_item(L, call, call->old);
     push_item(L, call, call->new);
-    if (call->args != NULL)
+    if (call->args != NULL && call->functions->definition != NULL)
+        pl_value_push_copy(L, *call->args);
+    else if (call->args != NULL)
         pl_value_push(L, call->functions->loan, *call->args);
     else
         push_item(L, call, &none); /* so that args.user is nil, not an error */
@@ -233,7 +254,7 @@ static int project_body(lua_State *L)
     struct call *call = lua_touserdata(L, 1);
 
     lua_settop(L, 0);
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    push_function(L, call, call->function);
     push_item(L, call, call->new);
     lua_call(L, 1, 1);
     if (!lua_toboolean(L, 1))
@@ -298,7 +319,7 @@ static bool passes(lua_State *L, const struct call *call)
 
     if (call->filter == LUA_NOREF)
         return true;
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->filter);
+    push_function(L, call, call->filter);
     lua_pushvalue(L, -2);
     lua_call(L, 1, 1);
     wanted = lua_toboolean(L, -1);
@@ -427,14 +448,14 @@ static int trigger_body(lua_State *L)
     push_records(L, call);
     if (call->batch->handled == 0)
         return 0;
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    push_function(L, call, call->function);
     lua_insert(L, 1);
-    pl_db_push(L, call->functions->loan, call->batch->db);
+    push_db(L, call, call->batch->db);
     if (http != NULL) {
         lua_rawgeti(L, 2, 1);
         guard_record(L);
         lua_replace(L, 2);
-        http->push(L, call->functions->loan, http->state);
+        push_http(L, call, http);
     }
     lua_call(L, lua_gettop(L) - 1, 2);
     if (http != NULL && names_record_as_failed(L, call))
@@ -479,7 +500,7 @@ static void take_result(lua_State *L, struct call *call)
         rc = pl_reason_set(&why, PL_ELIMIT, "it exceeds the limit of 400 KB");
     if (rc == 0)
         return;
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    push_function(L, call, call->function);
     lua_getinfo(L, ">S", &function);
     call->rc = pl_reason_set(call->why, rc == PL_EINVALID ? PL_ESCRIPT : rc, "%s:%d: the result of %s: %s",
                              function.short_src, function.linedefined, call->what, pl_reason_text(&why, rc));
@@ -491,10 +512,10 @@ static int routine_body(lua_State *L)
     const struct pl_script_http *http = call->routine->http;
 
     lua_settop(L, 0);
-    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
-    pl_db_push(L, call->functions->loan, call->db);
+    push_function(L, call, call->function);
+    push_db(L, call, call->db);
     if (http != NULL) {
-        http->push(L, call->functions->loan, http->state);
+        push_http(L, call, http);
         lua_pushinteger(L, call->routine->due_s);
     } else {
         pl_item_push_copy(L, call->routine->args);
@@ -518,7 +539,8 @@ static int routine_body(lua_State *L)
 int pl_functions_routine(struct pl_sandbox *sandbox, const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
 {
-    struct pl_functions functions = { .sandbox = sandbox,
+    struct pl_functions functions = { .definition = routine->definition,
+                                      .sandbox = sandbox,
                                       .loan = pl_sandbox_loan(sandbox),
                                       .file = routine->file };
     struct call call = { .functions = &functions,

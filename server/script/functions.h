@@ -13,12 +13,12 @@ struct pl_sandbox;
 
 /**
  * The functions of one table, as references into the registry of the Lua state that owns them, and the
- * functions to call them. script.h is built on this. An embedding program can also use its own closures: then
- * `sandbox` is NULL, and they run in the program's own state, with its own library and without limits.
+ * functions to call them. script.h is built on this. With a `definition` they are an embedding program's
+ * closures instead (program.h).
  */
 struct pl_functions {
-    lua_State *L;
-    struct pl_sandbox *sandbox; /* the sandbox with the limits; NULL: none */
+    const struct pl_program_definition *definition;
+    struct pl_sandbox *sandbox; /* the sandbox with the limits */
     struct pl_loan *loan;       /* makes items invalid when the call ends (loan.h) */
     const char *file;           /* named in sentences */
     int before_write;           /* LUA_NOREF: there is none */

@@ -7,6 +7,7 @@
 #include "script/bind_number.h"
 #include "script/bind_value.h"
 #include "script/call_keys.h"
+#include "script/program.h"
 #include "script/sandbox.h"
 
 #include <errno.h>
@@ -39,9 +40,10 @@ static struct pl_bytes slice_at(lua_State *L, struct pl_bytes data, size_t at)
 static int64_t wall_ms(lua_State *L)
 {
     const struct pl_sandbox *sandbox = pl_sandbox_of(L);
-    struct pl_clock clock = sandbox != NULL ? *pl_sandbox_clock(sandbox) : pl_clock_system();
+    const struct pl_clock *clock = sandbox != NULL ? pl_sandbox_clock(sandbox) : pl_program_running_clock(L);
+    struct pl_clock system = pl_clock_system();
 
-    return pl_clock_wall_ms(&clock);
+    return pl_clock_wall_ms(clock != NULL ? clock : &system);
 }
 
 static int now(lua_State *L)

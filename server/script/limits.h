@@ -13,6 +13,7 @@ struct pl_script_limits {
     size_t memory_bytes;   /* 64 MiB: the whole state, all modules together */
 
     struct pl_script_settings *settings; /* those that it may read, or NULL; they outlive the script */
+    const struct pl_program *program;    /* whose parts it contains too (program.h), or NULL */
 };
 
 #endif

@@ -250,7 +250,7 @@ static void push_field(lua_State *L, int index, struct pl_bytes name)
 static int take_function(lua_State *L)
 {
     if (lua_isfunction(L, -1))
-        return luaL_ref(L, LUA_REGISTRYINDEX);
+        return luaL_ref(L, pl_sandbox_of(L) != NULL ? LUA_REGISTRYINDEX : lua_upvalueindex(1));
     lua_pop(L, 1);
     return LUA_NOREF;
 }
@@ -352,6 +352,20 @@ static bool is_definition(lua_State *L, int index)
            has_field(L, index, "procedures", LUA_TTABLE) || has_field(L, index, "jobs", LUA_TTABLE);
 }
 
+/* The module's table is the only value on the stack. */
+static int take_module(lua_State *L, struct run *run)
+{
+    if (!run->module->is_read && (read_definition(L, run) != 0 || keep_table(run) != 0))
+        return 0;
+    lua_settop(L, 1);
+    run->module->is_read = true;
+    if (run->module->table != NULL)
+        find_functions(L, run->module);
+    for (uint32_t i = 0; i < run->module->routines.count; i++)
+        find_routine(L, run, &run->module->routines.all[i]);
+    return 0;
+}
+
 static int body(lua_State *L)
 {
     struct run *run = lua_touserdata(L, 1);
@@ -365,15 +379,15 @@ static int body(lua_State *L)
         wrong(run, &nowhere, "expected the file to return the table's definition");
         return 0;
     }
-    if (!run->module->is_read && (read_definition(L, run) != 0 || keep_table(run) != 0))
-        return 0;
-    lua_settop(L, 1);
-    run->module->is_read = true;
-    if (run->module->table != NULL)
-        find_functions(L, run->module);
-    for (uint32_t i = 0; i < run->module->routines.count; i++)
-        find_routine(L, run, &run->module->routines.all[i]);
-    return 0;
+    return take_module(L, run);
+}
+
+static int end_run(struct run *run, int rc)
+{
+    cJSON_Delete(run->definition);
+    if (run->table != NULL)
+        pl_table_unref(run->table);
+    return rc != 0 ? rc : run->rc;
 }
 
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
@@ -386,10 +400,31 @@ int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const st
         rc = PL_ECONFIG; /* the sentence is the script's own, and has its line */
         pl_sentence_name_file(why, file->name);
     }
-    cJSON_Delete(run.definition);
-    if (run.table != NULL)
-        pl_table_unref(run.table);
-    return rc != 0 ? rc : run.rc;
+    return end_run(&run, rc);
+}
+
+/* Its upvalue is the table for the references. */
+static int read_body(lua_State *L)
+{
+    struct run *run = lua_touserdata(L, 2);
+
+    lua_settop(L, 1);
+    return take_module(L, run);
+}
+
+int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
+                   struct pl_reason *why)
+{
+    struct run run = { .module = module, .file = file, .values_left = DEFINITION_VALUES_MAX, .why = why };
+
+    lua_insert(L, -2);
+    lua_pushcclosure(L, read_body, 1);
+    lua_insert(L, -2);
+    lua_pushlightuserdata(L, &run);
+    if (lua_pcall(L, 2, 0, 0) == LUA_OK)
+        return end_run(&run, 0);
+    lua_pop(L, 1);
+    return end_run(&run, out_of_memory(&run)); /* nothing else raises there */
 }
 
 void pl_module_deinit(struct pl_module *module)

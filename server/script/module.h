@@ -30,6 +30,13 @@ struct pl_module {
 int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
                   struct pl_reason *why);
 
+/**
+ * Read the definition on top of an embedding program's stack, as a first run would. The references go into the table
+ * below it. Pops both. Errors as above.
+ */
+int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
+                   struct pl_reason *why);
+
 /** Free the module. Its references end with their state. */
 void pl_module_deinit(struct pl_module *module);
 

@@ -20,6 +20,7 @@ struct pl_routine {
     const char *file;    /* the module's name, owned by the script */
     uint32_t line;
     int function; /* a reference in the registry of the module's Lua state */
+    const struct pl_program_definition *definition; /* not NULL: the reference is that one's (program.h) */
 };
 
 /** The routines of one module. Zeroed memory is an empty list; the owner frees `all`. */

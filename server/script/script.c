@@ -4,6 +4,7 @@
 #include "base/feature.h"
 #include "script/environment.h"
 #include "script/module.h"
+#include "script/program.h"
 #include "script/sandbox.h"
 #include "script/sentence.h"
 #include "script/source.h"
@@ -15,6 +16,7 @@
 struct pl_table_script {
     struct pl_script *script;
     const struct pl_lua_file *file;
+    const struct pl_program_definition *definition; /* not NULL: `module` is a view of one of its parts */
     struct pl_module module;
     struct pl_functions functions;
 };
@@ -27,7 +29,8 @@ struct pl_script {
     struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
     struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
     struct pl_lua_files files;
-    uint32_t file_count; /* of top-level files, each of which has an element in `tables` */
+    uint32_t
+        file_count; /* of top-level files and parts of a program, each of which has an element in `tables` */
     struct pl_table_script tables[];
 };
 
@@ -44,11 +47,11 @@ static int run_module(struct pl_table_script *table, struct pl_reason *why)
 {
     struct pl_sandbox *sandbox = table->script->sandbox;
     struct pl_module *module = &table->module;
-    int rc = pl_module_run(module, sandbox, table->file, why);
+    int rc = table->definition != NULL ? 0 : pl_module_run(module, sandbox, table->file, why);
 
     if (rc != 0 || module->table == NULL)
         return rc;
-    table->functions = (struct pl_functions){ .L = pl_sandbox_state(sandbox),
+    table->functions = (struct pl_functions){ .definition = table->definition,
                                               .sandbox = sandbox,
                                               .loan = pl_sandbox_loan(sandbox),
                                               .file = table->file->name,
@@ -143,11 +146,24 @@ static int name_module(struct pl_table_script *table, struct pl_reason *why)
     return 0;
 }
 
+static void add_parts(struct pl_script *script, const struct pl_program_parts *parts)
+{
+    for (uint32_t i = 0; i < parts->count; i++)
+        script->tables[script->file_count++] =
+            (struct pl_table_script){ .script = script,
+                                      .file = &parts->all[i].definition->file,
+                                      .definition = parts->all[i].definition,
+                                      .module = parts->all[i].module };
+}
+
 static int load(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_script_log *log,
                 bool first, const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
                 struct pl_reason *why)
 {
-    struct pl_script *script = calloc(1, sizeof *script + file_count * sizeof script->tables[0]);
+    struct pl_program_parts parts =
+        limits->program != NULL ? limits->program->parts : (struct pl_program_parts){ 0 };
+    struct pl_script *script =
+        calloc(1, sizeof *script + (file_count + parts.count) * sizeof script->tables[0]);
     int rc = 0;
 
     if (script == NULL)
@@ -161,10 +177,11 @@ static int load(const struct pl_script_limits *limits, struct pl_clock clock, st
         if (script->files.all[i].is_top_level)
             script->tables[script->file_count++] =
                 (struct pl_table_script){ .script = script, .file = &script->files.all[i] };
+    add_parts(script, &parts);
     rc = rc == 0 ? redact(script, make_state(script, why), why)
                  : pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
-        if (script->tables[i].module.table != NULL)
+        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
     if (rc != 0) {
         pl_script_free(script);
@@ -188,7 +205,8 @@ void pl_script_free(struct pl_script *script)
     drop_state(script);
     pl_db_deinit(&script->db);
     for (uint32_t i = 0; i < script->file_count; i++)
-        pl_module_deinit(&script->tables[i].module);
+        if (script->tables[i].definition == NULL)
+            pl_module_deinit(&script->tables[i].module);
     pl_lua_files_deinit(&script->files);
     free(script);
 }
@@ -416,6 +434,7 @@ int pl_script_clone(const struct pl_script *script, const struct pl_script_limit
     for (uint32_t i = 0; i < from->count; i++)
         files[i] = (struct pl_script_file){ .name = pl_str(from->all[i].name), .text = from->all[i].text };
     own.settings = script->limits.settings;
+    own.program = script->limits.program;
     rc = load(&own, clock, script->log, false, files, from->count, out, why);
     free(files);
     return rc;

@@ -90,6 +90,11 @@ bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
     return more;
 }
 
+void pl_shard_hasten_timed_work(struct pl_shard *shard)
+{
+    pl_maintenance_hasten(shard->maintenance);
+}
+
 bool pl_shard_has_background_work(const struct pl_shard *shard)
 {
     return pl_maintenance_is_pending(shard->maintenance) && pl_shard_leads(shard) &&

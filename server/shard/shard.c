@@ -294,6 +294,21 @@ static void free_parts(struct pl_shard *shard)
     pl_turn_queue_free(shard->queue);
 }
 
+/* On a full disk the journal keeps its room, which deletes will need. */
+static int close_cleanly(struct pl_shard *shard, struct pl_reason *why)
+{
+    bool shrinks = shard->options.shrinks_journal && pl_shard_check_running(shard) == 0 &&
+                   pl_shard_check_space(shard) == 0;
+    int rc;
+
+    if (shrinks && pl_journal_begin_small_segment(shard->files.journal))
+        pl_shard_mark_dirty(shard);
+    rc = pl_shard_last_checkpoint(shard, why);
+    if (shrinks && rc == 0)
+        (void)pl_journal_remove_unused(shard->files.journal); /* the next start uses what is left */
+    return rc;
+}
+
 int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
 {
     int rc = 0;
@@ -301,7 +316,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     if (shard == NULL)
         return 0;
     if (clean && pl_shard_is_idle(shard))
-        rc = pl_shard_last_checkpoint(shard, why);
+        rc = close_cleanly(shard, why);
     pl_snapshot_close(shard->evaluator.view.snapshot);
     pl_state_free(shard->state);
     pl_evaluator_deinit(&shard->evaluator);

@@ -4,6 +4,7 @@ add_library(pl_store STATIC
   checkpoint.c
   datadir.c
   disk.c
+  disk_memory.c
   disk_read_only.c
   journal.c
   journal_cursor.c

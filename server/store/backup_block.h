@@ -19,6 +19,10 @@ enum {
     PL_BACKUP_BLOCK_BYTES_MAX = 80 << 20,
 };
 
+/** The files in a backup's folder. The manifest is put there last. */
+#define PL_BACKUP_MANIFEST "manifest.json"
+#define PL_BACKUP_BLOCKS   "blocks"
+
 /** The value of `chain` before the first block. */
 uint64_t pl_backup_chain_begin(struct pl_bytes manifest);
 

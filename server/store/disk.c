@@ -263,7 +263,13 @@ static int by_bytes(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-static int add_name(struct pl_names *names, const char *name)
+void pl_names_sort(struct pl_names *names)
+{
+    if (names->count > 1)
+        qsort(names->names, names->count, sizeof names->names[0], by_bytes);
+}
+
+int pl_names_add(struct pl_names *names, const char *name)
 {
     char **grown, *copy;
 
@@ -290,7 +296,7 @@ static int read_names(DIR *dir, const char *path, struct pl_names *names, struct
         entry = readdir(dir);
         if (entry == NULL)
             return errno == 0 ? 0 : failed(why, path, "listing");
-        rc = add_name(names, entry->d_name);
+        rc = pl_names_add(names, entry->d_name);
         if (rc != 0)
             return rc;
     }
@@ -311,8 +317,7 @@ static int system_list(void *state, const char *path, struct pl_names *names, st
         pl_names_deinit(&found);
         return rc;
     }
-    if (found.count > 1)
-        qsort(found.names, found.count, sizeof found.names[0], by_bytes);
+    pl_names_sort(&found);
     *names = found;
     return 0;
 }

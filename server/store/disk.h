@@ -54,6 +54,8 @@ struct pl_disk {
     int (*sync_all)(void *state, struct pl_file *dir, struct pl_reason *why);
     int (*list)(void *state, const char *path, struct pl_names *names, struct pl_reason *why);
     int (*free_bytes)(void *state, const char *path, uint64_t *bytes, struct pl_reason *why);
+    /** Let LMDB open the file by its path, and create it if it is missing. NULL: the machine's files need nothing. */
+    int (*expose)(void *state, const char *path, struct pl_reason *why);
     void *state;
 };
 
@@ -142,6 +144,9 @@ int pl_disk_free_bytes(const struct pl_disk *disk, const char *path, uint64_t *b
 /** The size of the real file system that has `path`; 0: not known. */
 uint64_t pl_disk_size_bytes(const char *path);
 
+/** Append a copy of `name`, unless it is "." or "..". PL_ENOMEM. */
+int pl_names_add(struct pl_names *names, const char *name);
+void pl_names_sort(struct pl_names *names);
 void pl_names_deinit(struct pl_names *names);
 
 /** `dir/name` in memory that the caller frees with free(), or NULL. */

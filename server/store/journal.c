@@ -423,6 +423,19 @@ int pl_journal_prepare(struct pl_journal *journal, struct pl_reason *why)
     return rc;
 }
 
+int pl_journal_remove_unused(struct pl_journal *journal)
+{
+    return pl_journal_failed(journal) ? PL_EREADONLY : pl_journal_pool_clear(&journal->pool);
+}
+
+bool pl_journal_begin_small_segment(struct pl_journal *journal)
+{
+    if (journal->plan_bytes <= PL_JOURNAL_FIRST_SEGMENT_BYTES || pl_journal_remove_unused(journal) != 0)
+        return false;
+    journal->pool.made_bytes = PL_JOURNAL_FIRST_SEGMENT_BYTES / 4; /* the next size is computed from this */
+    return plan_cut(journal, 0, NULL) == 0;
+}
+
 /* ---- Making, opening, closing ---- */
 
 static uint64_t or_default(uint64_t bytes, uint64_t otherwise)

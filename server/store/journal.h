@@ -207,6 +207,16 @@ bool pl_journal_is_ahead(struct pl_journal *journal);
  */
 int pl_journal_prepare(struct pl_journal *journal, struct pl_reason *why);
 
+/*
+ * Before closing, to leave a small journal. Nothing may be in flight on a worker. Failures only leave it larger.
+ *
+ *     begin_small_segment ─▸ a checkpoint, which trims all others ─▸ remove_unused
+ */
+/** True: the current segment is large, and the next record will begin one of PL_JOURNAL_FIRST_SEGMENT_BYTES. */
+bool pl_journal_begin_small_segment(struct pl_journal *journal);
+/** Remove the spares and the trimmed segments. */
+int pl_journal_remove_unused(struct pl_journal *journal);
+
 /**
  * Reads records from a position on, for recovery and feeds. The journal's owner uses it, and closes it before
  * the journal.

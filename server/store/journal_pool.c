@@ -265,6 +265,22 @@ static int discard(struct pl_journal_pool *pool, const struct pl_journal_segment
     return rc;
 }
 
+int pl_journal_pool_clear(struct pl_journal_pool *pool)
+{
+    struct pl_journal_segment old;
+    int rc = 0;
+
+    while (rc == 0 && oldest_trimmed(pool, &old))
+        rc = discard(pool, &old, NULL);
+    while (rc == 0 && pool->spare_count > 0) {
+        struct pl_journal_segment *spare = &pool->spares[--pool->spare_count];
+
+        pl_journal_segment_close(pool->files, spare);
+        rc = pl_journal_segment_remove(pool->files, spare->number, ".reserve", NULL);
+    }
+    return rc;
+}
+
 static int recycle(struct pl_journal_pool *pool, const struct pl_journal_segment *old, struct pl_reason *why)
 {
     struct pl_journal_segment spare = { 0 };

@@ -62,6 +62,9 @@ bool pl_journal_pool_is_ahead(struct pl_journal_pool *pool);
 /** Take a live segment that is no longer needed. False: no memory, ask again. */
 bool pl_journal_pool_trim(struct pl_journal_pool *pool, const struct pl_journal_segment *segment);
 
+/** Remove the files of all spares and trimmed segments. No worker may be preparing. */
+int pl_journal_pool_clear(struct pl_journal_pool *pool);
+
 /** Is there something to prepare, given whether the current segment runs `low`? */
 bool pl_journal_pool_wants(struct pl_journal_pool *pool, bool low);
 

@@ -120,16 +120,22 @@ static void print_identity(const struct recovery *r, char *identity)
 
 enum { IDENTITY_BYTES = PL_DATADIR_ID_BYTES + 4 };
 
-static int write_fresh_store(struct recovery *r)
+static int open_store_file(struct recovery *r, const char *path, bool create, struct pl_store **out)
 {
     struct pl_store_options options = r->options.store;
+    int rc = r->disk->expose == NULL ? 0 : r->disk->expose(r->disk->state, path, r->why);
+
+    options.create = create;
+    return rc != 0 ? rc : pl_store_open(path, &options, out, r->why);
+}
+
+static int write_fresh_store(struct recovery *r)
+{
     char identity[IDENTITY_BYTES];
     struct pl_store *store;
     struct pl_txn *txn;
-    int rc;
+    int rc = open_store_file(r, r->fresh_path, true, &store);
 
-    options.create = true;
-    rc = pl_store_open(r->fresh_path, &options, &store, r->why);
     if (rc != 0)
         return rc;
     print_identity(r, identity);
@@ -352,11 +358,8 @@ static int check_identity(struct recovery *r)
 
 static int open_store(struct recovery *r)
 {
-    struct pl_store_options options = r->options.store;
-    int rc;
+    int rc = open_store_file(r, r->store_path, false, &r->done.store);
 
-    options.create = false;
-    rc = pl_store_open(r->store_path, &options, &r->done.store, r->why);
     if (rc == 0)
         rc = check_identity(r);
     if (rc == 0)

@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 /* How full a store is, and which readers keep old pages in use. */
 
@@ -38,6 +39,17 @@ static uint64_t reserve_bytes(const struct pl_store *store, const struct statvfs
     return share < RESERVE_DEFAULT ? share : RESERVE_DEFAULT;
 }
 
+/* A file system in memory that has no limit reports no blocks at all. */
+static uint64_t free_bytes_of(const struct statvfs *disk, uint64_t file_bytes)
+{
+    uint64_t memory_bytes;
+
+    if (disk->f_blocks != 0)
+        return (uint64_t)disk->f_bavail * disk->f_frsize;
+    memory_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return memory_bytes > file_bytes ? memory_bytes - file_bytes : 0;
+}
+
 int pl_store_room(struct pl_store *store, struct pl_store_room *out)
 {
     struct pl_store_room room = { .map_bytes_max = store->map_bytes_max };
@@ -64,7 +76,7 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
     }
     pl_store_leave(store);
     room.file_bytes = (uint64_t)file.st_size;
-    room.disk_free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    room.disk_free_bytes = free_bytes_of(&disk, room.file_bytes);
     room.low = room.used_bytes >= most || room.disk_free_bytes < reserve_bytes(store, &disk);
     *out = room;
     return 0;

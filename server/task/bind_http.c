@@ -214,9 +214,14 @@ static int http_request(lua_State *L)
     struct pl_reason why = { 0 };
     int rc;
 
+    if (task == NULL) /* see pl_program_lend() */
+        return refuse(L, "http used after its function returned");
     read_request(L, task, &request);
-    if (pl_task_check(task) != 0)
+    if (pl_task_check(task) != 0) {
+        if (pl_sandbox_of(L) == NULL)
+            return refuse(L, task->why.text);
         pl_sandbox_abort(L);
+    }
     task->http.error.text[0] = '\0';
     rc = pl_http_client_send(&task->client, &request, &why);
     pl_sandbox_charge(L, CLOCK_CHECK_BYTES); /* the wait counts towards the time limit */
@@ -260,7 +265,7 @@ void pl_bind_http_push(lua_State *L, struct pl_loan *loan, void *task)
                                           { "escape", http_escape },
                                           { NULL, NULL } };
 
-    (void)loan; /* the table points only to the task, which outlives the Lua state */
+    (void)loan; /* the table points only to the task, which outlives a sandbox's state */
     luaL_newlibtable(L, functions);
     lua_pushlightuserdata(L, task);
     luaL_setfuncs(L, functions, 1);

@@ -258,8 +258,10 @@ int pl_http_client_send(struct pl_http_client *client, const struct pl_http_clie
 
     if (rc != 0)
         return rc;
-    if (!pl_url_is_allowed(&host, client->hosts))
+    if (!pl_url_is_allowed(&host, client->hosts) && (client->sender == NULL || client->hosts != NULL))
         return pl_reason_set(why, PL_EINVALID, "the URL's host is not allowed: add it to --script-hosts");
+    if (client->sender != NULL)
+        return client->sender->send(client->sender->state, client, request, why);
     rc = load(why);
     if (rc != 0)
         return rc;

@@ -13,11 +13,22 @@
  */
 enum { PL_HTTP_CLIENT_BODY_MAX = 4 << 20, PL_HTTP_CLIENT_HEADERS_MAX = 64 << 10 };
 
-/** Set the first four fields and zero the rest. The strings must outlive the client. */
+struct pl_http_client;
+struct pl_http_client_request;
+
+/** Takes the place of the network. `send` fills in the client's response, and returns as pl_http_client_send(). */
+struct pl_http_sender {
+    int (*send)(void *state, struct pl_http_client *client, const struct pl_http_client_request *request,
+                struct pl_reason *why);
+    void *state;
+};
+
+/** Set the first five fields and zero the rest. The strings must outlive the client. */
 struct pl_http_client {
-    const char *hosts;                 /* --script-hosts; NULL: none */
-    const char *ca_file;               /* --script-ca; NULL: the system's authorities only */
-    bool (*is_cancelled)(void *state); /* polled at least once a second during a request */
+    const char *hosts;                   /* --script-hosts; NULL: none */
+    const char *ca_file;                 /* --script-ca; NULL: the system's authorities only */
+    const struct pl_http_sender *sender; /* NULL: libcurl. With a sender, no `hosts` means all hosts */
+    bool (*is_cancelled)(void *state);   /* polled at least once a second during a request */
     void *state;
 
     void *curl;

@@ -18,6 +18,7 @@
 struct pl_task_options {
     const struct pl_engine_settings *settings;
     struct pl_executor *executor;
+    const struct pl_http_sender *http; /* NULL: the network */
     struct pl_clock clock;
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */

@@ -5,11 +5,8 @@
 #include "format/file.h"
 #include "model/record.h"
 #include "model/table.h"
+#include "store/backup_block.h"
 #include "transfer/database.h"
-
-/** The files in a backup's folder. The manifest is put there last. */
-#define PL_BACKUP_MANIFEST "manifest.json"
-#define PL_BACKUP_BLOCKS   "blocks"
 
 /** What shard/backup.h writes. */
 struct pl_backup_manifest {

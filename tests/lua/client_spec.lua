@@ -1,4 +1,4 @@
---- One contract for the embedded database and for perilune.connect, and what only a connection can do.
+--- One contract for the embedded database, on a disk and in memory, and for perilune.connect, and what only a connection can do.
 local check = require "client.check"
 local contract = require "client.contract"
 local perilune = require "perilune"
@@ -27,6 +27,13 @@ describe("an embedded database", function()
     assert.are.equal("true\n", (server.execute(("LUA_PATH= %s -e %s"):format(os.getenv "PL_LUA",
       server.quote(program:format(scratch.directory() .. "/db"))))))
   end)
+end)
+
+describe("a database in memory", function()
+  setup(function() db = scratch.open { memory = true, scripts = rig.TABLES } end)
+  teardown(scratch.clean)
+
+  keeps_the_contract()
 end)
 
 describe("a connected database", function()
@@ -104,6 +111,8 @@ describe("a connected database", function()
     check.raises("go together", function() perilune.connect { served.address, user = "app" } end)
     check.raises("one word", function() perilune.connect { served.address, user = "a\nQUIT", secret = "s" } end)
     check.raises("use a procedure", function() db:transact(print) end)
+    check.raises("put a module into its scripts directory", function() db:define {} end)
+    check.raises("run perilune backup", function() db:backup "monday" end)
   end)
 
   it("can be closed twice, and not be used afterwards", function()

@@ -27,7 +27,7 @@ local SEES = {
   stream = { "base", "model", "script", "partition", "procedure", "task" },
   node = { "base", "model", "script", "store", "ring", "partition", "maintenance", "shard", "multiraft", "route",
     "procedure", "task", "stream" },
-  embed = { "base", "model", "partition", "procedure", "node" },
+  embed = { "base", "model", "script", "store", "partition", "procedure", "node" },
 
   -- The wire. `front` hands requests to the engine, through a node's attachment and its router.
   net = { "base" },

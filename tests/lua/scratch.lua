@@ -46,10 +46,10 @@ function scratch.write_scripts(path, texts)
   end
 end
 
---- Open a database; without a path, a new one. Returns it and its path.
+--- Open a database; without a path, a new one, unless it is in `memory`. Returns it and its path.
 function scratch.open(options)
   options = options or {}
-  options.path = options.path or scratch.directory() .. "/db"
+  options.path = options.path or not options.memory and scratch.directory() .. "/db" or nil
   options.sync = options.sync or "never"
   options.log = options.log or "off" -- what goes wrong here is meant to
   local db = assert(perilune.open(options))

@@ -4,6 +4,7 @@
 --     session             sends the request, and repeats it if that is safe
 --     connector           provides a connection to a node of the right database
 --     connection          reads and writes lines, on a socket of the transport
+local Load = require "perilune.client.load"
 local Session = require "perilune.client.session"
 local Tail = require "perilune.client.tail"
 local failure = require "perilune.client.failure"
@@ -145,12 +146,32 @@ function Database:tail(table_name, given)
   return tail
 end
 
+function Database:load(table_name, items, given)
+  local session = session_of(self)
+  local load, refusal = prepare(Load.new, table_name, items, given)
+  if refusal then return nil, refusal.message, refusal.code end
+  local ending = load:run(session)
+  if ending.raised then error(ending.raised[1], 0) end
+  local problem = ending.problem
+  if not problem then return load.stored end
+  if not problem.code then error(problem.message, 2) end
+  return nil, ("item %d: %s"):format(load.stored + 1, problem.message), problem.code, load.stored
+end
+
 -- ---- the object -----------------------------------------------------------------------------------------
 
 ---A server runs its triggers by itself, so none is ever pending here.
 function Database:run_triggers()
   session_of(self)
   return nil
+end
+
+Database.run_due = Database.run_triggers
+
+for name, instead in pairs { define = "put a module into its scripts directory", backup = "run perilune backup" } do
+  Database[name] = function()
+    error(("%s: only an embedded database has this method: for a server, %s"):format(name, instead), 2)
+  end
 end
 
 ---@return string

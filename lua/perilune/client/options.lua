@@ -52,6 +52,10 @@ local function projection(value, name)
   end
 end
 
+local function update(value, name)
+  if type(value) ~= "table" then text(value, name) end
+end
+
 -- The server remembers a token for ten minutes, so no request may be repeated later than that.
 local duration = integer(1, 600000)
 
@@ -69,7 +73,7 @@ local RULES = {
   after = of_type("table", "a page's last_key"),
 
   put = text, update = text, delete = text, check = text, get = text,
-  item = any_table, key = any_table, expression = text,
+  item = any_table, key = any_table, expression = update, raw = flag,
 
   from = text, wait_ms = integer(0, 600000),
 

@@ -43,6 +43,77 @@ case("puts, gets, updates and deletes", function(db)
   same(true, db:delete("Things", key(1), { returns = "NONE", on_failure = "ALL_OLD" }))
 end)
 
+case("updates by a table, without placeholders or reserved words", function(db)
+  local function updated(changes, options)
+    options = options or {}
+    options.returns = "ALL_NEW"
+    local item = assert(db:update("Things", key(1), changes, options))
+    item.P, item.N = nil, nil
+    return item
+  end
+  same({}, updated { set = {} })
+  same({ Status = "new", ["a.b"] = 1, ["x\nIF"] = perilune.null, Count = 2, Tags = perilune.set { "a", "b" } },
+    updated { set = { Status = "new", ["a.b"] = 1, ["x\nIF"] = perilune.null },
+      add = { Count = 2, Tags = perilune.set { "a", "b" } } })
+  same({ Status = "new", Count = 1, Tags = perilune.set { "b" } },
+    updated { remove = { "a.b", "x\nIF" }, add = { Count = -1 }, delete = { Tags = perilune.set { "a" } } })
+  same({ Status = '"paid" IF', Count = 0.5, Tags = { perilune.binary "\0" } },
+    updated({ set = { Status = '"paid" IF', Tags = { perilune.binary "\0" } }, add = { Count = -0.5 } },
+      { condition = 'Status = "new"' }))
+  fails(FALSE, "", db:update("Things", key(1), { remove = { "Count" } },
+    { condition = "#s = :s", names = { s = "Status" }, values = { s = "new" } }))
+  assert(db:transact { { update = "Things", key = key(1), expression = { remove = { "Tags" }, set = { Status = 1 } },
+    condition = "Count < 1" } })
+  same({ Status = 1, Count = 0.5 }, updated {})
+  local wide = {}
+  for n = 1, 255 do wide["attribute " .. n] = n end
+  same(255, updated { set = wide }["attribute 255"])
+  fails(INVALID, "at most 255 attributes", db:update("Things", key(1), { set = wide, remove = { "A" } }))
+  fails(INVALID, "A: a function cannot be stored", db:update("Things", key(1), { set = { A = print } }))
+  fails(INVALID, "overlap", db:update("Things", key(1), { set = { A = 1 }, remove = { "A" } }))
+  raises("expected set, remove, add and delete, got A", function() db:update("Things", key(1), { A = 1 }) end)
+  raises("set: expected a table, got a string", function() db:update("Things", key(1), { set = "A = 1" }) end)
+  raises("remove: expected a list", function() db:update("Things", key(1), { remove = { A = true } }) end)
+  raises("add: expected attributes' names", function() db:update("Things", key(1), { add = { 1 } }) end)
+  raises("string or table", function() db:update("Things", key(1), 5) end)
+end)
+
+case("loads lists and iterators in order", function(db)
+  local items = {}
+  for n = 1, 2100 do items[n] = { P = "p", N = n % 2099, Place = n } end
+  same({ 0, 2100 }, { db:load("Things", {}), db:load("Things", items) })
+  same({ 2099, 2100 }, { db:count "Things", db:get("Things", key(1)).Place })
+  local source = db:query("Things", { P = "p" }, { page_size = 7, limit = 30 })
+  same(30, db:load("Things", function()
+    local item = source()
+    return item and { P = "copy", N = item.N, Color = "blue" }
+  end, { raw = true }))
+  same(30, db:count("Things/ByColor", { Color = "blue" }))
+end)
+
+case("stores the items before the one that ends a load", function(db)
+  local function ending_with(partition, last)
+    local n = 0
+    return function()
+      n = n + 1
+      if n < 3 then return { P = partition, N = n } end
+      return last and n == 3 and last or assert(last, "no more") and nil
+    end
+  end
+  for partition, last in pairs { key = { P = "p" }, value = { P = "p", N = 1, F = print } } do
+    local result, message, code, stored = db:load("Things", ending_with(partition, last))
+    fails(INVALID, "item 3: ", result, message, code)
+    same({ 2, 2 }, { stored, db:count("Things", { P = partition }) })
+  end
+  raises("item 3: expected a table, got a number", function() db:load("Things", ending_with("number", 5)) end)
+  assert(select(2, pcall(db.load, db, "Things", ending_with "raised")):find "no more")
+  same(8, db:count "Things")
+  fails(NOT_FOUND, "item 1: ", db:load("Nothing", { key(1) }))
+  raises("without holes or names", function() db:load("Things", key(1)) end)
+  raises("list or iterator", function() db:load "Things" end)
+  raises("there is no option 'x' here; there are: raw", function() db:load("Things", {}, { x = 1 }) end)
+end)
+
 case("reports a failed condition with the stored item", function(db)
   assert(db:put("Notes", { Id = "a", Owner = "ada" }))
   local result, message, code, old = db:delete("Notes", { Id = "a" },
@@ -260,6 +331,7 @@ case("lists, replays and purges dead letters", function(db, world)
   local deadline = os.time() + 120
   while #assert(db:dead_letters "Notes/picky").items < 2 and os.time() < deadline do
     db:run_triggers()
+    db:run_due()
     world.sleep(0.01)
   end
   local first = assert(db:dead_letters("Notes/picky", { limit = 1 }))

@@ -6,6 +6,7 @@ local failure = require "perilune.client.failure"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
+local update = require "perilune.client.update"
 
 ---@type table<string, fun(...): perilune.request>
 local items = {}
@@ -20,12 +21,13 @@ end
 
 ---@param start string the request up to its condition
 ---@param given table checked options
+---@param placeholders? perilune.placeholders if `start` has some of its own
 ---@return perilune.request
-local function write(start, given)
+local function write(start, given, placeholders)
   local returns = given.returns ~= "NONE" and given.returns
   return {
     line = start .. clauses.condition(given) .. clauses.optional("RETURN", returns)
-      .. clauses.closing(given, clauses.placeholders(given)),
+      .. clauses.closing(given, placeholders or clauses.placeholders(given)),
     writes = true,
     results = function(answer)
       local item = reply.single(answer, given.capacity)
@@ -47,11 +49,17 @@ function items.delete(table_name, key, given)
 end
 
 function items.update(table_name, key, expression, given)
-  if expression ~= nil and type(expression) ~= "string" then
-    failure.misuse("expression: expected a string, got a %s", type(expression))
+  if expression ~= nil and type(expression) ~= "string" and type(expression) ~= "table" then
+    failure.misuse("expression: expected a string or table, got a %s", type(expression))
   end
   given = write_options(given)
-  return write(head("UPDATE", table_name, key) .. (expression and " " .. syntax.update(expression) or ""), given)
+  local start, placeholders = head("UPDATE", table_name, key), clauses.placeholders(given)
+  if type(expression) == "table" then
+    expression = update.expression(expression, given, placeholders)
+  else
+    expression = expression and syntax.update(expression)
+  end
+  return write(start .. (expression and " " .. expression or ""), given, placeholders)
 end
 
 function items.get(table_name, key, given)

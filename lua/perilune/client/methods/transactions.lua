@@ -6,6 +6,7 @@ local failure = require "perilune.client.failure"
 local options = require "perilune.client.options"
 local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
+local update = require "perilune.client.update"
 local values = require "perilune.values"
 
 ---@type table<string, fun(...): perilune.request>
@@ -51,6 +52,9 @@ local function encode_action(action, verb, place)
   end
   local placeholders = clauses.placeholders(action)
   local projection = clauses.projection(action.project, placeholders)
+  if type(action.expression) == "table" then
+    action.expression = update.expression(action.expression, action, placeholders)
+  end
   local has_args = action.args ~= nil and (action.condition or ""):find "^@."
   return clauses.object {
     [verb] = encode.text(action[verb], "table's name"),

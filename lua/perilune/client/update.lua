@@ -1,0 +1,75 @@
+--- The update of db:update and of a transaction: an expression, or a table that is turned into one.
+local encode = require "perilune.client.encode"
+local failure = require "perilune.client.failure"
+local syntax = require "perilune.client.syntax"
+
+local update = {}
+
+-- server/script/call_update.c writes the same expression for the embedded engine.
+local CLAUSES = { "set", "remove", "add", "delete" }
+local SIGNS = { set = "=", remove = "", add = " ", delete = " " }
+local ATTRIBUTES_MAX = 255
+
+---@param field any
+---@param clause any
+---@return string[] names sorted, so that a repeated transaction matches its token
+local function names_of(field, clause)
+  if not SIGNS[field] then failure.misuse("update: expected set, remove, add and delete, got %s", tostring(field)) end
+  if type(clause) ~= "table" then failure.misuse("update: %s: expected a table, got a %s", field, type(clause)) end
+  local names, is_list = {}, field == "remove"
+  for key, value in next, clause do
+    if is_list and (type(key) ~= "number" or type(value) ~= "string") then
+      failure.misuse "update: remove: expected a list of attributes' names"
+    elseif not is_list and type(key) ~= "string" then
+      failure.misuse("update: %s: expected attributes' names as keys", field)
+    end
+    names[#names + 1] = is_list and value or key
+  end
+  table.sort(names)
+  return names
+end
+
+---In a request with placeholders, the server rejects reserved words such as Status. The program's own condition must
+-- not be affected by placeholders that it did not ask for.
+---@param names table<string, string[]> by clause
+---@param options table
+local function should_avoid_placeholders(names, options)
+  if options.names or options.values or not options.condition then return false end
+  for _, list in pairs(names) do
+    for _, name in ipairs(list) do
+      if not syntax.is_plain_attribute(name) then return false end
+    end
+  end
+  return true
+end
+
+---@param changes table
+---@param options table checked
+---@param placeholders perilune.placeholders gets those that the expression uses
+---@return string? expression nil if nothing is to be changed
+function update.expression(changes, options, placeholders)
+  local names, parts, count = {}, {}, 0
+  for field, clause in next, changes do names[field] = names_of(field, clause) end
+  local is_inline = should_avoid_placeholders(names, options)
+  local function placeholder(list, sign, json)
+    list[sign .. "u_" .. count] = json
+    return sign .. "u_" .. count
+  end
+  for _, field in ipairs(CLAUSES) do
+    local actions = {}
+    for i, name in ipairs(names[field] or {}) do
+      count = count + 1
+      if count > ATTRIBUTES_MAX then failure.invalid("an update has at most %d attributes", ATTRIBUTES_MAX) end
+      actions[i] = is_inline and name
+        or placeholder(placeholders.names, "#", encode.text(name, "attribute's name in the update"))
+      if field ~= "remove" then
+        local json = encode.value(changes[field][name], name)
+        actions[i] = actions[i] .. SIGNS[field] .. (is_inline and json or placeholder(placeholders.values, ":", json))
+      end
+    end
+    parts[#parts + 1] = actions[1] and field:upper() .. " " .. table.concat(actions, ",")
+  end
+  return parts[1] and table.concat(parts, " ")
+end
+
+return update

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_EMBEDDED_H
+#define PL_NODE_EMBEDDED_H
+
+#include "node/node.h"
+
+/** What an embedding program asks of a single node without threads. Each function returns when its work is done. */
+
+/**
+ * Load the node's scripts again from the texts that it has, with the current parts of its program (script/program.h).
+ * `done` is called as for pl_node_reload(). `*has_switched` is true if the new scripts are in use, which they may be
+ * after a failure too.
+ */
+int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done, void *state,
+                          bool *has_switched, struct pl_reason *why);
+
+/** Delete expired items and old stream records now, whatever their periods are. True: something was written. */
+bool pl_node_run_timed_work(struct pl_node *node);
+
+/** Milliseconds until items may expire or the sync interval ends. UINT64_MAX: neither applies. */
+uint64_t pl_node_timed_work_ms(struct pl_node *node);
+
+/**
+ * Write a backup into the directory `path`, which is new or empty, in the format of `perilune backup`. After a failure
+ * nothing is left of it. PL_EINUSE, PL_ENOTFOUND, PL_EIO, PL_EFULL, PL_ECORRUPT, PL_ENOMEM.
+ */
+int pl_node_write_backup(struct pl_node *node, const char *path, struct pl_reason *why);
+
+#endif
