@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 #include "script/bind_json.h"
+#include "script/bind_rows.h"
 #include "script/bind_value.h"
 #include "script/call.h"
 #include "script/call_methods.h"
@@ -29,10 +30,6 @@ static int take_source(lua_State *L, struct pl_call *call)
 static int list(lua_State *L)
 {
     struct pl_call *call;
-    struct pl_bytes rest;
-    struct pl_item item;
-    uint32_t child;
-    lua_Integer i = 0;
     int rc;
 
     lua_settop(L, OPTIONS);
@@ -45,11 +42,7 @@ static int list(lua_State *L)
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
     lua_createtable(L, 0, 2);
-    lua_newtable(L);
-    for (rest = pl_buf_view(call->rows); pl_rows_take(&rest, &child, &item);) {
-        pl_item_push_copy(L, item);
-        lua_rawseti(L, -2, ++i);
-    }
+    pl_rows_push_copy(L, pl_buf_view(call->rows), 0);
     lua_setfield(L, -2, "items");
     if (call->op->reply.has_last_key) {
         pl_item_push_copy(L, call->op->reply.last_key);

@@ -5,11 +5,12 @@
 #include <lauxlib.h>
 
 /*
- * db:load(table, items, { raw = }). Items are gathered as the children of one call, and then written with one sync.
+ * db:load(table, items, { raw = }). Items are gathered as the children of one call, a few at a time so that they stay in the
+ * processor's cache, and several such batches share a sync.
  * The engine has none of them while the iterator runs, so the iterator may use the database.
  */
 enum { DB = 1, TABLE, ITEMS, OPTIONS, BOX, ITEM };
-enum { BATCH_ITEMS_MAX = 2048, BATCH_BYTES_MAX = 4 << 20 };
+enum { BATCH_ITEMS_MAX = 128, BATCH_BYTES_MAX = 256 << 10, BATCHES_PER_SYNC = 128 };
 
 struct load {
     struct pl_call *call;
@@ -18,6 +19,8 @@ struct load {
     uint32_t gathered;  /* of those */
     size_t size_bytes;  /* of their items */
     lua_Integer stored; /* items before them */
+    lua_Integer synced; /* of those */
+    uint32_t batches;
 };
 
 /* What has ended the gathering of a batch. For the last two, ITEM is the value in question. */
@@ -95,19 +98,34 @@ static enum ending gather(lua_State *L, struct load *load)
     return BATCH_IS_FULL;
 }
 
+static const struct pl_reply unsure = { .rc = PL_EUNSURE };
+
 /* Returns the reply of the first item that has failed, or NULL. */
-static const struct pl_reply *write_batch(lua_State *L, struct load *load)
+static const struct pl_reply *write_items(struct load *load)
 {
-    static const struct pl_reply unsure = { .rc = PL_EUNSURE };
     const struct pl_operation *children = load->call->op->children;
 
-    pl_database_check(L, DB); /* the iterator may have closed it */
     if (pl_perilune_run_children(load->call->owner, load->gathered) != 0)
         return &unsure;
     for (uint32_t i = 0; i < load->gathered; i++, load->stored++)
         if (children[i].reply.rc != 0)
             return &children[i].reply;
     return NULL;
+}
+
+static const struct pl_reply *write_batch(lua_State *L, struct load *load, bool is_last)
+{
+    struct pl_perilune *db = pl_database_check(L, DB); /* the iterator may have closed it */
+    const struct pl_reply *failure = write_items(load);
+
+    if (failure == NULL && !is_last && ++load->batches % BATCHES_PER_SYNC != 0)
+        return NULL;
+    if (pl_perilune_sync(db) != 0) {
+        load->stored = load->synced;
+        return &unsure;
+    }
+    load->synced = load->stored;
+    return failure;
 }
 
 static int fail(lua_State *L, const struct load *load, const struct pl_reply *reply)
@@ -128,7 +146,7 @@ static int run(lua_State *L, struct load *load)
 
     do {
         ending = gather(L, load);
-        failure = write_batch(L, load);
+        failure = write_batch(L, load, ending != BATCH_IS_FULL);
     } while (failure == NULL && ending == BATCH_IS_FULL);
     if (failure == NULL && ending == ITEM_IS_REFUSED)
         failure = &load->call->op->reply;

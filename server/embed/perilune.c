@@ -42,7 +42,8 @@ struct pl_perilune {
 
     struct pl_program *program;    /* NULL: none */
     struct pl_disk_memory *memory; /* NULL: the data is on a disk */
-    bool syncs_each_write;         /* as opposed to batches of them */
+    bool syncs_each_write;         /* PL_SYNC_ALWAYS */
+    bool owes_sync;                /* for pl_perilune_run_children() */
 
     struct pl_clock clock;
     struct pl_given_clock given_clock;
@@ -107,7 +108,8 @@ static int allocate_segment(void *state, struct pl_file *file, uint64_t from, ui
     struct pl_disk system = pl_disk_system();
 
     (void)paced;
-    if (!db->syncs_each_write && fallocate(file->fd, 0, (off_t)from, (off_t)(to - from)) == 0)
+    if ((!db->syncs_each_write || db->owes_sync) &&
+        fallocate(file->fd, 0, (off_t)from, (off_t)(to - from)) == 0)
         return pl_disk_sync(&system, file, why);
     return pl_disk_allocate(&system, file, from, to, false, why);
 }
@@ -348,11 +350,21 @@ static void end_snapshot(struct pl_perilune *db)
     pl_router_release_snapshot(pl_attachment_router(db->attachment));
 }
 
+/* A failure is final, so the sync stays owed and pl_perilune_sync() reports it. */
+static void pay_sync(struct pl_perilune *db)
+{
+    if (!db->owes_sync)
+        return;
+    end_snapshot(db);
+    db->owes_sync = pl_node_sync(db->node) != 0;
+}
+
 /* No thread syncs the last writes before a pause, so calls that write nothing must do it. */
 static void keep_sync_interval(struct pl_perilune *db)
 {
     uint64_t now_ns;
 
+    pay_sync(db);
     if (db->tick_every_ns == 0 || db->transaction.run != NULL)
         return;
     now_ns = pl_clock_monotonic_ns(&db->clock);
@@ -432,7 +444,6 @@ static void child_finished(struct pl_operation *child)
 int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count)
 {
     struct pl_perilune *db = call->db;
-    bool syncs_each_write = db->syncs_each_write;
 
     end_snapshot(db);
     call->op.owner = call;
@@ -447,10 +458,15 @@ int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count)
             break; /* the later ones are not run, and their replies stay empty */
     }
     call->running = call->op.pending > 0;
-    db->syncs_each_write = false;
-    pl_attachment_flush(db->attachment);
-    db->syncs_each_write = syncs_each_write;
-    if (call->running)
+    db->owes_sync = db->syncs_each_write;
+    pl_node_flush_unsynced(db->attachment);
+    return call->running ? PL_EUNSURE : 0;
+}
+
+int pl_perilune_sync(struct pl_perilune *db)
+{
+    pay_sync(db);
+    if (db->owes_sync)
         return PL_EUNSURE;
     pl_perilune_run_triggers(db);
     return 0;
@@ -759,6 +775,7 @@ uint64_t pl_perilune_run_due(struct pl_perilune *db)
 {
     uint64_t start_ns = pl_clock_monotonic_ns(&db->clock), triggers_ms, timed_ms;
 
+    pay_sync(db);
     do {
         bool has_written;
 

@@ -72,10 +72,14 @@ struct pl_perilune_call *pl_perilune_begin(struct pl_perilune *db, enum pl_opera
 int pl_perilune_run(struct pl_perilune_call *call);
 
 /**
- * Run the first `count` children of the call, which are PUTs, in order and with shared syncs. Each gets its own
- * reply. The call may be run again. PL_EUNSURE: the replies must not be read. Not within a transaction.
+ * Run the first `count` children of the call, which are PUTs, in order. Each gets its own reply, and the call may be
+ * run again. PL_EUNSURE: the replies must not be read. Not within a transaction.
+ *
+ * The writes are synced by pl_perilune_sync(), or before any other call can see them.
  */
 int pl_perilune_run_children(struct pl_perilune_call *call, uint32_t count);
+/** Also runs the triggers of those writes. PL_EUNSURE: the writes since the last success may be lost. */
+int pl_perilune_sync(struct pl_perilune *db);
 
 /** NULL is allowed. */
 void pl_perilune_end(struct pl_perilune_call *call);

@@ -7,6 +7,7 @@
 #include "shard/backup.h"
 #include "shard/maintain.h"
 #include "shard/modules.h"
+#include "shard/pipeline.h"
 #include "store/backup_block.h"
 
 /* Without threads the shard is between two turns whenever the program runs, so it can be used directly. */
@@ -49,6 +50,26 @@ int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done
     pl_buf_deinit(&packed);
     *has_switched = (uintptr_t)pl_shard_script(shard) != before;
     return rc;
+}
+
+/* ---- shared syncs ----------------------------------------------------------------------------------- */
+
+void pl_node_flush_unsynced(struct pl_attachment *attachment)
+{
+    struct pl_shard *shard = visit_shard(pl_attachment_node(attachment));
+
+    pl_shard_defer_syncs(shard, true);
+    pl_attachment_flush(attachment);
+    pl_shard_defer_syncs(shard, false);
+}
+
+int pl_node_sync(struct pl_node *node)
+{
+    struct pl_shard_stats stats;
+
+    pl_shard_force_sync(visit_shard(node));
+    stats = pl_shard_stats(visit_shard(node));
+    return stats.journal_durable >= stats.applied_position ? 0 : PL_EUNSURE;
 }
 
 /* ---- timed work ------------------------------------------------------------------------------------- */

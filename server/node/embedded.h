@@ -14,6 +14,11 @@
 int pl_node_apply_program(struct pl_attachment *attachment, pl_node_done_fn done, void *state,
                           bool *has_switched, struct pl_reason *why);
 
+/** As pl_attachment_flush(), but with PL_SYNC_ALWAYS the writes are not durable until pl_node_sync(). */
+void pl_node_flush_unsynced(struct pl_attachment *attachment);
+/** PL_EUNSURE: the sync has failed. */
+int pl_node_sync(struct pl_node *node);
+
 /** Delete expired items and old stream records now, whatever their periods are. True: something was written. */
 bool pl_node_run_timed_work(struct pl_node *node);
 

@@ -4,6 +4,7 @@ add_library(pl_script STATIC
   bind_json.c
   bind_log.c
   bind_number.c
+  bind_rows.c
   bind_string.c
   bind_table.c
   bind_utf8.c

@@ -449,10 +449,12 @@ static int build_string(struct build *build, int index, const struct place *plac
 
 static int build_number(struct build *build, int index, const struct place *place)
 {
-    struct pl_reason why = { 0 };
+    struct pl_reason why;
     struct pl_number number;
-    int rc = pl_number_read(build->L, index, &number, &why);
+    int rc;
 
+    why.text[0] = '\0'; /* clearing all of it would cost as much as the rest */
+    rc = pl_number_read(build->L, index, &number, &why);
     if (rc != 0)
         return fail(build, place, rc, pl_reason_text(&why, rc));
     pl_builder_number(build->b, &number);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "script/bind_rows.h"
 #include "script/bind_value.h"
 #include "script/call.h"
 #include "script/call_keys.h"
@@ -76,18 +77,11 @@ static struct pl_call *run(lua_State *L, uint32_t allowed, bool own_limit, uint3
 
 static void push_items(lua_State *L, const struct pl_call *call)
 {
-    struct pl_bytes rest = pl_buf_view(call->rows);
-    lua_Integer i = 0;
-    struct pl_item item;
-    uint32_t child;
+    bool has_rows = call->rows->len > 0;
 
-    lua_createtable(L, (int)(call->op->asked.walk.select == PL_SELECT_COUNT ? 0 : call->op->reply.count), 0);
-    if (rest.len == 0)
+    pl_rows_push_copy(L, pl_buf_view(call->rows), has_rows ? (uint32_t)call->op->reply.count : 0);
+    if (!has_rows)
         pl_table_mark_list(L, -1); /* an empty table would count as a map */
-    while (pl_rows_take(&rest, &child, &item)) {
-        pl_item_push_copy(L, item);
-        lua_rawseti(L, -2, ++i);
-    }
 }
 
 /* ---- a page ----------------------------------------------------------------------------------------- */

@@ -22,6 +22,7 @@ enum {
 };
 
 struct pl_pipeline {
+    bool defers_syncs;
     struct pl_batch *gathering;
     struct pl_batch *in_flight; /* on the sync worker */
     struct pl_batch *durable;   /* to be applied; oldest first */
@@ -236,8 +237,10 @@ bool pl_shard_pipeline_has_room(struct pl_shard *shard)
 
 static bool must_sync(struct pl_shard *shard)
 {
-    if (shard->pipeline->gathering->must_sync || shard->options.settings.sync.mode == PL_SYNC_ALWAYS)
+    if (shard->pipeline->gathering->must_sync)
         return true;
+    if (shard->options.settings.sync.mode == PL_SYNC_ALWAYS)
+        return !shard->pipeline->defers_syncs;
     return shard->options.settings.sync.mode == PL_SYNC_INTERVAL &&
            pl_deadline_passed(pl_shard_now_ns(shard), shard->pipeline->synced_ns,
                               shard->options.settings.sync.interval_ms);
@@ -307,6 +310,11 @@ void pl_shard_force_sync(struct pl_shard *shard)
 {
     shard->pipeline->gathering->must_sync = true;
     pl_shard_seal(shard);
+}
+
+void pl_shard_defer_syncs(struct pl_shard *shard, bool defers)
+{
+    shard->pipeline->defers_syncs = defers;
 }
 
 bool pl_shard_wants_sync(const struct pl_shard *shard)

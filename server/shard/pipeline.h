@@ -48,6 +48,9 @@ void pl_shard_seal(struct pl_shard *shard);
 /** Like pl_shard_seal(), but also for an empty batch, and with a sync in every sync mode. */
 void pl_shard_force_sync(struct pl_shard *shard);
 
+/** While this is set, writes are finished without a sync. Only for a single node, whose caller then forces one. */
+void pl_shard_defer_syncs(struct pl_shard *shard, bool defers);
+
 /** Start the syncs that are due by the clock. */
 void pl_shard_tick_pipeline(struct pl_shard *shard, uint64_t now_ns);
 

@@ -26,7 +26,7 @@ end
 describe("db:load", function()
   after_each(scratch.clean)
 
-  it("shares its syncs, and is durable when it returns", function()
+  it("is durable when it returns", function()
     local path = scratch.directory() .. "/db"
     local program = [[
       local db, items = assert(require("perilune").open(%q)), {}
@@ -34,7 +34,7 @@ describe("db:load", function()
       assert(db:create_table { table = "Things", partition_key = "Id:N" })
       assert(db:load("Things", items))
       local stats = db:stats()
-      io.write(stats.batches < 20 and stats.journal_durable == stats.journal_end and "ok" or "not synced"):flush()
+      io.write(stats.journal_durable == stats.journal_end and "ok" or "not synced"):flush()
       os.execute "kill -9 $PPID"]]
     local line = ("exec %s -e %s"):format(os.getenv "PL_LUA", server.quote(program:format(path)))
     assert.are.equal("ok", (server.execute(line)))
