@@ -176,6 +176,7 @@ local function compare_loads()
 end
 
 math.randomseed(1)
+assert(os.execute("mkdir -p " .. quoted(directory)))
 print(("\n%d rows, %d pairs\n"):format(row_count, pair_count))
 print "| operation | Perilune | SQLite | median ratio | middle half of the ratios |\n|---|---|---|---|---|"
 compare_loads()

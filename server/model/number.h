@@ -50,6 +50,9 @@ size_t pl_number_encode(const struct pl_number *number, uint8_t out[PL_NUMBER_EN
 /** Read an encoding that fills `in` exactly. PL_ECORRUPT when it is no canonical encoding. */
 int pl_number_decode(struct pl_bytes in, struct pl_number *out);
 
+/** A shortcut for a sound encoding of an integer from 1 to 10^18 - 1. False for every other number. */
+bool pl_number_decode_natural(struct pl_bytes in, int64_t *out);
+
 /** As pl_number_format(), straight from an encoding that is known to be sound. */
 size_t pl_number_format_encoded(struct pl_bytes in, char text[PL_NUMBER_TEXT_MAX]);
 

@@ -11,26 +11,50 @@
  * mostly have the same names, and some of the same values, such as the partition key. So the strings of the previous
  * row stay on the stack, and are used again.
  */
-enum { COLUMNS_MAX = 24, SLOTS = 2 * COLUMNS_MAX };
+enum { COLUMNS_MAX = 24, SLOTS = 2 * COLUMNS_MAX, SHORT_BYTES_MAX = 40 };
 
 struct page {
     int list;                     /* the stack's slots follow it */
     struct pl_bytes known[SLOTS]; /* what is in each: the name, and then the string, of each column */
 };
 
-static void push_string(lua_State *L, struct page *page, int slot, struct pl_bytes text)
+/* These texts are too short for memcmp() to pay, and those that differ usually do so at their end. */
+static bool is_same(struct pl_bytes a, struct pl_bytes b)
+{
+    size_t left = a.len;
+
+    if (a.len != b.len || b.data == NULL)
+        return false;
+    while (left > 0 && a.data[left - 1] == b.data[left - 1])
+        left--;
+    return left == 0;
+}
+
+static inline void push_string(lua_State *L, struct page *page, int slot, struct pl_bytes text)
 {
     struct pl_bytes *known = &page->known[slot];
 
-    /* Texts that differ usually do so at their end. */
-    if (text.len > 0 && text.len == known->len && text.data[text.len - 1] == known->data[text.len - 1] &&
-        memcmp(text.data, known->data, text.len) == 0) {
+    if (is_same(text, *known)) {
         lua_pushvalue(L, page->list + 1 + slot);
         return;
     }
     lua_pushlstring(L, text.data, text.len);
     lua_copy(L, -1, page->list + 1 + slot);
     *known = text;
+}
+
+static void push_value(lua_State *L, struct page *page, int slot, struct pl_value value)
+{
+    int64_t integer;
+
+    if (value.type == PL_TYPE_S && value.payload.len <= SHORT_BYTES_MAX)
+        push_string(L, page, slot, value.payload);
+    else if (value.type == PL_TYPE_S)
+        lua_pushlstring(L, value.payload.data, value.payload.len);
+    else if (value.type == PL_TYPE_N && pl_number_decode_natural(value.payload, &integer))
+        lua_pushinteger(L, integer);
+    else
+        pl_value_push_copy(L, value);
 }
 
 static void push_row(lua_State *L, struct page *page, struct pl_item item)
@@ -48,10 +72,7 @@ static void push_row(lua_State *L, struct page *page, struct pl_item item)
     lua_createtable(L, 0, count);
     for (int i = 0; i < count; i++) {
         push_string(L, page, 2 * i, names[i]);
-        if (values[i].type == PL_TYPE_S)
-            push_string(L, page, 2 * i + 1, values[i].payload);
-        else
-            pl_value_push_copy(L, values[i]);
+        push_value(L, page, 2 * i + 1, values[i]);
         lua_rawset(L, -3);
     }
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "store/store_internal.h"
 
+#include "base/machine.h"
+
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 /* How full a store is, and which readers keep old pages in use. */
 
@@ -46,7 +47,7 @@ static uint64_t free_bytes_of(const struct statvfs *disk, uint64_t file_bytes)
 
     if (disk->f_blocks != 0)
         return (uint64_t)disk->f_bavail * disk->f_frsize;
-    memory_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    memory_bytes = pl_machine_memory_bytes();
     return memory_bytes > file_bytes ? memory_bytes - file_bytes : 0;
 }
 

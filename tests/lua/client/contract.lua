@@ -137,6 +137,18 @@ case("round-trips random values of all types with all their digits", function(db
   end
 end)
 
+case("gives the same items in a page as one by one", function(db, world)
+  local random, items = random_values(world.seed), {}
+  local numbers = { 0, 1, 10, 15, 100, 101, 1.5, 0.5, 12.25, 120.5, -3, 1e17, 1e18, perilune.decimal "999999999999999999" }
+  for n = 1, 60 do
+    items[n] = { P = "p", N = n, A = random.value(2), [("B"):rep(n % 3 + 1)] = ("s"):rep(math.floor(n / 4) % 3),
+      C = numbers[n % #numbers + 1] }
+    for column = 1, n > 50 and n - 36 or 0 do items[n]["W" .. column] = "wide" end
+  end
+  assert(db:load("Things", items))
+  same(items, db:query_page("Things", { P = "p" }).items)
+end)
+
 case("reads a number as a Lua number only if that is exact", function(db)
   local digits = "12345678901234567890123456789012345678"
   local item = assert(db:update("Things", key(1), "SET A = 7, B = 0.1, C = 1e100, D = " .. digits,
