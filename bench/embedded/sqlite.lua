@@ -5,7 +5,7 @@ local perilune = require "perilune"
 local now = require("socket").gettime
 
 local directory = assert(arg[1], "expected a directory")
-local row_count, pair_count = math.tointeger(arg[2] or 100000), math.tointeger(arg[3] or 15)
+local row_count, pair_count = assert(math.tointeger(arg[2] or 100000)), assert(math.tointeger(arg[3] or 15))
 local CHAT_ROWS, READ_SECONDS = 100, 0.2
 
 local function quoted(path)

@@ -103,7 +103,8 @@ static void take_text(lua_State *L, const char *what, struct pl_buf *out)
     text.data = lua_tolstring(L, -1, &text.len);
     if (text.data == NULL)
         luaL_error(L, "the function http returned a %s as %s", luaL_typename(L, -1), what);
-    pl_buf_append_bytes(out, text);
+    else
+        pl_buf_append_bytes(out, text);
     lua_pop(L, 1);
 }
 

@@ -45,15 +45,16 @@ static void drop(struct entry **link)
 
 static int missing(const char *path, struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_ENOTFOUND, "there is no file %s in memory", path);
+    pl_reason_set(why, 0, "there is no file %s in memory", path);
+    return PL_ENOTFOUND;
 }
 
 static int failed(const char *path, struct pl_reason *why)
 {
     int number = errno;
 
-    return pl_reason_set(why, number == ENOMEM ? PL_ENOMEM : PL_EIO, "keeping %s in memory: %s", path,
-                         strerror(number));
+    pl_reason_set(why, 0, "keeping %s in memory: %s", path, strerror(number));
+    return number == ENOMEM ? PL_ENOMEM : PL_EIO;
 }
 
 static int create(struct entry **end, const char *path, struct pl_reason *why)

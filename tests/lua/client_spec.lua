@@ -1,4 +1,5 @@
---- One contract for the embedded database, on a disk and in memory, and for perilune.connect, and what only a connection can do.
+--- One contract for the embedded database, on a disk and in memory, and for perilune.connect,
+-- and what only a connection can do.
 local check = require "client.check"
 local contract = require "client.contract"
 local perilune = require "perilune"

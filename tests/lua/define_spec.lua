@@ -19,7 +19,8 @@ describe("db:define", function()
 
   before_each(function()
     now = 1000
-    db = scratch.open { memory = true, clock = function() return now end, http = function() return { status = 204 } end }
+    db = scratch.open { memory = true, clock = function() return now end,
+      http = function() return { status = 204 } end }
     assert(db:define { table = "Log", partition_key = "Id:S" })
   end)
   after_each(scratch.clean)
@@ -44,7 +45,8 @@ describe("db:define", function()
       end,
       conditions = { owner = function(old, _, args) return type(args) == "table" and old.Owner == args.name end },
     })
-    local item = { Id = "a", Owner = "ada", Keep = true, L = perilune.list {}, D = perilune.decimal "0.1000000000000000001" }
+    local item = { Id = "a", Owner = "ada", Keep = true, L = perilune.list {},
+      D = perilune.decimal "0.1000000000000000001" }
     assert(db:put("Notes", item))
     item.At = 1000
     scratch.same(item, db:get("Notes", { Id = "a" }))
@@ -177,7 +179,8 @@ describe("db:define", function()
     local tail
     local MISDEEDS = {
       { "raises", "boom", function() error "boom" end },
-      { "raises an object", "told", function() error(setmetatable({}, { __tostring = function() return "told" end })) end },
+      { "raises an object", "told",
+        function() error(setmetatable({}, { __tostring = function() return "told" end })) end },
       { "raises a table", "not a string", function() error {} end },
       { "yields", "yield", function() coroutine.yield() end },
       { "closes its database", "database", function() db:close() end },

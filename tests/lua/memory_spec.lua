@@ -24,7 +24,8 @@ local MODULES = {
   }]],
   ["log.lua"] = [[return {
     table = "Log", partition_key = "Id:S",
-    jobs = { nightly = { cron = "0 3 * * *", run = function(db, _, due) db:put("Log", { Id = "job", Due = due }) end } },
+    jobs = { nightly = { cron = "0 3 * * *",
+      run = function(db, _, due) db:put("Log", { Id = "job", Due = due }) end } },
   }]],
 }
 
@@ -163,7 +164,8 @@ describe("a database with the program's clock and http", function()
 
   it("keeps the time limit of scripts while the clock stands still", function()
     db = scratch.open { memory = true, clock = function() return 5 end, script_time_ms = 10, scripts = scratch.scripts {
-      ["a.lua"] = 'return { table = "Slow", partition_key = "Id:S", before_write = function() while true do end end }' } }
+      ["a.lua"] = [[return { table = "Slow", partition_key = "Id:S",
+        before_write = function() while true do end end }]] } }
     check.fails("ScriptErrorException", "ran longer than 10 ms", db:put("Slow", { Id = "a" }))
   end)
 

@@ -139,7 +139,8 @@ end)
 
 case("gives the same items in a page as one by one", function(db, world)
   local random, items = random_values(world.seed), {}
-  local numbers = { 0, 1, 10, 15, 100, 101, 1.5, 0.5, 12.25, 120.5, -3, 1e17, 1e18, perilune.decimal "999999999999999999" }
+  local numbers = { 0, 1, 10, 15, 100, 101, 1.5, 0.5, 12.25, 120.5, -3, 1e17, 1e18,
+    perilune.decimal "999999999999999999" }
   for n = 1, 60 do
     items[n] = { P = "p", N = n, A = random.value(2), [("B"):rep(n % 3 + 1)] = ("s"):rep(math.floor(n / 4) % 3),
       C = numbers[n % #numbers + 1] }

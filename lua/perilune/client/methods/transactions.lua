@@ -52,14 +52,13 @@ local function encode_action(action, verb, place)
   end
   local placeholders = clauses.placeholders(action)
   local projection = clauses.projection(action.project, placeholders)
-  if type(action.expression) == "table" then
-    action.expression = update.expression(action.expression, action, placeholders)
-  end
+  local expression = action.expression
+  if type(expression) == "table" then expression = update.expression(expression, action, placeholders) end
   local has_args = action.args ~= nil and (action.condition or ""):find "^@."
   return clauses.object {
     [verb] = encode.text(action[verb], "table's name"),
     [subject] = encode.item(action[subject]),
-    set = optional_text(action.expression, "expression"),
+    set = optional_text(expression, "expression"),
     project = optional_text(projection, "project"),
     ["if"] = optional_text(action.condition, "condition"),
     ["else"] = action.condition and optional_text(action.on_failure, "on_failure"),
