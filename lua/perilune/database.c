@@ -445,6 +445,15 @@ static int check(lua_State *L)
     return rc != 0 ? pl_call_fail(L, rc, NULL) : pl_lua_json_push_report(L, pl_buf_view(call->rows));
 }
 
+static int check_reload(lua_State *L)
+{
+    struct pl_reason why = { 0 };
+    struct pl_call *call = pl_call_begin(L, 1, PL_OP_TABLES);
+    int rc = pl_perilune_check_reload(pl_database_check(L, 1), call->rows, &why);
+
+    return rc != 0 ? pl_call_fail(L, rc, &why) : pl_lua_json_push_report(L, pl_buf_view(call->rows));
+}
+
 static int stats(lua_State *L)
 {
     const char *table = luaL_optstring(L, 2, "");
@@ -459,7 +468,8 @@ static int stats(lua_State *L)
 static const luaL_Reg methods[] = {
     { "tail", pl_tail_open }, { "close", close },           { "reload", reload },
     { "check", check },       { "stats", stats },           { "define", define },
-    { "backup", backup },     { "load", pl_database_load }, { NULL, NULL },
+    { "backup", backup },     { "load", pl_database_load }, { "check_reload", check_reload },
+    { NULL, NULL },
 };
 
 static const luaL_Reg metamethods[] = {

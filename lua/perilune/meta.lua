@@ -405,6 +405,7 @@ function database:tail(table, options) end
 ---@field partition_key? string|string[]   "Name:S"; absent: a local index
 ---@field sort_key? string|string[]
 ---@field project? "all"|"keys_only"|string[]|fun(item: perilune.item): perilune.item?
+---@field version? integer                 with a project function: the index is rebuilt only when this changes
 ---@field throughput? { read: integer, write: integer }
 
 ---@class perilune.http_request
@@ -561,6 +562,11 @@ function database:stats(table) end
 ---@return string? sentence
 ---@return string? code
 function database:reload() end
+---List what a reload would create, rebuild or discard. Nothing changes.
+---@return { changes: table[] }?
+---@return string? sentence
+---@return string? code
+function database:check_reload() end
 ---@return true
 function database:close() end
 

@@ -19,7 +19,8 @@
     X(LIBRARY, 2, "library")       /* a cluster's modules that use require or the library */                 \
     X(RAW_WRITES, 3, "raw-writes") /* stream records that triggers skip */                                   \
     X(RING, 4,                                                                                               \
-      "ring") /* replica ids, and nodes without a replica. It is not in the catalog, so backups lack it */
+      "ring") /* replica ids, and nodes without a replica. It is not in the catalog, so backups lack it */   \
+    X(INDEX_VERSIONS, 5, "index-versions") /* the index field version */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

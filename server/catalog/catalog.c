@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "catalog/catalog.h"
 
+#include "base/fields.h"
 #include "model/key.h"
 #include "partition/change.h"
 #include "script/pack.h"
@@ -9,7 +10,7 @@
 
 #define FEATURES_ID UINT32_MAX
 
-enum { KEY_BYTES = 2 + 1 + 4 };
+enum { KEY_BYTES = 2 + 1 + 4, BUILD_KEY_BYTES = KEY_BYTES + 1 + 4 };
 enum { RECORD_TABLE = 1, RECORD_GARBAGE = 2, RECORD_NEXT_ID = 3, RECORD_CLOSED = 4, RECORD_FEATURES = 5 };
 
 static struct pl_bytes catalog_key(uint8_t key[KEY_BYTES], uint32_t id)
@@ -39,6 +40,21 @@ struct pl_bytes pl_catalog_version_key(void)
     static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 2 };
 
     return pl_bytes(key, sizeof key);
+}
+
+static struct pl_bytes build_key(uint8_t key[BUILD_KEY_BYTES], uint32_t index_id)
+{
+    catalog_key(key, UINT32_MAX);
+    key[KEY_BYTES] = 3;
+    pl_put_be32(key + KEY_BYTES + 1, index_id);
+    return pl_bytes(key, BUILD_KEY_BYTES);
+}
+
+static bool is_build_key(struct pl_bytes key)
+{
+    uint8_t first[BUILD_KEY_BYTES];
+
+    return key.len == BUILD_KEY_BYTES && memcmp(key.data, build_key(first, 0).data, KEY_BYTES + 1) == 0;
 }
 
 bool pl_catalog_is_of_cluster(struct pl_bytes key)
@@ -241,6 +257,30 @@ static int load_modules_hash(struct pl_catalog *catalog, struct pl_bytes value, 
     return 0;
 }
 
+/* The table was loaded just before, so nobody else has seen it. An older release may have removed the index. */
+static int load_build(struct pl_catalog *catalog, uint32_t index_id, struct pl_bytes value,
+                      struct pl_reason *why)
+{
+    struct pl_fields in = { .rest = value };
+    struct pl_table *table = pl_tables_find_id(catalog->tables, pl_fields_take_u32(&in));
+    uint64_t code_hash = pl_fields_take_u64(&in);
+
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++) {
+        struct pl_index *index = &table->indexes[i];
+
+        if (index->id != index_id)
+            continue;
+        index->version = pl_fields_take_u32(&in);
+        index->rebuild_id = pl_fields_take_u32(&in);
+        index->is_rebuilding = pl_fields_take(&in, 1, index->rebuild_id != 0) == 1;
+        if (in.failed || in.rest.len > 0 || index->projection != PL_PROJECT_FUNCTION)
+            return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of index %u cannot be read",
+                                 index_id);
+        return remember_code(catalog, table->id, code_hash);
+    }
+    return 0;
+}
+
 static int remember_version(struct pl_catalog *catalog, uint64_t version)
 {
     int rc = replace_tables(catalog, 0, NULL);
@@ -260,6 +300,8 @@ int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, stru
     if (pl_bytes_equal(key, pl_catalog_version_key()))
         return value.len == 8 ? remember_version(catalog, pl_get_le64(value.data))
                               : pl_reason_set(why, PL_ECORRUPT, "the catalog's version cannot be read");
+    if (is_build_key(key))
+        return load_build(catalog, pl_get_be32(key.data + KEY_BYTES + 1), value, why);
     if (key.len != KEY_BYTES)
         return 0;
     rc = load_record(catalog, pl_get_be32(key.data + 3), value);
@@ -308,18 +350,38 @@ static int put_record(struct pl_buf *change, uint32_t id, struct pl_buf *record)
     return rc != 0 ? rc : pl_buf_status(change);
 }
 
+static void put_build(struct pl_buf *change, const struct pl_table *table, const struct pl_index *index,
+                      uint64_t code_hash)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+    size_t begun = pl_change_begin_put(change, build_key(key, index->id));
+
+    pl_fields_put(change, table->id, 4);
+    pl_fields_put(change, code_hash, 8);
+    pl_fields_put(change, index->version, 4);
+    pl_fields_put(change, index->rebuild_id, 4);
+    pl_fields_put(change, index->is_rebuilding, 1);
+    pl_change_end_put(change, begun);
+}
+
 int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uint64_t code_hash,
                          struct pl_buf *change)
 {
     struct pl_buf record = { 0 };
+    bool is_rebuilding = false;
     uint8_t hash[8];
     int rc;
 
     catalog->features |= pl_table_features(table);
-    pl_put_le64(hash, code_hash);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        if (pl_index_has_build(&table->indexes[i]))
+            put_build(change, table, &table->indexes[i], code_hash);
+        is_rebuilding = is_rebuilding || table->indexes[i].is_rebuilding;
+    }
+    pl_put_le64(hash, is_rebuilding ? ~code_hash : code_hash);
     pl_buf_append_byte(&record, RECORD_TABLE);
     pl_buf_append(&record, hash, sizeof hash);
-    pl_table_encode(table, &record);
+    pl_table_encode_base(table, &record);
     rc = put_record(change, table->id, &record);
     if (rc == 0)
         rc = remember_code(catalog, table->id, code_hash);
@@ -379,6 +441,16 @@ int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_
     return rc != 0 ? rc : remember_garbage(catalog, id, kind);
 }
 
+int pl_catalog_discard_index(struct pl_catalog *catalog, const struct pl_index *index, struct pl_buf *change)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+
+    if (pl_index_has_build(index))
+        pl_change_delete(change, build_key(key, index->id));
+    return pl_catalog_add_garbage(catalog, index->id,
+                                  index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, change);
+}
+
 void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change)
 {
     uint8_t key[KEY_BYTES];
@@ -402,7 +474,7 @@ int pl_catalog_close_stream(struct pl_catalog *catalog, struct pl_table *table, 
     pl_put_le64(at, (uint64_t)closed_ms);
     pl_buf_append_byte(&record, RECORD_CLOSED);
     pl_buf_append(&record, at, sizeof at);
-    pl_table_encode(table, &record);
+    pl_table_encode_base(table, &record);
     rc = put_record(change, table->stream_id, &record);
     return rc != 0 ? rc : remember_closed(catalog, table, closed_ms);
 }

@@ -10,10 +10,10 @@
  * How tables are stored: records of kind CATALOG in partition 0, changed by effects like everything else.
  *
  *     key     partition 0 ▸ CATALOG ▸ id u32
- *     value   01 ▸ code hash u64 ▸ pl_table_encode()    a table, under its id
+ *     value   01 ▸ code hash u64 ▸ the encoded table    a table, under its id
  *             02 ▸ key kind u8                          a keyspace to be swept, under its id
  *             03 ▸ next id u32                          under id 0
- *             04 ▸ closed ms u64 ▸ pl_table_encode()    a closed stream, under its id, and its table as it was
+ *             04 ▸ closed ms u64 ▸ the encoded table    a closed stream, under its id, and its table as it was
  *             05 ▸ features u32                         under id ffffffff, once a feature is enabled
  *
  * A cluster's catalog also has its Lua modules. Their key is the last one and a byte longer, so a release that does not know
@@ -23,7 +23,13 @@
  *     value   hash u64 ▸ the packed set (script/pack.h)
  *
  * Behind it, with 01 in place of 00, lies the bookmark of a backfill. With 02 follows the catalog's version as a u64, once
- * a ring has had several groups (sync.h).
+ * a ring has had several groups (sync.h). Then come the builds of the indexes that have a version or a rebuild:
+ *
+ *     key     partition 0 ▸ CATALOG ▸ ffffffff ▸ 03 ▸ index id u32
+ *     value   table id u32 ▸ code hash u64 ▸ version u32 ▸ rebuild id u32 ▸ is rebuilding u8
+ *
+ * So a rebuild needs no feature. An older release sees an active index, and maintains it correctly. During a rebuild the
+ * table's own record has a wrong code hash, so such a release replaces the index when it next defines the table.
  *
  * Tables and indexes draw their ids from one counter and never share or reuse one, so the remains of a
  * dropped table cannot be mistaken for another's data. A dropped table or index disappears at once. Its
@@ -66,7 +72,7 @@ int pl_catalog_copy(const struct pl_catalog *catalog, struct pl_catalog *out);
 /** Read all of what is applied. PL_ECORRUPT with a sentence when a record is none; PL_EFORMAT for an unknown feature. */
 int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, struct pl_reason *why);
 
-/** Add one of those records, or ignore it if it is the bookmark. Fails as pl_catalog_load(). */
+/** Add one of those records, in the order of their keys, or ignore it if it is the bookmark. Fails as pl_catalog_load(). */
 int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
                            struct pl_reason *why);
 
@@ -101,6 +107,7 @@ int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uin
                          struct pl_buf *change);
 int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind,
                            struct pl_buf *change);
+int pl_catalog_discard_index(struct pl_catalog *catalog, const struct pl_index *index, struct pl_buf *change);
 void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change);
 int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change);
 

@@ -126,11 +126,16 @@ static bool same_projection(const struct pl_index *a, const struct pl_index *b)
     return true;
 }
 
-/* True when the entries stored for `old` are those that `new` would have. */
-static bool same_entries(const struct pl_index *old, const struct pl_index *new, bool same_code)
+/* True when the entries stored for `old` are those that `new` would have, unless a function has changed. */
+static bool same_entries(const struct pl_index *old, const struct pl_index *new)
 {
-    return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new) &&
-           (same_code || old->projection != PL_PROJECT_FUNCTION);
+    return old->global == new->global &&same_keys(&old->keys, &new->keys) && same_projection(old, new);
+}
+
+static bool same_function(const struct pl_index *old, const struct pl_index *new, bool same_code)
+{
+    return new->projection != PL_PROJECT_FUNCTION ||
+           (old->version == new->version && (same_code || new->version != 0));
 }
 
 static bool is_kept(const struct pl_index *old, const struct pl_table *table)
@@ -139,11 +144,6 @@ static bool is_kept(const struct pl_index *old, const struct pl_table *table)
         if (table->indexes[i].id == old->id)
             return true;
     return false;
-}
-
-static enum pl_key_kind index_kind(const struct pl_index *index)
-{
-    return index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX;
 }
 
 /* ---- what a table keeps beside its items, each in a keyspace of its own --------------------------------- */
@@ -330,7 +330,7 @@ static int discard_replaced(struct pl_catalog *catalog, const struct pl_table *c
 
         if (is_kept(old, table))
             continue;
-        rc = pl_catalog_add_garbage(catalog, old->id, index_kind(old), change);
+        rc = pl_catalog_discard_index(catalog, old, change);
         if (rc != 0)
             return rc;
     }
@@ -346,20 +346,24 @@ static int carry_over_metadata(const struct pl_table *current, struct pl_table *
     return table->dynamodb.data != NULL ? 0 : PL_ENOMEM;
 }
 
-static void carry_over_indexes(struct pl_catalog *catalog, const struct pl_table *current,
-                               struct pl_table *table, bool same_code, struct pl_buf *change)
+/* An index that cannot be read yet has nothing to lose, so with another function it starts again. */
+static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *old, struct pl_index *index,
+                             bool same_code, struct pl_buf *change)
 {
-    for (uint32_t i = 0; i < table->index_count; i++) {
-        struct pl_index *index = &table->indexes[i];
-        const struct pl_index *old = pl_table_index(current, index->name);
+    bool is_alike = old != NULL && same_entries(old, index);
 
-        if (old != NULL && same_entries(old, index, same_code)) {
-            index->id = old->id;
-            index->state = old->state;
-        } else {
-            index->id = pl_catalog_draw_id(catalog, change);
-            index->state = PL_INDEX_BACKFILLING;
-        }
+    if (is_alike && same_function(old, index, same_code)) {
+        index->id = old->id;
+        index->state = old->state;
+        index->rebuild_id = old->rebuild_id;
+        index->is_rebuilding = old->is_rebuilding;
+    } else if (is_alike && old->state == PL_INDEX_ACTIVE) {
+        index->id = old->id;
+        index->rebuild_id = pl_catalog_draw_id(catalog, change);
+        index->is_rebuilding = true;
+    } else {
+        index->id = pl_catalog_draw_id(catalog, change);
+        index->state = PL_INDEX_BACKFILLING;
     }
 }
 
@@ -405,7 +409,9 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     table->version = current->version;
     table->created_ms = current->created_ms;
     table->changed_ms = current->changed_ms;
-    carry_over_indexes(catalog, current, table, same_code, change);
+    for (uint32_t i = 0; i < table->index_count; i++)
+        carry_over_index(catalog, pl_table_index(current, table->indexes[i].name), &table->indexes[i],
+                         same_code, change);
     carry_over_expiry(catalog, current, table, change);
     carry_over_collections(catalog, current, table, change);
     carry_over_stream(catalog, current, table, now_ms, change);
@@ -449,7 +455,7 @@ int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int
             "deletion protection first.");
     rc = pl_catalog_add_garbage(catalog, table->id, PL_KIND_ITEM, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
-        rc = pl_catalog_add_garbage(catalog, table->indexes[i].id, index_kind(&table->indexes[i]), change);
+        rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
     if (rc == 0)
         rc = discard_companions(catalog, table, NULL, now_ms, change);
     if (rc != 0)
@@ -467,9 +473,12 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     if (rc != 0)
         return rc;
     copy->version++;
-    for (uint32_t i = 0; i < copy->index_count; i++)
+    for (uint32_t i = 0; i < copy->index_count; i++) {
         if (copy->indexes[i].id == id)
             copy->indexes[i].state = PL_INDEX_ACTIVE;
+        if (copy->indexes[i].rebuild_id == id)
+            copy->indexes[i].is_rebuilding = false;
+    }
     if (copy->expiry_id == id)
         copy->expiry_filling = false;
     rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
@@ -492,8 +501,10 @@ static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, b
         is_changed = true;
         index->state = PL_INDEX_BACKFILLING;
         if (index->global) {
-            rc = pl_catalog_add_garbage(catalog, index->id, index_kind(index), change);
+            rc = pl_catalog_discard_index(catalog, index, change);
             index->id = pl_catalog_draw_id(catalog, change);
+            index->rebuild_id = 0;
+            index->is_rebuilding = false;
         }
     }
     if (rc != 0 || !is_changed)

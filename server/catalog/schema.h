@@ -7,7 +7,7 @@
 /**
  * Creates, alters and drops tables: compares a definition with the present table. An altered table keeps its
  * id and its data. An index whose keys or projection change becomes a new index, which is filled in the
- * background, and the old one becomes garbage.
+ * background, and the old one becomes garbage. If only its function changes, it is rebuilt in place.
  *
  * All functions work on a copy of the catalog and append effects to `change`. After a failure the caller
  * frees both.
@@ -20,7 +20,7 @@ int pl_schema_create(struct pl_catalog *catalog, const struct pl_table *definiti
 /**
  * Make `current` what `definition` says. PL_EINVALID, with the field, for a change that would lose data, such
  * as other keys. `code_hash` is that of the module whose functions the definition names. When it differs from
- * the last one, indexes with a project function are built again. Appends nothing when nothing differs.
+ * the last one, indexes with a project function and no version are rebuilt. Appends nothing when nothing differs.
  */
 int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
                     const struct pl_table *definition, uint64_t code_hash, int64_t now_ms,
@@ -39,7 +39,7 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
 int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                    struct pl_buf *change, struct pl_reason *why);
 
-/** Record that the index with this id, or the table's expiries, now have an entry for every item. */
+/** Record that the backfill or rebuild with this id (pl_index_fill_id(), or the table's `expiry_id`) is complete. */
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
                        struct pl_buf *change);
 

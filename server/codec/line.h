@@ -38,6 +38,7 @@ struct pl_line {
         word; /* of STATS, HELLO, HELP, AUTH: the word after the verb; of TAIL: after FROM; or empty */
     struct pl_bytes proof; /* of AUTH; or empty */
     bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
+    bool only_checks;      /* of RELOAD: CHECK */
     struct pl_line_ring {
         /* WHERE fills in the operation as a GET does. */
         enum {

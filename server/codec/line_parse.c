@@ -504,6 +504,10 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         p->op->asked.job = pl_line_word_at(p->at, p->end);
         p->at += p->op->asked.job.len;
         return p->op->asked.job.len > 0 ? 0 : pl_line_expected(p, "a job's name");
+    case PL_ARGUMENT_RELOAD:
+        p->line->only_checks = take_this(p, "CHECK");
+        return p->line->only_checks || p->at == p->end ? 0
+                                                       : pl_line_expected(p, "CHECK or the end of the line");
     case PL_ARGUMENT_ORDER:
         return take_order(p);
     case PL_ARGUMENT_RING:

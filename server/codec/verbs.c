@@ -195,9 +195,10 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .example = "STATS Messages",
     },
     [PL_VERB_RELOAD] = {
-        .word = "RELOAD", .kind = PL_VERB_ADMIN,
-        .grammar = "RELOAD",
-        .summary = "reload the Lua modules; if the new ones have an error, the old ones stay active",
+        .word = "RELOAD", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RELOAD },
+        .grammar = "RELOAD [CHECK]",
+        .summary = "reload the Lua modules; if the new ones have an error, the old ones stay active. "
+                   "CHECK only lists what would be created, rebuilt or discarded",
         .example = "RELOAD",
     },
     [PL_VERB_CHECK] = {

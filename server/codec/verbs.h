@@ -60,6 +60,7 @@ enum pl_argument {
     PL_ARGUMENT_DEAD_LETTERS, /* FROM id, REPLAY id or PURGE id; may be left out */
     PL_ARGUMENT_JOB,          /* a job's name */
     PL_ARGUMENT_NODE,         /* LEAD or REMOVE, and a node's name */
+    PL_ARGUMENT_RELOAD,       /* CHECK; may be left out */
     PL_ARGUMENT_ORDER,        /* KEY or ALL */
     PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */

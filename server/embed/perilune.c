@@ -673,11 +673,12 @@ int pl_perilune_tail_position(struct pl_perilune_tail *tail, struct pl_buf *out)
 
 /* ---- other calls ------------------------------------------------------------------------------------ */
 
-static void take_answer(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
+static void take_answer(void *state, int rc, const struct pl_reason *why, struct pl_bytes report)
 {
     struct pl_perilune *db = state;
 
-    (void)modules;
+    pl_buf_clear(&db->report);
+    pl_buf_append_bytes(&db->report, report);
     db->answered = true;
     db->answer = rc;
     pl_reason_set(&db->why, rc, "%s", pl_reason_text(why, rc));
@@ -758,6 +759,19 @@ int pl_perilune_check(struct pl_perilune *db, struct pl_buf *report)
     rc = pl_node_check(db->attachment, take_report, db);
     if (rc == 0)
         rc = db->answered ? db->answer : PL_EUNSURE;
+    if (rc != 0)
+        return rc;
+    pl_buf_append_bytes(report, pl_buf_view(&db->report));
+    return pl_buf_status(&db->report) != 0 ? PL_ENOMEM : pl_buf_status(report);
+}
+
+int pl_perilune_check_reload(struct pl_perilune *db, struct pl_buf *report, struct pl_reason *why)
+{
+    int rc;
+
+    end_snapshot(db);
+    db->answered = false;
+    rc = outcome_of_reload(db, pl_node_check_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db), why);
     if (rc != 0)
         return rc;
     pl_buf_append_bytes(report, pl_buf_view(&db->report));

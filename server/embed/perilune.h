@@ -125,6 +125,9 @@ int pl_perilune_tail_position(struct pl_perilune_tail *tail, struct pl_buf *out)
 /** Load the scripts directory again. When the new modules are wrong, the old ones stay. */
 int pl_perilune_reload(struct pl_perilune *db, struct pl_reason *why);
 
+/** Append what a reload would change (node/reload_report.h), or fail as it would. Changes nothing. */
+int pl_perilune_check_reload(struct pl_perilune *db, struct pl_buf *report, struct pl_reason *why);
+
 /** Add a definition that the program has read (script/program.h). When it is refused, the old ones stay. */
 int pl_perilune_define(struct pl_perilune *db, struct pl_program_definition *definition,
                        struct pl_reason *why);

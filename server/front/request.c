@@ -326,12 +326,12 @@ void pl_request_count_on(struct pl_request *request)
 
 /* --- verbs about the node --- */
 
-static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
 {
     struct pl_request *request = state;
 
-    if (rc == PL_ENOTLEADER)
-        pl_buf_append_bytes(&request->answer, modules);
+    if (rc == 0 || rc == PL_ENOTLEADER)
+        pl_buf_append_bytes(&request->answer, answer);
     if (pl_buf_status(&request->answer) != 0)
         pl_operation_fail(&request->op, PL_ENOMEM, NULL);
     else
@@ -442,7 +442,9 @@ static bool run_admin(struct pl_request *request)
     struct pl_attachment *attachment = request->loop->attachment;
     int rc;
 
-    if (is_verb(request, PL_VERB_RELOAD))
+    if (is_verb(request, PL_VERB_RELOAD) && request->line.only_checks)
+        rc = pl_node_check_reload(attachment, request->modules, reloaded, request);
+    else if (is_verb(request, PL_VERB_RELOAD))
         rc = pl_node_reload(attachment, request->modules, reloaded, request);
     else if (pl_ring_snapshot_is_needed(request->loop))
         rc = pl_ring_snapshot_check(request->loop, request->link, checked_groups, request);
@@ -600,8 +602,8 @@ bool pl_request_may_travel(const struct pl_request *request)
 
 static bool changes_cluster(const struct pl_request *request)
 {
-    return is_verb(request, PL_VERB_RELOAD) || is_verb(request, PL_VERB_NODE) ||
-           (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
+    return (is_verb(request, PL_VERB_RELOAD) && !request->line.only_checks) ||
+           is_verb(request, PL_VERB_NODE) || (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
 }
 
 enum pl_outcome pl_request_outcome(const struct pl_request *request)

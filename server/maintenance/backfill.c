@@ -36,10 +36,12 @@ static bool can_fill(const struct pl_table *table, const struct pl_index *index,
 static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script,
                              const struct pl_finished *finished)
 {
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].state == PL_INDEX_BACKFILLING && can_fill(table, &table->indexes[i], script) &&
-            !pl_finished_has(finished, table->indexes[i].id, true))
-            return table->indexes[i].id;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        uint32_t id = pl_index_fill_id(&table->indexes[i]);
+
+        if (id != 0 && can_fill(table, &table->indexes[i], script) && !pl_finished_has(finished, id, true))
+            return id;
+    }
     return table->expiry_filling && !pl_finished_has(finished, table->expiry_id, true) ? table->expiry_id : 0;
 }
 
@@ -165,12 +167,25 @@ static void tell_left_out(const struct pl_backfill *job, const struct pl_table *
                (unsigned long long)job->walk.done, (int)table->name.len, table->name.data);
 }
 
+/* A rebuild ends with the entries that a new index would have, so an item that is left out loses its old entry. */
 static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
-                      struct pl_item item, struct pl_reason *why)
+                      struct pl_item item)
 {
-    int rc = pl_index_fill(work, index, &item, why);
+    bool is_rebuild = index->state == PL_INDEX_ACTIVE, is_left_out;
+    struct pl_reason why;
+    int rc;
 
-    return rc != 0 || index->global ? rc : grow_collection(job, work, item);
+    why.text[0] = '\0';
+    rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
+                    : pl_index_fill(work, index, &item, &why);
+    is_left_out = rc == PL_ESCRIPT || rc == PL_EINVALID;
+    if (is_left_out && !is_rebuild)
+        return leave_out(job, work, index, item, &why);
+    if (is_left_out)
+        rc = pl_index_replace(work, index, &item, true, NULL);
+    if (rc == 0 && !index->global)
+        rc = grow_collection(job, work, item);
+    return rc == 0 && is_left_out ? leave_out(job, work, index, item, &why) : rc;
 }
 
 static int count_collection(struct pl_backfill *job, const struct pl_index_work *work,
@@ -190,27 +205,22 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
 {
     struct pl_record_cursor cursor;
     struct pl_record_entry entry;
-    struct pl_reason why = { 0 };
     int rc = pl_record_open(record, &cursor);
 
     while (rc == 0 && pl_record_next(&cursor, &entry)) {
         pl_buf_clear(work->change);
-        rc = index == NULL ? pl_expiry_fill(work, &entry.item)
-                           : fill_index(job, work, index, entry.item, &why);
-        if (index != NULL && (rc == PL_ESCRIPT || rc == PL_EINVALID)) {
-            rc = leave_out(job, work, index, entry.item, &why);
-        } else if (rc == 0 && work->change->len > 0) {
+        rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
+        if (rc == 0 && work->change->len > 0)
             rc = append(job, writer, work->change);
-        }
         job->walk.done++;
     }
     return rc;
 }
 
-static const struct pl_index *index_by_id(const struct pl_table *table, uint32_t id)
+static const struct pl_index *index_by_fill_id(const struct pl_table *table, uint32_t id)
 {
     for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
-        if (table->indexes[i].id == id)
+        if (pl_index_fill_id(&table->indexes[i]) == id)
             return &table->indexes[i];
     return NULL;
 }
@@ -285,7 +295,7 @@ static int backfill(struct pl_backfill *job, const struct pl_table *table, struc
                                   .capacity = &capacity,
                                   .routes = writer->evaluator->routes,
                                   .partition = (uint16_t)job->walk.partition };
-    const struct pl_index *index = index_by_id(table, job->fill_id);
+    const struct pl_index *index = index_by_fill_id(table, job->fill_id);
     int rc;
 
     if (writer->script != NULL)
@@ -336,16 +346,18 @@ static int backfill_from_bookmark(struct pl_backfill *job, const struct pl_table
 static int fill(struct pl_backfill *job, struct pl_writer *writer)
 {
     const struct pl_table *table = pl_tables_find_id(writer->catalog->tables, job->walk.space.id);
-    const struct pl_index *index = index_by_id(table, job->fill_id);
+    const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
     if (pl_walk_is_over(&job->walk))
         return 1; /* an earlier step could not change the catalog */
     if (index == NULL && (table == NULL || table->expiry_id != job->fill_id))
-        return 1; /* it was dropped meanwhile */
+        return 1; /* it was dropped meanwhile, or needs another rebuild */
     if (index != NULL && !can_fill(table, index, writer->script))
         return PL_ESCRIPT;
-    if (index != NULL && job->walk.done == 0)
+    if (index != NULL && job->walk.done == 0) {
+        job->index_id = index->id;
         pl_left_out_begin(job->options.left_out, index->id);
+    }
     return job->options.keeps_bookmark ? backfill_from_bookmark(job, table, writer)
                                        : backfill(job, table, writer);
 }
@@ -374,7 +386,7 @@ int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
     if (rc < 0 && rc != PL_ETHROUGHPUT) {
         pl_walk_restart_partition(&job->walk);
         job->failed = job->failed_before;
-        pl_left_out_shorten(job->options.left_out, job->fill_id, job->failed);
+        pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);
     }
     return rc == 1 && !writer->shares_catalog ? activate(job, writer) : rc;
 }

@@ -14,6 +14,9 @@
  * the catalog. After an interruption it starts again and skips what is there. In a cluster, where the leader may
  * change at any time, it continues at its bookmark (bookmark.h).
  *
+ * A rebuild is the same walk over a readable index whose function has changed. It replaces each item's entry as a write of
+ * that item would, so the index never has two entries for an item, and an entry that stays the same is not written.
+ *
  * The first step must wait until all writes from before the index's creation are applied. Later writes update the
  * index themselves.
  */
@@ -25,7 +28,8 @@ struct pl_backfill_options {
 
 struct pl_backfill {
     struct pl_backfill_options options;
-    uint32_t fill_id;                    /* of the index, or of the expiries */
+    uint32_t fill_id;                    /* pl_index_fill_id(), or the id of the expiries */
+    uint32_t index_id;                   /* 0: expiries are filled, or no step has run */
     struct pl_walk walk;                 /* over the table's items */
     struct pl_collection_count counting; /* the collection that must be counted before the walk continues */
     uint64_t failed;                     /* items that the index could not take */

@@ -34,7 +34,7 @@ bool pl_finished_has(const struct pl_finished *finished, uint32_t id, bool is_ba
 static uint32_t fill_id_at(const struct pl_table *table, uint32_t i)
 {
     if (i < table->index_count)
-        return table->indexes[i].state == PL_INDEX_BACKFILLING ? table->indexes[i].id : 0;
+        return pl_index_fill_id(&table->indexes[i]);
     return table->expiry_filling ? table->expiry_id : 0;
 }
 

@@ -204,6 +204,19 @@ static int take_projection(const struct pl_definition_reader *l, const struct pl
     return pl_definition_expected(l, &at, "\"all\", \"keys_only\", a list of names or a function", json);
 }
 
+static int take_version(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
+                        const cJSON *object, struct pl_index *index)
+{
+    struct pl_definition_place at = { .outer = outer, .name = "version" };
+    int64_t version = 0;
+    int rc = pl_definition_take_integer(l, outer, object, "version", 1, UINT32_MAX, &version);
+
+    if (rc == 0 && version != 0 && index->projection != PL_PROJECT_FUNCTION)
+        return pl_definition_wrong(l, &at, "only an index whose `project` is a function has a version");
+    index->version = (uint32_t)version;
+    return rc;
+}
+
 /* A local index shares the table's partition key and throughput, and sorts its partition anew. */
 static int take_local_keys(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                            const cJSON *json, struct pl_index *index)
@@ -251,7 +264,9 @@ static int take_global_keys(const struct pl_definition_reader *l, const struct p
 static int take_index(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                       const cJSON *json, struct pl_index *index)
 {
-    static const char *const known[] = { "partition_key", "sort_key", "project", "throughput", NULL };
+    static const char *const known[] = {
+        "partition_key", "sort_key", "project", "throughput", "version", NULL
+    };
     int rc;
 
     if (!cJSON_IsObject(json))
@@ -264,7 +279,9 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
     index->state = PL_INDEX_ACTIVE;
     rc = pl_definition_field(json, "partition_key") != NULL ? take_global_keys(l, at, json, index)
                                                             : take_local_keys(l, at, json, index);
-    return rc != 0 ? rc : take_projection(l, at, json, index);
+    if (rc == 0)
+        rc = take_projection(l, at, json, index);
+    return rc != 0 ? rc : take_version(l, at, json, index);
 }
 
 static int check_index_limits(const struct pl_definition_reader *l, const struct pl_definition_place *at)

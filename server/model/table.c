@@ -101,6 +101,22 @@ static bool is_name_character(char c)
            c == '.' || c == '-';
 }
 
+const struct pl_trigger *pl_table_trigger_by_id(const struct pl_table *table, uint32_t id)
+{
+    for (uint32_t i = 0; table != NULL && i < table->trigger_count; i++)
+        if (table->triggers[i].id == id)
+            return &table->triggers[i];
+    return NULL;
+}
+
+bool pl_table_needs_module(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
+            return true;
+    return table->has_before_write;
+}
+
 bool pl_table_name_is_valid(struct pl_bytes name)
 {
     if (name.len < PL_TABLE_NAME_MIN || name.len > PL_TABLE_NAME_MAX)

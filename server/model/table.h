@@ -57,7 +57,24 @@ struct pl_index {
     uint32_t name_count;
     struct pl_throughput throughput;  /* global only */
     struct pl_allowances *allowances; /* as a table's; NULL for a local one */
+
+    /* For PL_PROJECT_FUNCTION. A rebuild replaces the entries in place, so the index stays readable. */
+    uint32_t version;    /* the module's; 0: none, and any change of its code rebuilds the index */
+    uint32_t rebuild_id; /* of the latest rebuild, drawn like a keyspace's id; 0: there was none */
+    bool is_rebuilding;  /* some entries may still come from an earlier function */
 };
+
+/** The id of the backfill or rebuild that the index needs next, or 0 if it needs neither. */
+static inline uint32_t pl_index_fill_id(const struct pl_index *index)
+{
+    return index->state == PL_INDEX_BACKFILLING ? index->id : index->is_rebuilding ? index->rebuild_id : 0;
+}
+
+/** Does the index have a version or a rebuild? pl_table_encode_base() leaves those out. */
+static inline bool pl_index_has_build(const struct pl_index *index)
+{
+    return index->version != 0 || index->rebuild_id != 0;
+}
 
 enum pl_stream_view {
     PL_STREAM_OFF,
@@ -143,7 +160,7 @@ enum {
  *       "deletion_protection": false,
  *       "indexes": { "ByUser": { "partition_key": "UserID:S", "sort_key": "ChatID:S",
  *                                "project": "all" | "keys_only" | ["a","b"] | {"$function":true},
- *                                "throughput": {...} } },
+ *                                "version": 2, "throughput": {...} } },
  *       "before_write": {"$function":true},
  *       "conditions": { "author": {"$function":true} },
  *       "dynamodb": {...},
@@ -181,8 +198,10 @@ int pl_table_from_text(struct pl_bytes text, bool functions, struct pl_table **o
 /** The definition in the same form, for DESCRIBE. The caller deletes it. NULL: no memory. */
 struct cJSON *pl_table_to_json(const struct pl_table *table);
 
-/** All of it, ids and states too, for the catalog. Appends to `out`; a lack of memory shows in pl_buf_status(). */
+/** All of it, ids and states too. Appends to `out`; a lack of memory shows in pl_buf_status(). */
 void pl_table_encode(const struct pl_table *table, struct pl_buf *out);
+/** The same without the versions and rebuilds of indexes, which older releases cannot decode. For the catalog. */
+void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out);
 /** PL_ECORRUPT when the bytes are no table. The result has one reference. */
 int pl_table_decode(struct pl_bytes bytes, struct pl_table **out);
 
@@ -206,6 +225,12 @@ void pl_table_provision(const struct pl_table *table, bool all_enforced, uint64_
 
 /** NULL when there is none. */
 const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_bytes name);
+
+/** NULL when there is none, or `table` is NULL. */
+const struct pl_trigger *pl_table_trigger_by_id(const struct pl_table *table, uint32_t id);
+
+/** Does a write need the table's module, for `before_write` or a computed index? */
+bool pl_table_needs_module(const struct pl_table *table);
 
 /** True for 3..255 of [a-zA-Z0-9_.-]. */
 bool pl_table_name_is_valid(struct pl_bytes name);

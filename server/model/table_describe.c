@@ -134,6 +134,8 @@ static void add_indexes(struct writer *w, cJSON *to, const struct pl_table *tabl
             add_key_attributes(w, json, "partition_key", index->keys.partition, index->keys.partition_count);
         add_key_attributes(w, json, "sort_key", index->keys.sort, index->keys.sort_count);
         add_projection(w, json, index);
+        if (index->version != 0)
+            add_number(w, json, "version", index->version);
         add_throughput(w, json, index->throughput);
     }
 }

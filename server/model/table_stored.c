@@ -11,13 +11,14 @@
  *     format u8 (4) ▸ name ▸ id u32 ▸ version u64 ▸ created_ms u64 ▸ changed_ms u64 ▸ keys ▸ ttl ▸
  *     expiry_id u32 ▸ expiry_filling u8 ▸ stream u8 ▸ stream_id u32 ▸ stream_created_ms u64 ▸ throughput ▸
  *     collection_id u32 ▸ deletion_protection u8 ▸ before_write u8 ▸ module ▸ count ▸ indexes ▸
- *     count ▸ triggers ▸ count ▸ names of conditions ▸ dynamodb
+ *     count ▸ triggers ▸ count ▸ names of conditions ▸ dynamodb ▸ builds
  *
  *     keys        partition count u8 ▸ sort count u8 ▸ for each: type u8 ▸ name
  *     throughput  provisioned u8 ▸ read u64 ▸ write u64
  *     index       name ▸ id u32 ▸ global u8 ▸ state u8 ▸ keys ▸ projection u8 ▸ count ▸ names ▸ throughput
  *     trigger     name ▸ id u32 ▸ created_ms u64 ▸ flags u8 ▸ batch u32 ▸ batch_window_ms u32 ▸
  *                 retries u64 ▸ max_age_s u64 ▸ parallel u32
+ *     builds      for each index: version u32 ▸ rebuild_id u32 ▸ is_rebuilding u8; absent if all would be 0
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
@@ -28,10 +29,23 @@ enum { ALL_FLAGS = 127 };
 
 uint32_t pl_table_features(const struct pl_table *table)
 {
+    uint32_t features = 0;
+
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
-            return PL_FEATURE_TASKS;
-    return 0;
+            features |= PL_FEATURE_TASKS;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].version != 0)
+            features |= PL_FEATURE_INDEX_VERSIONS;
+    return features;
+}
+
+static bool has_builds(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (pl_index_has_build(&table->indexes[i]))
+            return true;
+    return false;
 }
 
 /* --- encoding --- */
@@ -129,7 +143,7 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u32(out, trigger->parallel);
 }
 
-void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
+void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
     pl_buf_append_byte(out, FORMAT);
     put_text(out, table->name);
@@ -157,6 +171,18 @@ void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
         put_trigger(out, &table->triggers[i]);
     put_texts(out, table->conditions, table->condition_count);
     put_text(out, table->dynamodb);
+}
+
+void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
+{
+    pl_table_encode_base(table, out);
+    if (!has_builds(table))
+        return;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        put_u32(out, table->indexes[i].version);
+        put_u32(out, table->indexes[i].rebuild_id);
+        pl_buf_append_byte(out, table->indexes[i].is_rebuilding);
+    }
 }
 
 /* --- decoding: the first failure sticks, and every take after it gives zeros --- */
@@ -378,6 +404,21 @@ static void take_triggers(struct decoder *d, struct pl_table *table)
     table->trigger_count = count;
 }
 
+static void take_builds(struct decoder *d, struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        struct pl_index *index = &table->indexes[i];
+
+        index->version = take_u32(d);
+        index->rebuild_id = take_u32(d);
+        index->is_rebuilding = take_u8(d, index->rebuild_id != 0);
+        if (pl_index_has_build(index) && index->projection != PL_PROJECT_FUNCTION)
+            fail(d, PL_ECORRUPT);
+    }
+    if (!has_builds(table))
+        fail(d, PL_ECORRUPT);
+}
+
 static void take_table(struct decoder *d, struct pl_table *table)
 {
     if (take_u8(d, FORMAT) != FORMAT)
@@ -403,6 +444,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
     take_triggers(d, table);
     table->conditions = take_texts(d, &table->condition_count);
     table->dynamodb = take_text(d);
+    if (d->in.len > 0)
+        take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))
         fail(d, PL_ECORRUPT);
 }

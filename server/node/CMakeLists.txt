@@ -17,6 +17,7 @@ add_library(pl_node STATIC
   procedures.c
   relay.c
   reload.c
+  reload_report.c
   ring_api.c script_folder.c
   scripts.c
   snapshot_part.c

@@ -7,11 +7,6 @@
 
 enum { COUNT_MAX = 100000, COUNT_MS_MAX = 200 }; /* writes wait while this counts */
 
-struct loss {
-    struct pl_lag lag;
-    uint64_t dead_letters;
-};
-
 static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
                          const struct pl_ownership *ownership, const struct pl_trigger_source *source,
                          struct pl_lag *lag)
@@ -37,56 +32,54 @@ static int count_records(struct pl_node *node, struct pl_snapshot *snapshot,
     return rc;
 }
 
-/* Returns false if the counts are only lower bounds. */
-static bool count_loss(struct pl_host *host, const struct pl_trigger_source *source, bool removed,
-                       struct loss *loss)
+static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_trigger_source *source,
+                                         bool removed)
 {
+    struct pl_trigger_loss loss = { .is_incomplete = true };
+    struct pl_lag lag = { .records_max = COUNT_MAX };
     struct pl_snapshot *snapshot = NULL;
     struct pl_ownership ownership;
-    bool complete = false;
 
     if (pl_snapshot_open(host->replica->state, &snapshot) == 0 && pl_snapshot_renew(snapshot) == 0 &&
         pl_ownership_read(snapshot, host->group, &ownership) == 0) {
-        complete = count_records(host->node, snapshot, &ownership, source, &loss->lag) == 0;
+        loss.is_incomplete = count_records(host->node, snapshot, &ownership, source, &lag) != 0;
+        loss.records = lag.records;
+        loss.has_other_groups = !pl_ownership_is_complete(&ownership);
         if (removed)
-            loss->dead_letters =
+            loss.dead_letters =
                 (uint64_t)pl_ownership_count(&ownership, host->replica->counters, source->trigger.id).items;
     }
     pl_snapshot_close(snapshot);
-    return complete;
+    return loss;
 }
 
-/* `kept` is what the trigger becomes, or NULL if it is removed. */
-static void log_trigger(struct pl_host *host, struct pl_table *table, const struct pl_trigger *trigger,
-                        const struct pl_trigger *kept)
+struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table *table,
+                                          const struct pl_trigger *trigger, const struct pl_trigger *kept)
 {
     struct pl_trigger_source source = { .table = table, .trigger = *trigger };
-    struct loss loss = { .lag.records_max = COUNT_MAX };
-    bool complete;
 
     if (kept != NULL) {
         source.trigger.on_insert &= !kept->on_insert;
         source.trigger.on_modify &= !kept->on_modify;
         source.trigger.on_remove &= !kept->on_remove;
         if (!source.trigger.on_insert && !source.trigger.on_modify && !source.trigger.on_remove)
-            return;
+            return (struct pl_trigger_loss){ 0 };
     }
-    complete = count_loss(host, &source, kept == NULL, &loss);
-    if (!complete || loss.lag.records > 0 || loss.dead_letters > 0)
+    return count_loss(host, &source, kept == NULL);
+}
+
+static void log_trigger(struct pl_host *host, struct pl_table *table, const struct pl_trigger *trigger,
+                        const struct pl_trigger *kept)
+{
+    struct pl_trigger_loss loss = pl_host_count_loss(host, table, trigger, kept);
+
+    if (loss.is_incomplete || loss.records > 0 || loss.dead_letters > 0)
         pl_log(host->node->options.logger, PL_LOG_WARN, "discarded a trigger's backlog",
                "table %.*s, trigger %.*s %s: %s%llu unhandled records and %llu dead letters",
                (int)table->name.len, table->name.data, (int)trigger->name.len, trigger->name.data,
                kept == NULL ? "was removed or renamed" : "listens to fewer events",
-               complete ? "" : "at least ", (unsigned long long)loss.lag.records,
+               loss.is_incomplete ? "at least " : "", (unsigned long long)loss.records,
                (unsigned long long)loss.dead_letters);
-}
-
-static const struct pl_trigger *find_trigger(const struct pl_table *table, uint32_t id)
-{
-    for (uint32_t i = 0; table != NULL && i < table->trigger_count; i++)
-        if (table->triggers[i].id == id)
-            return &table->triggers[i];
-    return NULL;
 }
 
 void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
@@ -97,6 +90,7 @@ void pl_host_log_discarded(struct pl_host *host, const struct pl_tables *before,
         const struct pl_table *changed = pl_tables_find(after, table->name);
 
         for (uint32_t j = 0; j < table->trigger_count; j++)
-            log_trigger(host, table, &table->triggers[j], find_trigger(changed, table->triggers[j].id));
+            log_trigger(host, table, &table->triggers[j],
+                        pl_table_trigger_by_id(changed, table->triggers[j].id));
     }
 }

@@ -4,6 +4,17 @@
 
 #include "node/host.h"
 
+/** What a trigger loses in this group's partitions. */
+struct pl_trigger_loss {
+    uint64_t records, dead_letters;
+    bool is_incomplete;    /* counting took too long or failed, so these are lower bounds */
+    bool has_other_groups; /* which may lose more */
+};
+
+/** `kept` is what the trigger becomes, or NULL if it is removed. Call it on the shard's thread. Takes up to 200 ms. */
+struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table *table,
+                                          const struct pl_trigger *trigger, const struct pl_trigger *kept);
+
 /**
  * Log how many unhandled records and dead letters each trigger loses when the tables change from `before` to
  * `after`: by being removed or renamed, or by no longer listening to an event. In a ring, each group counts its own partitions.

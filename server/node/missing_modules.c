@@ -3,15 +3,6 @@
 
 #include "script/program.h"
 
-/* Without the function, an index entry that it computes cannot be made. */
-static bool refuses_writes(const struct pl_table *table)
-{
-    for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
-            return true;
-    return table->has_before_write;
-}
-
 static bool is_defined(struct pl_host *host, const struct pl_table *table)
 {
     bool defined;
@@ -31,7 +22,7 @@ static void show_all(struct pl_host *host, void (*show)(void *state, const struc
         const struct pl_table *table = tables->tables[i];
         struct pl_missing_module missing = { .table = table->name,
                                              .module = table->module,
-                                             .refuses_writes = refuses_writes(table) };
+                                             .refuses_writes = pl_table_needs_module(table) };
 
         if (table->module.len > 0 && (missing.refuses_writes || table->trigger_count > 0) &&
             !is_defined(host, table))

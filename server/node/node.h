@@ -290,6 +290,10 @@ typedef void (*pl_node_done_fn)(void *state, int rc, const struct pl_reason *why
 int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
                    void *state);
 
+/** The same, but nothing changes. After success `done` gets the report of node/reload_report.h in place of the modules. */
+int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state);
+
 /**
  * Compare all stored data with each other, as `perilune check` does; `report` receives a JSON object. Runs on
  * a worker. PL_ENOTLEADER: the node has no replica. PL_EMOVED: other groups own partitions too. A node without threads

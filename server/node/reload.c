@@ -2,6 +2,7 @@
 #include "node/internal.h"
 
 #include "base/deadline.h"
+#include "node/reload_report.h"
 
 #include <stdlib.h>
 
@@ -15,6 +16,8 @@ struct reload {
     struct pl_driver_job switching; /* to what was read */
     struct pl_operation op;
     struct pl_scripts scripts;
+    bool only_checks;
+    struct pl_buf report; /* of a check */
     pl_node_done_fn done;
     void *state;
 };
@@ -23,6 +26,7 @@ static void free_reload(struct reload *reload)
 {
     pl_operation_deinit(&reload->op);
     pl_scripts_deinit(&reload->scripts);
+    pl_buf_deinit(&reload->report);
     pl_host_release(reload->host);
     free(reload);
 }
@@ -30,15 +34,15 @@ static void free_reload(struct reload *reload)
 static void finish_reload(struct pl_attachment_job *job)
 {
     struct reload *reload = pl_container_of(job, struct reload, job);
-    struct pl_bytes for_leader = { 0 };
+    struct pl_bytes answer = pl_buf_view(&reload->report);
 
-    if (reload->op.reply.rc == 0)
+    if (reload->op.reply.rc == 0 && !reload->only_checks)
         pl_host_warn_of_missing_modules(reload->host);
     if (reload->op.reply.rc == PL_ENOTLEADER) {
         pl_node_tell_leader(reload->node, pl_operation_why(&reload->op));
-        for_leader = pl_buf_view(&reload->scripts.packed);
+        answer = pl_buf_view(&reload->scripts.packed);
     }
-    reload->done(reload->state, reload->op.reply.rc, reload->op.reply.why, for_leader);
+    reload->done(reload->state, reload->op.reply.rc, reload->op.reply.why, answer);
     free_reload(reload);
 }
 
@@ -51,6 +55,18 @@ static void switch_scripts(struct pl_shard *shard, struct pl_driver_job *job)
     if (rc == 0)
         return;
     pl_operation_fail(&reload->op, rc, NULL);
+    pl_attachment_post(&reload->job.message);
+}
+
+/* On the shard's thread, in place of switch_scripts(). */
+static void check_scripts(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    struct reload *reload = pl_container_of(job, struct reload, switching);
+    int rc = pl_reload_report(&reload->scripts, reload->host, shard, &reload->report,
+                              pl_operation_why(&reload->op));
+
+    if (rc != 0)
+        pl_operation_fail(&reload->op, rc, NULL);
     pl_attachment_post(&reload->job.message);
 }
 
@@ -90,7 +106,9 @@ static void run_reload(struct pl_attachment_job *job)
     pthread_mutex_lock(&node->reloading);
     rc = reload->scripts.packed.len > 0 ? 0 : read_directory(reload);
     if (rc == 0)
-        rc = pl_node_read_script_settings(node, pl_operation_why(&reload->op));
+        rc = reload->only_checks
+                 ? pl_scripts_read_settings(&reload->scripts, node, pl_operation_why(&reload->op))
+                 : pl_node_read_script_settings(node, pl_operation_why(&reload->op));
     if (rc == 0 && reload->host == NULL)
         rc = PL_ENOTLEADER; /* the leader checks them */
     if (rc == 0)
@@ -105,8 +123,8 @@ static void run_reload(struct pl_attachment_job *job)
     pthread_mutex_unlock(&node->reloading);
 }
 
-int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
-                   void *state)
+static int start_reload(struct pl_attachment *attachment, struct pl_bytes modules, bool only_checks,
+                        pl_node_done_fn done, void *state)
 {
     struct reload *reload = calloc(1, sizeof *reload);
     int rc;
@@ -117,7 +135,8 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     reload->host = pl_host_hold(reload->node);
     reload->job.body = run_reload;
     reload->job.done = finish_reload;
-    reload->switching.body = switch_scripts;
+    reload->only_checks = only_checks;
+    reload->switching.body = only_checks ? check_scripts : switch_scripts;
     reload->done = done;
     reload->state = state;
     pl_operation_init(&reload->op, PL_OP_ALTER);
@@ -129,4 +148,16 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     if (rc != 0)
         free_reload(reload);
     return rc;
+}
+
+int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                   void *state)
+{
+    return start_reload(attachment, modules, false, done, state);
+}
+
+int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state)
+{
+    return start_reload(attachment, modules, true, done, state);
 }

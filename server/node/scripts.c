@@ -11,7 +11,8 @@ int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reas
     return pl_script_folder_pack(path, &scripts->packed, why);
 }
 
-int pl_node_read_script_settings(struct pl_node *node, struct pl_reason *why)
+static int read_settings(const struct pl_node *node, struct pl_script_settings *settings,
+                         struct pl_reason *why)
 {
     const char *path = node->options.settings.script_settings;
     struct pl_buf text = { 0 };
@@ -21,9 +22,21 @@ int pl_node_read_script_settings(struct pl_node *node, struct pl_reason *why)
         return 0;
     rc = pl_script_file_read(path, PL_SCRIPT_SETTINGS_BYTES_MAX, &text, why);
     if (rc == 0)
-        rc = pl_script_settings_parse(node->script_settings, path, pl_buf_view(&text), why);
+        rc = pl_script_settings_parse(settings, path, pl_buf_view(&text), why);
     pl_buf_deinit(&text);
     return rc == PL_EIO ? PL_ECONFIG : rc;
+}
+
+int pl_node_read_script_settings(struct pl_node *node, struct pl_reason *why)
+{
+    return read_settings(node, node->script_settings, why);
+}
+
+int pl_scripts_read_settings(struct pl_scripts *scripts, const struct pl_node *node, struct pl_reason *why)
+{
+    int rc = node->options.settings.script_settings == NULL ? 0 : pl_script_settings_new(&scripts->settings);
+
+    return rc != 0 ? rc : read_settings(node, scripts->settings, why);
 }
 
 bool pl_node_script_setting(struct pl_node *node, struct pl_bytes name, struct pl_bytes *value)
@@ -57,7 +70,8 @@ int pl_scripts_load(struct pl_scripts *scripts, struct pl_host *host, struct pl_
     const struct pl_node *node = host->node;
     struct pl_script_limits limits = { .time_ms = (uint32_t)node->options.settings.script_time_ms,
                                        .memory_bytes = node->options.settings.script_memory_bytes,
-                                       .settings = node->script_settings,
+                                       .settings = scripts->settings != NULL ? scripts->settings
+                                                                             : node->script_settings,
                                        .program = node->options.program };
     int rc = pl_buf_status(&scripts->packed);
 
@@ -117,5 +131,6 @@ void pl_scripts_deinit(struct pl_scripts *scripts)
     pl_worker_scripts_deinit(&scripts->procedure_scripts);
     pl_worker_scripts_deinit(&scripts->trigger_scripts);
     pl_buf_deinit(&scripts->tables);
+    pl_script_settings_free(scripts->settings);
     *scripts = (struct pl_scripts){ 0 };
 }

@@ -12,7 +12,8 @@ struct pl_scripts {
     struct pl_script *script; /* for the shard */
     struct pl_worker_scripts trigger_scripts, procedure_scripts;
     struct pl_task_modules task_modules;
-    struct pl_buf tables; /* the names of the defined tables, each with a zero behind it */
+    struct pl_buf tables;                /* the names of the defined tables, each with a zero behind it */
+    struct pl_script_settings *settings; /* NULL: the node's */
 };
 
 /** Pack a `--scripts` directory, as described in node/script_folder.h. */
@@ -20,6 +21,9 @@ int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reas
 
 /** Read the node's `--script-settings`, if it has any. After PL_ECONFIG or PL_ENOMEM the previous values stay. */
 int pl_node_read_script_settings(struct pl_node *node, struct pl_reason *why);
+
+/** The same for `scripts` alone, which must then never be switched to. The node keeps its values. */
+int pl_scripts_read_settings(struct pl_scripts *scripts, const struct pl_node *node, struct pl_reason *why);
 
 /** False if there is no such setting. `value` is valid until the node is closed. */
 bool pl_node_script_setting(struct pl_node *node, struct pl_bytes name, struct pl_bytes *value);

@@ -116,23 +116,24 @@ static int call_function(const struct pl_index_work *work, const struct pl_index
                          (int)index->name.len, index->name.data);
 }
 
-/* PL_ENOTFOUND: the function gives the item no entry. */
+/* PL_ENOTFOUND: the function gives the item no entry. A result from before the latest rebuild is not used. */
 static int compute(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
                    struct pl_buf *buf, struct pl_item *out, struct pl_reason *why)
 {
     struct pl_fields known = { .rest = work->resolved != NULL ? *work->resolved : pl_str("") };
+    uint32_t function_id = index->rebuild_id != 0 ? index->rebuild_id : index->id;
     int rc;
 
     while (pl_fields_remain(&known)) {
         uint32_t id = pl_fields_take_u32(&known);
         bool has_entry = pl_item_field_take(&known, out);
 
-        if (id == index->id && !known.failed)
+        if (id == function_id && !known.failed)
             return has_entry ? 0 : PL_ENOTFOUND;
     }
     rc = known.failed ? PL_ECORRUPT : call_function(work, index, item, buf, out, why);
     if (work->results != NULL) {
-        pl_fields_put(work->results, index->id, 4);
+        pl_fields_put(work->results, function_id, 4);
         pl_item_field_put(work->results, rc == 0 ? out : NULL);
     }
     return rc;
@@ -574,4 +575,16 @@ int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index
 
     routed.queued = &queued;
     return push_queued(&routed, false, fill(&routed, index, item, why), why);
+}
+
+int pl_index_replace(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_item *item, bool is_left_out, struct pl_reason *why)
+{
+    struct pl_index_local_bytes unused = { 0 };
+    struct pl_buf queued = { 0 };
+    struct pl_index_work routed = *work;
+
+    routed.queued = &queued;
+    return push_queued(&routed, false,
+                       update_one(&routed, index, item, is_left_out ? NULL : item, &unused, why), why);
 }

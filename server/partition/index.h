@@ -57,6 +57,13 @@ uint64_t pl_index_local_bytes_of(const struct pl_table *table, struct pl_item it
 int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
                   struct pl_reason *why);
 
+/**
+ * For a rebuild: replace the item's stored entry by the one that the function computes now, or remove it if `is_left_out`.
+ * Fails as pl_index_fill(), and then has added no effects.
+ */
+int pl_index_replace(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_item *item, bool is_left_out, struct pl_reason *why);
+
 /** An entry: where it stands and what it holds. */
 struct pl_index_entry {
     struct pl_place place;

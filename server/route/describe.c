@@ -29,11 +29,13 @@ static bool add_index(cJSON *to, const struct pl_description *d, uint32_t i)
     at = cJSON_AddObjectToObject(to, name);
     if (at == NULL || !add_counts(at, d->sizes[1 + i]))
         return false;
-    if (index->state == PL_INDEX_ACTIVE)
+    if (pl_index_fill_id(index) == 0)
         return cJSON_AddStringToObject(at, "state", "active") != NULL;
-    if (cJSON_AddStringToObject(at, "state", "backfilling") == NULL)
+    /* A rebuild has this state too, because programs wait for its end before they rely on the new entries. */
+    if (cJSON_AddStringToObject(at, "state", "backfilling") == NULL ||
+        (index->state == PL_INDEX_ACTIVE && cJSON_AddTrueToObject(at, "readable") == NULL))
         return false;
-    return add_progress(at, d, index->id);
+    return add_progress(at, d, pl_index_fill_id(index));
 }
 
 static bool add_ttl_state(cJSON *to, const struct pl_description *d)

@@ -22,6 +22,7 @@ struct pl_description {
  *       "index_state": { "ByUser": { "state": "active" | "backfilling", "items": 12, "size_bytes": 900 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
+ * An index that is rebuilt in place is "backfilling" with "readable": true.
  * Incomplete sizes add "counts_incomplete": true. Appended to `out`; PL_ENOMEM.
  */
 int pl_describe_table(const struct pl_description *description, struct pl_buf *out);

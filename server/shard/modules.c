@@ -185,6 +185,34 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
     return 0;
 }
 
+/* A node that cannot load the cluster's modules answers from its own catalog, because there may be no leader to ask. */
+int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                          struct pl_tables **tables, uint32_t *features, struct pl_reason *why)
+{
+    struct pl_catalog next;
+    struct pl_buf unused = { 0 };
+    int rc = pl_shard_check_running(shard);
+
+    if (rc == 0 && shard->member)
+        rc = check_for_cluster(shard, script, packed, why);
+    if (rc == 0 && !pl_shard_leads(shard) && !pl_shard_lacks_modules(shard))
+        rc = PL_ENOTLEADER;
+    if (rc == 0)
+        rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
+    if (rc != 0)
+        return rc;
+    next.limiters = NULL; /* they would remember the ids of tables that are never created */
+    rc = define_tables(shard, script, &next, &unused, why);
+    if (rc == 0) {
+        *tables = pl_tables_ref(next.tables);
+        *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
+                    ~pl_shard_catalog(shard)->features;
+    }
+    pl_buf_deinit(&unused);
+    pl_catalog_deinit(&next);
+    return rc;
+}
+
 struct pl_tables *pl_shard_newest_tables(struct pl_shard *shard)
 {
     return pl_tables_ref(pl_shard_catalog(shard)->tables);

@@ -297,6 +297,13 @@ int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_by
                   struct pl_operation *op);
 
 /**
+ * Fail as pl_shard_load() would, but change nothing. `tables` receives a reference to the tables that it would leave, and
+ * `features` those that it would enable.
+ */
+int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                          struct pl_tables **tables, uint32_t *features, struct pl_reason *why);
+
+/**
  * The tables as of the newest change, even if that is not durable yet, with a reference for the caller. Comparing
  * them before and after pl_shard_load() shows what the modules have changed.
  */

@@ -164,6 +164,7 @@ static const struct example examples[] = {
       false },
     { { NULL }, "CHECK", false },
     { { "PUT Scratch {\"Id\":\"z\",\"N\":1}" }, "RELOAD", true },
+    { { NULL }, "RELOAD CHECK", false },
 };
 
 /* An example under way. */

@@ -263,13 +263,17 @@ static void take_reload(void *state, int rc, const struct pl_reason *why, struct
     pl_buf_append_bytes(&rig->reply, pl_str(pl_reason_text(why, rc)));
 }
 
-static int administer(struct rig *rig, enum pl_verb_name verb)
+static int administer(struct rig *rig, const struct pl_line *line)
 {
     int rc;
 
     rig->answered = false;
-    rc = verb == PL_VERB_CHECK ? pl_node_check(rig->attachment, take_report, rig)
-                               : pl_node_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
+    if (line->verb == &pl_verbs[PL_VERB_CHECK])
+        rc = pl_node_check(rig->attachment, take_report, rig);
+    else if (line->rest.len > 0)
+        rc = pl_node_check_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
+    else
+        rc = pl_node_reload(rig->attachment, pl_bytes(NULL, 0), take_reload, rig);
     if (rc != 0)
         return rc;
     await(rig);
@@ -303,7 +307,7 @@ static int ask(struct rig *rig, const char *text)
     if (rc != 0)
         return rc;
     if (line.verb == &pl_verbs[PL_VERB_CHECK] || line.verb == &pl_verbs[PL_VERB_RELOAD])
-        return administer(rig, line.verb == &pl_verbs[PL_VERB_CHECK] ? PL_VERB_CHECK : PL_VERB_RELOAD);
+        return administer(rig, &line);
     rc = pl_line_parse(&line, &rig->op, pl_operation_why(&rig->op));
     return rc != 0 ? rc : run(rig);
 }

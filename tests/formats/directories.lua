@@ -635,6 +635,24 @@ return {
     end,
     ask = look_at_features,
   },
+  {
+    name = "rebuild", format = 4, scripts = "rebuild", -- the feature index-versions, and a kill during a rebuild
+    make = function(stage)
+      local module = stage.folder .. "/scripts/marks.lua"
+      server.execute("sed -i.new 's/version = 2/version = 1/; s/\"new/\"old/; s/write = 1 /write = 1000 /' " .. module)
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      for id = 1, 10 do tell(stage, ('PUT Marks {"Id":%d}'):format(id)) end
+      os.rename(module .. ".new", module)
+      tell(stage, "RELOAD")
+      await(stage, 'SCAN Marks/ByMark FILTER begins_with(Mark, "new") COUNT', '"count":[1-9],')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      say.await("DESCRIBE Marks", '"ByMark":{"items":10,[^}]*"active"')
+      all(say, "SCAN Marks/ByMark SELECT Mark\nRELOAD CHECK\ncheck")
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

@@ -1,4 +1,5 @@
 --- New modules say what they refuse and what they discard.
+local json = require "ways.json"
 local markdown = require "markdown"
 local polling = require "polling"
 local scratch = require "scratch"
@@ -60,4 +61,91 @@ describe("a reload", function()
       }, sums)
     end)
   end
+end)
+
+describe("RELOAD CHECK", function()
+  local folder, running
+
+  local function ask(line) return (running:shell("-c", line)) end
+
+  local function changes()
+    local lines = {}
+    for i, change in ipairs(json.read(ask "RELOAD CHECK").changes) do
+      local words, more = { change.action, change.kind, change.table or "-", change.name }, {}
+      change.action, change.kind, change.table, change.name = nil
+      for field, value in pairs(change) do
+        more[#more + 1] = field .. "=" .. tostring(type(value) == "table" and value[1] or value)
+      end
+      table.sort(more)
+      lines[i] = table.concat(table.move(more, 1, #more, #words + 1, words), " ")
+    end
+    return lines
+  end
+
+  before_each(function()
+    folder = scratch.scripts {
+      settings = "key = old",
+      ["a.lua"] = [[return { table = "Things", partition_key = "P:N", stream = "keys_only", ttl = "Until",
+        indexes = { Gone = { partition_key = "G:S" }, Keyed = { partition_key = "K:S" },
+          Same = { partition_key = "S:S" }, Computed = { partition_key = "C:S", project = function() end } },
+        triggers = { waits = { paused = true, run = error }, narrows = { paused = true, run = error } },
+        procedures = { old = error, setting = function() return require("perilune").setting "key" end } }]],
+      ["b.lua"] = [[return { table = "Guarded", partition_key = "P:N", before_write = error }]],
+    }
+    running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder,
+      "--script-settings", folder .. "/settings"))
+  end)
+  after_each(function()
+    running:stop()
+    scratch.clean()
+  end)
+
+  -- Several groups count only a part of a backlog.
+  it("lists what a reload would do, and changes nothing #one_node", function()
+    assert.are.equal('{"changes":[]}\n', ask "RELOAD CHECK")
+    for _, line in ipairs { 'PUT Things {"P":1}', 'PUT Things {"P":2}', 'DEL Things {"P":1}' } do ask(line) end
+    os.remove(folder .. "/b.lua")
+    scratch.write_scripts(folder, {
+      settings = "key = new",
+      ["a.lua"] = [[return { table = "Things", partition_key = "P:N", stream = "keys_only",
+        indexes = { New = { partition_key = "N:S" }, Keyed = { partition_key = "K2:S" },
+          Same = { partition_key = "S:S" },
+          Computed = { partition_key = "C:S", version = 1, project = function() end } },
+        triggers = { narrows = { paused = true, on = { "remove" }, run = error } },
+        procedures = { setting = error }, jobs = { nightly = { cron = "0 3 * * *", run = error } } }]],
+      ["c.lua"] = [[assert(require("perilune").setting "key" == "new")
+        return { table = "Fresh", partition_key = "P:N", stream = "keys_only", ttl = "Until",
+          indexes = { ByA = { partition_key = "A:S" } }, triggers = { t = { run = error } } }]],
+    })
+    local function state()
+      return { ask "TABLES", ask "DESCRIBE Things", ask "CALL setting", markdown.read(folder .. "/data/format") }
+    end
+    local before = state()
+    assert.are.same({
+      "create table Fresh", "create index Fresh ByA readable=true", "create ttl Fresh", "create stream Fresh",
+      "create trigger Fresh t",
+      "discard module Guarded b.lua writable=false",
+      "alter table Things", "rebuild index Things Computed readable=true", "rebuild index Things Keyed readable=false",
+      "create index Things New readable=false", "discard index Things Gone", "discard ttl Things",
+      "discard backlog Things narrows dead_letters=0 records=2",
+      "discard trigger Things waits dead_letters=0 records=3",
+      "discard procedure - old", "create job - nightly", "enable feature - index-versions",
+    }, changes())
+    assert.are.same(before, state())
+    assert.is_nil(markdown.read(folder .. "/log"):find "discarded")
+    assert.are.equal("OK\n", ask "RELOAD")
+    assert.are.same({}, changes())
+  end)
+
+  it("fails as the reload would", function()
+    for text, sentence in pairs {
+      ["return { table = 'Guarded',\npartition_key = 'Other:S' }"] = "b.lua:2: partition_key",
+      ["return {"] = "b.lua:1:",
+    } do
+      scratch.write_scripts(folder, { ["b.lua"] = text })
+      assert.is_truthy(ask("RELOAD CHECK"):find(sentence, 1, true))
+      assert.are.equal(ask "RELOAD", ask "RELOAD CHECK")
+    end
+    assert.matches("CHECK or the end of the line", ask "RELOAD CHEKC")
+  end)
 end)

@@ -1,6 +1,7 @@
 --- Upgrades from the previous release and back, with its real server. PL_PREVIOUS is the path of that program.
 local cluster = require "cluster"
 local lfs = require "lfs"
+local polling = require "polling"
 local server = require "server"
 local workbench = require "workbench"
 
@@ -13,12 +14,27 @@ if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
 -- For each feature, a module that uses it.
 local MODULES = {
+  ["index-versions"] = [[return { table = "Versioned", partition_key = "P:S",
+    indexes = { ByV = { partition_key = "V:S", version = 1, project = function() end } } }]],
   library = [[return { table = "Ids", partition_key = "P:S",
     before_write = function(_, new) return require("perilune").id() and new end }]],
   procedures = "return { procedures = { one = function() return 1 end } }",
   tasks = [[return { table = "Held", partition_key = "P:S", stream = "keys_only",
     triggers = { held = { paused = true, run = function() end } } }]],
 }
+
+-- With a rate of 1, a rebuild stops after about 150 items.
+local function write_marks(folder, mark, rate)
+  local file <close> = assert(io.open(folder .. "/marks.lua", "w"))
+  file:write(([[return { table = "Marks", partition_key = "Id:N", throughput = { read = 1e6, write = 1e6 },
+    indexes = { ByMark = { partition_key = "Mark:S", throughput = { read = 1e6, write = %d },
+      project = function(item) return { Mark = "%s" .. item.Id } end } } }]]):format(rate, mark))
+end
+
+local function count_marks(node, mark)
+  return tonumber(node:shell("-c", ('SCAN Marks/ByMark FILTER begins_with(Mark, "%s") COUNT'):format(mark))
+    :match '"count":(%d+)')
+end
 
 describe("a single server #long", function()
   local at
@@ -37,6 +53,40 @@ describe("a single server #long", function()
     at:fails("perilune restore after new && $PL_PREVIOUS check new", TOO_NEW)
     at:kill()
     at:fails("$PL_PREVIOUS check data", TOO_NEW)
+  end)
+
+  it("can go back during the rebuild of an index", function()
+    local folder, running = server.new_folder(), nil
+    local function start(program)
+      running = assert(server.start_by(("echo $$; exec %s serve --listen 127.0.0.1:0 --http 127.0.0.1:0 " ..
+        "--scripts %s --data %s/data 2>>%s/log"):format(program, folder, folder, folder)))
+    end
+    local function await_marks(mark, least)
+      for _ in polling() do
+        if (count_marks(running, mark) or 0) >= least then return end
+      end
+      error("too few marks are " .. mark)
+    end
+    write_marks(folder, "a", 1000)
+    start(server.program)
+    finally(function()
+      running:stop()
+      server.remove(folder)
+    end)
+    at:run(("(echo Id; seq 200) | perilune import --connect %s Marks"):format(running.address))
+    write_marks(folder, "b", 1)
+    running:shell("-c", "RELOAD")
+    await_marks("b", 100)
+    at:run(("perilune backup --connect %s b && $PL_PREVIOUS restore b old && $PL_PREVIOUS check old")
+      :format(running.address))
+    assert.is_true(count_marks(running, "a") > 0)
+    running:kill()
+    start(PREVIOUS)
+    await_marks("b", 200)
+    running:stop()
+    start(server.program)
+    assert.are.equal(200, count_marks(running, "b"))
+    assert.matches('"ok":true', running:shell("-c", "CHECK"))
   end)
 end)
 
@@ -179,6 +229,32 @@ describe("a cluster of the previous release #long", function()
       cluster.must "RELOAD"
       for _, name in ipairs(NAMES) do wait_for_feature(name, feature) end
     end
+  end)
+
+  it("keeps an index readable during a rebuild, whichever release leads", function()
+    local function await_marks(name, mark, least)
+      cluster.wait_until(mark .. " is at " .. name, function() return (count_marks(nodes[name], mark) or 0) >= least end)
+    end
+    restart("n1", true)
+    cluster.lead "n1"
+    write_marks(folder .. "/scripts", "a", 1000)
+    assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
+    run(("(echo Id; seq 200) | %s import --connect %s Marks"):format(server.program, nodes.n1.address))
+    write_marks(folder .. "/scripts", "b", 1)
+    assert.are.equal("OK\n", (nodes.n1:shell("-c", "RELOAD")))
+    await_marks("n2", "b", 100)
+
+    cluster.lead "n2"
+    refused("n1", "RELOAD CHECK", "RELOAD expected nothing more")
+    cluster.must 'PUT Marks {"Id":201}'
+    await_marks("n2", "", 201)
+    assert.is_true(count_marks(nodes.n2, "a") > 0)
+
+    restart("n3", true)
+    cluster.lead "n3"
+    await_marks("n2", "b", 201)
+    for _, name in ipairs(NAMES) do assert.is_true(cluster.ask(name, "CHECK").ok) end
+    run "! grep feature n?/format"
   end)
 
   it("takes a restored table, whichever release leads", function()

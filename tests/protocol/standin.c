@@ -255,9 +255,10 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
     }
     if (s->reloaded != NULL && !atomic_load(&s->hold)) {
         pl_node_done_fn reloaded = s->reloaded;
+        int rc = refusal(s);
 
         s->reloaded = NULL;
-        reloaded(s->reload_state, refusal(s), NULL, pl_str(STANDIN_MODULES));
+        reloaded(s->reload_state, rc, NULL, pl_str(rc == PL_ENOTLEADER ? STANDIN_MODULES : ""));
     }
 }
 
@@ -406,6 +407,12 @@ int pl_node_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl
     s->reloaded = done;
     s->reload_state = state;
     return 0;
+}
+
+int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modules, pl_node_done_fn done,
+                         void *state)
+{
+    return pl_node_reload(attachment, modules, done, state);
 }
 
 int pl_node_run_command(struct pl_attachment *attachment, const struct pl_node_command *command,

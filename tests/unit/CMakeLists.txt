@@ -161,6 +161,7 @@ add_test(NAME unit/shard_model_small_steps_test COMMAND shard_model_small_steps_
 pl_unit_test(watch_test pl_node)
 pl_unit_test(mover_test pl_rebalance)
 target_link_options(mover_test PRIVATE -Wl,--wrap=pl_group_position)
+pl_unit_test(index_test pl_partition)
 pl_unit_test(lock_table_test pl_partition)
 pl_unit_test(cross_group_test pl_transaction)
 pl_unit_test(planner_test pl_ring)

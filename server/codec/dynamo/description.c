@@ -39,7 +39,7 @@ enum pl_dynamo_table_state pl_dynamo_table_state(const struct pl_table *table,
     if (is_recent(table->changed_ms, context))
         return PL_DYNAMO_TABLE_UPDATING;
     for (uint32_t i = 0; i < table->index_count; i++)
-        if (table->indexes[i].state == PL_INDEX_BACKFILLING)
+        if (pl_index_fill_id(&table->indexes[i]) != 0)
             return PL_DYNAMO_TABLE_UPDATING;
     return PL_DYNAMO_TABLE_AS_IT_IS;
 }
@@ -230,11 +230,13 @@ static void write_projection(struct pl_buf *out, const struct pl_index *index)
 
 static void write_index_state(const struct description *d, const struct pl_index *index)
 {
-    bool filling = index->state == PL_INDEX_BACKFILLING;
+    bool is_new = index->state == PL_INDEX_BACKFILLING || d->state == PL_DYNAMO_TABLE_CREATING;
 
     pl_buf_append_format(d->out, ",\"IndexStatus\":\"%s\"",
-                         filling || d->state == PL_DYNAMO_TABLE_CREATING ? "CREATING" : "ACTIVE");
-    if (filling)
+                         is_new                 ? "CREATING"
+                         : index->is_rebuilding ? "UPDATING"
+                                                : "ACTIVE");
+    if (pl_index_fill_id(index) != 0)
         pl_buf_append_bytes(d->out, pl_str(",\"Backfilling\":true"));
 }
 

@@ -111,4 +111,8 @@ function administration.reload()
   return { line = "RELOAD", writes = true, results = just_true }
 end
 
+function administration.check_reload()
+  return { line = "RELOAD CHECK", results = report }
+end
+
 return administration

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/reload_report.h"
+
+#include "base/feature.h"
+#include "model/json/json.h"
+#include "node/discarded.h"
+#include "shard/modules.h"
+
+struct report {
+    struct pl_host *host;
+    struct pl_script *old_script, *new_script; /* the old one may be NULL */
+    struct pl_buf *out;
+    bool has_changes;
+};
+
+/* ---- writing a change --------------------------------------------------------------------------------- */
+
+static void add_text(struct report *r, const char *field, struct pl_bytes text)
+{
+    pl_buf_append_format(r->out, ",\"%s\":", field);
+    pl_json_write_string(r->out, text);
+}
+
+static void add_flag(struct report *r, const char *field, bool value)
+{
+    pl_buf_append_format(r->out, ",\"%s\":%s", field, value ? "true" : "false");
+}
+
+/* The object stays open for more fields. `table` may be NULL, and `name` empty. */
+static void add_change(struct report *r, const char *action, const char *kind, const struct pl_table *table,
+                       struct pl_bytes name)
+{
+    pl_buf_append_format(r->out, "%s{\"action\":\"%s\",\"kind\":\"%s\"", r->has_changes ? "}," : "", action,
+                         kind);
+    r->has_changes = true;
+    if (table != NULL)
+        add_text(r, "table", table->name);
+    if (name.len > 0)
+        add_text(r, "name", name);
+}
+
+/* ---- the parts of a table ----------------------------------------------------------------------------- */
+
+static void compare_indexes(struct report *r, const struct pl_table *before, const struct pl_table *after)
+{
+    for (uint32_t i = 0; i < after->index_count; i++) {
+        const struct pl_index *index = &after->indexes[i], *old = pl_table_index(before, index->name);
+
+        if (old != NULL && old->id == index->id && old->rebuild_id == index->rebuild_id)
+            continue;
+        add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
+        add_flag(r, "readable", index->state == PL_INDEX_ACTIVE);
+    }
+    for (uint32_t i = 0; i < before->index_count; i++)
+        if (pl_table_index(after, before->indexes[i].name) == NULL)
+            add_change(r, "discard", "index", after, before->indexes[i].name);
+}
+
+/* For the expiries and the stream, whose id is 0 when the table has none. */
+static void compare_keyspace(struct report *r, const char *kind, const struct pl_table *table,
+                             uint32_t old_id, uint32_t new_id)
+{
+    if (old_id != new_id)
+        add_change(r, old_id == 0 ? "create" : new_id == 0 ? "discard" : "rebuild", kind, table, pl_str(""));
+}
+
+static void add_loss(struct report *r, struct pl_table *table, const struct pl_trigger *trigger,
+                     const struct pl_trigger *kept)
+{
+    struct pl_trigger_loss loss = pl_host_count_loss(r->host, table, trigger, kept);
+    bool is_incomplete = loss.is_incomplete || loss.has_other_groups;
+
+    if (kept != NULL && loss.records == 0 && !is_incomplete)
+        return;
+    add_change(r, "discard", kept == NULL ? "trigger" : "backlog", table, trigger->name);
+    pl_buf_append_format(r->out, ",\"records\":%llu,\"dead_letters\":%llu", (unsigned long long)loss.records,
+                         (unsigned long long)loss.dead_letters);
+    if (is_incomplete)
+        add_flag(r, "counts_incomplete", true);
+}
+
+static void compare_triggers(struct report *r, struct pl_table *before, const struct pl_table *after)
+{
+    for (uint32_t i = 0; i < after->trigger_count; i++)
+        if (pl_table_trigger_by_id(before, after->triggers[i].id) == NULL)
+            add_change(r, "create", "trigger", after, after->triggers[i].name);
+    for (uint32_t i = 0; i < before->trigger_count; i++)
+        add_loss(r, before, &before->triggers[i], pl_table_trigger_by_id(after, before->triggers[i].id));
+}
+
+/* `before` is NULL for a new table. */
+static void compare_table(struct report *r, struct pl_table *before, const struct pl_table *after)
+{
+    struct pl_table empty = { 0 };
+
+    if (r->old_script != NULL && pl_script_table(r->old_script, after->name) != NULL &&
+        pl_script_table(r->new_script, after->name) == NULL) {
+        add_change(r, "discard", "module", after, after->module);
+        add_flag(r, "writable", !pl_table_needs_module(after));
+    }
+    if (before == after)
+        return;
+    add_change(r, before == NULL ? "create" : "alter", "table", after, pl_str(""));
+    if (before == NULL)
+        before = &empty;
+    compare_indexes(r, before, after);
+    compare_keyspace(r, "ttl", after, before->expiry_id, after->expiry_id);
+    compare_keyspace(r, "stream", after, before->stream_id, after->stream_id);
+    compare_triggers(r, before, after);
+}
+
+/* ---- the report --------------------------------------------------------------------------------------- */
+
+/* The routines that `script` has and `other` lacks. Either may be NULL. */
+static void add_routines(struct report *r, const char *action, enum pl_routine_kind kind,
+                         const struct pl_script *script, const struct pl_script *other)
+{
+    const struct pl_routine *routine;
+
+    for (uint32_t i = 0; script != NULL && (routine = pl_script_routine(script, kind, i)) != NULL; i++)
+        if (other == NULL || pl_script_find_routine(other, kind, pl_str(routine->name)) == NULL)
+            add_change(r, action, kind == PL_ROUTINE_JOB ? "job" : "procedure", NULL, pl_str(routine->name));
+}
+
+int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
+                     struct pl_buf *out, struct pl_reason *why)
+{
+    struct report r = {
+        .host = host, .old_script = pl_shard_script(shard), .new_script = scripts->script, .out = out
+    };
+    struct pl_tables *before, *after;
+    uint32_t features;
+    int rc =
+        pl_shard_preview_load(shard, scripts->script, pl_buf_view(&scripts->packed), &after, &features, why);
+
+    if (rc != 0)
+        return rc;
+    before = pl_shard_newest_tables(shard);
+    pl_buf_append_bytes(out, pl_str("{\"changes\":["));
+    for (uint32_t i = 0; i < after->count; i++)
+        compare_table(&r, pl_tables_find(before, after->tables[i]->name), after->tables[i]);
+    for (enum pl_routine_kind kind = PL_ROUTINE_PROCEDURE; kind <= PL_ROUTINE_JOB; kind++) {
+        add_routines(&r, "create", kind, r.new_script, r.old_script);
+        add_routines(&r, "discard", kind, r.old_script, r.new_script);
+    }
+    for (; features != 0; features &= features - 1)
+        add_change(&r, "enable", "feature", NULL, pl_str(pl_feature_word(features)));
+    pl_buf_append_bytes(out, pl_str(r.has_changes ? "}]}" : "]}"));
+    pl_tables_unref(before);
+    pl_tables_unref(after);
+    return pl_buf_status(out);
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_RELOAD_REPORT_H
+#define PL_NODE_RELOAD_REPORT_H
+
+#include "node/host.h"
+
+/**
+ * Append the reply of RELOAD CHECK: what pl_scripts_install() would do with the loaded `scripts`. docs/tables.md lists the fields.
+ *
+ *     { "changes": [ { "action": "rebuild", "kind": "index", "table": "Links", "name": "ByDomain", "readable": true } ] }
+ *
+ * Call it on the shard's thread. It changes nothing, and fails as pl_shard_load() would.
+ */
+int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
+                     struct pl_buf *out, struct pl_reason *why);
+
+#endif
