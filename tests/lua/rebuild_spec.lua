@@ -44,7 +44,29 @@ local function await(what, is_so)
   error(("it never came true: %s: %s"):format(what, tostring(said)), 2)
 end
 
---- `world` has `db`, `scripts`, and `interrupt()`, which kills whatever runs the rebuild.
+local function is_left_out(id) return id % 7 == 0 or id == 10 end
+
+local function expect_finished_after_restore(address, stored)
+  local folder = scratch.directory()
+  local said, code = server.execute(("cd %s && %s backup --connect %s b && %s restore b data")
+    :format(folder, server.program, address, server.program))
+  assert.are.equal(0, code, said)
+  local db <close> = scratch.open { path = folder .. "/data", scripts = scratch.scripts(modules(3, FAST, FAST)) }
+  local expected = {}
+  for id in pairs(stored) do expected[id] = not is_left_out(id) and "v3-" .. id % 50 or nil end
+  for _, index in ipairs { "Global", "Local" } do
+    await(index .. " is restored", function()
+      assert(db:delete("Things", { Group = 0, Id = 0 }))
+      return db:describe("Things").index_state[index].state == "active"
+    end)
+    local keys = {}
+    for entry in db:scan("Things/" .. index) do keys[entry.Id] = entry.Key end
+    assert.are.same(expected, keys)
+  end
+  assert.is_true(db:check().ok)
+end
+
+--- `world` has `db`, `scripts`, a server's `address`, and `interrupt()`, which kills whatever runs the rebuild.
 local function rebuilds_while_it_answers(world)
   local stored = {}
 
@@ -86,7 +108,7 @@ local function rebuilds_while_it_answers(world)
         after = page.last_key
       until not after
       for id in pairs(stored) do
-        if not versions[id] and not (may_lack and (id % 7 == 0 or id == 10)) then return false, "lacks " .. id end
+        if not versions[id] and not (may_lack and is_left_out(id)) then return false, "lacks " .. id end
       end
       return true
     end)
@@ -123,13 +145,15 @@ local function rebuilds_while_it_answers(world)
   local _, counts = await_entries("Global", true)
   assert.is_true(counts[3] > 20 and counts[1] + counts[2] > 20, table.concat(counts, " "))
   assert.is_true(state("Global").readable)
+  assert.is_true(ask("check").ok)
+  if world.address then expect_finished_after_restore(world.address, stored) end
 
   reload(3, FAST, FAST)
   for id = 3, ITEMS, 30 do put(id, 7) end
   for _, index in ipairs { "Global", "Local" } do
     await(index .. " is rebuilt", function() return nudge() and state(index).state == "active" end)
     local versions = await_entries(index, true)
-    for id in pairs(stored) do assert.are.equal(id % 7 ~= 0 and id ~= 10 and 3 or nil, versions[id], id) end
+    for id in pairs(stored) do assert.are.equal(not is_left_out(id) and 3 or nil, versions[id], id) end
     assert.are.equal(1, ask("stats", "Things").indexes[index].left_out.items)
   end
   assert.is_true(ask("check").ok)
@@ -157,7 +181,7 @@ describe("a computed index answers while it is rebuilt, and the rebuild survives
 
   local function connect(node)
     if world.db then world.db:close() end
-    world.db = assert(perilune.connect { node.address, timeout_ms = 60000 })
+    world.address, world.db = node.address, assert(perilune.connect { node.address, timeout_ms = 60000 })
   end
 
   it("the closing of an embedded database", function()
