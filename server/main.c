@@ -2,6 +2,7 @@
 #include "base/descriptors.h"
 #include "check.h"
 #include "net/secret.h"
+#include "project.h"
 #include "server.h"
 #include "shell/nodes.h"
 #include "shell/ring.h"
@@ -149,6 +150,25 @@ static int secret(int count, char **args)
     return PL_EXIT_FAILURE;
 }
 
+static int new_project(int count, char **args)
+{
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (count != 1 || args[0][0] == '-' || args[0][0] == '\0')
+        return usage_error("new", "expected the project's folder: perilune new DIR");
+    rc = pl_project_create(args[0], &why);
+    if (rc != 0) {
+        fprintf(stderr, "perilune new: %s\n", pl_reason_text(&why, rc));
+        return PL_EXIT_FAILURE;
+    }
+    printf("created a project in %s:\n", args[0]);
+    for (const struct pl_project_file *file = pl_project_files; file->name != NULL; file++)
+        printf("  %s\n", file->name);
+    printf("In that folder, `busted` runs its tests and `perilune serve` starts a server.\n");
+    return PL_EXIT_OK;
+}
+
 static int version(int count, char **args)
 {
     (void)args;
@@ -161,6 +181,8 @@ static int version(int count, char **args)
 static int help(int count, char **args);
 
 static const struct command commands[] = {
+    { "new", "perilune new DIR", "create a project with tables, a procedure, a trigger and tests",
+      new_project },
     { "serve", "perilune serve [flags]", "run a server", serve },
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
       "send statements to a server, interactively or from a file", shell },

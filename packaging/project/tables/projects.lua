@@ -1,0 +1,6 @@
+--- One item for each project, written by the trigger in tasks.lua.
+---@type perilune.table_definition
+return {
+  table         = "Projects",
+  partition_key = "Name:S",
+}
