@@ -1,5 +1,6 @@
 --- A computed index answers while it is rebuilt: embedded, on a server, in a cluster and in a ring.
 local cluster = require "cluster"
+local http = require "ways.http"
 local perilune = require "perilune"
 local polling = require "polling"
 local ring = require "ring"
@@ -201,6 +202,10 @@ describe("a computed index answers while it is rebuilt, and the rebuild survives
     start()
     function world.close() running:stop() end
     function world.interrupt()
+      local api = http.connect(running.http:match "[^/]+$")
+      local _, described = api:post("DynamoDB_20120810.DescribeTable", '{"TableName":"Things"}')
+      api:close()
+      assert.matches('"IndexStatus":"UPDATING","Backfilling":true', described)
       running:kill()
       start()
     end
@@ -281,6 +286,19 @@ describe("a computed index", function()
     db = scratch.reopen(db, path, { scripts = scripts })
     assert.are.same({}, db:check_reload().changes)
     assert.is_nil(server.execute("cat " .. path .. "/format"):find "feature")
+  end)
+
+  it("of a closure follows its version too", function()
+    db = scratch.open()
+    local function values_after_define(value, version)
+      assert(db:define { table = "Things", partition_key = "P:N", indexes = {
+        ByV = { partition_key = "V:S", version = version, project = function() return { V = value } end } } })
+      if not db:get("Things", { P = 1 }) then assert(db:put("Things", { P = 1 })) end
+      return table.concat(scratch.list(db:scan "Things/ByV", "V"), " ")
+    end
+    assert.are.equal("a", values_after_define("a", 1))
+    assert.are.equal("a", values_after_define("b", 1))
+    assert.are.equal("b", values_after_define("b", 2))
   end)
 
   it("takes only a whole number as its version, and other indexes take none", function()

@@ -1,4 +1,5 @@
 --- Each test gets its own database in memory, with the modules in tables/ and a clock that the test sets.
+local assert = require "luassert"
 local perilune = require "perilune"
 
 local DAY_S = 24 * 3600
