@@ -72,7 +72,7 @@ describe("RELOAD CHECK", function()
     local lines = {}
     for i, change in ipairs(json.read(ask "RELOAD CHECK").changes) do
       local words, more = { change.action, change.kind, change.table or "-", change.name }, {}
-      change.action, change.kind, change.table, change.name = nil
+      change.action, change.kind, change.table, change.name = nil, nil, nil, nil
       for field, value in pairs(change) do
         more[#more + 1] = field .. "=" .. tostring(type(value) == "table" and value[1] or value)
       end

@@ -233,7 +233,7 @@ describe("a cluster of the previous release #long", function()
 
   it("keeps an index readable during a rebuild, whichever release leads", function()
     local function await_marks(name, mark, least)
-      cluster.wait_until(mark .. " is at " .. name, function() return (count_marks(nodes[name], mark) or 0) >= least end)
+      cluster.wait_until(mark .. " at " .. name, function() return (count_marks(nodes[name], mark) or 0) >= least end)
     end
     restart("n1", true)
     cluster.lead "n1"
