@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "store/store_internal.h"
 
+#include "base/prefetch.h"
 #include "store/page.h"
 
 #include <stdlib.h>
@@ -36,7 +37,7 @@ struct pl_cursor {
     struct read_ahead leaves, values;
 };
 
-enum { LINE_BYTES = 64, READ_AHEAD_MIN = 4, READ_AHEAD_MAX = 128 };
+enum { READ_AHEAD_MIN = 4, READ_AHEAD_MAX = 128 };
 
 /* ---- within a leaf ---- */
 
@@ -59,10 +60,10 @@ static bool find_node(struct pl_cursor *cursor, const uint8_t *key)
 /* All of its nodes at once: the walk then waits once for memory, and not at each of them. */
 static void fetch_nodes(const struct pl_cursor *cursor)
 {
-    const uint8_t *end = cursor->page + cursor->store->page_bytes;
+    uint32_t page_bytes = cursor->store->page_bytes, upper = pl_page_upper(cursor->page);
 
-    for (const uint8_t *at = cursor->page + pl_page_upper(cursor->page); at < end; at += LINE_BYTES)
-        __builtin_prefetch(at);
+    if (upper < page_bytes)
+        pl_prefetch(cursor->page + upper, page_bytes - upper);
 }
 
 /* LMDB's cursor has come to `key`. */
