@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "base/owner.h"
+#include "store/xxh3.h"
 
 #include <errno.h>
 #include <lmdb.h>
@@ -14,11 +15,6 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
-#ifdef PL_XXHASH_DISPATCHES
-#include <xxh_x86dispatch.h> /* replaces XXH3_64bits() */
-#else
-#include <xxhash.h>
-#endif
 
 #define MAP_BYTES_DEFAULT (UINT64_C(1) << 40)
 #define MAP_BYTES_LEAST   (UINT64_C(1) << 20)
@@ -123,7 +119,7 @@ uint64_t pl_store_checksum(struct pl_bytes key, struct pl_bytes value)
     uint64_t of_key = XXH3_64bits(key.data, key.len);
 
     /* Multiplied, so that a key and a value of the same bytes do not cancel out. */
-    return XXH3_64bits(value.data, value.len) ^ (of_key * UINT64_C(0x9E3779B97F4A7C15));
+    return pl_xxh3_end(XXH3_64bits(value.data, value.len)) ^ (of_key * UINT64_C(0x9E3779B97F4A7C15));
 }
 
 bool pl_store_is_own_key(struct pl_bytes key)
