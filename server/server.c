@@ -43,6 +43,7 @@ struct server {
     atomic_bool has_cluster_news;
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
+    uv_timer_t balance_soon; /* while it runs, `watch` leaves the balance to it */
     struct pl_attachment *attachment;
     uint32_t reloads; /* under way: the attachment must wait for them */
     bool stopping;
@@ -346,6 +347,7 @@ static void close_own_handles(struct server *server)
     uv_close((uv_handle_t *)&server->interrupt, NULL);
     uv_close((uv_handle_t *)&server->hangup, NULL);
     uv_close((uv_handle_t *)&server->watch, NULL);
+    uv_close((uv_handle_t *)&server->balance_soon, NULL);
     uv_close((uv_handle_t *)&server->wake, NULL);
 }
 
@@ -498,12 +500,21 @@ static void look_after_replica(struct server *server)
         consider_rebuild(server);
 }
 
+static void tick_balance(uv_timer_t *timer)
+{
+    struct server *server = timer->data;
+
+    if (pl_balance_tick(&server->balance))
+        uv_timer_start(timer, tick_balance, PL_BALANCE_SOON_MS, 0);
+}
+
 static void watched(uv_timer_t *timer)
 {
     struct server *server = timer->data;
 
     pl_node_tick_log(server->node);
-    pl_balance_tick(&server->balance);
+    if (!uv_is_active((uv_handle_t *)&server->balance_soon))
+        tick_balance(&server->balance_soon);
     look_after_cluster(server);
     look_after_replica(server);
     look_after_node(server);
@@ -534,8 +545,9 @@ static int open_handles(struct server *server)
     uv_signal_init(&server->uv, &server->interrupt);
     uv_signal_init(&server->uv, &server->hangup);
     uv_timer_init(&server->uv, &server->watch);
+    uv_timer_init(&server->uv, &server->balance_soon);
     server->wake.data = server->terminate.data = server->interrupt.data = server->hangup.data = server;
-    server->watch.data = server;
+    server->watch.data = server->balance_soon.data = server;
     return 0;
 }
 

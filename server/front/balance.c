@@ -13,13 +13,23 @@ enum { VOTES_TO_SPREAD = 2, VOTES_TO_GATHER = 4 };
 #define COMPUTES_NS 25000.0
 #define WAITS_NS    18000.0
 
+static bool computes(const struct pl_balance_sample *sample)
+{
+    return sample->others_busy < 0.2 && sample->ns_a_receipt > COMPUTES_NS;
+}
+
 static bool helps(const struct pl_balance *balance, const struct pl_balance_sample *sample)
 {
     double base = balance->count - 1;
 
     if (balance->spread)
         return sample->busy > 0.5 * base && sample->others_busy < 0.4 && sample->ns_a_receipt > WAITS_NS;
-    return sample->busy > 0.7 * base && sample->others_busy < 0.2 && sample->ns_a_receipt > COMPUTES_NS;
+    return sample->busy > 0.7 * base && computes(sample);
+}
+
+bool pl_balance_suspects(const struct pl_balance *balance, const struct pl_balance_sample *sample)
+{
+    return !balance->spread && sample->busy > 0.1 * (balance->count - 1) && computes(sample);
 }
 
 bool pl_balance_judge(struct pl_balance *balance, const struct pl_balance_sample *sample)
@@ -82,16 +92,17 @@ static void move_connections(const struct pl_balance *balance)
     pl_loop_migrate(reserve, NULL, balance->spread ? 0 : 1);
 }
 
-void pl_balance_tick(struct pl_balance *balance)
+bool pl_balance_tick(struct pl_balance *balance)
 {
     struct pl_balance_sums now;
     struct pl_balance_sample sample;
 
     if (balance->count < 2)
-        return;
+        return false;
     now = sums(balance);
     sample = sample_between(&balance->before, &now);
     balance->before = now;
     if (pl_balance_judge(balance, &sample))
         move_connections(balance);
+    return pl_balance_suspects(balance, &sample);
 }

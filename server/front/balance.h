@@ -35,7 +35,15 @@ struct pl_balance_sample {
 /** True when `balance->spread` has changed. */
 bool pl_balance_judge(struct pl_balance *balance, const struct pl_balance_sample *sample);
 
-/** Call this every 250 ms or so, from one thread: it moves connections when the load asks for it. */
-void pl_balance_tick(struct pl_balance *balance);
+/** True when a load that needs the reserve may have begun within the sample. */
+bool pl_balance_suspects(const struct pl_balance *balance, const struct pl_balance_sample *sample);
+
+enum { PL_BALANCE_SOON_MS = 40 };
+
+/**
+ * Call this every 250 ms or so, from one thread: it moves connections when the load asks for it. True: make the next call
+ * after PL_BALANCE_SOON_MS, so that a burst of reads gets the reserve while it lasts.
+ */
+bool pl_balance_tick(struct pl_balance *balance);
 
 #endif

@@ -67,11 +67,24 @@ static void half_idle_threads_need_no_reserve(void)
     CHECK(judge(&balance, sample, 2));
 }
 
+static void a_burst_of_reads_is_looked_at_again_soon(void)
+{
+    const struct pl_balance usual = { .count = 2 }, spread = { .count = 2, .spread = true };
+    const struct pl_balance_sample begun = { .busy = 0.3, .ns_a_receipt = 54000 },
+                                   rare = { .busy = 0.01, .ns_a_receipt = 54000 };
+
+    CHECK(pl_balance_suspects(&usual, &begun) && pl_balance_suspects(&usual, &queries));
+    CHECK(!pl_balance_suspects(&usual, &rare) && !pl_balance_suspects(&usual, &nothing));
+    CHECK(!pl_balance_suspects(&usual, &lone_gets) && !pl_balance_suspects(&usual, &many_puts));
+    CHECK(!pl_balance_suspects(&spread, &queries));
+}
+
 int main(void)
 {
     RUN(only_reads_that_compute_get_the_reserve);
     RUN(one_sample_changes_nothing);
     RUN(the_reserve_is_given_back_when_the_load_changes);
     RUN(half_idle_threads_need_no_reserve);
+    RUN(a_burst_of_reads_is_looked_at_again_soon);
     return test_summary();
 }
