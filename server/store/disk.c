@@ -152,8 +152,9 @@ static void rest(int64_t since_ns)
 static int system_allocate(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
                            struct pl_reason *why)
 {
-    char *zeros = calloc(1, ALLOCATE_CHUNK_BYTES);
-    int rc = zeros == NULL ? PL_ENOMEM : 0;
+    static char
+        zeros[ALLOCATE_CHUNK_BYTES]; /* never written; as `const` it would enlarge the program's file */
+    int rc = 0;
 
     while (rc == 0 && from < to) {
         size_t len = to - from < ALLOCATE_CHUNK_BYTES ? (size_t)(to - from) : ALLOCATE_CHUNK_BYTES;
@@ -166,7 +167,6 @@ static int system_allocate(void *state, struct pl_file *file, uint64_t from, uin
         if (rc == 0 && paced && from < to)
             rest(began_ns);
     }
-    free(zeros);
     return rc;
 }
 

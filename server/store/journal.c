@@ -73,15 +73,13 @@ struct pl_journal {
 
 /* ---- Room ---- */
 
-/* Would a record of so many bytes need the reserve? */
-static bool eats_reserve(struct pl_journal *journal, uint64_t record_bytes)
+/* The room that the spares must have so that a record of so many bytes does not need the reserve. */
+static uint64_t missing_room(const struct pl_journal *journal, uint64_t record_bytes)
 {
-    uint64_t reserve = journal->plan_bytes / RESERVE_SHARE;
-    uint64_t room = pl_journal_pool_room(&journal->pool);
+    uint64_t needed = record_bytes + journal->plan_bytes / RESERVE_SHARE;
+    uint64_t room = record_bytes <= journal->plan_room ? journal->plan_room : 0;
 
-    if (record_bytes <= journal->plan_room)
-        room += journal->plan_room;
-    return room < record_bytes + reserve;
+    return needed > room ? needed - room : 0;
 }
 
 static int reserve_cut(struct batch *batch)
@@ -137,13 +135,13 @@ static int plan_cut(struct pl_journal *journal, uint64_t record_bytes, struct pl
 static int plan(struct pl_journal *journal, uint64_t record_bytes, enum pl_journal_use use,
                 struct pl_reason *why)
 {
-    if (use == PL_JOURNAL_GROW && eats_reserve(journal, record_bytes)) {
-        int rc = pl_journal_full(journal) ? PL_EFULL
-                                          : pl_journal_pool_make(&journal->pool, record_bytes, false, why);
+    uint64_t missing = use == PL_JOURNAL_GROW ? missing_room(journal, record_bytes) : 0;
+    int rc;
 
-        if (rc != 0)
-            return rc;
-    }
+    pl_journal_pool_set_urgent(&journal->pool, journal->plan_room < record_bytes + journal->plan_bytes / 2);
+    rc = missing > 0 ? pl_journal_pool_provide(&journal->pool, missing, record_bytes, why) : 0;
+    if (rc != 0)
+        return rc;
     return record_bytes <= journal->plan_room ? 0 : plan_cut(journal, record_bytes, why);
 }
 

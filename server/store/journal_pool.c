@@ -87,7 +87,7 @@ static int check_space(struct pl_journal_pool *pool, uint64_t bytes, struct pl_r
     return 0;
 }
 
-static int make(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced, struct pl_reason *why)
+static int make(struct pl_journal_pool *pool, uint64_t record_bytes, struct pl_reason *why)
 {
     uint64_t bytes = next_bytes(pool, record_bytes);
     struct pl_journal_segment spare;
@@ -98,7 +98,7 @@ static int make(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced,
                              pool->files->dir);
     rc = check_space(pool, bytes, why);
     if (rc == 0)
-        rc = pl_journal_segment_make(pool->files, pool->next_number, bytes, paced, &spare, why);
+        rc = pl_journal_segment_make(pool->files, pool->next_number, bytes, &pool->is_urgent, &spare, why);
     if (rc != 0)
         return rc;
     pool->next_number++;
@@ -108,10 +108,9 @@ static int make(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced,
     return 0;
 }
 
-static int make_or_note(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced,
-                        struct pl_reason *why)
+static int make_or_note(struct pl_journal_pool *pool, uint64_t record_bytes, struct pl_reason *why)
 {
-    int rc = make(pool, record_bytes, paced, why);
+    int rc = make(pool, record_bytes, why);
 
     if (rc == PL_EFULL) {
         pthread_mutex_lock(&pool->lock);
@@ -121,13 +120,30 @@ static int make_or_note(struct pl_journal_pool *pool, uint64_t record_bytes, boo
     return rc;
 }
 
-int pl_journal_pool_make(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced,
-                         struct pl_reason *why)
+static uint64_t spare_room(struct pl_journal_pool *pool)
 {
-    int rc;
+    uint64_t room = 0;
 
+    pthread_mutex_lock(&pool->lock);
+    for (size_t i = 0; i < pool->spare_count; i++)
+        room += pl_journal_segment_room(&pool->spares[i]);
+    pthread_mutex_unlock(&pool->lock);
+    return room;
+}
+
+int pl_journal_pool_provide(struct pl_journal_pool *pool, uint64_t room_bytes, uint64_t record_bytes,
+                            struct pl_reason *why)
+{
+    int rc = 0;
+
+    if (spare_room(pool) >= room_bytes)
+        return 0;
+    if (pl_journal_pool_full(pool))
+        return PL_EFULL;
+    /* The worker may be making one: then that is waited for, and no second one is made. */
     pthread_mutex_lock(&pool->making);
-    rc = make_or_note(pool, record_bytes, paced, why);
+    if (spare_room(pool) < room_bytes)
+        rc = make_or_note(pool, record_bytes, why);
     pthread_mutex_unlock(&pool->making);
     return rc;
 }
@@ -158,23 +174,13 @@ int pl_journal_pool_take(struct pl_journal_pool *pool, uint64_t record_bytes,
 
     if (take(pool, record_bytes, spare))
         return 0;
+    pl_journal_pool_set_urgent(pool, true);
     /* The worker may be making one: then that is waited for, and no second one is made. */
     pthread_mutex_lock(&pool->making);
     while (rc == 0 && !take(pool, record_bytes, spare))
-        rc = make_or_note(pool, record_bytes, false, why);
+        rc = make_or_note(pool, record_bytes, why);
     pthread_mutex_unlock(&pool->making);
     return rc;
-}
-
-uint64_t pl_journal_pool_room(struct pl_journal_pool *pool)
-{
-    uint64_t room = 0;
-
-    pthread_mutex_lock(&pool->lock);
-    for (size_t i = 0; i < pool->spare_count; i++)
-        room += pl_journal_segment_room(&pool->spares[i]);
-    pthread_mutex_unlock(&pool->lock);
-    return room;
 }
 
 bool pl_journal_pool_full(struct pl_journal_pool *pool)
@@ -324,7 +330,7 @@ int pl_journal_pool_prepare(struct pl_journal_pool *pool, struct pl_reason *why)
     pthread_mutex_lock(&pool->making);
     rc = reuse_trimmed(pool, why);
     if (rc == 0 && (spare_count(pool) == 0 || pl_journal_pool_full(pool)))
-        rc = make_or_note(pool, 0, true, why);
+        rc = make_or_note(pool, 0, why);
     pthread_mutex_unlock(&pool->making);
     return rc;
 }

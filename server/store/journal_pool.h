@@ -26,6 +26,7 @@ struct pl_journal_pool {
     size_t trimmed_count;
     size_t trimmed_capacity;
     bool full;
+    atomic_bool is_urgent; /* needs no lock */
     pthread_mutex_t making;
     uint64_t next_number; /* under `making` */
     uint64_t made_bytes;  /* under `making`: size of the last one made; the next one is larger */
@@ -47,12 +48,18 @@ int pl_journal_pool_adopt(struct pl_journal_pool *pool, uint64_t number, struct 
 int pl_journal_pool_take(struct pl_journal_pool *pool, uint64_t record_bytes,
                          struct pl_journal_segment *spare, struct pl_reason *why);
 
-/** Make one more spare now. PL_EFULL is remembered until there is a spare again. */
-int pl_journal_pool_make(struct pl_journal_pool *pool, uint64_t record_bytes, bool paced,
-                         struct pl_reason *why);
+/**
+ * If the spares have less than `room_bytes` together, wait for the worker, or make one that holds a record of
+ * `record_bytes`. PL_EFULL is remembered until there is a spare again.
+ */
+int pl_journal_pool_provide(struct pl_journal_pool *pool, uint64_t room_bytes, uint64_t record_bytes,
+                            struct pl_reason *why);
 
-/** The record bytes that fit into the spares. */
-uint64_t pl_journal_pool_room(struct pl_journal_pool *pool);
+/** While the next spare is urgent, it is made at the disk's full speed. Otherwise the work is paced. */
+static inline void pl_journal_pool_set_urgent(struct pl_journal_pool *pool, bool is_urgent)
+{
+    atomic_store_explicit(&pool->is_urgent, is_urgent, memory_order_relaxed);
+}
 
 bool pl_journal_pool_full(struct pl_journal_pool *pool);
 

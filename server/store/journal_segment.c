@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { NUMBER_DIGITS = 16, NAME_MAX_BYTES = 32 };
+enum { NUMBER_DIGITS = 16, NAME_MAX_BYTES = 32, PIECE_BYTES = 8 << 20 };
 
 bool pl_journal_segment_number(const char *name, const char *suffix, uint64_t *number)
 {
@@ -33,8 +33,22 @@ char *pl_journal_segment_path(const struct pl_journal_files *files, uint64_t num
     return pl_disk_join(files->dir, name);
 }
 
+/* In pieces, so that pacing ends soon after the segment has become urgent. */
+static int allocate(const struct pl_journal_files *files, const struct pl_journal_segment *spare,
+                    const atomic_bool *is_urgent, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (uint64_t from = 0; rc == 0 && from < spare->bytes; from += PIECE_BYTES) {
+        uint64_t to = spare->bytes - from < PIECE_BYTES ? spare->bytes : from + PIECE_BYTES;
+
+        rc = pl_disk_allocate(files->disk, spare->file, from, to, !atomic_load(is_urgent), why);
+    }
+    return rc;
+}
+
 static int fill(const struct pl_journal_files *files, const char *making, const char *reserve,
-                struct pl_journal_segment *spare, bool paced, struct pl_reason *why)
+                struct pl_journal_segment *spare, const atomic_bool *is_urgent, struct pl_reason *why)
 {
     int rc = pl_disk_open(files->disk, making, PL_DISK_WRITE | PL_DISK_CREATE, &spare->file, why);
 
@@ -43,7 +57,7 @@ static int fill(const struct pl_journal_files *files, const char *making, const 
     rc = pl_disk_truncate(files->disk, spare->file, 0,
                           why); /* an earlier attempt may have left a longer one */
     if (rc == 0)
-        rc = pl_disk_allocate(files->disk, spare->file, 0, spare->bytes, paced, why);
+        rc = allocate(files, spare, is_urgent, why);
     if (rc == 0)
         rc = pl_disk_rename(files->disk, making, reserve, why);
     if (rc != 0) {
@@ -53,13 +67,15 @@ static int fill(const struct pl_journal_files *files, const char *making, const 
     return rc;
 }
 
-int pl_journal_segment_make(const struct pl_journal_files *files, uint64_t number, uint64_t bytes, bool paced,
-                            struct pl_journal_segment *spare, struct pl_reason *why)
+int pl_journal_segment_make(const struct pl_journal_files *files, uint64_t number, uint64_t bytes,
+                            const atomic_bool *is_urgent, struct pl_journal_segment *spare,
+                            struct pl_reason *why)
 {
     struct pl_journal_segment made = { .number = number, .bytes = bytes };
     char *making = pl_journal_segment_path(files, number, ".making");
     char *reserve = pl_journal_segment_path(files, number, ".reserve");
-    int rc = making == NULL || reserve == NULL ? PL_ENOMEM : fill(files, making, reserve, &made, paced, why);
+    int rc =
+        making == NULL || reserve == NULL ? PL_ENOMEM : fill(files, making, reserve, &made, is_urgent, why);
 
     free(making);
     free(reserve);

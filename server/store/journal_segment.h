@@ -4,6 +4,8 @@
 
 #include "store/journal_record.h"
 
+#include <stdatomic.h>
+
 /**
  * A segment's file, from its making to its removal:
  *
@@ -45,9 +47,10 @@ bool pl_journal_segment_number(const char *name, const char *suffix, uint64_t *n
 /** The path, which the caller frees, or NULL. `suffix` is ".journal", ".reserve", ".making" or ".damaged". */
 char *pl_journal_segment_path(const struct pl_journal_files *files, uint64_t number, const char *suffix);
 
-/** Make a spare. PL_EFULL leaves nothing behind. */
-int pl_journal_segment_make(const struct pl_journal_files *files, uint64_t number, uint64_t bytes, bool paced,
-                            struct pl_journal_segment *spare, struct pl_reason *why);
+/** Make a spare. The work is paced unless `*is_urgent`, which another thread may change. PL_EFULL leaves nothing behind. */
+int pl_journal_segment_make(const struct pl_journal_files *files, uint64_t number, uint64_t bytes,
+                            const atomic_bool *is_urgent, struct pl_journal_segment *spare,
+                            struct pl_reason *why);
 
 /** Open a file that is there, for writing; its size becomes `bytes`. */
 int pl_journal_segment_open(const struct pl_journal_files *files, uint64_t number, const char *suffix,

@@ -10,6 +10,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
 enum { SEGMENT = 64 << 10, FIRST = 16 << 10, RECORDS = 3000 };
 
@@ -141,8 +142,71 @@ static void three_threads_keep_every_record_in_order(void)
     scratch_dir_remove(&dir);
 }
 
+/* ---- a disk on which a segment takes a while ---- */
+
+static atomic_uint allocations;
+static atomic_bool was_paced;
+
+static int allocate_slowly(void *state, struct pl_file *file, uint64_t from, uint64_t to, bool paced,
+                           struct pl_reason *why)
+{
+    atomic_store(&was_paced, paced);
+    atomic_fetch_add(&allocations, 1);
+    usleep(20 * 1000);
+    return pl_disk_system().allocate(state, file, from, to, paced, why);
+}
+
+static void append_until(struct pl_journal *journal, uint64_t end)
+{
+    char payload[100] = { 0 };
+    struct pl_journal_record record = { .kind = PL_JOURNAL_CHANGE,
+                                        .payload = pl_bytes(payload, sizeof payload) };
+
+    while (pl_journal_end(journal) < end)
+        CHECK(pl_journal_append(journal, &record, PL_JOURNAL_GROW, NULL, NULL) == 0);
+}
+
+/* The worker begins the second segment when `used_bytes` of the first are used, and the owner overtakes it. */
+static void overtake_the_worker(uint64_t used_bytes, bool is_paced)
+{
+    struct scratch_dir dir = scratch_dir_make();
+    struct pl_disk disk = pl_disk_system();
+    struct pl_journal_options options = {
+        .disk = &disk, .random = { .next = four }, .segment_bytes = SEGMENT, .first_segment_bytes = SEGMENT
+    };
+    struct pl_journal *journal;
+    struct worker preparer;
+
+    CHECK(pl_journal_create(dir.path, &options, &journal, NULL) == 0);
+    disk.allocate = allocate_slowly;
+    atomic_store(&allocations, 0);
+    append_until(journal, used_bytes);
+    start(&preparer, journal, pl_journal_prepare);
+    run(&preparer);
+    while (atomic_load(&allocations) == 0 && atomic_load(&preparer.busy))
+        usleep(100);
+    append_until(journal, SEGMENT + SEGMENT / 4);
+    sem_wait(&preparer.woken_owner);
+    stop(&preparer);
+    CHECK(preparer.rc == 0 && atomic_load(&allocations) == 1 && atomic_load(&was_paced) == is_paced);
+    pl_journal_close(journal);
+    scratch_dir_remove(&dir);
+}
+
+static void a_writer_that_waited_for_a_segment_makes_no_second_one(void)
+{
+    overtake_the_worker(SEGMENT / 3, true);
+}
+
+static void a_segment_that_is_needed_soon_is_not_paced(void)
+{
+    overtake_the_worker(SEGMENT / 3 * 2, false);
+}
+
 int main(void)
 {
     RUN(three_threads_keep_every_record_in_order);
+    RUN(a_writer_that_waited_for_a_segment_makes_no_second_one);
+    RUN(a_segment_that_is_needed_soon_is_not_paced);
     return test_summary();
 }
