@@ -289,6 +289,21 @@ int pl_functions_project(const struct pl_functions *functions, uint32_t i, const
 
 /* ---- triggers --------------------------------------------------------------------------------------- */
 
+/* The stack indexes of a record's field names. They are pushed once for a batch, because finding a string is costly. */
+enum field { FIELD_EVENT = 1, FIELD_BY, FIELD_AT, FIELD_SEQUENCE, FIELD_KEYS, FIELD_NEW, FIELD_OLD };
+
+static const char *const field_names[] = {
+    [FIELD_EVENT] = "event", [FIELD_BY] = "by",   [FIELD_AT] = "at",   [FIELD_SEQUENCE] = "sequence",
+    [FIELD_KEYS] = "keys",   [FIELD_NEW] = "new", [FIELD_OLD] = "old",
+};
+
+static void set_item(lua_State *L, const struct call *call, enum field field, const struct pl_item *item)
+{
+    lua_pushvalue(L, field);
+    pl_item_push(L, call->functions->loan, item);
+    lua_rawset(L, -3);
+}
+
 static void push_record(lua_State *L, const struct call *call, const struct pl_script_record *record)
 {
     lua_createtable(L, 0, 8);
@@ -296,20 +311,23 @@ static void push_record(lua_State *L, const struct call *call, const struct pl_s
         lua_pushstring(L, record->id);
         lua_setfield(L, -2, "id");
     }
+    lua_pushvalue(L, FIELD_EVENT);
     lua_pushstring(L, record->event);
-    lua_setfield(L, -2, "event");
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_BY);
     lua_pushstring(L, record->by);
-    lua_setfield(L, -2, "by");
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_AT);
     lua_pushnumber(L, (lua_Number)record->at_ms / 1000); /* seconds, as os.time() counts them */
-    lua_setfield(L, -2, "at");
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_SEQUENCE);
     lua_pushinteger(L, (lua_Integer)record->sequence);
-    lua_setfield(L, -2, "sequence");
-    push_item(L, call, &record->keys);
-    lua_setfield(L, -2, "keys");
-    push_item(L, call, record->has_new ? &record->new : NULL);
-    lua_setfield(L, -2, "new");
-    push_item(L, call, record->has_old ? &record->old : NULL);
-    lua_setfield(L, -2, "old");
+    lua_rawset(L, -3);
+    set_item(L, call, FIELD_KEYS, &record->keys);
+    if (record->has_new)
+        set_item(L, call, FIELD_NEW, &record->new);
+    if (record->has_old)
+        set_item(L, call, FIELD_OLD, &record->old);
 }
 
 /* The record is on top. When the result is false, it was removed. */
@@ -327,16 +345,21 @@ static bool passes(lua_State *L, const struct call *call)
     return wanted;
 }
 
+/* The stack must be empty. Afterwards it has only the list. */
 static void push_records(lua_State *L, struct call *call)
 {
     struct pl_script_batch *batch = call->batch;
 
+    for (int field = FIELD_EVENT; field <= FIELD_OLD; field++)
+        lua_pushstring(L, field_names[field]);
     lua_createtable(L, (int)batch->count, 0);
     for (uint32_t i = 0; i < batch->count; i++) {
         push_record(L, call, &batch->records[i]);
         if (passes(L, call))
             lua_rawseti(L, -2, ++batch->handled);
     }
+    lua_replace(L, 1);
+    lua_settop(L, 1);
 }
 
 /* { failed = { sequence, ... } } is on the stack at `index`. */
