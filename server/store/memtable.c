@@ -49,6 +49,17 @@ struct slots {
     _Atomic(struct pl_memtable_node *) at[];
 };
 
+/*
+ * The node that was inserted last among the keys with one prefix. Stream records, and sort keys that grow, belong right
+ * after it, so they need no search.
+ */
+struct finger {
+    uint64_t prefix; /* a hash of the key's first 12 bytes */
+    struct pl_memtable_node *node;
+};
+
+enum { FINGER_BITS = 9 };
+
 struct pl_memtable {
     atomic_uint references;
     _Atomic(struct slots *) slots;
@@ -60,6 +71,7 @@ struct pl_memtable {
     uint64_t random;
     uint64_t seed;                 /* of the hashes */
     struct pl_memtable_node *head; /* LEVELS_MAX levels and no key */
+    struct finger fingers[1 << FINGER_BITS];
 };
 
 static const char *key_bytes(const struct pl_memtable_node *node)
@@ -315,14 +327,6 @@ static struct pl_memtable_node *find(const struct pl_memtable *table, struct pl_
     return at;
 }
 
-const struct pl_memtable_node *pl_memtable_seek(const struct pl_memtable *table, struct pl_bytes at_least)
-{
-    struct pl_memtable_node *after;
-
-    (void)find(table, at_least, &after);
-    return after;
-}
-
 const struct pl_memtable_node *pl_memtable_seek_before(const struct pl_memtable *table, struct pl_bytes below)
 {
     struct pl_memtable_node *after, *node = find(table, below, &after);
@@ -409,6 +413,16 @@ uint64_t pl_memtable_hash(const struct pl_memtable *table, struct pl_bytes key)
     return XXH3_64bits_withSeed(key.data, key.len, table->seed);
 }
 
+/* A stream's reader mostly asks for a key that exists. The hash table finds that with far fewer cache misses. */
+const struct pl_memtable_node *pl_memtable_seek(const struct pl_memtable *table, struct pl_bytes at_least)
+{
+    struct pl_memtable_node *node = look_up(table, at_least, pl_memtable_hash(table, at_least));
+
+    if (node == NULL)
+        (void)find(table, at_least, &node);
+    return node;
+}
+
 bool pl_memtable_get_at(const struct pl_memtable *table, struct pl_bytes key, uint64_t hash, uint64_t version,
                         struct pl_memtable_entry *out)
 {
@@ -464,16 +478,49 @@ struct entrance {
     uint64_t hash;
     uint64_t order[2];
     struct value *value;
-    struct pl_memtable_node *before[LEVELS_MAX]; /* found: the last node before it, on every level */
+    int level_count;
+    struct pl_memtable_node *before[LEVELS_MAX]; /* found: the last node before it, on each of its levels */
     struct pl_memtable_node *at;                 /* on the way */
     int level;
 };
 
-static void enter(struct pl_memtable *table, struct entrance *e)
+static uint64_t prefix_of(const uint64_t order[2])
+{
+    const uint64_t odd = UINT64_C(0x9E3779B97F4A7C15);
+
+    return ((order[0] * odd) ^ (order[1] >> 32)) * odd;
+}
+
+/* A finger gives the place on the lowest level only, which is enough for three of four nodes. */
+static bool follows_finger(const struct pl_memtable *table, struct entrance *e)
+{
+    uint64_t prefix = prefix_of(e->order);
+    const struct finger *finger = &table->fingers[prefix >> (64 - FINGER_BITS)];
+    const struct pl_memtable_node *next;
+
+    if (e->level_count > 1 || finger->prefix != prefix || finger->node == NULL ||
+        !is_before(finger->node, e->key, e->order))
+        return false;
+    next = next_at(finger->node, 0);
+    e->before[0] = finger->node;
+    return next == NULL || !is_before(next, e->key, e->order);
+}
+
+static void set_finger(struct pl_memtable *table, struct pl_memtable_node *node)
+{
+    uint64_t prefix = prefix_of(node->order);
+
+    table->fingers[prefix >> (64 - FINGER_BITS)] = (struct finger){ prefix, node };
+}
+
+/* False: the place is found already. */
+static bool enter(struct pl_memtable *table, struct entrance *e)
 {
     find_order(e->key, e->order);
+    e->level_count = draw_level_count(table);
     e->at = table->head;
     e->level = LEVELS_MAX - 1;
+    return !follows_finger(table, e);
 }
 
 /*
@@ -499,12 +546,11 @@ static bool step(struct entrance *e)
 static void walk_down(struct pl_memtable *table, struct entrance *entrances, size_t count)
 {
     struct entrance *walking[PL_MEMTABLE_MANY_MAX];
-    size_t left = count;
+    size_t left = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        enter(table, &entrances[i]);
-        walking[i] = &entrances[i];
-    }
+    for (size_t i = 0; i < count; i++)
+        if (enter(table, &entrances[i]))
+            walking[left++] = &entrances[i];
     while (left > 0)
         for (size_t i = 0; i < left;)
             if (step(walking[i]))
@@ -532,7 +578,7 @@ static int link_in(struct pl_memtable *table, const struct entrance *e)
     if ((table->count + 1) * 2 > atomic_load_explicit(&table->slots, memory_order_relaxed)->mask &&
         grow_slots(table) != 0)
         return PL_ENOMEM;
-    node = new_node(table, e->key, e->hash, draw_level_count(table));
+    node = new_node(table, e->key, e->hash, e->level_count);
     if (node == NULL)
         return PL_ENOMEM;
     atomic_store_explicit(&node->value, e->value, memory_order_relaxed);
@@ -544,6 +590,7 @@ static int link_in(struct pl_memtable *table, const struct entrance *e)
     for (int i = 0; i < node->level_count; i++)
         atomic_store_explicit(&before[i]->next[i], node, memory_order_release);
     place(atomic_load_explicit(&table->slots, memory_order_relaxed), node);
+    set_finger(table, node);
     table->count++;
     return 0;
 }

@@ -293,6 +293,45 @@ static void thousands_of_keys_are_all_found(void)
     pl_memtable_unref(table);
 }
 
+enum { RUNS = 700, RUN_KEYS = 60 };
+
+static struct pl_bytes key_in_run(uint32_t run, uint32_t n, char space[16])
+{
+    memset(space, 0, 16);
+    pl_put_be32(space, run);
+    pl_put_be32(space + 12, n);
+    return pl_bytes(space, 16);
+}
+
+/* There are more runs than fingers. Each grows at its end, and then its gaps are filled in another order. */
+static void keys_that_grow_under_many_prefixes_stay_in_order(void)
+{
+    struct pl_memtable *table = pl_memtable_new(7);
+    const struct pl_memtable_node *node, *before = NULL;
+    struct pl_memtable_entry entries[3] = { 0 };
+    char spaces[3][16];
+
+    for (uint32_t step = 0; step < RUN_KEYS; step += 3)
+        for (uint32_t run = 0; run < RUNS; run++) {
+            for (uint32_t i = 0; i < 3; i++) {
+                uint32_t at = step + i, n = at < RUN_KEYS / 2 ? 2 * at : at * 7 % (RUN_KEYS / 2) * 2 + 1;
+
+                entries[i].key = key_in_run(run, n, spaces[i]);
+            }
+            CHECK(pl_memtable_set_many(table, entries, 3) == 0);
+        }
+    node = pl_memtable_first(table);
+    for (uint32_t i = 0; i < RUNS * RUN_KEYS; i++, node = pl_memtable_next(node)) {
+        struct pl_bytes key = key_in_run(i / RUN_KEYS, i % RUN_KEYS, spaces[0]);
+
+        CHECK(node != NULL && pl_bytes_equal(pl_memtable_key(node), key));
+        CHECK(pl_memtable_seek_before(table, key) == before);
+        before = node;
+    }
+    CHECK(node == NULL);
+    pl_memtable_unref(table);
+}
+
 /* Enough for several chunks and larger hash tables; returns the number of sets that failed. */
 static uint32_t fill(struct pl_memtable *table, struct model *model)
 {
@@ -391,6 +430,7 @@ int main(void)
     RUN(whoever_holds_a_reference_may_keep_views);
     RUN(random_operations_agree_with_a_naive_table);
     RUN(thousands_of_keys_are_all_found);
+    RUN(keys_that_grow_under_many_prefixes_stay_in_order);
     RUN(a_set_that_finds_no_memory_changes_nothing);
     RUN(what_is_set_again_takes_no_memory);
     return test_summary();
