@@ -76,7 +76,7 @@ export class Database {
     const { ask, close } = client(port);
     const reply = await ask(line).finally(close);
     if (!reply.startsWith("OK")) throw new Error(`${line}: ${reply}`);
-    return JSON.parse(reply.slice(3));
+    return JSON.parse(reply.slice(3) || "{}");
   }
 
   /** @param {...(string | number)} options of the load generator */
