@@ -25,7 +25,7 @@ add_library(pl_store STATIC
   store_prefetch.c
   store_reader.c
   store_room.c
-  store_write_behind.c)
+  write_behind.c)
 target_link_libraries(pl_store PUBLIC pl_base PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads)
 
 # Where libxxhash can choose the widest instructions that the processor has, all that is stored is verified with those.

@@ -40,8 +40,9 @@ struct chunk {
 };
 
 /*
- * Open addressing, at most half full. A larger table is filled before it is published. The smaller ones stay
- * until the end, for readers that still look into them. Together they are no larger than the last.
+ * Open addressing. When it is half full, a larger table is filled and then published. Doing that at once would
+ * stop the writes for a tenth of a second, so each new key moves a few slots. The smaller tables stay until the
+ * end, for readers that still look into them. Together they are no larger than the last.
  */
 struct slots {
     struct slots *older;
@@ -63,6 +64,8 @@ enum { FINGER_BITS = 9 };
 struct pl_memtable {
     atomic_uint references;
     _Atomic(struct slots *) slots;
+    struct slots *larger; /* being filled; NULL: none */
+    size_t moved;         /* the nodes of so many slots are in `larger` too */
     size_t count;
     struct chunk *chunks;
     size_t used_bytes; /* of the newest chunk */
@@ -177,50 +180,50 @@ static void free_slots(struct slots *slots)
     }
 }
 
-/* The slot where a node of `hash` is, or belongs: the first empty one from its home on. */
-static void place(struct slots *slots, struct pl_memtable_node *node)
+/* Put a node into the first empty slot from its home on, and return that. */
+static size_t place(struct slots *slots, struct pl_memtable_node *node)
 {
     size_t i = node->hash & slots->mask;
 
     while (atomic_load_explicit(&slots->at[i], memory_order_relaxed) != NULL)
         i = (i + 1) & slots->mask;
     atomic_store_explicit(&slots->at[i], node, memory_order_release);
+    return i;
 }
 
-/* Writes wait for this. Going by the old slots and not along the list lets the nodes be prefetched. */
-static void place_all(struct slots *slots, struct slots *old)
+/* NULL: no memory. */
+static struct slots *new_slots(struct pl_memtable *table, size_t count)
 {
-    enum { AHEAD = 32 };
-
-    for (size_t i = 0; i <= old->mask; i++) {
-        struct pl_memtable_node *node = atomic_load_explicit(&old->at[i], memory_order_relaxed);
-
-        __builtin_prefetch(atomic_load_explicit(&old->at[(i + AHEAD) & old->mask], memory_order_relaxed));
-        if (node != NULL)
-            place(slots, node);
-    }
-}
-
-/* A table of `count` slots, filled with all present nodes. */
-static int make_slots(struct pl_memtable *table, size_t count)
-{
-    struct slots *old = atomic_load_explicit(&table->slots, memory_order_relaxed);
     struct slots *slots = calloc(1, sizeof *slots + count * sizeof slots->at[0]);
 
     if (slots == NULL)
-        return PL_ENOMEM;
-    slots->older = old;
+        return NULL;
     slots->mask = count - 1;
-    if (old != NULL)
-        place_all(slots, old);
     table->size_bytes += count * sizeof slots->at[0];
-    atomic_store_explicit(&table->slots, slots, memory_order_release);
-    return 0;
+    return slots;
 }
 
-static int grow_slots(struct pl_memtable *table)
+/* `index` is the slot of a node that was just placed. */
+static void move_slots(struct pl_memtable *table, struct slots *slots, size_t index)
 {
-    return make_slots(table, (atomic_load_explicit(&table->slots, memory_order_relaxed)->mask + 1) * 2);
+    enum { STEP = 16, AHEAD = 2 * STEP };
+
+    if (index < table->moved)
+        place(table->larger, atomic_load_explicit(&slots->at[index], memory_order_relaxed));
+    for (size_t i = table->moved; i < table->moved + STEP; i++) {
+        struct pl_memtable_node *node = atomic_load_explicit(&slots->at[i], memory_order_relaxed);
+
+        __builtin_prefetch(atomic_load_explicit(&slots->at[(i + AHEAD) & slots->mask], memory_order_relaxed));
+        if (node != NULL)
+            place(table->larger, node);
+    }
+    table->moved += STEP;
+    if (table->moved <= slots->mask)
+        return;
+    table->larger->older = slots;
+    atomic_store_explicit(&table->slots, table->larger, memory_order_release);
+    table->larger = NULL;
+    table->moved = 0;
 }
 
 static struct pl_memtable *new_table(uint64_t seed, size_t slot_count)
@@ -233,7 +236,8 @@ static struct pl_memtable *new_table(uint64_t seed, size_t slot_count)
     table->seed = seed;
     table->random = UINT64_C(0x9E3779B97F4A7C15);
     table->head = new_node(table, pl_bytes("", 0), 0, LEVELS_MAX);
-    if (table->head == NULL || make_slots(table, slot_count) != 0) {
+    atomic_init(&table->slots, new_slots(table, slot_count));
+    if (table->head == NULL || atomic_load(&table->slots) == NULL) {
         pl_memtable_unref(table);
         return NULL;
     }
@@ -274,6 +278,7 @@ void pl_memtable_unref(struct pl_memtable *table)
     if (table == NULL || atomic_fetch_sub_explicit(&table->references, 1, memory_order_acq_rel) != 1)
         return;
     free_slots(atomic_load_explicit(&table->slots, memory_order_relaxed));
+    free(table->larger);
     while (table->chunks != NULL)
         free_newest_chunk(table);
     free(table);
@@ -573,11 +578,15 @@ static struct pl_memtable_node *catch_up(const struct entrance *e, int level)
 
 static int link_in(struct pl_memtable *table, const struct entrance *e)
 {
+    struct slots *slots = atomic_load_explicit(&table->slots, memory_order_relaxed);
     struct pl_memtable_node *before[LEVELS_MAX], *node;
+    size_t index;
 
-    if ((table->count + 1) * 2 > atomic_load_explicit(&table->slots, memory_order_relaxed)->mask &&
-        grow_slots(table) != 0)
-        return PL_ENOMEM;
+    if (table->count * 2 > slots->mask && table->larger == NULL) {
+        table->larger = new_slots(table, 2 * (slots->mask + 1));
+        if (table->larger == NULL)
+            return PL_ENOMEM;
+    }
     node = new_node(table, e->key, e->hash, e->level_count);
     if (node == NULL)
         return PL_ENOMEM;
@@ -589,7 +598,9 @@ static int link_in(struct pl_memtable *table, const struct entrance *e)
     /* From the bottom up, so that a reader that finds the node on one level finds it on all below. */
     for (int i = 0; i < node->level_count; i++)
         atomic_store_explicit(&before[i]->next[i], node, memory_order_release);
-    place(atomic_load_explicit(&table->slots, memory_order_relaxed), node);
+    index = place(slots, node);
+    if (table->larger != NULL)
+        move_slots(table, slots, index);
     set_finger(table, node);
     table->count++;
     return 0;

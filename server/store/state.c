@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "store/state.h"
 
+#include "store/write_behind.h"
+
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -195,18 +197,22 @@ static int flush_some(struct pl_state *state, struct flush *flush)
         pl_txn_abort(txn);
         return rc;
     }
-    rc = pl_txn_commit(txn);
-    return rc != 0 ? rc : pl_store_write_behind(state->store);
+    return pl_txn_commit(txn);
 }
 
 int pl_state_flush(struct pl_state *state)
 {
     struct flush flush = { .node = state->frozen == NULL ? NULL : pl_memtable_first(state->frozen) };
+    struct pl_write_behind behind;
     int rc = 0;
 
-    while (flush.node != NULL && (rc = flush_some(state, &flush)) == 0)
+    pl_write_behind_init(&behind, state->store);
+    while (flush.node != NULL && (rc = flush_some(state, &flush)) == 0) {
         atomic_store_explicit(&state->flushed_count, flush.count, memory_order_relaxed);
-    return rc;
+        if (flush.node != NULL)
+            pl_write_behind_add(&behind);
+    }
+    return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;
 }
 
 /* ---- snapshots -------------------------------------------------------------------------------------- */

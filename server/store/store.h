@@ -70,12 +70,6 @@ int pl_txn_begin(struct pl_store *store, struct pl_txn **out);
  */
 int pl_txn_commit(struct pl_txn *txn);
 
-/**
- * Start writing what was committed to the disk. Call it after each transaction of a long series, so that the sync at their
- * end does not hold up the journal's. It waits for the pages of the last call, and replaces no sync. PL_EIO is final.
- */
-int pl_store_write_behind(struct pl_store *store);
-
 /** Drop all changes and free the transaction. NULL is allowed. */
 void pl_txn_abort(struct pl_txn *txn);
 
