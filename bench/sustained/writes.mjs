@@ -27,7 +27,8 @@ function savePlot(database, name, results) {
 }
 
 /**
- * Each run begins with nothing left to write, and its bytes include the checkpoint after it.
+ * Each run begins with nothing left to write, and its bytes include the checkpoint after it. One more pair at a fixed rate shows how
+ * much of the latency is the machine's.
  * @param {Database} database
  */
 export async function besideRedis(database) {
@@ -35,10 +36,11 @@ export async function besideRedis(database) {
   const redis = await startRedis(database.directory);
   await generate(redis, items, "--load", "--operation", "put", "--pipeline", 64);
   const rows = [];
+  let topRates = [0, 0];
   for (const pipeline of [1, 16]) {
     /** @type {(Result & { bytes: number })[][]} */
     const results = [[], []];
-    const { ratio } = await measurePairs(pairs, async (which) => {
+    const { ratio, medians } = await measurePairs(pairs, async (which) => {
       const before = writtenBytes(database.directory);
       const result = await generate([database, redis][which], items, ...PUTS, "--pipeline", pipeline, "--seconds", seconds,
         "--window", windowOf(database));
@@ -46,12 +48,21 @@ export async function besideRedis(database) {
       results[which].push({ ...result, bytes: (writtenBytes(database.directory) - before) / result.requests });
       return result.per_second;
     });
-    rows.push(...results.map((runs, which) => [pipeline, ["Perilune", "Redis"][which], `${whole(median(runs.map((each) => each.per_second)))}/s`,
+    topRates = medians;
+    rows.push(...results.map((runs, which) => [pipeline, ["Perilune", "Redis"][which], `${whole(medians[which])}/s`,
       which === 0 ? ratio.toFixed(2) : "", ms(median(runs.map((each) => each.p99_us))), ms(Math.max(...runs.map((each) => each.max_us))),
       whole(median(runs.map((each) => each.bytes)))]));
     savePlot(database, `redis-${pipeline}`, { Perilune: results[0][0], Redis: results[1][0] });
   }
+  const rate = Math.round(Math.min(...topRates) / 2);
+  const steady = await measurePairs(1, async (which) => {
+    const { windows } = await generate([database, redis][which], items, ...PUTS, "--pipeline", 16, "--rate", rate, "--seconds", seconds,
+      "--window", windowOf(database));
+    await database.settle();
+    return Math.max(...windows.map((window) => window.p99_us));
+  });
   await redis.stop();
+  console.log(`At ${whole(rate)} puts a second, p99 in the worst window is ${ms(steady.medians[0])}, and for Redis ${ms(steady.medians[1])}.\n`);
   printTable(["in flight", "server", "puts", "median ratio", "p99", "longest wait", "bytes written for a put"], rows);
 }
 
