@@ -52,7 +52,7 @@ async function cachedP99(database, others) {
 
 /** @param {Database} database @param {boolean} isCold */
 async function exportSeconds(database, isCold) {
-  if (isCold) await database.evict();
+  await (isCold ? database.evict() : database.warm());
   const begun = performance.now();
   await run("sh", ["-c", 'exec "$0" export --connect "$1" Bench >/dev/null', PROGRAM, `127.0.0.1:${database.port}`]);
   return (performance.now() - begun) / 1000;

@@ -91,7 +91,12 @@ export class Database {
     }
   }
 
-  /** The files of the first node's store. */
+  /** Reads the whole table, because some machines drop pages from their cache that nobody has used for a while. */
+  async warm() {
+    await this.ask("COUNT Bench");
+  }
+
+  /** @param {string} node */
   storeFiles(node = "n1") {
     const directory = `${this.directory}/${node}/data`;
     return readdirSync(directory).filter((name) => name.endsWith(".mdb")).map((name) => `${directory}/${name}`);

@@ -41,6 +41,7 @@ export async function besideRedis(database) {
     /** @type {(Result & { bytes: number })[][]} */
     const results = [[], []];
     const { ratio, medians } = await measurePairs(pairs, async (which) => {
+      if (which === 0) await database.warm();
       const before = writtenBytes(database.directory);
       const result = await generate([database, redis][which], items, ...PUTS, "--pipeline", pipeline, "--seconds", seconds,
         "--window", windowOf(database));
@@ -56,6 +57,7 @@ export async function besideRedis(database) {
   }
   const rate = Math.round(Math.min(...topRates) / 2);
   const steady = await measurePairs(1, async (which) => {
+    if (which === 0) await database.warm();
     const { windows } = await generate([database, redis][which], items, ...PUTS, "--pipeline", 16, "--rate", rate, "--seconds", seconds,
       "--window", windowOf(database));
     await database.settle();
@@ -77,6 +79,7 @@ export async function steadyPuts(database) {
   const results = {};
   const rows = [];
   for (const name of ["top rate", "half of it"]) {
+    await database.warm();
     const [bytesBefore, termBefore] = [writtenBytes(database.directory), await term()];
     const rate = name === "top rate" ? [] : ["--rate", Math.round(results["top rate"].per_second / 2)];
     const { per_second: perSecond, windows, max_us: longest, requests } = results[name] = await database.load(...options, ...rate);
@@ -95,6 +98,7 @@ export async function steadyPuts(database) {
  */
 export async function mixes(database) {
   const rows = [];
+  await database.warm();
   for (const [name, operation, writes] of [["A", "get", 50], ["B", "get", 5], ["C", "get", 0], ["E", "query-from", 5]]) {
     if (name === "E") await database.load("--load", "--operation", "query", "--pipeline", 16).then(() => database.settle());
     const options = ["--operation", operation, "--writes", writes, "--zipf", "--seconds", database.size.seconds / 4];
@@ -115,6 +119,7 @@ export async function withinBudget(database) {
   for (const options of [["--memory-mb", "128"], []]) {
     await database.stop();
     await database.start(...options);
+    await database.warm();
     const { memory_budget_bytes: budget } = await database.ask("STATS");
     let heap = 0, most = 0, isOver = false;
     const sample = async () => {

@@ -80,9 +80,12 @@ static void wait_for(const struct pl_store_tree *tree, struct run run)
 static const uint8_t *node_at(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
                               uint32_t index, size_t value_bytes)
 {
-    size_t at = index < slot->count ? pl_page_slot(slot->page, index) : tree->page_bytes;
-    size_t key_at = at + PL_PAGE_NODE_HEADER_BYTES;
+    size_t at, key_at;
 
+    if (index >= slot->count)
+        return NULL;
+    at = pl_page_slot(slot->page, index);
+    key_at = at + PL_PAGE_NODE_HEADER_BYTES;
     if (key_at > tree->page_bytes ||
         key_at + pl_page_node_key_len(slot->page + at) + value_bytes > tree->page_bytes)
         return NULL;

@@ -1,4 +1,5 @@
--- Requests whose items are not in the page cache wait for the disk on another thread. Their results and order must not show it.
+-- Requests whose items are not in the page cache wait for the disk on another thread.
+-- Their results and order must not show it.
 local cluster = require "cluster"
 local http = require "ways.http"
 local line_client = require "line_client"
@@ -58,8 +59,8 @@ local KINDS = {
   function(versions, p, from)
     local rows, is_descending = {}, from % 2 == 0
     for s = from, GROUP_ITEMS do table.insert(rows, is_descending and 1 or #rows + 1, item(p, s, versions[p][s])) end
-    return { line = ('QUERY Things WHERE P = "%d" AND S >= %d CONSISTENT%s'):format(p, from, is_descending and " DESC" or ""),
-      reply = "END", rows = rows }
+    local line = ('QUERY Things WHERE P = "%d" AND S >= %d CONSISTENT'):format(p, from)
+    return { line = line .. (is_descending and " DESC" or ""), reply = "END", rows = rows }
   end,
 }
 
@@ -146,11 +147,11 @@ describe("a cold store #direct #threads", function()
     on_disk("answers the DynamoDB API", function()
       local api = http.connect(running.http:match "[%d.]+:%d+")
       for p = 1, 600, 3 do
-        local status, text = api:post("DynamoDB_20120810.Query", ('{"TableName":"Things","KeyConditionExpression":"P = :p",' ..
-          '"ExpressionAttributeValues":{":p":{"S":"%d"}}}'):format(p))
+        local status, text = api:post("DynamoDB_20120810.Query", ('{"TableName":"Things",' ..
+          '"KeyConditionExpression":"P = :p","ExpressionAttributeValues":{":p":{"S":"%d"}}}'):format(p))
         assert.same({ 200, GROUP_ITEMS }, { status, select(2, text:gsub(PADDING, "")) })
-        status, text = api:post("DynamoDB_20120810.BatchGetItem",
-          ('{"RequestItems":{"Things":{"Keys":[{"P":{"S":"%d"},"S":{"N":"1"}},{"P":{"S":"%d"},"S":{"N":"1"}}]}}}'):format(p + 1, p + 2))
+        status, text = api:post("DynamoDB_20120810.BatchGetItem", ('{"RequestItems":{"Things":{"Keys":[' ..
+          '{"P":{"S":"%d"},"S":{"N":"1"}},{"P":{"S":"%d"},"S":{"N":"1"}}]}}}'):format(p + 1, p + 2))
         assert.same({ 200, 2 }, { status, select(2, text:gsub(PADDING, "")) })
       end
       api:close()
