@@ -37,4 +37,4 @@ add_library(pl_script STATIC
   sentence.c
   settings.c
   source.c)
-target_link_libraries(pl_script PUBLIC pl_model PkgConfig::LUA PkgConfig::NETTLE)
+target_link_libraries(pl_script PUBLIC pl_model PkgConfig::LUA PkgConfig::NETTLE ${CMAKE_DL_LIBS})

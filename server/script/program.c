@@ -161,6 +161,7 @@ struct reading {
 static void examine_table(lua_State *L, struct pl_program_definition *definition)
 {
     const struct pl_table *table = definition->module.table;
+    bool follows_code = false; /* some computed index has no version */
 
     definition->has_table_functions =
         table->has_before_write || table->condition_count > 0 || table->trigger_count > 0;
@@ -169,13 +170,20 @@ static void examine_table(lua_State *L, struct pl_program_definition *definition
         if (table->indexes[i].projection != PL_PROJECT_FUNCTION)
             continue;
         definition->has_table_functions = true;
+        follows_code = follows_code || table->indexes[i].version == 0;
         lua_pushlstring(L, table->indexes[i].name.data, table->indexes[i].name.len);
         pl_program_push_function(definition, L, definition->module.projects[i]);
         lua_rawset(L, -3);
     }
     if (!definition->has_table_functions)
-        return; /* it is an ordinary table, as from CREATE */
-    definition->file.code_hash = pl_closure_hash(L, -1);
+        return;                                 /* it is an ordinary table, as from CREATE */
+    pl_program_push_db(definition->program, L); /* a projection cannot use it */
+    if (!pl_closure_hash(L, -2, -1, &definition->file.code_hash) && follows_code) {
+        struct pl_random random = pl_random_system();
+
+        /* The functions may have changed, and a needless rebuild is better than a stale index. */
+        definition->file.code_hash = pl_random_next(&random);
+    }
     definition->module.table->module = pl_str(PL_PROGRAM_MODULE);
 }
 
