@@ -7,9 +7,10 @@
 /*
  * db:load(table, items, { raw = }). Items are gathered as the children of one call, a few at a time so that they stay in the
  * processor's cache, and several such batches share a sync.
- * The engine has none of them while the iterator runs, so the iterator may use the database.
+ * The engine has none of them while the iterator runs, so the iterator may use the database. Writing them before each
+ * of its calls would cost a sync for each item.
  */
-enum { DB = 1, TABLE, ITEMS, OPTIONS, BOX, ITEM };
+enum { DB = 1, TABLE, ITEMS, OPTIONS, BOX, ITEM, MESSAGE };
 enum { BATCH_ITEMS_MAX = 128, BATCH_BYTES_MAX = 256 << 10, BATCHES_PER_SYNC = 128 };
 
 struct load {
@@ -23,8 +24,15 @@ struct load {
     uint32_t batches;
 };
 
-/* What has ended the gathering of a batch. For the last two, ITEM is the value in question. */
-enum ending { BATCH_IS_FULL, NO_MORE_ITEMS, ITEM_IS_REFUSED, ITEM_IS_NO_TABLE, ITERATOR_RAISED };
+/* What has ended the gathering of a batch. */
+enum ending {
+    BATCH_IS_FULL,
+    NO_MORE_ITEMS,
+    ITEM_IS_REFUSED,
+    ITEM_IS_NO_TABLE,
+    ITERATOR_FAILED, /* it returned nil and MESSAGE */
+    ITERATOR_RAISED, /* ITEM is the error */
+};
 
 static bool read_raw(lua_State *L)
 {
@@ -87,8 +95,10 @@ static enum ending gather(lua_State *L, struct load *load)
             lua_rawgeti(L, ITEMS, load->stored + load->gathered + 1);
         } else {
             lua_pushvalue(L, ITEMS);
-            if (lua_pcall(L, 0, 1, 0) != LUA_OK)
+            if (lua_pcall(L, 0, 2, 0) != LUA_OK)
                 return ITERATOR_RAISED;
+            if (lua_isnil(L, ITEM) && lua_toboolean(L, MESSAGE))
+                return ITERATOR_FAILED;
         }
         if (!lua_istable(L, ITEM))
             return lua_isnil(L, ITEM) ? NO_MORE_ITEMS : ITEM_IS_NO_TABLE;
@@ -128,14 +138,30 @@ static const struct pl_reply *write_batch(lua_State *L, struct load *load, bool 
     return failure;
 }
 
-static int fail(lua_State *L, const struct load *load, const struct pl_reply *reply)
+static int fail(lua_State *L, const struct load *load, int rc, const char *message)
 {
     lua_pushnil(L);
-    lua_pushfstring(L, "item %I: %s", (LUAI_UACINT)load->stored + 1, pl_reply_sentence(reply));
-    lua_pushstring(L, pl_error_code(reply->rc));
+    lua_pushfstring(L, "item %I: %s", (LUAI_UACINT)load->stored + 1, message);
+    lua_pushstring(L, pl_error_code(rc));
     lua_pushinteger(L, load->stored);
     pl_call_end(load->call);
     return 4;
+}
+
+/* No put has shown that the table exists. */
+static int finish_empty(lua_State *L)
+{
+    struct pl_call *call = pl_call_begin(L, DB, PL_OP_DESCRIBE);
+    int rc = pl_call_text(L, TABLE, call, "table's name", &call->op->asked.table_name), count = 0;
+
+    if (rc == 0)
+        rc = pl_call_run(L, call);
+    if (rc != 0)
+        count = pl_call_fail_reply(L, call, rc);
+    else
+        pl_call_end(call);
+    lua_pushinteger(L, 0);
+    return count + 1;
 }
 
 /* Whatever ends a load, the items before that are written first. */
@@ -151,13 +177,17 @@ static int run(lua_State *L, struct load *load)
     if (failure == NULL && ending == ITEM_IS_REFUSED)
         failure = &load->call->op->reply;
     if (failure != NULL && ending != ITERATOR_RAISED)
-        return fail(L, load, failure);
+        return fail(L, load, failure->rc, pl_reply_sentence(failure));
+    if (ending == ITERATOR_FAILED)
+        return fail(L, load, PL_ESCRIPT, luaL_tolstring(L, MESSAGE, NULL));
     pl_call_end(load->call);
     if (ending == ITERATOR_RAISED)
         return lua_error(L);
     if (ending == ITEM_IS_NO_TABLE)
         return luaL_error(L, "load: item %I: expected a table, got a %s", (LUAI_UACINT)load->stored + 1,
                           luaL_typename(L, ITEM));
+    if (load->stored == 0)
+        return finish_empty(L);
     lua_pushinteger(L, load->stored);
     return 1;
 }
@@ -168,6 +198,8 @@ int pl_database_load(lua_State *L)
     struct load load = { 0 };
     int rc;
 
+    if (lua_gettop(L) > OPTIONS && lua_isfunction(L, ITEMS) && lua_istable(L, OPTIONS))
+        return luaL_error(L, "load: pass the list itself, without pairs or ipairs");
     lua_settop(L, OPTIONS);
     if (pl_perilune_transaction(pl_database_check(L, DB)) != NULL)
         return luaL_error(L, "load: it cannot be part of a transaction");

@@ -315,7 +315,7 @@ function database:batch_get(keys, options) end
 function database:batch_write(writes, options) end
 ---Put any number of items in order, with shared syncs. `raw` skips before_write and triggers.
 ---@param table string
----@param items perilune.item[]|fun(): perilune.item?
+---@param items perilune.item[]|fun(): perilune.item?, string?
 ---@param options? { raw?: boolean }
 ---@return integer? count
 ---@return string? message

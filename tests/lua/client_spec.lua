@@ -74,6 +74,19 @@ describe("a connected database", function()
     assert.are.same({ 199, 3000 }, { results[200][1].N, results[3200][1].N })
   end)
 
+  it("sends a load's items together, even if all of them fail", function()
+    local items, sizes, deliver = {}, {}, db.session.deliver
+    for n = 1, 900 do items[n] = { Id = "load" .. n, Text = ("x"):rep(1000) } end
+    function db.session.deliver(session, requests)
+      sizes[#sizes + 1] = #requests
+      return deliver(session, requests)
+    end
+    finally(function() db.session.deliver = nil end)
+    assert.are.equal(900, db:load("Notes", items))
+    check.fails("ResourceNotFoundException", "item 1: ", db:load("Nothing", items))
+    assert.are.same({ 900, 900 }, sizes)
+  end)
+
   it("sends nothing of a pipeline whose function raises", function()
     local kept
     assert.has_error(function()

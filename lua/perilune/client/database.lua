@@ -146,13 +146,14 @@ function Database:tail(table_name, given)
   return tail
 end
 
-function Database:load(table_name, items, given)
+function Database:load(table_name, items, ...)
   local session = session_of(self)
-  local load, refusal = prepare(Load.new, table_name, items, given)
+  local load, refusal = prepare(Load.new, table_name, items, ...)
   if refusal then return nil, refusal.message, refusal.code end
   local ending = load:run(session)
   if ending.raised then error(ending.raised[1], 0) end
   local problem = ending.problem
+  if not problem and load.stored == 0 then return load:finish_empty(session) end
   if not problem then return load.stored end
   if not problem.code then error(problem.message, 2) end
   return nil, ("item %d: %s"):format(load.stored + 1, problem.message), problem.code, load.stored

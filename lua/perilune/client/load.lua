@@ -1,4 +1,5 @@
 --- db:load. Items are sent as pipelined puts, a batch at a time, so the server writes them with shared syncs.
+local administration = require "perilune.client.methods.administration"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local options = require "perilune.client.options"
@@ -6,14 +7,17 @@ local reply = require "perilune.client.reply"
 local syntax = require "perilune.client.syntax"
 
 ---@class perilune.load
+---@field table_name string
 ---@field head string       of each request
 ---@field clauses string    after the item
----@field next_item fun(): any
+---@field next_item fun(): any, any
 ---@field stored integer
 local Load = {}
 Load.__index = Load
 
-local BATCH_ITEMS_MAX, BATCH_BYTES_MAX = 1000, 1024 * 1024
+-- A batch is sent at once, before any reply is read. That cannot deadlock: a put's reply is OK or an error of about
+-- 1 KB at most, and a server keeps reading until it holds 1 MiB of replies.
+local BATCH_ITEMS_MAX, BATCH_BYTES_MAX = 900, 1024 * 1024
 
 local load_options = options.accepting "raw"
 
@@ -35,9 +39,12 @@ local function iterator_of(items)
 end
 
 ---@return perilune.load
-function Load.new(table_name, items, given)
+function Load.new(table_name, items, given, ...)
+  if select("#", ...) > 0 and type(items) == "function" and type(given) == "table" then
+    failure.misuse "load: pass the list itself, without pairs or ipairs"
+  end
   local load = { next_item = iterator_of(items), clauses = load_options(given).raw and " RAW" or "", stored = 0 }
-  load.head = "PUT " .. syntax.table(table_name) .. " "
+  load.table_name, load.head = table_name, "PUT " .. syntax.table(table_name) .. " "
   return setmetatable(load, Load)
 end
 
@@ -62,9 +69,11 @@ end
 function Load:gather()
   local requests, bytes = {}, 0
   while #requests < BATCH_ITEMS_MAX and bytes < BATCH_BYTES_MAX do
-    local ok, item = pcall(self.next_item)
+    local ok, item, message = pcall(self.next_item)
     if not ok then return requests, { raised = { item } } end
-    if item == nil then return requests, {} end
+    if item == nil then
+      return requests, { problem = message and { message = tostring(message), code = "ScriptErrorException" } or nil }
+    end
     local json, problem = failure.catch(encode_item, item, self.stored + #requests + 1)
     if problem then return requests, { problem = problem } end
     requests[#requests + 1] = { line = self.head .. json .. self.clauses, writes = true, results = put_results }
@@ -80,7 +89,7 @@ function Load:run(session)
   while true do
     local requests, ending = self:gather()
     if session.is_closed then return { problem = { message = "the database is closed" } } end
-    session:run_all(requests)
+    if requests[1] then session:deliver(requests) end
     for _, request in ipairs(requests) do
       local ok, message, code = request.outcome[1], request.outcome[2], request.outcome[3]
       if not ok then return { problem = { message = message, code = code }, raised = ending and ending.raised } end
@@ -88,6 +97,18 @@ function Load:run(session)
     end
     if ending then return ending end
   end
+end
+
+---No put of an empty load has shown that the table exists.
+---@param session perilune.session
+---@return integer? count
+---@return string? message
+---@return string? code
+---@return integer? stored
+function Load:finish_empty(session)
+  local outcome = session:run(administration.describe(self.table_name))
+  if outcome[1] then return 0 end
+  return nil, outcome[2], outcome[3], 0
 end
 
 return Load

@@ -133,7 +133,7 @@ local function give_up(requests, problem)
   end
 end
 
----@param requests perilune.request[] no more than a window
+---@param requests perilune.request[] no more than a window, unless their replies are known to be small
 ---@return boolean are_settled
 function Session:deliver(requests)
   local deadline_ms, pause_ms = transport.now_ms() + self.timeout_ms + (requests[1].wait_ms or 0), 0
