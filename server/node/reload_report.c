@@ -8,6 +8,7 @@
 
 struct report {
     struct pl_host *host;
+    struct pl_shard *shard;
     struct pl_script *old_script, *new_script; /* the old one may be NULL */
     struct pl_buf *out;
     bool has_changes;
@@ -46,6 +47,8 @@ static void compare_indexes(struct report *r, const struct pl_table *before, con
     for (uint32_t i = 0; i < after->index_count; i++) {
         const struct pl_index *index = &after->indexes[i], *old = pl_table_index(before, index->name);
 
+        if (pl_shard_keeps_old_entries(r->shard, r->new_script, after, index))
+            add_change(r, "keep", "index", after, index->name);
         if (old != NULL && old->id == index->id && old->rebuild_id == index->rebuild_id)
             continue;
         add_change(r, old == NULL ? "create" : "rebuild", "index", after, index->name);
@@ -125,9 +128,11 @@ static void add_routines(struct report *r, const char *action, enum pl_routine_k
 int pl_reload_report(const struct pl_scripts *scripts, struct pl_host *host, struct pl_shard *shard,
                      struct pl_buf *out, struct pl_reason *why)
 {
-    struct report r = {
-        .host = host, .old_script = pl_shard_script(shard), .new_script = scripts->script, .out = out
-    };
+    struct report r = { .host = host,
+                        .shard = shard,
+                        .old_script = pl_shard_script(shard),
+                        .new_script = scripts->script,
+                        .out = out };
     struct pl_tables *before, *after;
     uint32_t features;
     int rc =

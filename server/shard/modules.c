@@ -85,6 +85,8 @@ static int check_keys(struct pl_shard *shard, const struct pl_table_script *modu
                               &problem);
     if (rc == 0)
         return 0;
+    if (definition->module.len == 0) /* from db:define, without functions */
+        return pl_reason_set(why, rc, "%s", problem.text);
     return pl_reason_set(
         why, rc, "%.*s:%u: %s", (int)definition->module.len, definition->module.data,
         (unsigned)pl_table_script_line(module, changed_key(&current->keys, &definition->keys)), problem.text);
@@ -107,6 +109,32 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, struc
     return rc;
 }
 
+bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
+                                const struct pl_table *table, const struct pl_index *index)
+{
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
+    const struct pl_table_script *module = pl_script_table(script, table->name);
+    const struct pl_table *current = pl_tables_find(catalog->tables, table->name);
+    const struct pl_index *old = current == NULL ? NULL : pl_table_index(current, index->name);
+
+    return module != NULL && old != NULL && old->id == index->id && index->version != 0 &&
+           old->version == index->version &&
+           pl_table_script_hash(module) != pl_catalog_code(catalog, current->id);
+}
+
+static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct pl_index *index = &table->indexes[i];
+
+        if (pl_shard_keeps_old_entries(shard, script, table, index))
+            pl_log(shard->options.logger, PL_LOG_WARN,
+                   "an index keeps its entries although its code has changed",
+                   "table %.*s, index %.*s: change its version if its function now returns other results",
+                   (int)table->name.len, table->name.data, (int)index->name.len, index->name.data);
+    }
+}
+
 static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
@@ -124,6 +152,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);
     }
+    for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++)
+        log_kept_indexes(shard, script, next.tables->tables[i]);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_GROW, why);
 }
 

@@ -25,4 +25,11 @@ bool pl_shard_lacks_modules(const struct pl_shard *shard);
 /** This node is about to lead: a catalog without modules gets this node's. Without memory, call it again. */
 void pl_shard_define_first(struct pl_shard *shard);
 
+/**
+ * Whether loading `script` changes the code behind `index`, which is not rebuilt because its version stays. `table` is
+ * as it would be after the load.
+ */
+bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
+                                const struct pl_table *table, const struct pl_index *index);
+
 #endif

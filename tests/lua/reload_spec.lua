@@ -21,6 +21,29 @@ describe("a reload", function()
     assert.matches("^a%.lua:3: .* has items under other keys", (select(2, db:reload())))
   end)
 
+  it("reports an index whose code changes while its version stays #direct", function()
+    local folder = scratch.directory()
+    local function write(value, version)
+      scratch.write_scripts(folder, { ["a.lua"] = ([[return { table = "Things", partition_key = "P:N", indexes = {
+        ByV = { partition_key = "V:S", project = function() return { V = %q } end, version = %d } } }]])
+        :format(value, version) })
+    end
+    write("a", 1)
+    local running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder))
+    finally(function() running:stop() end)
+    local db <close> = assert(require("perilune").connect { running.address, timeout_ms = 60000 })
+    local function reload(...)
+      write(...)
+      local change = db:check_reload().changes[2]
+      assert(db:reload())
+      local _, warnings = markdown.read(folder .. "/log"):gsub("keeps its entries[^\n]*table Things, index ByV", "")
+      return { change and change.action, warnings }
+    end
+    assert.are.same({ nil, 0 }, reload("a", 1))
+    assert.are.same({ "keep", 1 }, reload("b", 1))
+    assert.are.same({ "rebuild", 1 }, reload("c", 2))
+  end)
+
   for _, how in ipairs { "RELOAD", "a restart" } do
     it("by " .. how .. " logs how many records and dead letters it discards", function()
       local folder, running = scratch.directory()
