@@ -2,7 +2,7 @@
 #include "injected.h"
 
 #include <lauxlib.h>
-#include <math.h>
+#include <string.h>
 
 #define SECONDS_MAX 253402300799.0 /* the end of the year 9999 */
 
@@ -28,7 +28,10 @@ static int read_clock(lua_State *L)
 
     push_function(L, reading->program, PL_INJECTED_CLOCK);
     lua_call(L, 0, 1);
-    seconds = lua_type(L, 1) == LUA_TNUMBER ? lua_tonumber(L, 1) : NAN;
+    if (lua_type(L, 1) != LUA_TNUMBER)
+        return luaL_error(L, "expected seconds since 1970 as a number, got %s%s", lua_isnil(L, 1) ? "" : "a ",
+                          luaL_typename(L, 1));
+    seconds = lua_tonumber(L, 1);
     if (!(seconds >= 0 && seconds <= SECONDS_MAX))
         return luaL_error(L, "expected seconds since 1970, got %s", luaL_tolstring(L, 1, NULL));
     reading->wall_ms = (int64_t)(seconds * 1000 + 0.5);
@@ -108,6 +111,18 @@ static void take_text(lua_State *L, const char *what, struct pl_buf *out)
     lua_pop(L, 1);
 }
 
+static void check_response_fields(lua_State *L)
+{
+    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_pop(L, 1)) {
+        const char *field = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "";
+
+        if (strcmp(field, "status") != 0 && strcmp(field, "headers") != 0 && strcmp(field, "body") != 0)
+            luaL_error(L,
+                       "the function http returned the field '%s'; a response has status, headers and body",
+                       luaL_tolstring(L, -2, NULL));
+    }
+}
+
 static void take_response(lua_State *L, struct pl_http_client *client)
 {
     lua_Integer status =
@@ -116,6 +131,7 @@ static void take_response(lua_State *L, struct pl_http_client *client)
     if (status < 100 || status > 599)
         luaL_error(
             L, "the function http must return a table with a status from 100 to 599, or nil and a message");
+    check_response_fields(L);
     pl_http_client_reset(client);
     client->status = (long)status;
     if (lua_getfield(L, 1, "body") != LUA_TNIL)

@@ -94,9 +94,12 @@ int pl_new_folder_open(struct pl_new_folder *folder, const char *path, struct pl
         return rc;
     folder->path = path;
     folder->created = mkdir(path, 0700) == 0;
-    if (!folder->created && errno != EEXIST)
+    if (!folder->created && errno != EEXIST && errno != ENOTDIR)
         return pl_file_failed("create the folder", path, why);
     folder->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder->fd < 0 && errno == ENOTDIR)
+        return pl_reason_set(why, PL_EINUSE, "%s is a file, or within one: name a new or an empty folder",
+                             path);
     if (folder->fd < 0)
         return pl_file_failed("open the folder", path, why);
     if (flock(folder->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)

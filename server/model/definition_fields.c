@@ -73,6 +73,8 @@ int pl_definition_check_fields(const struct pl_definition_reader *l, const struc
 {
     uint32_t seen = 0;
 
+    if (at != NULL && pl_definition_is_function(object))
+        return pl_definition_wrong(l, at, "expected a table, found a function");
     for (const cJSON *child = object->child; child != NULL; child = child->next) {
         struct pl_definition_place here = { .outer = at, .name = child->string };
         char list[PL_REASON_MAX / 2];

@@ -120,6 +120,8 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
                                filter = { .outer = at, .name = "filter" };
     int rc;
 
+    if (pl_definition_is_function(json))
+        return pl_definition_wrong(l, at, "expected a table such as { run = ... }, found a function");
     if (!cJSON_IsObject(json))
         return pl_definition_expected(l, at, "an object with the trigger's function under \"run\"", json);
     rc = pl_definition_check_fields(l, at, json, known);

@@ -8,6 +8,7 @@
 #include "partition/index.h"
 #include "partition/prepare.h"
 #include "partition/stream.h"
+#include "script/sentence.h"
 
 void pl_evaluator_deinit(struct pl_evaluator *evaluator)
 {
@@ -110,10 +111,11 @@ static int test_named_condition(struct write *w)
 
     if (op->asked.condition_name.len == 0)
         return 0;
-    if (w->script == NULL)
-        return pl_reason_set(&w->evaluator->why, PL_ESCRIPT,
-                             "the module with the condition @%.*s is not loaded",
-                             (int)op->asked.condition_name.len, op->asked.condition_name.data);
+    if (w->script == NULL) {
+        pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "the module with the condition @%.*s is not loaded",
+                      (int)op->asked.condition_name.len, op->asked.condition_name.data);
+        return pl_sentence_name_table(&w->evaluator->why, w->table);
+    }
     rc = pl_script_condition_named(w->script, op->asked.condition_name, w->has_old ? &w->old : NULL,
                                    w->has_new ? &w->new : NULL, op->asked.condition_args, &holds,
                                    &w->evaluator->why);
@@ -189,9 +191,10 @@ static int run_before_write(struct write *w)
         return 0;
     if (w->op->asked.actor == PL_ACTOR_EXPIRY)
         return 0; /* as in DynamoDB, no condition keeps an expired item; otherwise it would be asked again and again */
-    if (w->script == NULL)
-        return pl_reason_set(&w->evaluator->why, PL_ESCRIPT,
-                             "the table's module with before_write is not loaded");
+    if (w->script == NULL) {
+        pl_reason_set(&e->why, PL_ESCRIPT, "the table's module with before_write is not loaded");
+        return pl_sentence_name_table(&e->why, w->table);
+    }
     pl_buf_clear(&e->script_bytes);
     rc = pl_script_before_write(w->script, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL,
                                 &e->arena, &e->script_bytes, &w->new, &unchanged, &w->evaluator->why);

@@ -3,6 +3,7 @@
 
 #include "partition/change.h"
 #include "partition/prepare.h"
+#include "script/sentence.h"
 
 /* ---- what an entry holds ---------------------------------------------------------------------------- */
 
@@ -101,10 +102,11 @@ static int call_function(const struct pl_index_work *work, const struct pl_index
     bool skipped;
     int rc;
 
-    if (work->script == NULL)
-        return pl_reason_set(why, PL_ESCRIPT,
-                             "indexes.%.*s: the module with its project function is not loaded",
-                             (int)index->name.len, index->name.data);
+    if (work->script == NULL) {
+        pl_reason_set(why, PL_ESCRIPT, "indexes.%.*s: the module with its project function is not loaded",
+                      (int)index->name.len, index->name.data);
+        return pl_sentence_name_table(why, work->table);
+    }
     definition = pl_table_script_definition(work->script);
     for (uint32_t i = 0; i < definition->index_count; i++) {
         if (!pl_bytes_equal(definition->indexes[i].name, index->name))

@@ -57,7 +57,10 @@ static int read_names(lua_State *L, const struct clause *clause, struct writer *
         if (lua_type(L, name) != LUA_TSTRING || (clause->sign == NULL && !lua_isinteger(L, table + 1)))
             luaL_error(L, "update: %s: expected %s", clause->field,
                        clause->sign == NULL ? "a list of attributes' names" : "attributes' names as keys");
-        if (w->count + *count == ATTRIBUTES_MAX)
+        if (lua_rawlen(L, name) == 0)
+            rc = pl_operation_refuse(w->call->op, PL_EINVALID,
+                                     "update: %s: an attribute's name cannot be empty", clause->field);
+        else if (w->count + *count == ATTRIBUTES_MAX)
             rc = pl_operation_refuse(w->call->op, PL_EINVALID, "an update has at most %d attributes",
                                      ATTRIBUTES_MAX);
         else

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "script/sentence.h"
 
+#include "script/program.h"
+
 #include <ctype.h>
 
 int pl_sentence_set(struct pl_reason *why, int rc, struct pl_bytes text)
@@ -43,4 +45,19 @@ void pl_sentence_name_file(struct pl_reason *why, const char *file)
     /* The sentence is cut where that makes it too long. */
     pl_reason_set(&named, 0, "%s: %s", file, why->text);
     *why = named;
+}
+
+int pl_sentence_name_table(struct pl_reason *why, const struct pl_table *table)
+{
+    struct pl_reason start;
+
+    if (why == NULL)
+        return PL_ESCRIPT;
+    start = *why;
+    if (pl_bytes_equal(table->module, pl_str(PL_PROGRAM_MODULE)))
+        return pl_reason_set(why, PL_ESCRIPT,
+                             "%s: call db:define for the table %.*s after each perilune.open", start.text,
+                             (int)table->name.len, table->name.data);
+    return pl_reason_set(why, PL_ESCRIPT, "%s: table %.*s, module %.*s", start.text, (int)table->name.len,
+                         table->name.data, (int)table->module.len, table->module.data);
 }

@@ -16,4 +16,9 @@ size_t pl_sentence_position_len(struct pl_bytes text);
 /** Begin the sentence with "file: " unless it names a file already, as most of Lua's own messages do. */
 void pl_sentence_name_file(struct pl_reason *why, const char *file);
 
+struct pl_table;
+
+/** `why` says that a function of `table` is not loaded. Append the table and what defines it. Returns PL_ESCRIPT. */
+int pl_sentence_name_table(struct pl_reason *why, const struct pl_table *table);
+
 #endif

@@ -4,6 +4,7 @@
 #include "base/descriptors.h"
 #include "base/feature.h"
 #include "base/owner.h"
+#include "store/backup_block.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -523,6 +524,13 @@ static int refuse_strangers(const struct pl_datadir *dir, const struct pl_names 
         if (strcmp(name, "format") == 0)
             return 0;
     }
+    for (size_t i = 0; i < names->count; i++)
+        if (strcmp(names->names[i], PL_BACKUP_MANIFEST) == 0)
+            return pl_reason_set(
+                why, PL_EFORMAT,
+                "%s is no data directory: it holds `" PL_BACKUP_MANIFEST
+                "`. If it is a backup, make a data directory from it with `perilune restore`",
+                dir->path);
     for (size_t i = 0; i < names->count; i++) {
         const char *name = names->names[i];
 

@@ -2,6 +2,7 @@
 local check = require "client.check"
 local perilune = require "perilune"
 local scratch = require "scratch"
+local server = require "server"
 
 local INVALID, SCRIPT = "ValidationException", "ScriptErrorException"
 
@@ -128,26 +129,85 @@ describe("db:define", function()
     check.fails(INVALID, "already defined in log.lua", db:define { procedures = { add = print } })
   end)
 
-  it("rebuilds a computed index only when its function or upvalues have changed", function()
-    local path, calls
-    local function define_scaled(factor)
-      local settings = { factor = factor }
-      settings.self = settings
-      calls = setmetatable({}, { __index = { count = 0 } })
-      assert(define { indexes = by_size(function(item)
-        getmetatable(calls).__index.count = calls.count + 1
-        return { Size = #item.Id * settings.factor }
-      end) })
+  -- The function counts its calls in a global variable, because a change of an upvalue would rebuild the index.
+  local function define_computed(expression, value, version)
+    local source = "local value = ... return function(item) calls = calls + 1 return { Key = tostring(%s) } end"
+    local globals = debug.getregistry()[2]
+    local project = assert(load(source:format(expression), "=project", "t", globals))(value)
+    rawset(globals, "calls", 0)
+    assert(define { indexes = { ByKey = { partition_key = "Key:S", project = project, version = version } } })
+    local calls = rawget(globals, "calls")
+    rawset(globals, "calls", nil)
+    local entry = db:scan "Notes/ByKey"()
+    return { calls, entry and entry.Key }
+  end
+
+  local function put_item()
+    assert(define {})
+    assert(db:put("Notes", { Id = "Ab" }))
+  end
+
+  local function nested(depth, value)
+    return depth == 0 and value or { nested(depth - 1, value) }
+  end
+
+  local function cyclic(factor)
+    local settings = { factor = factor, math = math, string = string, null = perilune.null, db = db }
+    settings.self = settings
+    return settings
+  end
+
+  for name, case in pairs {
+    ["a table with a cycle"] = { "value.factor", cyclic, 1, 2, "1", "2" },
+    ["a function of Lua"] = { "value(item.Id)", function(f) return string[f] end, "lower", "upper", "ab", "AB" },
+    ["a function of ours"] = { "value(item.Id)", function(f) return perilune[f] end, "hex", "base64", "4162", "QWI=" },
+    ["a value behind __index"] = { "value.x", function(x) return setmetatable({}, { __index = { x = x } }) end,
+      "a", "b", "a", "b" },
+    ["an integer that becomes a float"] = { "value", tonumber, "1", "1.0", "1", "1.0" },
+  } do
+    it("rebuilds a computed index only when its upvalue has changed: " .. name, function()
+      local expression, make, first, second, first_key, second_key = table.unpack(case)
+      local path
+      db, path = scratch.open()
+      put_item()
+      assert.are.same({ 1, first_key }, define_computed(expression, make(first)))
+      db = scratch.reopen(db, path)
+      check.fails(SCRIPT, "not loaded: call db:define for the table Notes", db:put("Notes", { Id = "x" }))
+      assert.are.same({ 0, first_key }, define_computed(expression, make(first)))
+      assert.are.same({ 1, second_key }, define_computed(expression, make(second)))
+    end)
+  end
+
+  it("recognizes C functions in another process", function()
+    local program = [[
+      local perilune = require "perilune"
+      local db, f = assert(perilune.open(%q)), string.%s
+      assert(db:define { table = "Notes", partition_key = "Id:S", indexes = { ByKey = { partition_key = "Key:S",
+        project = function(item) io.write "call " return { Key = f(item.Id) .. perilune.hex "a" } end } } })
+      if not db:get("Notes", { Id = "Ab" }) then assert(db:put("Notes", { Id = "Ab" })) end
+      io.write(db:scan "Notes/ByKey"().Key)
+      db:close()]]
+    local path, said = scratch.directory() .. "/db", {}
+    for i, name in ipairs { "lower", "lower", "upper" } do
+      said[i] = server.execute(("%s -e %s"):format(os.getenv "PL_LUA", server.quote(program:format(path, name))))
     end
-    db, path = scratch.open()
-    define_scaled(1)
-    assert(db:put("Notes", { Id = "abc" }))
-    db = scratch.reopen(db, path)
-    check.fails(SCRIPT, "not loaded", db:put("Notes", { Id = "x" }))
-    define_scaled(1)
-    assert.are.same({ 0, 1 }, { calls.count, db:count("Notes/BySize", { Size = 3 }) })
-    define_scaled(2)
-    assert.are.same({ 1, 1 }, { calls.count, db:count("Notes/BySize", { Size = 6 }) })
+    assert.are.same({ "call ab61", "ab61", "call AB61" }, said)
+  end)
+
+  it("always rebuilds a computed index without a version whose upvalues cannot be compared", function()
+    put_item()
+    for _, value in ipairs { io.stdout, coroutine.create(print), nested(30, "deep") } do
+      for _ = 1, 2 do assert.are.same({ 1, "true" }, define_computed("value ~= nil", value)) end
+    end
+    assert.are.same({ 1, "true" }, define_computed("value ~= nil", io.stdout, 1))
+    assert.are.same({ 0, "true" }, define_computed("value ~= nil", io.stdout, 1))
+  end)
+
+  it("explains a changed key, and a function in place of a table", function()
+    assert.matches("^partition_key, sort_key: ", (select(2, db:define { table = "Log", partition_key = "Id:N" })))
+    check.fails(INVALID, "triggers.t: expected a table such as { run = ... }, found a function",
+      define { stream = "keys_only", triggers = { t = print } })
+    check.fails(INVALID, "indexes.ByKey: expected a table, found a function", define { indexes = { ByKey = print } })
   end)
 
   it("lets a trigger catch up on what was written before it was defined again", function()

@@ -141,6 +141,7 @@ describe("a database with the program's clock and http", function()
     ["broken"] = function() error "broken" end,
     ["must return a table with a status"] = function() end,
     ["returned a table as body"] = function() return { status = 200, body = {} } end,
+    ["returned the field 'json'"] = function() return { status = 200, json = {} } end,
     ["cannot be used within"] = function() db:close() end,
     ["yield"] = coroutine.yield,
   } do
@@ -173,6 +174,7 @@ describe("a database with the program's clock and http", function()
     for message, clock in pairs {
       ["stopped"] = function() error "stopped" end,
       ["expected seconds since 1970, got -1"] = function() return -1 end,
+      ["as a number, got a string"] = function() return "5" end,
       ["cannot be used within"] = function() return db:close() end,
     } do
       now = clock

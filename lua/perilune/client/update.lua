@@ -24,6 +24,7 @@ local function names_of(field, clause)
       failure.misuse("update: %s: expected attributes' names as keys", field)
     end
     names[#names + 1] = is_list and value or key
+    if names[#names] == "" then failure.invalid("update: %s: an attribute's name cannot be empty", field) end
   end
   table.sort(names)
   return names

@@ -75,6 +75,8 @@ case("updates by a table, without placeholders or reserved words", function(db)
   raises("set: expected a table, got a string", function() db:update("Things", key(1), { set = "A = 1" }) end)
   raises("remove: expected a list", function() db:update("Things", key(1), { remove = { A = true } }) end)
   raises("add: expected attributes' names", function() db:update("Things", key(1), { add = { 1 } }) end)
+  fails(INVALID, "set: an attribute's name cannot be empty", db:update("Things", key(1), { set = { [""] = 1 } }))
+  fails(INVALID, "remove: an attribute's name cannot be empty", db:update("Things", key(1), { remove = { "" } }))
   raises("string or table", function() db:update("Things", key(1), 5) end)
 end)
 
@@ -109,6 +111,17 @@ case("stores the items before the one that ends a load", function(db)
   assert(select(2, pcall(db.load, db, "Things", ending_with "raised")):find "no more")
   same(8, db:count "Things")
   fails(NOT_FOUND, "item 1: ", db:load("Nothing", { key(1) }))
+  local left = 2
+  local result, message, code, stored = db:load("Things", function()
+    left = left - 1
+    if left < 0 then return nil, "disk error" end
+    return { P = "failing", N = left }
+  end)
+  fails("ScriptErrorException", "item 3: disk error", result, message, code)
+  same({ 2, 2 }, { stored, db:count("Things", { P = "failing" }) })
+  fails(NOT_FOUND, "", db:load("Nothing", {}))
+  raises("without pairs or ipairs", function() db:load("Things", ipairs { key(1) }) end)
+  raises("without pairs or ipairs", function() db:load("Things", pairs { key(1) }) end)
   raises("without holes or names", function() db:load("Things", key(1)) end)
   raises("list or iterator", function() db:load "Things" end)
   raises("there is no option 'x' here; there are: raw", function() db:load("Things", {}, { x = 1 }) end)
