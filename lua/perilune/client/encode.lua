@@ -45,9 +45,11 @@ for byte = 0, 31 do
   ESCAPES[string.char(byte)] = ESCAPES[string.char(byte)] or ("\\u%04x"):format(byte)
 end
 
----The pattern matches quotes, backslashes and control characters, in any locale.
+---Quotes, backslashes and control characters are escaped, in any locale. Most texts have none, and one anchored match
+-- shows that much faster than a search.
 ---@param text string
 local function quote(text)
+  if text:match "^[#-[^-\255 !%]]*()" > #text then return '"' .. text .. '"' end
   return '"' .. text:gsub("[^ !#-[^-\255%]]", ESCAPES) .. '"'
 end
 

@@ -14,8 +14,8 @@ local SEQUENCES = {
 ---@param text string
 ---@return boolean
 function unicode.is_valid(text)
-  local at = text:find "[\128-\255]"
-  while at do
+  local at = text:match "^[^\128-\255]*()" -- faster than a search
+  while at and at <= #text do
     local after
     for i = 1, #SEQUENCES do
       after = text:match(SEQUENCES[i], at)
