@@ -75,8 +75,8 @@ export class Database {
   async ask(line, port = this.port) {
     const { ask, close } = client(port);
     const reply = await ask(line).finally(close);
-    if (!reply.startsWith("OK")) throw new Error(`${line}: ${reply}`);
-    return JSON.parse(reply.slice(3) || "{}");
+    if (reply.startsWith("ERR")) throw new Error(`${line}: ${reply}`);
+    return JSON.parse(reply.replace(/^(OK|END) ?/, "") || "{}");
   }
 
   /** @param {...(string | number)} options of the load generator */
