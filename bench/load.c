@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
+#include <openssl/err.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +42,7 @@ struct options {
     enum operation operation;
     const char *label, *host;
     const char *user;          /* the id of an access key; NULL: none */
+    SSL_CTX *tls;              /* NULL: plain text */
     uint16_t ports[PORTS_MAX]; /* connections take them in turn */
     uint32_t port_count, connections, pipeline, value_bytes;
     uint64_t keys, requests; /* requests 0: by time */
@@ -247,15 +250,16 @@ static void make_due(struct load *l)
     }
 }
 
-static void take_replies(struct load *l, struct connection *c)
+/* False: nothing has arrived. */
+static bool take_replies(struct load *l, struct connection *c)
 {
     static char bytes[256 * 1024];
-    ssize_t len = recv(c->fd, bytes, sizeof bytes, 0);
+    ssize_t len = connection_receive(c, bytes, sizeof bytes);
     uint64_t at_ns;
     int64_t replies;
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
+        return false;
     if (len <= 0)
         die("the server closed a connection%s%s", len < 0 ? ": " : "", len < 0 ? strerror(errno) : "");
     replies = reply_count(&c->replies, bytes, (size_t)len, &l->totals);
@@ -275,23 +279,26 @@ static void take_replies(struct load *l, struct connection *c)
         l->measured += (uint64_t)replies;
     if (replies > 0 && l->options.rate == 0)
         fill_window(l, c, at_ns);
+    return true;
 }
 
 /* --- the run ----------------------------------------------------------------------------------------- */
 
-static void prepare_connection(const struct options *o, const struct connection *c)
+static void prepare_connection(const struct options *o, struct connection *c)
 {
     const char *problem;
     char reply[256];
 
     fcntl(c->fd, F_SETFL, 0);
-    problem = o->user != NULL ? auth_prove(c->fd, o->user) : NULL;
+    if (o->tls != NULL && !connection_start_tls(c, o->tls, o->host))
+        die("--tls-ca: %s", ERR_error_string(ERR_get_error(), NULL));
+    problem = o->user != NULL ? auth_prove(c, o->user) : NULL;
     if (problem != NULL)
         die("--user %s: %s", o->user, problem);
     if (o->protocol == PROTOCOL_GRPC && grpc_greet(c->fd) != 0)
         die("the server closed a connection: %s", strerror(errno));
     if (o->order_key) {
-        connection_ask(c->fd, "ORDER KEY\n", reply);
+        connection_ask(c, "ORDER KEY\n", reply);
         if (strcmp(reply, "OK") != 0)
             die("--order-key: %s", reply);
     }
@@ -351,7 +358,8 @@ static void turn(struct load *l)
         struct connection *c = events[i].data.ptr;
 
         if ((events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0)
-            take_replies(l, c);
+            while (take_replies(l, c) && c->tls != NULL && SSL_has_pending(c->tls))
+                continue;
         if ((events[i].events & EPOLLOUT) != 0)
             send_requests(l, c);
     }
@@ -441,7 +449,7 @@ static const char usage[] =
     "usage: load --protocol line|resp|grpc --operation "
     "put|get|query|expire|transact-2|transact-10|put-stream|\n"
     "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact|query-from\n"
-    "            --port PORT [--port PORT]... [--order-key]\n"
+    "            --port PORT [--port PORT]... [--order-key] [--tls-ca FILE]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--rate PER_SECOND] [--zipf] [--writes PERCENT] [--window SECONDS]\n"
@@ -484,6 +492,16 @@ static uint32_t word_option(const char *name, const char *text, const char *cons
     die("--%s: there is no %s", name, text);
 }
 
+static SSL_CTX *tls_option(const char *path)
+{
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+
+    if (context == NULL || SSL_CTX_load_verify_file(context, path) != 1)
+        die("--tls-ca: cannot load %s", path);
+    signal(SIGPIPE, SIG_IGN); /* OpenSSL does not use MSG_NOSIGNAL */
+    return context;
+}
+
 static void check_grpc(const struct options *o)
 {
     enum { KEY_AND_TAGS_BYTES = 32 };
@@ -503,6 +521,7 @@ static struct options parse_options(int argc, char **argv)
         { "operation", required_argument, NULL, 'o' },
         { "host", required_argument, NULL, 'h' },
         { "user", required_argument, NULL, 'u' },
+        { "tls-ca", required_argument, NULL, 't' },
         { "port", required_argument, NULL, 'p' },
         { "connections", required_argument, NULL, 'c' },
         { "pipeline", required_argument, NULL, 'n' },
@@ -541,6 +560,9 @@ static struct options parse_options(int argc, char **argv)
             break;
         case 'u':
             o.user = optarg;
+            break;
+        case 't':
+            o.tls = tls_option(optarg);
             break;
         case 'h':
             o.host = optarg;
@@ -610,6 +632,8 @@ static struct options parse_options(int argc, char **argv)
         die("--operation %s: of Perilune only", operations[o.operation]);
     if (o.user != NULL && o.protocol != PROTOCOL_LINE)
         die("--user: of Perilune only");
+    if (o.tls != NULL && o.protocol == PROTOCOL_GRPC)
+        die("--tls-ca: not with --protocol grpc");
     if (o.order_key && o.protocol != PROTOCOL_LINE)
         die("--order-key: of Perilune only");
     if (o.write_percent > 0 && o.operation != OPERATION_GET && o.operation != OPERATION_QUERY_FROM)
@@ -652,6 +676,7 @@ int main(int argc, char **argv)
     for (uint32_t i = 0; i < l.options.connections; i++)
         connection_close(&l.connections[i]);
     free(l.connections);
+    SSL_CTX_free(o->tls);
     close(l.poll_fd);
     request_deinit(&l.get);
     request_deinit(&l.write);

@@ -39,6 +39,7 @@ build = {
       ["perilune.client.handshake"] = "lua/perilune/client/handshake.lua",
       ["perilune.client.key_condition"] = "lua/perilune/client/key_condition.lua",
       ["perilune.client.load"] = "lua/perilune/client/load.lua",
+      ["perilune.client.luasec"] = "lua/perilune/client/luasec.lua",
       ["perilune.client.luasocket"] = "lua/perilune/client/luasocket.lua",
       ["perilune.client.methods.administration"] = "lua/perilune/client/methods/administration.lua",
       ["perilune.client.methods.batches"] = "lua/perilune/client/methods/batches.lua",

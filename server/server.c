@@ -5,6 +5,7 @@
 #include "cluster/cluster.h"
 #include "cluster/rebuild.h"
 #include "front/balance.h"
+#include "front/client_tls.h"
 #include "front/connection.h"
 #include "front/http_connection.h"
 #include "front/http_shared.h"
@@ -27,6 +28,7 @@ struct server {
     const struct pl_config *config;
     struct pl_logger logger;
     struct pl_log_quota log_quota;
+    struct pl_client_tls *tls;  /* survives a rebuild */
     struct pl_cluster *cluster; /* NULL: this node is in none */
     struct pl_node *node;
     struct pl_link_pool *link_pool; /* in a cluster */
@@ -217,6 +219,7 @@ static int start_loops(struct server *server)
         .unsent_bytes_max = 1 << 20,
         .random = pl_random_system(),
         .http = http_options(server),
+        .tls = server->tls->keys,
         .link_pool = server->link_pool,
     };
     int rc = 0;
@@ -392,6 +395,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
     int rc;
 
     (void)number;
+    pl_client_tls_reload(server->tls, &server->logger);
     if (server->cluster != NULL) {
         pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
                "SIGHUP does not change them; RELOAD does");
@@ -681,12 +685,14 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
     fprintf(out, "  line protocol  %-19s try: perilune shell", address);
     if (server->listener.address.port != 7890)
         fprintf(out, " --connect %s", address);
+    if (server->tls->keys != NULL)
+        fputs(" --tls", out);
     if (pl_auth_is_on(server->loops[0]))
         fputs(" --user ID", out);
     fputc('\n', out);
     if (server->http_listening) {
         pl_address_format(&server->http_listener.address, address);
-        fprintf(out, "  DynamoDB API   http://%s\n", address);
+        fprintf(out, "  DynamoDB API   %s://%s\n", server->tls->keys != NULL ? "https" : "http", address);
     }
     if (server->cluster != NULL)
         pl_cluster_print(server->cluster, out);
@@ -759,7 +765,9 @@ static int serve(struct server *server, FILE *out)
 
     if (rc != 0)
         return PL_EXIT_FAILURE;
-    rc = start(server, out);
+    rc = pl_client_tls_open(server->tls, &server->logger);
+    if (rc == 0)
+        rc = start(server, out);
     if (rc == 0) {
         print_start(server, start_ns, out);
         uv_run(&server->uv, UV_RUN_DEFAULT);
@@ -802,7 +810,7 @@ static void keep_port(struct pl_address *setting, const struct pl_listener *list
         setting->port = listener->address.port;
 }
 
-int pl_server_run(const struct pl_config *config, FILE *out)
+static int serve_and_rebuild(const struct pl_config *config, struct pl_client_tls *tls, FILE *out)
 {
     struct pl_config current = *config;
 
@@ -810,6 +818,7 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     for (;;) {
         struct server server = {
             .config = &current,
+            .tls = tls,
             .logger = { .out = stderr,
                         .least = config->server.log_level,
                         .format = config->server.log_format },
@@ -829,4 +838,13 @@ int pl_server_run(const struct pl_config *config, FILE *out)
         keep_port(&current.server.listen, &server.listener);
         keep_port(&current.server.http, &server.http_listener);
     }
+}
+
+int pl_server_run(const struct pl_config *config, FILE *out)
+{
+    struct pl_client_tls tls = { .chain_path = config->server.tls_cert, .key_path = config->server.tls_key };
+    int exit_code = serve_and_rebuild(config, &tls, out);
+
+    pl_tls_keys_free(tls.keys);
+    return exit_code;
 }

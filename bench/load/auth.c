@@ -31,7 +31,7 @@ static const char *find_secret(const char *id, size_t *len)
     return NULL;
 }
 
-const char *auth_prove(int fd, const char *id)
+const char *auth_prove(struct connection *c, const char *id)
 {
     static char reply[256];
     struct hmac_sha256_ctx hmac;
@@ -43,7 +43,7 @@ const char *auth_prove(int fd, const char *id)
     if (secret == NULL)
         return "PERILUNE_ACCESS_KEYS has no secret of it";
     snprintf(line, sizeof line, "AUTH %.255s\n", id);
-    connection_ask(fd, line, reply);
+    connection_ask(c, line, reply);
     if (sscanf(reply, "OK {\"nonce\":\"%127[^\"]", nonce) != 1)
         return reply;
     hmac_sha256_set_key(&hmac, secret_len, (const unsigned char *)secret);
@@ -53,6 +53,6 @@ const char *auth_prove(int fd, const char *id)
     for (int i = 0; i < 32; i++)
         at += (size_t)snprintf(line + at, sizeof line - at, "%02x", code[i]);
     snprintf(line + at, sizeof line - at, "\n");
-    connection_ask(fd, line, reply);
+    connection_ask(c, line, reply);
     return strcmp(reply, "OK") == 0 ? NULL : reply;
 }

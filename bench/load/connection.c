@@ -36,17 +36,59 @@ void connection_close(struct connection *c)
 {
     if (c->fd >= 0)
         close(c->fd);
+    SSL_free(c->tls);
     free(c->made_ns);
     free(c->out);
     *c = (struct connection){ .fd = -1 };
 }
 
-void connection_ask(int fd, const char *line, char reply[256])
+bool connection_start_tls(struct connection *c, SSL_CTX *context, const char *host)
+{
+    c->tls = SSL_new(context);
+    if (c->tls == NULL)
+        return false;
+    SSL_set_verify(c->tls, SSL_VERIFY_PEER, NULL);
+    SSL_set_mode(c->tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_set_read_ahead(c->tls, 1); /* one system call for a record, as without TLS */
+    return SSL_set_fd(c->tls, c->fd) == 1 && SSL_set1_host(c->tls, host) == 1 && SSL_connect(c->tls) == 1;
+}
+
+/* The result of SSL_read() or SSL_write(), as a socket would report it. */
+static ssize_t as_of_socket(const struct connection *c, int result)
+{
+    if (result > 0)
+        return result;
+    result = SSL_get_error(c->tls, result);
+    errno = result == SSL_ERROR_WANT_READ || result == SSL_ERROR_WANT_WRITE ? EAGAIN : EPROTO;
+    return -1;
+}
+
+static ssize_t send_bytes(struct connection *c, const char *bytes, size_t len)
+{
+    return c->tls == NULL ? send(c->fd, bytes, len, MSG_NOSIGNAL)
+                          : as_of_socket(c, SSL_write(c->tls, bytes, (int)len));
+}
+
+ssize_t connection_receive(struct connection *c, char *to, size_t room)
+{
+    size_t total = 0;
+    ssize_t len;
+
+    if (c->tls == NULL)
+        return recv(c->fd, to, room, 0);
+    do {
+        len = as_of_socket(c, SSL_read(c->tls, to + total, (int)(room - total)));
+        total += len > 0 ? (size_t)len : 0;
+    } while (len > 0 && total < room && SSL_has_pending(c->tls));
+    return total > 0 ? (ssize_t)total : len;
+}
+
+void connection_ask(struct connection *c, const char *line, char reply[256])
 {
     size_t len = 0;
 
-    if (send(fd, line, strlen(line), MSG_NOSIGNAL) == (ssize_t)strlen(line))
-        while (len < 255 && recv(fd, &reply[len], 1, 0) == 1 && reply[len] != '\n')
+    if (send_bytes(c, line, strlen(line)) == (ssize_t)strlen(line))
+        while (len < 255 && connection_receive(c, &reply[len], 1) == 1 && reply[len] != '\n')
             len++;
     reply[len] = '\0';
     if (len == 0)
@@ -81,7 +123,7 @@ uint64_t connection_take_reply(struct connection *c)
 int connection_send(struct connection *c)
 {
     while (c->out_begin < c->out_end) {
-        ssize_t sent = send(c->fd, c->out + c->out_begin, c->out_end - c->out_begin, MSG_NOSIGNAL);
+        ssize_t sent = send_bytes(c, c->out + c->out_begin, c->out_end - c->out_begin);
 
         if (sent < 0 && errno == EINTR)
             continue;

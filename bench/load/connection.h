@@ -6,6 +6,7 @@
 #include "load/request.h"
 
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 
 /**
  * One client: a socket, the requests that wait to be sent, and when each one in flight
@@ -13,6 +14,7 @@
  */
 struct connection {
     int fd;
+    SSL *tls;          /* NULL: plain text */
     uint32_t pipeline; /* at most so many requests in flight */
     uint32_t in_flight;
     uint32_t oldest;   /* index in made_ns of the oldest in flight */
@@ -31,8 +33,14 @@ int connection_open(struct connection *c, const struct sockaddr_in *address, enu
                     uint32_t pipeline, uint32_t request_bytes);
 void connection_close(struct connection *c);
 
+/** Shake hands with the server at the IP address `host`. The socket must block. False: OpenSSL's queue has the reason. */
+bool connection_start_tls(struct connection *c, SSL_CTX *context, const char *host);
+
+/** Like recv(). With TLS it takes all complete records, unless `room` is too small. */
+ssize_t connection_receive(struct connection *c, char *to, size_t room);
+
 /** Send a line and wait for the one that answers it. The socket must block. */
-void connection_ask(int fd, const char *line, char reply[256]);
+void connection_ask(struct connection *c, const char *line, char reply[256]);
 
 /** Room for one request of `len` bytes at the end of what waits to be sent; counts as made now. */
 char *connection_add_request(struct connection *c, size_t len, uint64_t now_ns);

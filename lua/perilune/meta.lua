@@ -170,6 +170,9 @@ function perilune.open(options) end
 ---@field [integer] string
 ---@field user? string                the ID of an access key
 ---@field secret? string              its secret
+---@field tls? boolean                connect with TLS, and verify the certificate and the host name
+---@field tls_ca? string              a file with the authorities to trust instead of the system's; not in nginx
+---@field tls_name? string            the name that certificates must have; by default each address's host
 ---@field database? string            the identity that the nodes must have; by default that of the first one reached
 ---@field timeout_ms? integer         for one request, with all its attempts; 10000 by default
 ---@field silence_ms? integer         how long a node may be silent before the next one is tried; 3000 by default

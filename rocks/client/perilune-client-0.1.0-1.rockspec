@@ -7,7 +7,8 @@ description = {
   detailed = [[
 require("perilune").connect gives the db object of the embedded engine for a server or a cluster, with pipelines,
 time-outs and failover. Inside nginx it uses cosockets. Elsewhere it needs LuaSocket, which is not a dependency
-because nginx does without it: install the rock luasocket, or Debian's lua-socket.]],
+because nginx does without it: install the rock luasocket, or Debian's lua-socket. TLS outside nginx also needs
+LuaSec.]],
   license = "MIT",
 }
 dependencies = { "lua >= 5.1, < 5.5" }
@@ -26,6 +27,7 @@ build = {
     ["perilune.client.handshake"] = "lua/perilune/client/handshake.lua",
     ["perilune.client.key_condition"] = "lua/perilune/client/key_condition.lua",
     ["perilune.client.load"] = "lua/perilune/client/load.lua",
+    ["perilune.client.luasec"] = "lua/perilune/client/luasec.lua",
     ["perilune.client.luasocket"] = "lua/perilune/client/luasocket.lua",
     ["perilune.client.methods.administration"] = "lua/perilune/client/methods/administration.lua",
     ["perilune.client.methods.batches"] = "lua/perilune/client/methods/batches.lua",

@@ -32,6 +32,9 @@
            "address for the line protocol; port 0 picks a free port")                                        \
     SERVER(http, ADDRESS_OR_OFF, "http", "127.0.0.1:8000", 0, 0, "HOST:PORT|off",                            \
            "address for the DynamoDB API; port 0 picks a free port")                                         \
+    SERVER(tls_cert, TEXT, "tls-cert", "", 0, 0, "FILE",                                                     \
+           "certificate chain in PEM format; both client ports then require TLS")                            \
+    SERVER(tls_key, TEXT, "tls-key", "", 0, 0, "FILE", "private key of that certificate, in PEM format")     \
     CLUSTER(peer, ADDRESS_OR_OFF, "peer", "off", 0, 0, "HOST:PORT|off",                                      \
             "address to listen on for other cluster nodes; off runs a single server")                        \
     CLUSTER(join, ADDRESS_LIST, "join", "off", 0, 0, "HOST:PORT,...|off",                                    \

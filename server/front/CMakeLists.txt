@@ -6,6 +6,7 @@ add_library(pl_front STATIC
   balance.c
   barrier.c
   client.c
+  client_tls.c
   connection.c
   endpoint.c
   exchange.c

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/client.h"
 
+#include "net/tls.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LINGER_MS = 2000 };
+enum { LINGER_MS = 2000, HANDSHAKE_MS = 10000 };
 
 /* The time at the beginning of the loop's turn is exact enough: timeouts are seconds. */
 static uint64_t now_ms(const struct pl_client *c)
@@ -18,12 +20,14 @@ static void received(struct pl_link *link, struct pl_bytes bytes);
 static void ended(struct pl_link *link, int rc);
 static void drained(struct pl_link *link);
 static void closed(struct pl_link *link);
+static void tls_failed(struct pl_link *link, int rc, const struct pl_reason *why);
 
 static const struct pl_link_events link_events = {
     .received = received,
     .ended = ended,
     .drained = drained,
     .closed = closed,
+    .tls_failed = tls_failed,
 };
 
 static struct pl_client *of_link(struct pl_link *link)
@@ -52,6 +56,7 @@ static void enter(struct pl_client *c, struct pl_loop *loop, int fd)
         pl_log(loop->options.logger, PL_LOG_ERROR, "refused a connection", "%s", pl_error_sentence(rc));
         return;
     }
+    pl_link_use_tls(&c->link, c->tls);
     if (pl_link_read_start(&c->link) != 0)
         pl_client_cut(c);
 }
@@ -60,7 +65,9 @@ void pl_client_open(struct pl_loop *loop, const struct pl_client_kind *kind, int
 {
     struct pl_client *c = calloc(1, kind->size_bytes);
 
-    if (c == NULL) {
+    if (c == NULL || (loop->options.tls != NULL &&
+                      pl_tls_new(loop->options.tls, false, &c->link.encrypted, &c->tls) != 0)) {
+        free(c);
         close(fd);
         atomic_fetch_sub(&loop->connection_count, 1);
         pl_log(loop->options.logger, PL_LOG_ERROR, "refused a connection", "out of memory");
@@ -113,6 +120,7 @@ static void client_free(struct pl_client *c)
     leave_loop(c);
     if (c->kind->deinit != NULL)
         c->kind->deinit(c);
+    pl_tls_free(c->tls);
     pl_buf_deinit(&c->input);
     free(c);
 }
@@ -153,6 +161,7 @@ static void begin_move(struct pl_client *c)
     if (fd <= 0)
         return;
     c->moving_fd = fd;
+    pl_link_use_tls(&c->link, NULL); /* or closing would end the session */
     pl_link_close(&c->link);
 }
 
@@ -394,6 +403,42 @@ static void ended(struct pl_link *link, int rc)
         pl_client_drain(c);
 }
 
+static void log_tls_failure(struct pl_client *c, const char *text)
+{
+    struct pl_remote remote;
+
+    pl_link_remote(&c->link, &remote);
+    pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection", "client %s: %s",
+           remote.host[0] != '\0' ? remote.host : "that is gone", text);
+}
+
+/* A client that speaks plain text is told so in its own protocol. Nothing that it sends is read as a request. */
+static void tls_failed(struct pl_link *link, int rc, const struct pl_reason *why)
+{
+    static const struct pl_reason advice = { "this port requires TLS: use --tls, or https://" };
+    struct pl_client *c = of_link(link);
+
+    log_tls_failure(c, pl_reason_text(why, rc));
+    if (rc != PL_EINVALID) {
+        pl_client_cut(c);
+        return;
+    }
+    pl_link_use_tls(link, NULL);
+    c->kind->refuse(pl_client_out(c), PL_ESYNTAX, &advice);
+    pl_client_finish(c);
+}
+
+/* Bytes of the handshake do not count as heard, so a client gains no time by sending them slowly. */
+static void limit_handshake(struct pl_client *c, uint64_t silent_ms)
+{
+    uint64_t stall_ms = c->loop->options.settings.stall_timeout_ms;
+
+    if (silent_ms <= HANDSHAKE_MS && (stall_ms == 0 || silent_ms <= stall_ms))
+        return;
+    log_tls_failure(c, "it did not complete the TLS handshake in time");
+    pl_client_cut(c);
+}
+
 /* An incomplete request is dropped: its rest will not be read. */
 void pl_client_drain(struct pl_client *c)
 {
@@ -430,7 +475,9 @@ void pl_client_tick(struct pl_client *c, uint64_t now)
             pl_client_cut(c);
         return;
     }
-    if (options->settings.stall_timeout_ms > 0 && is_stalled(c, silent_ms)) {
+    if (c->tls != NULL && !pl_tls_is_open(c->tls)) {
+        limit_handshake(c, silent_ms);
+    } else if (options->settings.stall_timeout_ms > 0 && is_stalled(c, silent_ms)) {
         pl_log(options->logger, PL_LOG_WARN, "closed a connection", "the client stalled for %llu ms",
                (unsigned long long)silent_ms);
         pl_client_cut(c);

@@ -16,6 +16,7 @@
  */
 struct pl_client {
     struct pl_link link;
+    struct pl_tls *tls; /* NULL: plain text. It outlives the link when the client moves */
     const struct pl_client_kind *kind;
     struct pl_loop *loop;
     struct pl_loop_links links;      /* among the loop's clients */

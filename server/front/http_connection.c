@@ -341,7 +341,8 @@ static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why
     struct pl_http_shared door = { .options = &options,
                                    .id_state = pl_random_next(&options.random),
                                    .date_s = -1 };
-    struct pl_http_reply reply = { .status = 503, .content_type = pl_str("application/x-amz-json-1.0") };
+    struct pl_http_reply reply = { .status = rc == PL_ESYNTAX ? 400 : 503,
+                                   .content_type = pl_str("application/x-amz-json-1.0") };
     char id[PL_HTTP_REQUEST_ID_LEN];
     struct pl_buf body = { 0 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "net/link.h"
 
+#include "net/tls.h"
+
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -51,7 +53,16 @@ int pl_link_open(struct pl_link *link, uv_loop_t *loop, int fd, struct pl_link_s
     return 0;
 }
 
+void pl_link_use_tls(struct pl_link *link, struct pl_tls *tls)
+{
+    link->tls = tls;
+    if (tls != NULL)
+        pl_tls_move(tls, &link->encrypted);
+}
+
 /* --- reading --- */
+
+static int send_buffer(struct pl_link *link, struct pl_buf *buf);
 
 static void lend_scratch(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
 {
@@ -76,11 +87,42 @@ static void end(struct pl_link *link, int rc)
     link->events->ended(link, rc);
 }
 
+/* All of `wire` is decrypted at once, so no complete record stays in OpenSSL, where it would cause no event. */
+static void decrypt(struct pl_link *link, struct pl_bytes wire)
+{
+    char *plain = link->scratch->plain;
+    struct pl_reason why;
+    size_t total = 0;
+    int rc = 0, send_rc;
+
+    why.text[0] = '\0';
+    while (rc == 0 && wire.len > 0) {
+        size_t len = 0;
+
+        rc = pl_tls_read(link->tls, &wire, plain + total, sizeof link->scratch->plain - total, &len, &why);
+        total += len;
+    }
+    /* These are messages of TLS itself. A client could ask for any number of them, and read none. */
+    if (rc == 0 && link->encrypted.len > KEPT_BYTES_MAX && link->writing)
+        rc = pl_reason_set(&why, PL_ELIMIT, "it does not read the messages of TLS");
+    send_rc = send_buffer(link, &link->encrypted);
+    if (rc != 0 && rc != PL_ECLOSED) {
+        link->events->tls_failed(link, rc, &why);
+        return;
+    }
+    if (total > 0)
+        link->events->received(link, pl_bytes(plain, total));
+    if (rc != 0 || send_rc != 0)
+        end(link, send_rc);
+}
+
 static void received(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
     struct pl_link *link = pl_container_of((uv_tcp_t *)stream, struct pl_link, tcp);
 
-    if (len > 0)
+    if (len > 0 && link->tls != NULL)
+        decrypt(link, pl_bytes(buf->base, (size_t)len));
+    else if (len > 0)
         link->events->received(link, pl_bytes(buf->base, (size_t)len));
     else if (len < 0)
         end(link, error_from_uv((int)len));
@@ -119,14 +161,14 @@ static void recycle(struct pl_buf *buf)
 }
 
 /* The kernel took the first `taken` bytes. The rest is sent when it has room. */
-static int send_later(struct pl_link *link, size_t taken)
+static int send_later(struct pl_link *link, struct pl_buf *buf, size_t taken)
 {
     struct pl_buf emptied = link->sending;
     uv_buf_t rest;
     int rc;
 
-    link->sending = link->out;
-    link->out = emptied;
+    link->sending = *buf;
+    *buf = emptied;
     rest = uv_buf_init(link->sending.data + taken, (unsigned)(link->sending.len - taken));
     rc = uv_write(&link->write, (uv_stream_t *)&link->tcp, &rest, 1, sent);
     if (rc != 0)
@@ -150,7 +192,7 @@ static size_t offer(struct pl_link *link, struct pl_bytes more)
 
 void pl_link_append(struct pl_link *link, struct pl_bytes bytes)
 {
-    size_t taken = bytes.len >= LONG_BYTES_MIN ? offer(link, bytes) : 0;
+    size_t taken = bytes.len >= LONG_BYTES_MIN && link->tls == NULL ? offer(link, bytes) : 0;
 
     if (taken < link->out.len) {
         pl_buf_consume(&link->out, taken);
@@ -162,25 +204,41 @@ void pl_link_append(struct pl_link *link, struct pl_bytes bytes)
     pl_buf_append(&link->out, bytes.data + taken, bytes.len - taken);
 }
 
-int pl_link_flush(struct pl_link *link)
+static inline int send_buffer(struct pl_link *link, struct pl_buf *buf)
 {
     uv_buf_t all;
     int rc;
 
-    if (pl_buf_status(&link->out) != 0)
+    if (pl_buf_status(buf) != 0)
         return PL_ENOMEM;
-    if (link->out.len == 0 || link->writing || link->closing)
+    if (buf->len == 0 || link->writing || link->closing)
         return 0;
-    all = uv_buf_init(link->out.data, (unsigned)link->out.len);
+    all = uv_buf_init(buf->data, (unsigned)buf->len);
     rc = uv_try_write((uv_stream_t *)&link->tcp, &all, 1);
     if (rc == UV_EAGAIN)
         rc = 0;
     if (rc < 0)
         return error_from_uv(rc);
-    if ((size_t)rc < link->out.len)
-        return send_later(link, (size_t)rc);
-    recycle(&link->out);
+    if ((size_t)rc < buf->len)
+        return send_later(link, buf, (size_t)rc);
+    recycle(buf);
     return 0;
+}
+
+static int flush_encrypted(struct pl_link *link)
+{
+    int rc = pl_buf_status(&link->out);
+
+    if (rc == 0 && !link->writing && pl_tls_is_open(link->tls)) {
+        rc = pl_tls_write(link->tls, pl_buf_view(&link->out));
+        recycle(&link->out);
+    }
+    return rc != 0 ? rc : send_buffer(link, &link->encrypted);
+}
+
+int pl_link_flush(struct pl_link *link)
+{
+    return link->tls != NULL ? flush_encrypted(link) : send_buffer(link, &link->out);
 }
 
 /* libuv calls this before the close callback, so `link` is still alive. */
@@ -200,7 +258,8 @@ static void sent(uv_write_t *req, int status)
 
 size_t pl_link_unsent(const struct pl_link *link)
 {
-    return link->out.len + uv_stream_get_write_queue_size((const uv_stream_t *)&link->tcp);
+    return link->out.len + link->encrypted.len +
+           uv_stream_get_write_queue_size((const uv_stream_t *)&link->tcp);
 }
 
 /* --- the other end --- */
@@ -242,12 +301,27 @@ void pl_link_drop_duplicate(int fd)
     close(fd);
 }
 
+/* If the socket has no room for this, or replies are lost, the other side sees a connection that was cut. */
+static void announce_end(struct pl_link *link)
+{
+    uv_buf_t alert;
+
+    if (link->tls == NULL || link->closing || pl_link_unsent(link) > 0)
+        return;
+    pl_tls_shut(link->tls);
+    alert = uv_buf_init(link->encrypted.data, (unsigned)link->encrypted.len);
+    if (link->encrypted.len > 0)
+        (void)uv_try_write((uv_stream_t *)&link->tcp, &alert, 1);
+    pl_buf_clear(&link->encrypted);
+}
+
 void pl_link_shut(struct pl_link *link)
 {
     uv_os_fd_t fd;
 
     /* uv_shutdown() would wait for the queue, which is empty. A failure shows when reading ends. */
     PL_ASSERT(pl_link_unsent(link) == 0);
+    announce_end(link);
     if (!link->closing && uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0)
         shutdown(fd, SHUT_WR);
 }
@@ -258,6 +332,7 @@ static void closed(uv_handle_t *handle)
 
     pl_buf_deinit(&link->out);
     pl_buf_deinit(&link->sending);
+    pl_buf_deinit(&link->encrypted);
     link->events->closed(link);
 }
 
@@ -266,6 +341,7 @@ void pl_link_close(struct pl_link *link)
     if (link->closing)
         return;
     pl_link_read_stop(link);
+    announce_end(link);
     link->closing = true;
     uv_close((uv_handle_t *)&link->tcp, closed);
 }

@@ -16,8 +16,11 @@
  *
  * A link never refuses bytes. Its owner keeps the queue short: it looks at pl_link_unsent() before it makes
  * more. pl_link_flush() never calls back. Everything happens on the loop's thread.
+ *
+ * After pl_link_use_tls(), the owner still sees only plain bytes.
  */
 struct pl_link;
+struct pl_tls;
 
 struct pl_link_events {
     /** Bytes came. They are good until this returns. */
@@ -28,18 +31,26 @@ struct pl_link_events {
     void (*drained)(struct pl_link *link);
     /** The last call: from now on the owner may free or reuse the link's memory. */
     void (*closed)(struct pl_link *link);
+    /**
+     * Only with TLS: pl_tls_read() has failed. The owner closes the link, or calls pl_link_use_tls() with NULL to answer in
+     * plain text.
+     */
+    void (*tls_failed)(struct pl_link *link, int rc, const struct pl_reason *why);
 };
 
 /** The buffer into which all links of a loop read, one after another. The owner gets the bytes before the next read. */
 struct pl_link_scratch {
     char bytes[64 * 1024];
+    char plain[(64 + 32) * 1024]; /* what they decrypt to, with a record that began in an earlier read */
 };
 
 struct pl_link {
     uv_tcp_t tcp;
     uv_write_t write;
-    struct pl_buf out;     /* gathered */
-    struct pl_buf sending; /* what a flush could not send: the kernel uses it while `writing` */
+    struct pl_buf out;       /* gathered */
+    struct pl_buf sending;   /* what a flush could not send: the kernel uses it while `writing` */
+    struct pl_tls *tls;      /* NULL: plain text */
+    struct pl_buf encrypted; /* what `tls` has written and the kernel has not been offered */
     bool reading, writing, ended, closing;
     struct pl_link_scratch *scratch;
     const struct pl_link_events *events;
@@ -51,6 +62,12 @@ struct pl_link {
  */
 int pl_link_open(struct pl_link *link, uv_loop_t *loop, int fd, struct pl_link_scratch *scratch,
                  const struct pl_link_events *events);
+
+/**
+ * Encrypt from now on, or with NULL no longer. `tls` is lent until then, or until `closed`. Output waits for the end of the
+ * handshake.
+ */
+void pl_link_use_tls(struct pl_link *link, struct pl_tls *tls);
 
 /* Both may be called at any time. A second call in a row does nothing. */
 int pl_link_read_start(struct pl_link *link);

@@ -20,7 +20,7 @@ static int load(struct pl_reason *why)
     void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL), *function;
 
     if (library == NULL)
-        return pl_reason_set(why, PL_ECONFIG, "the nodes of a cluster need OpenSSL: %s", dlerror());
+        return pl_reason_set(why, PL_ECONFIG, "TLS and the nodes of a cluster need OpenSSL: %s", dlerror());
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         function = dlsym(library, names[i]); /* also in libcrypto, which it needs */
         PL_ASSERT(function != NULL);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "net/tls.h"
 
-#include "net/openssl.h"
+#include "net/certificate.h"
 
 #include <limits.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 enum {
@@ -22,10 +23,12 @@ struct key {
 };
 
 struct pl_tls_keys {
+    pthread_mutex_t
+        lock; /* of `context`, which a reload replaces. Each connection has a reference to its own */
     SSL_CTX *context;
     BIO_METHOD *method;
     struct key each[PL_SECRETS_MAX];
-    uint32_t count;
+    uint32_t count;       /* 0: it uses certificates */
     uint32_t records_max; /* of a connection's key */
 };
 
@@ -36,6 +39,8 @@ struct pl_tls {
     struct pl_buf *out;
     uint64_t records; /* written with the present key */
     bool dials, open;
+    bool has_heard;    /* any byte of the other side */
+    bool is_shut;      /* nothing more may be written */
     bool other_secret; /* the other side named one that is not ours */
 };
 
@@ -162,6 +167,7 @@ void pl_tls_keys_free(struct pl_tls_keys *keys)
         return;
     SSL_CTX_free(keys->context);
     BIO_meth_free(keys->method);
+    pthread_mutex_destroy(&keys->lock);
     explicit_bzero(keys, sizeof *keys);
     free(keys);
 }
@@ -180,7 +186,8 @@ static int attach(struct pl_tls *tls)
     return SSL_set_app_data(tls->ssl, tls) == 1 ? 0 : PL_ENOMEM;
 }
 
-int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct pl_tls **result)
+static int new_end(struct pl_tls_keys *keys, bool dials, const char *host, struct pl_buf *out,
+                   struct pl_tls **result)
 {
     struct pl_tls *tls = calloc(1, sizeof *tls);
     struct pl_bytes nothing = { 0 };
@@ -193,10 +200,14 @@ int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct 
     tls->keys = keys;
     tls->dials = dials;
     tls->out = out;
+    pthread_mutex_lock(&keys->lock);
     tls->ssl = SSL_new(keys->context);
+    pthread_mutex_unlock(&keys->lock);
     rc = tls->ssl == NULL ? PL_ENOMEM : attach(tls);
+    if (rc == 0 && host != NULL && !pl_certificate_expect_host(tls->ssl, host))
+        rc = PL_ENOMEM;
     if (rc == 0 && dials) {
-        /* No certificate is trusted: nobody can answer with one in place of the secret. */
+        /* A node trusts no certificate: nobody can answer with one in place of the secret. */
         SSL_set_verify(tls->ssl, SSL_VERIFY_PEER, NULL);
         SSL_set_connect_state(tls->ssl);
         rc = pl_tls_read(tls, &nothing, &byte, 1, &len, NULL) == 0 ? 0 : PL_ENOMEM;
@@ -208,6 +219,17 @@ int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct 
     else
         pl_tls_free(tls);
     return rc;
+}
+
+int pl_tls_new(struct pl_tls_keys *keys, bool dials, struct pl_buf *out, struct pl_tls **tls)
+{
+    PL_ASSERT(!dials || keys->count > 0); /* a client must name the host */
+    return new_end(keys, dials, NULL, out, tls);
+}
+
+int pl_tls_new_client(struct pl_tls_keys *keys, const char *host, struct pl_buf *out, struct pl_tls **tls)
+{
+    return new_end(keys, true, host, out, tls);
 }
 
 void pl_tls_free(struct pl_tls *tls)
@@ -235,6 +257,16 @@ static bool is_another_secret(const struct pl_tls *tls, unsigned long error)
     return tls->other_secret || ERR_GET_REASON(error) == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE;
 }
 
+static int explain_handshake(const struct pl_tls *tls, const char *text, struct pl_reason *why)
+{
+    long verdict = SSL_get_verify_result(tls->ssl);
+
+    if (verdict != X509_V_OK)
+        return pl_reason_set(why, PL_EAUTH, "its certificate is not trusted: %s",
+                             X509_verify_cert_error_string(verdict));
+    return pl_reason_set(why, PL_EAUTH, "the TLS handshake failed: %s", text == NULL ? "no reason" : text);
+}
+
 /* The first error is the cause; those behind it follow from it. */
 static int explain(const struct pl_tls *tls, struct pl_reason *why)
 {
@@ -244,6 +276,8 @@ static int explain(const struct pl_tls *tls, struct pl_reason *why)
     ERR_clear_error();
     if (pl_buf_status(tls->out) != 0 || ERR_GET_REASON(error) == ERR_R_MALLOC_FAILURE)
         return PL_ENOMEM;
+    if (!tls->open && tls->keys->count == 0)
+        return explain_handshake(tls, text, why);
     if (!tls->open && is_another_secret(tls, error))
         return pl_reason_set(why, PL_EAUTH,
                              "it has another cluster secret than this node: both need the same file");
@@ -263,12 +297,23 @@ static int explain(const struct pl_tls *tls, struct pl_reason *why)
 
 /* --- bytes --- */
 
+/* OpenSSL would wait for the five bytes of a header. */
+static bool begins_without_tls(struct pl_tls *tls, struct pl_bytes in)
+{
+    if (tls->has_heard || in.len == 0)
+        return false;
+    tls->has_heard = true;
+    return tls->keys->count == 0 && in.data[0] != SSL3_RT_HANDSHAKE && in.data[0] != SSL3_RT_ALERT;
+}
+
 int pl_tls_read(struct pl_tls *tls, struct pl_bytes *in, char *to, size_t room, size_t *len,
                 struct pl_reason *why)
 {
     size_t got = 0;
     int rc;
 
+    if (begins_without_tls(tls, *in))
+        return pl_reason_set(why, PL_EINVALID, "it does not use TLS");
     ERR_clear_error();
     tls->in = *in;
     rc = SSL_read_ex(tls->ssl, to, room, &got);
@@ -286,6 +331,7 @@ int pl_tls_read(struct pl_tls *tls, struct pl_bytes *in, char *to, size_t room, 
     case SSL_ERROR_ZERO_RETURN:
         return PL_ECLOSED;
     default:
+        tls->is_shut = true;
         return explain(tls, why);
     }
 }
@@ -293,7 +339,8 @@ int pl_tls_read(struct pl_tls *tls, struct pl_bytes *in, char *to, size_t room, 
 /* Each side renews its own, and the other learns it with the next record. Only a lack of memory prevents it: the next write tries again. */
 static void renew_key(struct pl_tls *tls)
 {
-    if (SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+    /* TLS 1.2 cannot renew a key. */
+    if (SSL_version(tls->ssl) < TLS1_3_VERSION || SSL_key_update(tls->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
         tls->records = 0;
 }
 
@@ -310,7 +357,17 @@ int pl_tls_write(struct pl_tls *tls, struct pl_bytes plain)
     if (SSL_write_ex(tls->ssl, plain.data, plain.len, &len) == 1 && len == plain.len)
         return 0;
     ERR_clear_error();
+    tls->is_shut = true;
     return PL_ENOMEM;
+}
+
+void pl_tls_shut(struct pl_tls *tls)
+{
+    if (!tls->open || tls->is_shut)
+        return;
+    tls->is_shut = true;
+    (void)SSL_shutdown(tls->ssl); /* the end of the socket follows in any case */
+    ERR_clear_error();
 }
 
 /* --- what connections have in common --- */
@@ -346,22 +403,39 @@ static bool can_talk(struct pl_tls_keys *keys)
     return good;
 }
 
-int pl_tls_keys_new(const struct pl_secrets *secrets, struct pl_tls_keys **out, struct pl_reason *why)
+/* It has no context yet. */
+static int new_keys(struct pl_tls_keys **out, struct pl_reason *why)
 {
     struct pl_tls_keys *keys;
     int rc = pl_openssl_load(why);
-    bool good;
 
     if (rc != 0)
         return rc;
     keys = calloc(1, sizeof *keys);
     if (keys == NULL)
         return PL_ENOMEM;
-    PL_ASSERT(secrets->count > 0);
+    pthread_mutex_init(&keys->lock, NULL);
     keys->records_max = RECORDS_OF_KEY;
-    keys->context = new_context();
     keys->method = new_method();
-    good = keys->context != NULL && keys->method != NULL;
+    if (keys->method == NULL) {
+        pl_tls_keys_free(keys);
+        return PL_ENOMEM;
+    }
+    *out = keys;
+    return 0;
+}
+
+int pl_tls_keys_new(const struct pl_secrets *secrets, struct pl_tls_keys **out, struct pl_reason *why)
+{
+    struct pl_tls_keys *keys;
+    int rc = new_keys(&keys, why);
+    bool good;
+
+    if (rc != 0)
+        return rc;
+    PL_ASSERT(secrets->count > 0);
+    keys->context = new_context();
+    good = keys->context != NULL;
     for (; good && keys->count < secrets->count; keys->count++)
         good = derive(&secrets->each[keys->count], "perilune peers: key", keys->each[keys->count].key) &&
                derive(&secrets->each[keys->count], "perilune peers: name", keys->each[keys->count].name);
@@ -375,4 +449,53 @@ int pl_tls_keys_new(const struct pl_secrets *secrets, struct pl_tls_keys **out, 
     }
     *out = keys;
     return 0;
+}
+
+int pl_tls_keys_new_server(const char *chain_path, const char *key_path, struct pl_tls_keys **out,
+                           struct pl_reason *why)
+{
+    struct pl_tls_keys *keys = NULL;
+    int rc = new_keys(&keys, why);
+
+    if (rc == 0)
+        rc = pl_certificate_load(chain_path, key_path, &keys->context, why);
+    if (rc == 0)
+        *out = keys;
+    else
+        pl_tls_keys_free(keys);
+    return rc;
+}
+
+int pl_tls_keys_new_client(const char *authorities_path, struct pl_tls_keys **out, struct pl_reason *why)
+{
+    struct pl_tls_keys *keys = NULL;
+    int rc = new_keys(&keys, why);
+
+    if (rc == 0)
+        rc = pl_certificate_load_authorities(authorities_path, &keys->context, why);
+    if (rc == 0)
+        *out = keys;
+    else
+        pl_tls_keys_free(keys);
+    return rc;
+}
+
+int pl_tls_keys_reload(struct pl_tls_keys *keys, const char *chain_path, const char *key_path,
+                       struct pl_reason *why)
+{
+    SSL_CTX *old = keys->context, *context;
+    int rc = pl_certificate_load(chain_path, key_path, &context, why);
+
+    if (rc != 0)
+        return rc;
+    pthread_mutex_lock(&keys->lock);
+    keys->context = context;
+    pthread_mutex_unlock(&keys->lock);
+    SSL_CTX_free(old);
+    return 0;
+}
+
+time_t pl_tls_keys_expiry(const struct pl_tls_keys *keys)
+{
+    return pl_certificate_expiry(keys->context);
 }

@@ -17,9 +17,12 @@ enum {
 
 int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why)
 {
+    int rc = pl_tls_options_load(&admin->tls_options, &admin->tls, why);
+
     admin->current = admin->addresses;
-    return admin->user == NULL ? 0
-                               : pl_shell_secret_find(pl_str(admin->user), configured, &admin->secret, why);
+    if (rc == 0 && admin->user != NULL)
+        rc = pl_shell_secret_find(pl_str(admin->user), configured, &admin->secret, why);
+    return rc;
 }
 
 void pl_admin_close(struct pl_admin *admin)
@@ -27,6 +30,7 @@ void pl_admin_close(struct pl_admin *admin)
     if (admin->secret.data != NULL)
         explicit_bzero(admin->secret.data, admin->secret.capacity);
     pl_buf_deinit(&admin->secret);
+    pl_tls_keys_free(admin->tls);
 }
 
 /* Send one request. The caller closes `client`, which holds the reply. */
@@ -37,7 +41,7 @@ static int exchange(const struct pl_admin *admin, const char *address, const cha
     int rc = pl_address_parse(address, &at, why);
 
     if (rc == 0)
-        rc = pl_shell_client_probe(client, &at, why);
+        rc = pl_shell_client_probe(client, &at, admin->tls, why);
     if (rc == 0 && admin->user != NULL)
         rc = pl_shell_client_authenticate(client, pl_str(admin->user), pl_buf_view(&admin->secret), why);
     if (rc == 0)
@@ -81,6 +85,8 @@ void pl_admin_print_flags(FILE *out)
     fprintf(out, "  %-24s %s\n", "--connect HOST:PORT,...",
             "line protocol address of any node [" PL_ADMIN_ADDRESS "]");
     fprintf(out, "  %-24s %s\n", "--user ID", "authenticate with this access key");
+    fprintf(out, "  %-24s %s\n", "--tls", PL_TLS_HELP);
+    fprintf(out, "  %-24s %s\n", "--tls-ca FILE", PL_TLS_CA_HELP);
 }
 
 /* ---- replies ------------------------------------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "shell/secret.h"
+#include "shell/tls_options.h"
 
 #include <stdio.h>
 
@@ -14,11 +15,13 @@ struct pl_admin {
     const char *addresses, *user; /* --connect and --user; `user` may be NULL */
     const char *volatile current; /* in `addresses`: the one being asked, or the last that replied OK */
     struct pl_buf secret;
+    struct pl_tls_options tls_options;
+    struct pl_tls_keys *tls; /* NULL: plain text */
 };
 
 #define PL_ADMIN_ADDRESS "127.0.0.1:7890"
 
-/** Call this once `addresses` and `user` are set. Finds the user's secret. Close `admin` after a failure too. */
+/** Call this once the flags are set. Loads the authorities and the user's secret. Close `admin` after a failure too. */
 int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why);
 void pl_admin_close(struct pl_admin *admin);
 
@@ -28,7 +31,7 @@ void pl_admin_close(struct pl_admin *admin);
  */
 int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **json, struct pl_reason *why);
 
-/** The lines of the help for --connect and --user. */
+/** The lines of the help for --connect, --user and TLS. */
 void pl_admin_print_flags(FILE *out);
 
 /** True if a reply's ERR, as pl_admin_ask() gives it, has the code of `error`. */

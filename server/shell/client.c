@@ -13,18 +13,40 @@
 enum { READ_BYTES = 64 * 1024, SENT_BYTES_MAX = 256 * 1024, POLL_MS = 250, GIVE_UP_MS = 3000 };
 
 int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_address *address,
-                            struct pl_reason *why)
+                            struct pl_tls_keys *tls, struct pl_reason *why)
 {
+    int rc;
+
     *client = (struct pl_shell_client){
         .fd = -1, .address = *address, .timeout_ms = PL_SHELL_SILENCE_MS, .needs_pings = true
     };
-    return pl_address_connect(address, &client->fd, why);
+    rc = pl_address_connect(address, &client->fd, why);
+    if (rc != 0 || tls == NULL ||
+        pl_tls_new_client(tls, address->host, &client->encrypted, &client->tls) == 0)
+        return rc;
+    pl_shell_client_close(client);
+    return pl_reason_set(why, PL_ENOMEM, "out of memory");
 }
+
+/* The struct may have been copied since the last use. */
+static struct pl_tls *tls_of(struct pl_shell_client *client)
+{
+    pl_tls_move(client->tls, &client->encrypted);
+    return client->tls;
+}
+
+static void send_encrypted(struct pl_shell_client *client);
 
 void pl_shell_client_close(struct pl_shell_client *client)
 {
+    if (client->tls != NULL && client->encrypted.len == 0) {
+        pl_tls_shut(tls_of(client));
+        send_encrypted(client);
+    }
     if (client->fd >= 0)
         close(client->fd);
+    pl_tls_free(client->tls);
+    pl_buf_deinit(&client->encrypted);
     pl_buf_deinit(&client->input);
     pl_buf_deinit(&client->output);
     *client =
@@ -46,55 +68,139 @@ static int lost(struct pl_shell_client *client, struct pl_reason *why)
     return pl_reason_set(why, PL_ECLOSED, "%s does not answer", text);
 }
 
-bool pl_shell_client_is_lost(const struct pl_shell_client *client)
-{
-    char byte;
-
-    return client->taken_bytes == client->input.len &&
-           recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
-}
-
 /* ---- sending and receiving -------------------------------------------------------------------------- */
 
 size_t pl_shell_client_unsent_bytes(const struct pl_shell_client *client)
 {
-    return client->output.len - client->sent_bytes;
+    return client->output.len - client->sent_bytes + client->encrypted.len;
 }
 
-static void send_some(struct pl_shell_client *client)
+/* Returns how many bytes are done with. */
+static size_t send_bytes(struct pl_shell_client *client, struct pl_bytes bytes)
 {
-    ssize_t len = send(client->fd, client->output.data + client->sent_bytes,
-                       pl_shell_client_unsent_bytes(client), MSG_NOSIGNAL | MSG_DONTWAIT);
+    ssize_t len = bytes.len == 0 ? 0 : send(client->fd, bytes.data, bytes.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 
     if (len < 0 && (errno == EINTR || errno == EAGAIN))
-        return;
+        return 0;
     client->silent_ms = client->stalled_ms = 0;
     /* A server that has closed the connection may have sent the reason: read that before its end is reported. */
-    client->sent_bytes += len < 0 ? pl_shell_client_unsent_bytes(client) : (size_t)len;
-    if (client->sent_bytes < client->output.len && client->sent_bytes < SENT_BYTES_MAX)
-        return;
-    pl_buf_consume(&client->output, client->sent_bytes);
-    client->sent_bytes = 0;
+    return len < 0 ? bytes.len : (size_t)len;
 }
 
-/* False at the connection's end. */
-static bool read_some(struct pl_shell_client *client)
+static void send_encrypted(struct pl_shell_client *client)
 {
-    char *to = pl_buf_reserve(&client->input, READ_BYTES);
+    if (client->encrypted.len > 0)
+        pl_buf_consume(&client->encrypted, send_bytes(client, pl_buf_view(&client->encrypted)));
+}
+
+/* During the handshake, requests wait. */
+static bool can_send(const struct pl_shell_client *client)
+{
+    return client->encrypted.len > 0 ||
+           (client->sent_bytes < client->output.len && (client->tls == NULL || pl_tls_is_open(client->tls)));
+}
+
+/* False: out of memory. */
+static bool send_some(struct pl_shell_client *client)
+{
+    struct pl_bytes rest = pl_buf_view(&client->output);
+
+    if (client->sent_bytes > 0)
+        rest = pl_bytes(rest.data + client->sent_bytes, rest.len - client->sent_bytes);
+    if (client->tls == NULL) {
+        client->sent_bytes += send_bytes(client, rest);
+    } else if (client->encrypted.len == 0) {
+        rest.len = rest.len < READ_BYTES ? rest.len : READ_BYTES;
+        if (pl_tls_write(tls_of(client), rest) != 0)
+            return false;
+        client->sent_bytes += rest.len;
+    }
+    send_encrypted(client);
+    if (client->sent_bytes == client->output.len || client->sent_bytes >= SENT_BYTES_MAX) {
+        pl_buf_consume(&client->output, client->sent_bytes);
+        client->sent_bytes = 0;
+    }
+    return true;
+}
+
+static bool is_error(struct pl_bytes line, int error)
+{
+    return pl_bytes_has_prefix(line, pl_str("ERR ")) &&
+           pl_bytes_has_prefix(pl_bytes(line.data + 4, line.len - 4), pl_str(pl_error_code(error)));
+}
+
+/* A server that cannot take a connection says so in plain text, because a handshake would need a connection. */
+static int tls_failed(struct pl_shell_client *client, int rc, struct pl_bytes wire,
+                      const struct pl_reason *failure, struct pl_reason *why)
+{
+    char text[PL_ADDRESS_TEXT_MAX];
+    int len = 0;
+
+    send_encrypted(client); /* the alert, for the server's log */
+    pl_address_format(&client->address, text);
+    if (rc == PL_EINVALID && (is_error(wire, PL_ELIMIT) || is_error(wire, PL_ECLOSED))) {
+        while ((size_t)len < wire.len && wire.data[len] >= ' ' && wire.data[len] <= '~')
+            len++;
+        return pl_reason_set(why, PL_ECLOSED, "%.*s", len, wire.data);
+    }
+    return pl_reason_set(why, rc == PL_EINVALID || rc == PL_EAUTH ? PL_ECONFIG : PL_ECLOSED, "%s: %s", text,
+                         pl_reason_text(failure, rc));
+}
+
+static int decrypt(struct pl_shell_client *client, struct pl_bytes wire, struct pl_reason *why)
+{
+    struct pl_reason failure = { { 0 } };
+    int rc = 0;
+
+    while (rc == 0 && wire.len > 0) {
+        char *to = pl_buf_reserve(&client->input, READ_BYTES);
+        size_t len = 0;
+
+        rc = to == NULL ? PL_ENOMEM : pl_tls_read(tls_of(client), &wire, to, READ_BYTES, &len, &failure);
+        client->input.len += len;
+    }
+    if (rc != PL_ECLOSED)
+        return rc == 0 ? 0 : tls_failed(client, rc, wire, &failure, why);
+    shutdown(client->fd, SHUT_RD); /* the next read finds the end, after the caller has had these bytes */
+    return 0;
+}
+
+enum { ENDED = 1 };
+
+/* Returns 0, ENDED, or a failure of TLS. */
+static int read_some(struct pl_shell_client *client, struct pl_reason *why)
+{
+    char wire[READ_BYTES], *to = client->tls != NULL ? wire : pl_buf_reserve(&client->input, READ_BYTES);
+    size_t before = client->input.len;
     ssize_t len;
+    int rc = 0;
 
     if (to == NULL)
-        return false;
+        return ENDED;
     len = recv(client->fd, to, READ_BYTES, MSG_DONTWAIT);
     if (len < 0 && (errno == EINTR || errno == EAGAIN))
-        return true;
+        return 0;
     if (len <= 0)
-        return false;
-    client->input.len += (size_t)len;
+        return ENDED;
+    if (client->tls != NULL)
+        rc = decrypt(client, pl_bytes(wire, (size_t)len), why);
+    else
+        client->input.len += (size_t)len;
     client->silent_ms = 0;
-    if (len > 1) /* a heartbeat is one byte */
+    if (client->input.len - before > 1) /* a heartbeat is one byte */
         client->stalled_ms = 0;
-    return true;
+    return rc;
+}
+
+bool pl_shell_client_is_lost(struct pl_shell_client *client)
+{
+    char byte;
+
+    /* With TLS, an alert precedes the end. */
+    if (client->tls != NULL && client->taken_bytes == client->input.len && read_some(client, NULL) != 0)
+        return true;
+    return client->taken_bytes == client->input.len &&
+           recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
 }
 
 /* Start a second connection to the IP address of the first. Its descriptor is -1 after a failure. */
@@ -143,8 +249,14 @@ static int wait_for(struct pl_shell_client *client, short events)
     struct pollfd waits[] = { { .fd = client->fd, .events = events }, { .fd = -1 } }, *ping = &waits[1];
 
     while (waits[0].revents == 0 && keeps_waiting(client)) {
-        int ready = poll(waits, 2, POLL_MS);
+        int ready;
 
+        if (client->is_tailing && client->gives_up()) {
+            client->is_tailing = false;
+            pl_buf_append_byte(&client->output, '\n');
+            waits[0].events |= POLLOUT;
+        }
+        ready = poll(waits, 2, POLL_MS);
         if (ready < 0 && errno != EINTR)
             break;
         if (ready > 0 && ping->revents != 0)
@@ -166,14 +278,18 @@ static int wait_for(struct pl_shell_client *client, short events)
  * A server whose replies are not read stops reading requests. So this reads while it writes, and neither side
  * waits for the other.
  */
-static bool exchange(struct pl_shell_client *client)
+static int exchange(struct pl_shell_client *client, struct pl_reason *why)
 {
-    bool sends = pl_shell_client_unsent_bytes(client) > 0;
-    int events = client->fd < 0 ? 0 : wait_for(client, (short)(sends ? POLLIN | POLLOUT : POLLIN));
+    int events = client->fd < 0 ? 0 : wait_for(client, (short)(can_send(client) ? POLLIN | POLLOUT : POLLIN));
+    int rc = events == 0 || ((events & POLLOUT) != 0 && !send_some(client)) ? ENDED : 0;
 
-    if ((events & POLLOUT) != 0)
-        send_some(client);
-    return events == POLLOUT || (events != 0 && read_some(client));
+    if (rc == 0 && events != POLLOUT)
+        rc = read_some(client, why);
+    if (rc == ENDED)
+        return lost(client, why);
+    if (rc != 0)
+        (void)lost(client, NULL);
+    return rc;
 }
 
 /* ---- requests --------------------------------------------------------------------------------------- */
@@ -198,8 +314,7 @@ int pl_shell_client_send(struct pl_shell_client *client, struct pl_bytes line, s
         client->taken_bytes = 0;
     }
     while (rc == 0 && pl_shell_client_unsent_bytes(client) > 0)
-        if (!exchange(client))
-            return lost(client, why);
+        rc = exchange(client, why);
     return rc;
 }
 
@@ -224,13 +339,15 @@ static int receive_line(struct pl_shell_client *client, struct pl_bytes *out, st
 {
     size_t scanned = client->taken_bytes;
     const char *newline, *start;
+    int rc;
 
     while ((newline = find_newline(client, scanned)) == NULL) {
         pl_buf_consume(&client->input, client->taken_bytes);
         client->taken_bytes = 0;
         scanned = client->input.len;
-        if (!exchange(client))
-            return lost(client, why);
+        rc = exchange(client, why);
+        if (rc != 0)
+            return rc;
     }
     start = client->input.data + client->taken_bytes;
     client->taken_bytes += (size_t)(newline - start) + 1;
@@ -311,9 +428,9 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
 }
 
 int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
-                          struct pl_reason *why)
+                          struct pl_tls_keys *tls, struct pl_reason *why)
 {
-    int rc = pl_shell_client_connect(client, address, why);
+    int rc = pl_shell_client_connect(client, address, tls, why);
 
     return rc != 0 ? rc : pl_shell_client_greet(client, PL_SHELL_PROBE_MS, why);
 }

@@ -3,6 +3,7 @@
 #define PL_SHELL_CLIENT_H
 
 #include "net/address.h"
+#include "net/tls.h"
 
 enum {
     PL_SHELL_PROBE_MS = 5000, /* for a first answer, when another attempt can follow */
@@ -18,12 +19,15 @@ enum {
  * a second connection. After PL_SHELL_SILENCE_MS without one, the wait fails with PL_ECLOSED.
  */
 struct pl_shell_client {
-    int fd; /* -1: not connected */
-    struct pl_buf input, output;
-    size_t taken_bytes; /* of the input: lines that the caller has got already */
-    size_t sent_bytes;  /* of the output */
+    int fd;                      /* -1: not connected */
+    struct pl_buf input, output; /* plain text */
+    struct pl_tls *tls;          /* NULL: none */
+    struct pl_buf encrypted;     /* with TLS: what is sent next */
+    size_t taken_bytes;          /* of the input: lines that the caller has got already */
+    size_t sent_bytes;           /* of the output */
     /** Optional; set it after connecting. While it returns true, 3 s without progress close the connection. */
     bool (*gives_up)(void);
+    bool is_tailing; /* when gives_up() turns true, an empty line is sent to end the TAIL */
     struct pl_address address;
     char database[PL_SHELL_DATABASE_ID_MAX]; /* the server's identity; empty: it has not reported one */
     uint32_t timeout_ms;                     /* 0: none, for a server in this process */
@@ -41,8 +45,12 @@ struct pl_reply_line {
     struct pl_bytes text; /* good until the next call */
 };
 
+/**
+ * `tls` is lent, or NULL for plain text. The handshake is part of the first request, which is not sent to a server that
+ * cannot be verified. That request then fails with PL_ECONFIG.
+ */
 int pl_shell_client_connect(struct pl_shell_client *client, const struct pl_address *address,
-                            struct pl_reason *why);
+                            struct pl_tls_keys *tls, struct pl_reason *why);
 void pl_shell_client_close(struct pl_shell_client *client);
 
 /**
@@ -53,10 +61,10 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
 
 /** Connect, and greet within PL_SHELL_PROBE_MS. */
 int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
-                          struct pl_reason *why);
+                          struct pl_tls_keys *tls, struct pl_reason *why);
 
 /** True when the server has closed the connection and there is nothing left to read. Does not wait. */
-bool pl_shell_client_is_lost(const struct pl_shell_client *client);
+bool pl_shell_client_is_lost(struct pl_shell_client *client);
 
 /** Copy a line (without its end). It is sent while the next reply is waited for. PL_ENOMEM. */
 int pl_shell_client_queue(struct pl_shell_client *client, struct pl_bytes line, struct pl_reason *why);

@@ -22,7 +22,7 @@ static int check_database(const struct pl_connector *connector, const struct pl_
 static int connect_to(const struct pl_connector *connector, const struct pl_address *address,
                       uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
 {
-    int rc = pl_shell_client_connect(client, address, why);
+    int rc = pl_shell_client_connect(client, address, connector->tls, why);
 
     client->gives_up = connector->gives_up;
     if (rc == 0)
@@ -75,6 +75,8 @@ void pl_connector_deinit(struct pl_connector *connector)
     if (connector->secret.data != NULL)
         explicit_bzero(connector->secret.data, connector->secret.capacity);
     pl_buf_deinit(&connector->secret);
+    pl_tls_keys_free(connector->tls);
+    connector->tls = NULL;
 }
 
 /* --- following a redirect --- */

@@ -13,6 +13,7 @@ struct pl_connector {
     struct pl_address_list nodes; /* at least one */
     const char *user;             /* the ID of an access key; NULL: none */
     struct pl_buf secret;         /* of that key */
+    struct pl_tls_keys *tls;      /* owned; NULL: plain text */
     bool (*gives_up)(void);       /* optional; see struct pl_shell_client */
 
     /* The rest begins as zeroes. */
@@ -22,7 +23,8 @@ struct pl_connector {
 
 /**
  * Connect the closed `client` to the first node that answers, and authenticate. If `client` has timed out, its node
- * is tried last. PL_ECONFIG: an address leads to another database, or is unknown. A failure leaves `client` closed.
+ * is tried last. PL_ECONFIG: an address leads to another database, is unknown, or fails TLS verification.
+ * A failure leaves `client` closed.
  */
 int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client *client,
                          struct pl_reason *why);
@@ -34,7 +36,7 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
 void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_client *client,
                            const char *message);
 
-/** Wipes the secret. */
+/** Wipes the secret. Close its clients first. */
 void pl_connector_deinit(struct pl_connector *connector);
 
 #endif

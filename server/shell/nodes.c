@@ -307,8 +307,14 @@ static int read_arguments(struct nodes *nodes, int count, char **args)
     for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
         bool connect = pl_flag_is(args[i], "--connect");
         bool timeout = nodes->waits && pl_flag_is(args[i], "--timeout");
+        struct pl_reason why;
+        int taken = pl_tls_options_take(&nodes->admin.tls_options, count, args, &i, &why);
         const char *value;
 
+        if (taken < 0)
+            return wrong_arguments(why.text, "");
+        if (taken > 0)
+            continue;
         if (strcmp(args[i], "--json") == 0 && nodes->verb == NULL && !nodes->waits)
             nodes->json = true;
         else if (!connect && !timeout && !pl_flag_is(args[i], "--user"))
@@ -393,13 +399,23 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
 /* As one statement of the shell, which waits while nobody leads. */
 static int run_command(const struct nodes *nodes, pl_shell_secret_fn configured)
 {
+    const struct pl_admin *admin = &nodes->admin;
     char statement[256];
-    const char *args[] = {
-        "-c", statement, "--connect", nodes->admin.addresses, "--user", nodes->admin.user
-    };
+    const char *args[9] = { "-c", statement, "--connect", admin->addresses };
+    int count = 4;
 
     snprintf(statement, sizeof statement, "NODE %s %.200s", nodes->verb, nodes->name);
-    return pl_shell_main(nodes->admin.user == NULL ? 4 : 6, (char **)args, configured);
+    if (admin->user != NULL) {
+        args[count++] = "--user";
+        args[count++] = admin->user;
+    }
+    if (admin->tls_options.is_on)
+        args[count++] = "--tls";
+    if (admin->tls_options.authorities_path != NULL) {
+        args[count++] = "--tls-ca";
+        args[count++] = admin->tls_options.authorities_path;
+    }
+    return pl_shell_main(count, (char **)args, configured);
 }
 
 static int run(struct nodes *nodes, pl_shell_secret_fn configured)

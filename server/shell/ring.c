@@ -286,7 +286,10 @@ static int read_flag(struct command *command, int count, char **args, int *at, s
     const char *flag = args[*at], *value;
     bool is_timeout = pl_flag_is(flag, "--timeout"), is_connect = pl_flag_is(flag, "--connect");
     bool is_nodes = pl_flag_is(flag, "--nodes");
+    int taken = pl_tls_options_take(&command->admin.tls_options, count, args, at, why);
 
+    if (taken != 0)
+        return taken < 0 ? taken : 0;
     if (strcmp(flag, "--json") == 0)
         command->json = true;
     else if (!is_timeout && !is_connect && !is_nodes && !pl_flag_is(flag, "--user"))

@@ -74,7 +74,7 @@ bool pl_session_open(struct pl_session *session)
 
     session->connector.gives_up = pl_interrupt_was_pressed;
     rc = session->connects_once
-             ? pl_shell_client_connect(&session->client, session->connector.nodes.each, &why)
+             ? pl_shell_client_connect(&session->client, session->connector.nodes.each, NULL, &why)
              : connect_again(session, &why);
     if (rc != 0)
         pl_session_fail(session, pl_reason_text(&why, rc));

@@ -5,6 +5,7 @@
 #include "shell/prompt.h"
 #include "shell/secret.h"
 #include "shell/session.h"
+#include "shell/tls_options.h"
 
 #include <langinfo.h>
 #include <locale.h>
@@ -20,6 +21,7 @@ struct shell {
     const char *commands[COMMANDS_MAX]; /* of -c */
     int command_count;
     const char *file; /* NULL: none */
+    struct pl_tls_options tls;
 };
 
 /* --- where statements come from --- */
@@ -120,6 +122,8 @@ static const struct flag {
     { "--user", "ID",
       "authenticate with this access key; the secret is read from PERILUNE_ACCESS_KEYS, "
       "the configuration file or the terminal" },
+    { "--tls", NULL, PL_TLS_HELP },
+    { "--tls-ca", "FILE", PL_TLS_CA_HELP },
     { "-c", "COMMAND", "run this statement; can be repeated" },
     { "--file", "FILE", "run the statements in a file, or - for standard input; short form: -f" },
     { "--stop-on-error", NULL, "stop after the first statement that fails" },
@@ -164,6 +168,10 @@ static int take_flag(struct shell *shell, const char *name, const char *value)
         shell->session.stop_on_error = true;
     } else if (strcmp(name, "--user") == 0) {
         shell->session.connector.user = value;
+    } else if (strcmp(name, "--tls") == 0) {
+        shell->tls.is_on = true;
+    } else if (strcmp(name, "--tls-ca") == 0) {
+        shell->tls.authorities_path = value;
     } else if (strcmp(name, "--file") == 0) {
         shell->file = value;
     } else if (shell->command_count == COMMANDS_MAX) {
@@ -205,14 +213,15 @@ static void run_all(struct shell *shell)
 }
 
 /* Kept for as long as the shell runs: it may have to connect again. */
-static bool find_secret(struct pl_session *session, pl_shell_secret_fn configured)
+static bool load_credentials(struct shell *shell, pl_shell_secret_fn configured)
 {
+    struct pl_session *session = &shell->session;
+    struct pl_connector *connector = &session->connector;
     struct pl_reason why = { { 0 } };
-    int rc = session->connector.user == NULL
-                 ? 0
-                 : pl_shell_secret_find(pl_str(session->connector.user), configured,
-                                        &session->connector.secret, &why);
+    int rc = pl_tls_options_load(&shell->tls, &connector->tls, &why);
 
+    if (rc == 0 && connector->user != NULL)
+        rc = pl_shell_secret_find(pl_str(connector->user), configured, &connector->secret, &why);
     if (rc != 0)
         pl_session_fail(session, pl_reason_text(&why, rc));
     return rc == 0;
@@ -224,8 +233,9 @@ static bool sends_only_a_file(const struct shell *shell)
     const struct pl_connector *connector = &shell->session.connector;
     struct stat file;
 
-    return connector->nodes.count == 1 && connector->user == NULL && shell->command_count == 0 &&
-           shell->file != NULL && stat(shell->file, &file) == 0 && S_ISREG(file.st_mode);
+    return connector->nodes.count == 1 && connector->user == NULL && connector->tls == NULL &&
+           shell->command_count == 0 && shell->file != NULL && stat(shell->file, &file) == 0 &&
+           S_ISREG(file.st_mode);
 }
 
 /* For the widths of characters only. Without a UTF-8 locale, most terminals still show UTF-8. */
@@ -251,9 +261,11 @@ int pl_shell_main(int arg_count, char **args, pl_shell_secret_fn configured)
     signal(SIGPIPE, SIG_DFL); /* `perilune shell -c .. | head` ends with head */
     session->person = isatty(STDOUT_FILENO) != 0;
     session->pager = session->person && isatty(STDIN_FILENO) && shell.file == NULL;
-    session->connects_once = sends_only_a_file(&shell);
-    if (find_secret(session, configured) && pl_session_open(session))
-        run_all(&shell);
+    if (load_credentials(&shell, configured)) {
+        session->connects_once = sends_only_a_file(&shell);
+        if (pl_session_open(session))
+            run_all(&shell);
+    }
     pl_session_close(session);
     return session->failed ? EXIT_FAILED : 0;
 }

@@ -6,7 +6,6 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <sys/socket.h>
 #include <time.h>
 
 /* Well over the time that a node which is cut off from its cluster takes to say so. */
@@ -27,14 +26,13 @@ struct tail {
 /* ---- Ctrl-C ----------------------------------------------------------------------------------------- */
 
 /* A signal handler has no argument of ours, so this is a global. */
-static volatile sig_atomic_t followed_fd = -1, interrupted;
+static volatile sig_atomic_t interrupted;
 
-/* An empty line ends the TAIL, and the server replies with the position. After that Ctrl-C ends the program. */
+/* The client sends an empty line to end the TAIL, and the server replies with the position. After that Ctrl-C ends the program. */
 static void end_tail(int number)
 {
     (void)number;
     interrupted = true;
-    (void)!send(followed_fd, "\n", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 static bool was_interrupted(void)
@@ -42,11 +40,10 @@ static bool was_interrupted(void)
     return interrupted != 0;
 }
 
-static void catch_interrupt(int fd, struct sigaction *before)
+static void catch_interrupt(struct sigaction *before)
 {
     struct sigaction action = { .sa_handler = end_tail, .sa_flags = (int)(SA_RESTART | SA_RESETHAND) };
 
-    followed_fd = fd;
     interrupted = false;
     sigemptyset(&action.sa_mask);
     sigaction(SIGINT, &action, before);
@@ -217,8 +214,9 @@ static int follow(struct tail *tail, struct pl_reason *why)
     struct sigaction before;
     int rc = 0;
 
-    catch_interrupt(client->fd, &before);
+    catch_interrupt(&before);
     client->gives_up = was_interrupted;
+    client->is_tailing = true;
     while (rc == 0 && line.kind == PL_REPLY_ROW) {
         if (!pl_shell_client_has_line(client))
             fflush(stdout); /* before waiting, write all output, so that the reader of a pipe has it */
@@ -226,6 +224,7 @@ static int follow(struct tail *tail, struct pl_reason *why)
         if (rc == 0)
             rc = take_line(tail, &line, why);
     }
+    client->is_tailing = false;
     client->gives_up = gave_up;
     sigaction(SIGINT, &before, NULL);
     return rc == PL_ECLOSED && was_interrupted() ? pl_reason_set(why, PL_ECANCELLED, "interrupted") : rc;

@@ -26,6 +26,8 @@ static const struct command {
 enum flag_name {
     CONNECT,
     USER,
+    TLS,
+    TLS_CA,
     DATA,
     SCRIPTS,
     FORMAT,
@@ -56,6 +58,8 @@ static const struct flag {
 } flags[FLAG_COUNT] = {
     [CONNECT] = { "--connect", "HOST:PORT,...", ALL, "the server, or nodes of a cluster [127.0.0.1:7890]" },
     [USER] = { "--user", "ID", ALL, "authenticate with this access key" },
+    [TLS] = { "--tls", "", ALL, PL_TLS_HELP },
+    [TLS_CA] = { "--tls-ca", "FILE", ALL, PL_TLS_CA_HELP },
     [DATA] = { "--data", "DIR", ALL, "use a data directory that no server has open; backup takes several" },
     [SCRIPTS] = { "--scripts", "DIR", IMPORT | BACKUP, "with --data: the Lua modules of its tables" },
     [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", EXPORT | IMPORT,
@@ -239,6 +243,8 @@ static void assign_flags(struct arguments *a)
 
     transfer->database.addresses = a->values[CONNECT] != NULL ? a->values[CONNECT] : "127.0.0.1:7890";
     transfer->database.user = a->values[USER];
+    transfer->database.tls =
+        (struct pl_tls_options){ .is_on = a->values[TLS] != NULL, .authorities_path = a->values[TLS_CA] };
     transfer->database.directory =
         (struct pl_directory_options){ .path = a->values[DATA],
                                        .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
@@ -275,6 +281,8 @@ static const char *find_conflict(const struct arguments *a)
 
     if (a->values[DATA] != NULL && (a->values[CONNECT] != NULL || a->values[USER] != NULL))
         return "--data goes with neither --connect nor --user";
+    if (a->values[DATA] != NULL && has_any(a, TLS, TLS_CA))
+        return "--tls and --tls-ca apply to a server, not to --data";
     if (a->values[SCRIPTS] != NULL && a->values[DATA] == NULL)
         return "--scripts requires --data: a running server uses its own modules";
     if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)

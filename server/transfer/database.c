@@ -22,6 +22,8 @@ int pl_database_open(struct pl_database *db, const struct pl_database_options *o
     if (options->directory.path != NULL)
         return pl_directory_open(&options->directory, &db->directory, &db->client.fd, why);
     rc = pl_address_parse_list(options->addresses, &db->connector.nodes, why);
+    if (rc == 0)
+        rc = pl_tls_options_load(&options->tls, &db->connector.tls, why);
     if (rc == 0 && options->user != NULL)
         rc = pl_shell_secret_find(pl_str(options->user), options->find_secret, &db->connector.secret, why);
     return rc != 0 ? rc : pl_connector_connect(&db->connector, &db->client, why);

@@ -4,6 +4,7 @@
 
 #include "shell/connector.h"
 #include "shell/secret.h"
+#include "shell/tls_options.h"
 #include "transfer/directory.h"
 
 struct pl_database_options {
@@ -11,6 +12,7 @@ struct pl_database_options {
     const char *addresses;                 /* HOST:PORT,... */
     const char *user;                      /* NULL: none */
     pl_shell_secret_fn find_secret;
+    struct pl_tls_options tls;
 };
 
 /** A command's connection: to a directory at rest, a server, or whichever node of a cluster can do the work. */

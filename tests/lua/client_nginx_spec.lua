@@ -15,7 +15,8 @@ local ROOT = rig.checkout .. "/build/debian-nginx" -- where ./dev unpacks Debian
 --- nginx with the example's configuration, in a folder that looks like a checkout.
 ---@param database string the address that replaces the example's
 ---@param handler string? Lua for the location /-/test
-local function start_nginx(database, handler)
+---@param directives string? for that location
+local function start_nginx(database, handler, directives)
   assert(io.open(ROOT .. "/usr/sbin/nginx"), "there is no nginx: run ./dev install"):close()
   local folder, address = server.new_folder(), cluster.free_address()
   server.execute(("cd %s && mkdir -p examples/nginx && ln -s %s/lua ."):format(folder, rig.checkout))
@@ -25,7 +26,8 @@ local function start_nginx(database, handler)
       ["127.0.0.1:8080"] = address,
       ["/usr/lib/nginx"] = ROOT .. "%0",
       [";;"] = (";%s/tests/lua/?.lua;%s/usr/share/lua/5.1/?.lua;;"):format(rig.checkout, ROOT),
-      ["location = / "] = "location = /-/test { content_by_lua_block { " .. (handler or "") .. " } }\n%0",
+      ["location = / "] = "location = /-/test { " .. (directives or "")
+        .. " content_by_lua_block { " .. (handler or "") .. " } }\n%0",
     },
   } do
     local text = markdown.read("examples/nginx/" .. name)
@@ -71,6 +73,29 @@ describe("the client in nginx #long", function()
     local served <close> = rig.serve()
     local nginx <close> = start_nginx(served.address, ("ngx.print(%s)"):format(rig.contract(served, "ngx.sleep")))
     assert.are.equal("ok", (nginx.request "/-/test"))
+  end)
+
+  it("verifies a certificate, and shares no connection with a client that expects another name #direct", function()
+    local keys = server.new_folder()
+    finally(function() server.remove(keys) end)
+    assert.are.equal(0, (select(2, server.execute("tests/certificates " .. keys))))
+    local function serve(name) return rig.serve("--tls-cert", keys .. name .. ".pem", "--tls-key", keys .. name .. ".key") end
+    local served <close> = serve "/server"
+    local expired <close> = serve "/expired"
+    local nginx <close> = start_nginx(served.address, ([[
+      local function try(address, name)
+        local db, message = require("perilune").connect { address, user = %q, secret = %q, tls_name = name,
+          timeout_ms = 120000 }
+        ngx.say(db and db:count "Notes" or message:match "^%%S+ (.*)")
+      end
+      for _, name in ipairs { "localhost", "localhost", "localhost", "other", false } do try(%q, name or nil) end
+      try(%q, "localhost")
+      ngx.say((pcall(require("perilune").connect, { %q, tls_ca = "ca.pem" })))
+    ]]):format(rig.USER, rig.SECRET, served.address, expired.address, served.address),
+      ("lua_ssl_trusted_certificate %s/ca.pem;"):format(keys))
+    assert.are.equal("0\n0\n0\nthe TLS handshake failed: certificate host mismatch\n\z
+      this port requires TLS: use --tls, or https://\nthe TLS handshake failed: 10: certificate has expired\nfalse\n",
+      (nginx.request "/-/test"))
   end)
 
   it("lets light threads share a db, and keeps the pools of two keys apart", function()

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "line_stage.h"
+#include "shell/client.h"
 
 #include <sys/resource.h>
 
@@ -214,6 +215,75 @@ static void a_server_may_stop_meanwhile(void)
     }
 }
 
+/* --- with TLS --- */
+
+static void make_keys(struct pl_tls_keys **of_server, struct pl_tls_keys **of_client)
+{
+    char folder[] = "/tmp/perilune-migration-XXXXXX", command[1024], chain[64], key[64], authority[64];
+
+    CHECK(mkdtemp(folder) != NULL);
+    snprintf(command, sizeof command, "'%s' %s 2>/dev/null", CERTIFICATES, folder);
+    CHECK(system(command) == 0);
+    snprintf(chain, sizeof chain, "%s/server.pem", folder);
+    snprintf(key, sizeof key, "%s/server.key", folder);
+    snprintf(authority, sizeof authority, "%s/ca.pem", folder);
+    CHECK(pl_tls_keys_new_server(chain, key, of_server, NULL) == 0);
+    CHECK(pl_tls_keys_new_client(authority, of_client, NULL) == 0);
+    snprintf(command, sizeof command, "rm -r %s", folder);
+    CHECK(system(command) == 0);
+}
+
+static void hear_ok(struct pl_shell_client *client)
+{
+    struct pl_reply_line line;
+
+    CHECK(pl_shell_client_receive(client, &line, NULL) == 0 && line.kind == PL_REPLY_OK);
+}
+
+/* Each request comes with the start of the next record, so OpenSSL holds a part of one at every move. */
+static void a_session_of_tls_moves_along(void)
+{
+    struct pl_tls_keys *of_server, *of_client;
+    struct pl_shell_client client;
+    struct pl_buf wire = { 0 };
+    struct pair pair;
+
+    make_keys(&of_server, &of_client);
+    pl_tls_keys_renew_after(of_server, 3);
+    for (int i = 0; i < 2; i++) {
+        struct stage *stage = i == 0 ? &pair.stage : &pair.other;
+
+        stage_init(stage);
+        stage->options.tls = of_server;
+        stage_start(stage);
+        pair.loops[i] = stage->loop;
+    }
+    client = (struct pl_shell_client){ .fd = stage_client(&pair.stage) };
+    CHECK(pl_tls_new_client(of_client, "localhost", &client.encrypted, &client.tls) == 0);
+    CHECK(pl_shell_client_send(&client, pl_str("PING"), NULL) == 0);
+    hear_ok(&client);
+    pl_tls_move(client.tls, &wire);
+    CHECK(pl_tls_write(client.tls, pl_str("PING\n")) == 0);
+    for (int round = 0; round < 20; round++) {
+        int from = round % 2;
+
+        while (pl_loop_connection_count(pair.loops[from]) > 0 ||
+               pl_loop_connection_count(pair.loops[1 - from]) == 0) {
+            move_all(&pair, from); /* each time: a client that has just arrived sits one migration out */
+            pl_tls_move(client.tls, &wire);
+            CHECK(pl_tls_write(client.tls, pl_str("PING\n")) == 0);
+            CHECK(send(client.fd, wire.data, wire.len - 9, 0) == (ssize_t)wire.len - 9);
+            pl_buf_consume(&wire, wire.len - 9);
+            hear_ok(&client);
+        }
+    }
+    pl_shell_client_close(&client);
+    pair_close(&pair);
+    pl_buf_deinit(&wire);
+    pl_tls_keys_free(of_server);
+    pl_tls_keys_free(of_client);
+}
+
 int main(void)
 {
     RUN(a_client_notices_nothing);
@@ -223,5 +293,6 @@ int main(void)
     RUN(unsent_replies_hold_the_client);
     RUN(without_a_free_descriptor_a_client_stays);
     RUN(a_server_may_stop_meanwhile);
+    RUN(a_session_of_tls_moves_along);
     return test_summary();
 }

@@ -41,18 +41,20 @@ function Connector.new(settings)
   }
   return setmetatable({
     settings = settings,
-    pool = transport.new_pool(settings.pool_size, settings.pool_idle_ms),
+    pool = transport.new_pool(settings.pool_size, settings.pool_idle_ms, settings.tls),
     shared = shared_by_target[target],
     identity = settings.database,
   }, Connector)
 end
 
----A pool has only connections that completed the handshake with this database and this key.
+---A pool has only connections that completed the handshake with this database, this key and this check of TLS.
 ---@param address perilune.address
 ---@param identity string?
 ---@return string
 function Connector:pool_key(address, identity)
+  local tls = self.settings.tls
   return "perilune " .. address.text .. " " .. identity .. " " .. self.shared.login
+    .. (tls and " tls " .. (tls.name or "") or "")
 end
 
 ---@param connection perilune.connection

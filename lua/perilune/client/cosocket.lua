@@ -43,15 +43,23 @@ end
 ---@class perilune.cosocket.pool: perilune.pool
 ---@field size integer
 ---@field idle_ms integer
+---@field tls? perilune.tls
 local Pool = {}
 Pool.__index = Pool
 
 function Pool:open(address, key, timeout_ms)
   local opened = setmetatable({ tcp = ngx.socket.tcp(), key = key }, Socket)
+  local deadline_ms = cosocket.now_ms() + timeout_ms
   opened:set_timeout(timeout_ms)
   local is_connected, problem = opened.tcp:connect(address.host, address.port, { pool = key, pool_size = self.size })
   if not is_connected then return nil, problem end
-  return opened, nil, opened.tcp:getreusedtimes() > 0
+  local is_reused = opened.tcp:getreusedtimes() > 0
+  if is_reused or not self.tls then return opened, nil, is_reused end
+  opened:set_timeout(deadline_ms - cosocket.now_ms())
+  local is_secured, refusal = opened.tcp:sslhandshake(false, self.tls.name or address.host, true)
+  if is_secured then return opened end
+  opened:close()
+  return nil, refusal == "timeout" and refusal or "the TLS handshake failed: " .. tostring(refusal)
 end
 
 ---nginx can keep a connection only under the key with which it was opened.
@@ -62,8 +70,8 @@ end
 
 function Pool.close() end
 
-function cosocket.new_pool(size, idle_ms)
-  return setmetatable({ size = size, idle_ms = idle_ms }, Pool)
+function cosocket.new_pool(size, idle_ms, tls)
+  return setmetatable({ size = size, idle_ms = idle_ms, tls = tls }, Pool)
 end
 
 return cosocket

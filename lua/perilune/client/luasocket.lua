@@ -4,9 +4,12 @@ if not has_luasocket then
   error("perilune.connect needs LuaSocket (the rock luasocket, or Debian's lua-socket): " .. tostring(socket), 0)
 end
 
+local luasec = require "perilune.client.luasec"
+
 local luasocket = {}
 
 local RECEIVE_BYTES = 65536
+local RESET = { on = true, timeout = 0 } -- as the option linger
 
 function luasocket.now_ms()
   return socket.gettime() * 1000
@@ -17,7 +20,8 @@ function luasocket.sleep(ms)
 end
 
 ---@class perilune.luasocket.socket: perilune.socket
----@field tcp table
+---@field tcp table LuaSocket's object, or LuaSec's
+---@field is_secured? boolean
 local Socket = {}
 Socket.__index = Socket
 
@@ -27,14 +31,15 @@ end
 
 function Socket:send(bytes, timeout_ms)
   self:set_timeout(timeout_ms)
-  return self.tcp:send(bytes)
+  local sent, problem = self.tcp:send(bytes)
+  return sent, luasec.translate(problem)
 end
 
 ---LuaSocket waits for as many bytes as it is asked for. So this waits for one, and then takes what else has arrived.
 function Socket:receive(timeout_ms)
   self:set_timeout(timeout_ms)
   local first, problem = self.tcp:receive(1)
-  if not first then return nil, problem end
+  if not first then return nil, luasec.translate(problem) end
   self:set_timeout(0)
   local all, _, part = self.tcp:receive(RECEIVE_BYTES, first)
   return all or part
@@ -42,12 +47,14 @@ end
 
 ---Resets the connection, so that a server that was paused drops the requests that it has not read yet.
 function Socket:close()
-  self.tcp:setoption("linger", { on = true, timeout = 0 })
+  if not self.is_secured then self.tcp:setoption("linger", RESET) end
   self.tcp:close()
 end
 
 ---@class perilune.luasocket.pool: perilune.pool
 ---@field idle_ms integer
+---@field tls? perilune.tls
+---@field context? userdata LuaSec's, made for the first connection
 ---@field idle? { socket: perilune.luasocket.socket, key: string, expires_ms: number }
 local Pool = {}
 Pool.__index = Pool
@@ -64,19 +71,37 @@ function Pool:take(key)
   self:close()
 end
 
+---@param tcp table is closed after a failure
+---@param host string
+---@param timeout_ms number
+---@return perilune.socket?
+---@return string? problem
+function Pool:secure(tcp, host, timeout_ms)
+  tcp:setoption("linger", RESET) -- LuaSec cannot set it later
+  local secured, problem = luasec.secure(tcp, self.context, self.tls.name or host, timeout_ms)
+  return secured and setmetatable({ tcp = secured, is_secured = true }, Socket), problem
+end
+
 function Pool:open(address, key, timeout_ms)
   local reused = self:take(key)
   if reused then return reused, nil, true end
+  local host, deadline_ms = address.host:match "^%[(.*)%]$" or address.host, luasocket.now_ms() + timeout_ms
+  if self.tls and not self.context then
+    local context, problem = luasec.new_context(self.tls.ca)
+    if not context then return nil, problem end
+    self.context = context
+  end
   local tcp, problem = socket.tcp()
   if not tcp then return nil, problem end
   local opened = setmetatable({ tcp = tcp }, Socket)
   opened:set_timeout(timeout_ms)
-  local is_connected, refusal = tcp:connect(address.host:match "^%[(.*)%]$" or address.host, address.port)
+  local is_connected, refusal = tcp:connect(host, address.port)
   if not is_connected then
     tcp:close()
     return nil, refusal
   end
   tcp:setoption("tcp-nodelay", true)
+  if self.tls then return self:secure(tcp, host, math.max(0, deadline_ms - luasocket.now_ms())) end
   return opened
 end
 
@@ -90,8 +115,8 @@ function Pool:close()
   self.idle = nil
 end
 
-function luasocket.new_pool(_, idle_ms)
-  return setmetatable({ idle_ms = idle_ms }, Pool)
+function luasocket.new_pool(_, idle_ms, tls)
+  return setmetatable({ idle_ms = idle_ms, tls = tls }, Pool)
 end
 
 return luasocket

@@ -4,11 +4,16 @@ local options = require "perilune.client.options"
 
 local settings = {}
 
+---@class perilune.tls
+---@field ca? string    the file with the trusted authorities
+---@field name? string  what certificates must be for, instead of each address's host
+
 ---@class perilune.settings
 ---@field addresses perilune.address[]
 ---@field user? string
 ---@field secret? string
 ---@field database? string
+---@field tls? perilune.tls
 ---@field timeout_ms integer
 ---@field silence_ms integer
 ---@field pool_size integer
@@ -16,7 +21,7 @@ local settings = {}
 
 local DEFAULT_PORT = 7890
 local DEFAULTS = { timeout_ms = 10000, silence_ms = 3000, pool_size = 30, pool_idle_ms = 60000 }
-local check = options.accepting "user secret database timeout_ms silence_ms pool_size pool_idle_ms"
+local check = options.accepting "user secret database timeout_ms silence_ms pool_size pool_idle_ms tls tls_ca tls_name"
 
 ---@param text any
 ---@return perilune.address
@@ -31,6 +36,18 @@ local function parse_address(text)
   return { host = host, port = port, text = ("%s:%d"):format(host, port) }
 end
 
+---@param checked table
+---@return perilune.tls?
+local function read_tls(checked)
+  local ca, name = checked.tls_ca, checked.tls_name
+  if checked.tls == false and (ca or name) then failure.misuse "connect: tls = false contradicts tls_ca and tls_name" end
+  if name and not name:find "^[%w_.:-]+$" then failure.misuse("tls_name: expected a host name, got '%s'", name) end
+  if ca and package.loaded.ngx then
+    failure.misuse "tls_ca: in nginx, use tls = true and the directive lua_ssl_trusted_certificate"
+  end
+  return (checked.tls or ca or name) and { ca = ca, name = name } or nil
+end
+
 ---@param given any
 ---@return perilune.settings
 function settings.read(given)
@@ -43,7 +60,7 @@ function settings.read(given)
   if (checked.user == nil) ~= (checked.secret == nil) then failure.misuse "connect: user and secret go together" end
   if checked.user and not checked.user:find "^[!-~\128-\255]+$" then failure.misuse "user: expected one word" end
   for name, default in pairs(DEFAULTS) do checked[name] = checked[name] or default end
-  checked.addresses = addresses
+  checked.addresses, checked.tls = addresses, read_tls(checked)
   return checked
 end
 

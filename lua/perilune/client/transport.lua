@@ -14,7 +14,7 @@
 ---@class perilune.transport
 ---@field now_ms fun(): number
 ---@field sleep fun(ms: number)
----@field new_pool fun(size: integer, idle_ms: integer): perilune.pool
+---@field new_pool fun(size: integer, idle_ms: integer, tls: perilune.tls?): perilune.pool
 local transport = require(package.loaded.ngx and "perilune.client.cosocket" or "perilune.client.luasocket")
 
 return transport

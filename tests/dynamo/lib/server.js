@@ -123,7 +123,7 @@ async function launch(program, words, flags) {
   const [line, endpoint] = await new Promise((resolve, reject) => {
     const take = (chunk) => {
       said.push(chunk);
-      const match = /line protocol +(\S+)[^]*DynamoDB API +(http:\S+)[^]*\n {2}tables /.exec(said.join(""));
+      const match = /line protocol +(\S+)[^]*DynamoDB API +(https?:\S+)[^]*\n {2}tables /.exec(said.join(""));
       if (match) resolve(match.slice(1));
     };
     child.stdout.setEncoding("utf8").on("data", take);
