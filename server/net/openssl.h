@@ -29,6 +29,7 @@
     X(BIO_set_init)                                                                                          \
     X(ERR_clear_error)                                                                                       \
     X(ERR_get_error)                                                                                         \
+    X(ERR_peek_error)                                                                                        \
     X(ERR_reason_error_string)                                                                               \
     X(EVP_sha256)                                                                                            \
     X(HMAC)                                                                                                  \
@@ -99,6 +100,7 @@ extern struct pl_openssl pl_openssl;
 #define BIO_set_init                          pl_openssl.BIO_set_init
 #define ERR_clear_error                       pl_openssl.ERR_clear_error
 #define ERR_get_error                         pl_openssl.ERR_get_error
+#define ERR_peek_error                        pl_openssl.ERR_peek_error
 #define ERR_reason_error_string               pl_openssl.ERR_reason_error_string
 #define EVP_sha256                            pl_openssl.EVP_sha256
 #define HMAC                                  pl_openssl.HMAC

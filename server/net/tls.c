@@ -297,6 +297,13 @@ static int explain(const struct pl_tls *tls, struct pl_reason *why)
 
 /* --- bytes --- */
 
+/* An old error would be taken for the cause of the next failure. To clear the queue costs a tenth of a short record. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 /* OpenSSL would wait for the five bytes of a header. */
 static bool begins_without_tls(struct pl_tls *tls, struct pl_bytes in)
 {
@@ -314,7 +321,7 @@ int pl_tls_read(struct pl_tls *tls, struct pl_bytes *in, char *to, size_t room, 
 
     if (begins_without_tls(tls, *in))
         return pl_reason_set(why, PL_EINVALID, "it does not use TLS");
-    ERR_clear_error();
+    forget_errors();
     tls->in = *in;
     rc = SSL_read_ex(tls->ssl, to, room, &got);
     *in = tls->in;
@@ -350,7 +357,6 @@ int pl_tls_write(struct pl_tls *tls, struct pl_bytes plain)
 
     if (plain.len == 0)
         return 0;
-    ERR_clear_error();
     if (tls->records >= tls->keys->records_max)
         renew_key(tls);
     tls->records += plain.len / RECORD_BYTES_MAX + 1;

@@ -86,7 +86,7 @@ describe("the client in nginx #long", function()
       local function try(address, name)
         local db, message = require("perilune").connect { address, user = %q, secret = %q, tls_name = name,
           timeout_ms = 120000 }
-        ngx.say(db and db:count "Notes" or message:match "^%%S+ (.*)")
+        ngx.say(db and db:count "Notes" or message:match "^[^ ]+ (.*)")
       end
       for _, name in ipairs { "localhost", "localhost", "localhost", "other", false } do try(%q, name or nil) end
       try(%q, "localhost")

@@ -2,6 +2,7 @@
 #include "line_stage.h"
 #include "shell/client.h"
 
+#include <signal.h>
 #include <sys/resource.h>
 
 /* Two loops, each over a stand-in of its own, which serves one thread. Clients are opened on the first. */
@@ -286,6 +287,7 @@ static void a_session_of_tls_moves_along(void)
 
 int main(void)
 {
+    signal(SIGPIPE, SIG_IGN); /* as the server does */
     RUN(a_client_notices_nothing);
     RUN(one_in_two_moves_and_they_come_back);
     RUN(a_client_in_the_middle_of_something_stays);
