@@ -79,7 +79,9 @@ describe("the client in nginx #long", function()
     local keys = server.new_folder()
     finally(function() server.remove(keys) end)
     assert.are.equal(0, (select(2, server.execute("tests/certificates " .. keys))))
-    local function serve(name) return rig.serve("--tls-cert", keys .. name .. ".pem", "--tls-key", keys .. name .. ".key") end
+    local function serve(name)
+      return rig.serve("--tls-cert", keys .. name .. ".pem", "--tls-key", keys .. name .. ".key")
+    end
     local served <close> = serve "/server"
     local expired <close> = serve "/expired"
     local nginx <close> = start_nginx(served.address, ([[

@@ -80,11 +80,6 @@ describe("TLS #direct", function()
     return assert(luasec.secure(connect_plain(running), assert(luasec.new_context(ca)), "127.0.0.1", 120000))
   end
 
-  local function load_command(running, flags)
-    return ("%s/bench/load --protocol line --port %s --tls-ca %s --keys 1000 %s")
-      :format(os.getenv "PL_BUILD", running.port, ca, flags)
-  end
-
   describe("at the server", function()
     it("is 1.2 or 1.3 on both ports, and ends with an alert", function()
       local running = serve "server"
@@ -193,8 +188,10 @@ describe("TLS #direct", function()
     it("renews the certificate under load, without an error #threads", function()
       local running = serve("server", "--io-threads", "2")
       local held = connect_secured(running)
-      local pipe = assert(io.popen(("touch %s/on; while [ -e %s/on ]; do %s || exit 1; done 2>&1"):format(folder, folder,
-        load_command(running, "--operation get --writes 20 --connections 8 --pipeline 4 --seconds 0.1 --warmup 0"))))
+      local load = ("%s/bench/load --protocol line --port %s --tls-ca %s --keys 1000 --operation get --writes 20 \z
+        --connections 8 --pipeline 4 --seconds 0.1 --warmup 0"):format(os.getenv "PL_BUILD", running.port, ca)
+      local pipe = assert(io.popen(("touch %s/on; while [ -e %s/on ]; do %s || exit 1; done 2>&1")
+        :format(folder, folder, load)))
       local first = pipe:read "L"
       for round = 1, os.getenv "PL_QUICK" and 6 or 60 do
         local name = round % 2 == 1 and "renewed" or "server"
@@ -252,8 +249,8 @@ describe("TLS #direct", function()
       local running = serve "server"
       local db = assert(perilune.connect { running.address, tls_ca = ca, timeout_ms = 120000 })
       assert(db:put("BenchStream", { K = "followed" }))
-      local pipe = assert(io.popen(("echo $$; exec %s shell --connect %s --tls-ca %s -c 'TAIL BenchStream FROM oldest' \z
-        -c PING 2>&1"):format(server.program, running.address, ca)))
+      local pipe = assert(io.popen(("echo $$; exec %s shell --connect %s --tls-ca %s \z
+        -c 'TAIL BenchStream FROM oldest' -c PING 2>&1"):format(server.program, running.address, ca)))
       local pid = pipe:read "l"
       repeat until assert(pipe:read "l"):find "followed"
       must("kill -INT %s", pid)
@@ -277,7 +274,7 @@ describe("TLS #direct", function()
         { 2, "a value is missing after --tls-ca", "node", "list", "--tls-ca" },
         { 2, "a value is missing after --tls-ca", "ring", "--tls-ca" },
         { 2, "apply to a server, not to --data", "export", "--tls", "--data", folder, "Bench" },
-        { 1, "cannot read " .. folder .. "/none", "shell", "--connect", start().address, "--tls-ca", folder .. "/none" },
+        { 1, "cannot read " .. folder .. "/no", "shell", "--connect", start().address, "--tls-ca", folder .. "/no" },
       } do
         local said, code = server.run(table.unpack(case, 3))
         assert.are.equal(case[1], code, said)
@@ -325,7 +322,8 @@ describe("TLS #direct", function()
     it("keeps the contract", function()
       local served <close> = rig.serve("--tls-cert", keys .. "/server.pem", "--tls-key", keys .. "/server.key")
       served.options.tls_ca = ca
-      assert.are.equal("ok", require "client.run"(served.options, { seed = rig.seed, rounds = 5, sleep = socket.sleep }))
+      local world = { seed = rig.seed, rounds = 5, sleep = socket.sleep }
+      assert.are.equal("ok", require "client.run"(served.options, world))
     end)
 
     it("gives up on a handshake that gets no answer", function()

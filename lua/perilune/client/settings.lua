@@ -40,7 +40,7 @@ end
 ---@return perilune.tls?
 local function read_tls(checked)
   local ca, name = checked.tls_ca, checked.tls_name
-  if checked.tls == false and (ca or name) then failure.misuse "connect: tls = false contradicts tls_ca and tls_name" end
+  if checked.tls == false and (ca or name) then failure.misuse "tls = false contradicts tls_ca and tls_name" end
   if name and not name:find "^[%w_.:-]+$" then failure.misuse("tls_name: expected a host name, got '%s'", name) end
   if ca and package.loaded.ngx then
     failure.misuse "tls_ca: in nginx, use tls = true and the directive lua_ssl_trusted_certificate"
