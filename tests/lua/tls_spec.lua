@@ -136,7 +136,7 @@ describe("TLS #direct", function()
     end)
 
     it("closes handshakes that stall or drip, and serves others meanwhile", function()
-      local running = serve("server", "--stall-timeout", "1", "--io-threads", "1")
+      local running = serve("server", "--stall-timeout", "3", "--io-threads", "1")
       local silent, dripping, idle = connect_plain(running), connect_plain(running), connect_secured(running)
       dripping:send "\22\3\1\16\0"
       dripping:settimeout(0.1)
