@@ -50,7 +50,7 @@ bool connection_start_tls(struct connection *c, SSL_CTX *context, const char *ho
     SSL_set_verify(c->tls, SSL_VERIFY_PEER, NULL);
     SSL_set_mode(c->tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_set_mode(c->tls, SSL_MODE_RELEASE_BUFFERS); /* all connections then use the same, cached memory */
-    SSL_set_read_ahead(c->tls, 1); /* one system call for a record, as without TLS */
+    SSL_set_read_ahead(c->tls, 1);                  /* one system call for a record, as without TLS */
     return SSL_set_fd(c->tls, c->fd) == 1 && SSL_set1_host(c->tls, host) == 1 && SSL_connect(c->tls) == 1;
 }
 
