@@ -1,7 +1,9 @@
 // Counts what each typical operation costs the server in instructions, which no other load on the machine changes:
 //
-//   node bench/instructions.mjs [PERILUNE [WORD...]]   the program to measure: build/release/perilune; valgrind runs it.
-//                                                      With words, only operations whose names begin with one of them
+//   node bench/instructions.mjs [PERILUNE [WORD...]] [-- FLAG...]
+//
+// PERILUNE is the program to measure, by default build/release/perilune; valgrind runs it. With words, only operations whose
+// names begin with one of them are measured. The flags are given to `perilune serve`.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
@@ -11,7 +13,9 @@ import { mkdirSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { median, startServer } from "./server.mjs";
 
-const [program = "build/release/perilune", ...only] = process.argv.slice(2);
+const words = process.argv.slice(2);
+const flags = words.includes("--") ? words.splice(words.indexOf("--")).slice(1) : [];
+const [program = "build/release/perilune", ...only] = words;
 const directory = "build/bench/instructions";
 const ROUNDS = 9; // and one to warm up; odd, for the median
 const AT_ONCE = 16; // requests that are in flight together
@@ -76,7 +80,7 @@ function* filling() {
 // --- the server and its clients -------------------------------------------------------------------------------------
 
 const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", "bench/tables",
-  "--io-threads", "1", "--ttl-sweep-ms", "3600000"]);
+  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...flags]);
 
 // Sends `atOnce` requests, spread over its connections, and the next so many when all of these have been answered.
 class Client {
