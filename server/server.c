@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "server.h"
 
+#include "admin/port.h"
 #include "base/descriptors.h"
 #include "cluster/cluster.h"
 #include "cluster/rebuild.h"
@@ -20,6 +21,7 @@
  *
  *     main thread    signals, accepting, one attachment of its own for RELOAD by SIGHUP
  *     loop threads   connections, each with an attachment
+ *     admin thread   probes and metrics, from before the first start until after the last stop
  *
  * Everything opens in that order and closes in reverse. To rebuild a corrupt replica, the server closes everything,
  * sets the files aside and starts again in the same process.
@@ -28,8 +30,10 @@ struct server {
     const struct pl_config *config;
     struct pl_logger logger;
     struct pl_log_quota log_quota;
-    struct pl_client_tls *tls;  /* survives a rebuild */
-    struct pl_cluster *cluster; /* NULL: this node is in none */
+    struct pl_client_tls *tls;           /* survives a rebuild */
+    struct pl_admin_port *admin;         /* NULL: --admin is off */
+    struct pl_request_metrics *requests; /* NULL: --slow-ms is off too */
+    struct pl_cluster *cluster;          /* NULL: this node is in none */
     struct pl_node *node;
     struct pl_link_pool *link_pool; /* in a cluster */
     struct pl_loop **loops;
@@ -208,6 +212,16 @@ static const struct pl_http_options *http_options(struct server *server)
     return speaks_http(config) ? &server->http : NULL;
 }
 
+static int open_request_metrics(struct server *server)
+{
+    const struct pl_config *config = server->config;
+
+    if (server->admin == NULL && config->server.slow_ms == 0)
+        return 0;
+    server->requests = pl_request_metrics_new(loop_count(config), config->server.slow_ms, &server->logger);
+    return server->requests != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
+}
+
 static int start_loops(struct server *server)
 {
     const struct pl_config *config = server->config;
@@ -228,6 +242,7 @@ static int start_loops(struct server *server)
     if (server->loops == NULL)
         return failed(server, "cannot start", PL_ENOMEM, NULL);
     while (server->loop_count < count && rc == 0) {
+        options.meter = pl_request_metrics_meter(server->requests, server->loop_count);
         rc = pl_loop_start(&options, &server->loops[server->loop_count]);
         if (rc == 0)
             server->loop_count++;
@@ -268,6 +283,7 @@ static int limit_connections(struct server *server)
     uint64_t left = pl_descriptors_left(), reserved = DESCRIPTORS_RESERVED + descriptors_of_cluster(server);
     struct pl_reason why;
 
+    reserved += server->admin == NULL ? 0 : PL_ADMIN_CONNECTIONS_MAX;
     if (left <= reserved) {
         pl_reason_set(
             &why, PL_ECONFIG,
@@ -358,6 +374,7 @@ static void close_own_handles(struct server *server)
 static void stop(struct server *server)
 {
     server->stopping = true;
+    pl_admin_port_show(server->admin, NULL);
     if (server->attachment == NULL)
         return;
     close_listeners(server);
@@ -694,6 +711,10 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         pl_address_format(&server->http_listener.address, address);
         fprintf(out, "  DynamoDB API   %s://%s\n", server->tls->keys != NULL ? "https" : "http", address);
     }
+    if (server->admin != NULL) {
+        pl_address_format(&server->config->server.admin, address);
+        fprintf(out, "  metrics        http://%s/metrics\n", address);
+    }
     if (server->cluster != NULL)
         pl_cluster_print(server->cluster, out);
     warn_of_open_ports(server, out);
@@ -713,6 +734,8 @@ static int start(struct server *server, FILE *out)
         rc = open_node(server);
     if (rc == 0 && server->cluster != NULL)
         rc = open_forwarding(server);
+    if (rc == 0)
+        rc = open_request_metrics(server);
     if (rc == 0)
         rc = start_loops(server);
     if (rc == 0)
@@ -737,6 +760,7 @@ static void close_all(struct server *server)
         pl_node_end_triggers(server->node);
     pl_loop_join_all(server->loops, server->loop_count);
     free(server->loops);
+    pl_request_metrics_free(server->requests);
     pl_cluster_close_inbox(server->cluster);
     pl_link_pool_free(server->link_pool);
     if (server->node != NULL)
@@ -769,6 +793,8 @@ static int serve(struct server *server, FILE *out)
     if (rc == 0)
         rc = start(server, out);
     if (rc == 0) {
+        pl_admin_port_show(server->admin, &(struct pl_admin_subject){ server->node, server->loops,
+                                                                      server->loop_count, server->requests });
         print_start(server, start_ns, out);
         uv_run(&server->uv, UV_RUN_DEFAULT);
     }
@@ -810,18 +836,22 @@ static void keep_port(struct pl_address *setting, const struct pl_listener *list
         setting->port = listener->address.port;
 }
 
-static int serve_and_rebuild(const struct pl_config *config, struct pl_client_tls *tls, FILE *out)
+static struct pl_logger logger_of(const struct pl_config *config)
 {
-    struct pl_config current = *config;
+    return (struct pl_logger){ .out = stderr,
+                               .least = config->server.log_level,
+                               .format = config->server.log_format };
+}
 
-    pl_descriptors_raise_limit();
+static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls,
+                             struct pl_admin_port *admin, FILE *out)
+{
     for (;;) {
         struct server server = {
-            .config = &current,
+            .config = current,
+            .logger = logger_of(current),
             .tls = tls,
-            .logger = { .out = stderr,
-                        .least = config->server.log_level,
-                        .format = config->server.log_format },
+            .admin = admin,
             .log_quota = { .lock = PTHREAD_MUTEX_INITIALIZER },
         };
         int exit_code;
@@ -835,16 +865,28 @@ static int serve_and_rebuild(const struct pl_config *config, struct pl_client_tl
         }
         if (begin_rebuild(&server, out) != 0)
             return PL_EXIT_FAILURE;
-        keep_port(&current.server.listen, &server.listener);
-        keep_port(&current.server.http, &server.http_listener);
+        keep_port(&current->server.listen, &server.listener);
+        keep_port(&current->server.http, &server.http_listener);
     }
 }
 
 int pl_server_run(const struct pl_config *config, FILE *out)
 {
+    struct pl_config current = *config;
+    struct pl_logger logger = logger_of(config);
     struct pl_client_tls tls = { .chain_path = config->server.tls_cert, .key_path = config->server.tls_key };
-    int exit_code = serve_and_rebuild(config, &tls, out);
+    struct pl_admin_port *admin = NULL;
+    struct pl_reason why = { { 0 } };
+    int rc, exit_code;
 
+    pl_descriptors_raise_limit();
+    rc = current.server.admin.host[0] == '\0' ? 0 : pl_admin_port_open(&current.server.admin, &admin, &why);
+    if (rc != 0) {
+        pl_log(&logger, PL_LOG_ERROR, "cannot listen", "%s", pl_reason_text(&why, rc));
+        return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+    }
+    exit_code = serve_and_rebuild(&current, &tls, admin, out);
     pl_tls_keys_free(tls.keys);
+    pl_admin_port_close(admin);
     return exit_code;
 }

@@ -65,3 +65,15 @@ uint64_t pl_machine_memory_bytes(void)
     return smaller((uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE),
                    pl_machine_cgroup_limit_bytes("/proc/self/cgroup", "/sys/fs/cgroup"));
 }
+
+/* The file begins with the pages that are mapped, resident, and backed by files. */
+struct pl_machine_usage pl_machine_usage(void)
+{
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE), pages[3];
+    char text[256], *rest = text;
+
+    read_text("/proc/self/statm", text, sizeof text);
+    for (int i = 0; i < 3; i++)
+        pages[i] = strtoull(rest, &rest, 10);
+    return (struct pl_machine_usage){ pages[1] * page_bytes, (pages[1] - pages[2]) * page_bytes };
+}

@@ -7,6 +7,13 @@
 /** The memory that this process may use: that of the machine, or the limit of its container if that is lower. */
 uint64_t pl_machine_memory_bytes(void);
 
+/** The resident memory of this process. Zeroes: it cannot be read. */
+struct pl_machine_usage {
+    uint64_t resident_bytes;
+    uint64_t anonymous_bytes; /* without the pages of mapped files, which the kernel can take back */
+};
+struct pl_machine_usage pl_machine_usage(void);
+
 /**
  * The lowest memory limit of a process's control groups and their parents, for versions 1 and 2. `membership_path` is a file
  * like /proc/self/cgroup, and `mount_path` a directory like /sys/fs/cgroup. UINT64_MAX: there is none, or it cannot be read.

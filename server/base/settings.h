@@ -88,6 +88,10 @@
     SERVER(log_format, CHOICE, "log-format", "text", 0, 0, "text|json", "format of the log on stderr")       \
     SERVER(log_level, CHOICE, "log-level", "info", 0, 0, "debug|info|warn|error",                            \
            "lowest severity that is logged")                                                                 \
+    SERVER(slow_ms, NUMBER, "slow-ms", "0", 0, 86400000, "MS",                                               \
+           "log requests that take at least this long; 0 disables this")                                     \
+    SERVER(admin, ADDRESS_OR_OFF, "admin", "off", 0, 0, "HOST:PORT|off",                                     \
+           "address for /livez, /readyz and Prometheus /metrics")                                            \
     CLIENTS(connections_max, NUMBER, "max-connections", "10000", 1, 1000000, "N",                            \
             "maximum number of client connections, both ports together")                                     \
     CLIENTS(line_bytes_max, NUMBER, "max-line-bytes", "16777216", 1024, 268435456, "N",                      \

@@ -31,5 +31,6 @@ add_library(pl_front STATIC
   loop.c
   rpc_server.c
   request.c
+  request_metrics.c
   tail.c)
 target_link_libraries(pl_front PUBLIC pl_codec pl_net pl_node)

@@ -36,9 +36,18 @@ static void answer(struct pl_connection *c, struct pl_request *request)
     mark_dirty(c);
 }
 
+static void refuse_line(struct pl_connection *c, const struct pl_line *line, int rc,
+                        const struct pl_reason *why)
+{
+    pl_line_write_error(out(c), line->tag, rc, why);
+    pl_request_meter_refuse_line(loop_of(c)->options.meter, line->verb, rc);
+}
+
 /* The request is over, answered or not. May free the connection, when it has disconnected. */
 static void release(struct pl_connection *c, struct pl_request *request)
 {
+    if (loop_of(c)->options.meter != NULL)
+        pl_request_meter_end_line(loop_of(c)->options.meter, request);
     pl_request_release(request);
     pl_client_release(&c->client);
 }
@@ -317,6 +326,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->rows = out(c);
     request->deferrable = request->may_park = true;
     request->sequence = line->tag.len > 0 && is_single_read(line->verb) ? NULL : &c->sequence;
+    request->began_ns = c->read_ns;
     request->may_leave = may_leave;
     request->done = done;
     request->owner = c;
@@ -380,7 +390,7 @@ static void control(struct pl_connection *c, struct pl_line *line)
     rc = pl_line_parse(line, &op, &why);
     pl_operation_deinit(&op);
     if (rc != 0) {
-        pl_line_write_error(out(c), line->tag, rc, &why);
+        refuse_line(c, line, rc, &why);
         return;
     }
     switch ((enum pl_verb_name)(line->verb - pl_verbs)) {
@@ -424,7 +434,7 @@ static void follow(struct pl_connection *c, struct pl_line *line)
     else if (rc == 0)
         rc = pl_tail_begin(c, line->tag, op.asked.table_name, from, &why);
     if (rc != 0)
-        pl_line_write_error(out(c), line->tag, rc, &why);
+        refuse_line(c, line, rc, &why);
     pl_operation_deinit(&op);
 }
 
@@ -475,7 +485,7 @@ static bool must_wait(struct pl_connection *c, const struct pl_line *line)
 static void serve(struct pl_connection *c, struct pl_line *line)
 {
     if (pl_auth_is_due(c) && !line->verb->open)
-        pl_line_write_error(out(c), line->tag, PL_ENEEDAUTH, NULL);
+        refuse_line(c, line, PL_ENEEDAUTH, NULL);
     else if (pl_request_takes(line->verb))
         run(c, line);
     else if (line->verb->kind == PL_VERB_LASTING)
@@ -498,7 +508,7 @@ static bool begin(struct pl_connection *c, struct pl_bytes text)
     if (must_wait(c, &line))
         return false;
     if (rc != 0)
-        pl_line_write_error(out(c), line.tag, rc, &why);
+        refuse_line(c, &line, rc, &why);
     else if (line.verb != &pl_verbs[PL_VERB_AUTH])
         serve(c, &line);
     else if (!pl_auth_answer(c, &line))
@@ -532,7 +542,7 @@ static bool refuse_long(struct pl_connection *c, struct pl_bytes text)
     if (rc == PL_ESYNTAX)
         pl_reason_set(&why, rc, "a request has at most %zu bytes: this one was longer, and was not looked at",
                       line_bytes_max(c));
-    pl_line_write_error(out(c), line.tag, rc, &why);
+    refuse_line(c, &line, rc, &why);
     mark_dirty(c);
     return true;
 }
@@ -597,7 +607,7 @@ enum { SLICE_NS = 5 * 1000 * 1000, SLICE_LINES = 16 };
 static size_t consume(struct pl_client *client, struct pl_bytes in)
 {
     struct pl_connection *c = of_client(client);
-    uint64_t start_ns = uv_hrtime();
+    uint64_t start_ns = c->read_ns = uv_hrtime();
     size_t used = 0, len;
 
     ignore_if_abandoned(c);

@@ -16,6 +16,8 @@ static struct pl_http_shared *shared(const struct pl_exchange *x)
 
 static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes content_type, struct pl_bytes body)
 {
+    if (x->began_ns != 0)
+        pl_request_meter_end_call(loop_of(x)->options.meter, x);
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
@@ -65,13 +67,15 @@ static bool can_reach(const struct pl_loop *loop, const struct pl_role *role)
 }
 
 /* A node of a cluster is of use to a balancer while it leads a group that has data, or knows who does. */
-static bool is_healthy(const struct pl_loop *loop)
+bool pl_endpoint_is_healthy(const struct pl_loop *loop)
 {
     uint16_t last = PL_META_GROUP;
 
     if (loop->role == NULL || can_reach(loop, loop->role))
         return true;
-    for (uint32_t p = 1; loop->is_spread && p < pl_node_partition_count(loop->options.node); p++) {
+    if (!atomic_load(&loop->routing->is_spread))
+        return false;
+    for (uint32_t p = 1; p < pl_node_partition_count(loop->options.node); p++) {
         uint16_t group = pl_routing_table_route(loop->routing, (uint16_t)p, 0).group;
 
         if (group != last && can_reach(loop, pl_node_role_in(loop->options.node, group)))
@@ -85,7 +89,7 @@ static void answer_health(struct pl_exchange *x)
 {
     struct pl_bytes region = shared(x)->options->settings.region;
     struct pl_buf *body = &x->call.dynamo.body;
-    bool healthy = is_healthy(loop_of(x));
+    bool healthy = pl_endpoint_is_healthy(loop_of(x));
     struct pl_reason why;
 
     if (healthy) {
@@ -244,6 +248,8 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
                                           .now_ms = pl_http_shared_now_ms(shared(x)) };
     struct pl_sigv4_refusal refusal;
 
+    if (loop_of(x)->options.meter != NULL)
+        pl_request_meter_begin_call(x, target);
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
         run(x, target, body);
         return;

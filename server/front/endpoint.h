@@ -17,6 +17,9 @@ void pl_endpoint_serve(struct pl_exchange *exchange, struct pl_bytes body);
 /** Answer with a status alone, because the body cannot be read. The connection stays open. */
 void pl_endpoint_refuse(struct pl_exchange *exchange, unsigned status);
 
+/** What the health check answers. Any thread, until the loop is stopped. */
+bool pl_endpoint_is_healthy(const struct pl_loop *loop);
+
 /** The body of the reply to a client that cannot be served at all. `why` may be NULL. */
 void pl_endpoint_write_unavailable(struct pl_buf *out, int rc, const struct pl_reason *why);
 

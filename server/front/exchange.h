@@ -31,6 +31,8 @@ struct pl_exchange {
     char content_type[32];
     char request_id[PL_HTTP_REQUEST_ID_LEN];
     struct pl_api_call call;
+    uint64_t began_ns; /* of a call that is being measured (request_metrics.h); 0: none is */
+    uint32_t call_index;
     struct pl_forward forward; /* set when it is forwarded */
     /* While an operation of the call is at another node. */
     struct pl_buf rpc_request, rpc_reply;

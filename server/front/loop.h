@@ -8,6 +8,7 @@
 #include "codec/access_key.h"
 #include "front/auth_delay.h"
 #include "front/port.h"
+#include "front/request_metrics.h"
 #include "net/link.h"
 #include "node/node.h"
 
@@ -43,6 +44,7 @@ struct pl_client_settings {
 struct pl_loop_options {
     struct pl_node *node; /* outlives the loop */
     const struct pl_logger *logger;
+    struct pl_request_meter *meter; /* NULL: requests are not counted. Lent until pl_loop_join() */
     struct pl_client_settings settings;
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
     struct pl_random random; /* of nonces; asked only where there are access keys */

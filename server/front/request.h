@@ -31,6 +31,7 @@ struct pl_request {
 
     /* The owner's own. */
     struct pl_request *next; /* in a connection's queue, or among the spares */
+    uint64_t began_ns;       /* see request_metrics.h */
     uint32_t number;         /* of the frame that has brought it */
     size_t frame_bytes;      /* of the operation in that frame */
     bool in_order;           /* no tag: its reply waits for the replies before it */

@@ -28,6 +28,7 @@ struct worker {
     pthread_t thread;
     struct pl_sleeper sleeper;
     bool started, busy, done;
+    uint64_t task_count, busy_ns; /* since the start */
     int rc;
     struct pl_reason why;
     int (*body)(struct pl_shard *shard, struct pl_reason *why);
@@ -67,6 +68,8 @@ struct pl_driver {
     uint64_t follower_sync_ms;   /* how long the last sync took that ended before this node was elected */
     struct pl_shard_stats stats; /* with threads: as of the last turn */
     struct pl_lag lag;           /* a member's */
+    uint64_t paced_ns;           /* until the last round */
+    uint64_t paced_since_ns;     /* 0: writes were not paced in that round */
 };
 
 int pl_driver_thread(pthread_t *thread, const char *name, void *(*body)(void *), void *arg)
@@ -85,12 +88,21 @@ int pl_driver_thread(pthread_t *thread, const char *name, void *(*body)(void *),
     return rc == 0 ? 0 : PL_ENOMEM;
 }
 
+static uint64_t now_ns(void)
+{
+    struct timespec at;
+
+    clock_gettime(CLOCK_MONOTONIC, &at);
+    return (uint64_t)at.tv_sec * 1000000000 + (uint64_t)at.tv_nsec;
+}
+
 /* ---- workers ---------------------------------------------------------------------------------------- */
 
 static void *work(void *arg)
 {
     struct worker *worker = arg;
     struct pl_driver *driver = worker->driver;
+    uint64_t began_ns;
 
     pthread_mutex_lock(&driver->lock);
     for (;;) {
@@ -100,8 +112,11 @@ static void *work(void *arg)
             break; /* told to stop, with nothing to do */
         pthread_mutex_unlock(&driver->lock);
         worker->why.text[0] = '\0';
+        began_ns = now_ns();
         worker->rc = worker->body(driver->shard, &worker->why);
         pthread_mutex_lock(&driver->lock);
+        worker->task_count++;
+        worker->busy_ns += now_ns() - began_ns;
         worker->done = true;
         pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
         pthread_mutex_lock(&driver->lock);
@@ -147,10 +162,7 @@ static bool collect(struct pl_driver *driver, struct worker *worker)
 
 static uint64_t now_ms(void)
 {
-    struct timespec at;
-
-    clock_gettime(CLOCK_MONOTONIC, &at);
-    return (uint64_t)at.tv_sec * 1000 + (uint64_t)at.tv_nsec / 1000000;
+    return now_ns() / 1000000;
 }
 
 static void publish_role(struct pl_driver *driver)
@@ -252,10 +264,18 @@ static bool work_waits(const struct pl_driver *driver)
            driver->checkpointer.done || driver->preparer.done;
 }
 
+/* Under the lock. */
+static void measure_pacing(struct pl_driver *driver, bool is_paced)
+{
+    uint64_t now = is_paced || driver->paced_since_ns != 0 ? now_ns() : 0;
+
+    if (driver->paced_since_ns != 0)
+        driver->paced_ns += now - driver->paced_since_ns;
+    driver->paced_since_ns = is_paced ? now : 0;
+}
+
 static uint32_t tick_ms(const struct pl_driver *driver)
 {
-    if (pl_shard_is_paced(driver->shard))
-        return PACED_TICK_MS;
     if (driver->member)
         return driver->has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) ? HEARD_TICK_MS
                                                                                            : MEMBER_TICK_MS;
@@ -281,11 +301,13 @@ struct inbox {
 /* Take the new operations. Sleep first when there are none and nothing else is to be done. */
 static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
 {
-    struct timespec until = pl_deadline_in(tick_ms(driver) * PL_MS_NS);
+    bool is_paced = pl_shard_is_paced(driver->shard);
+    struct timespec until = pl_deadline_in((is_paced ? PACED_TICK_MS : tick_ms(driver)) * PL_MS_NS);
     bool timed_out = false;
 
     pthread_mutex_lock(&driver->lock);
     driver->stats = pl_shard_stats(driver->shard);
+    measure_pacing(driver, is_paced);
     if (driver->member)
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
     driver->has_left = !driver->hands_over;
@@ -692,6 +714,21 @@ struct pl_shard_stats pl_driver_stats(struct pl_driver *driver)
     stats = driver->stats;
     pthread_mutex_unlock(&driver->lock);
     return stats;
+}
+
+struct pl_driver_times pl_driver_times(struct pl_driver *driver)
+{
+    struct pl_driver_times times = { 0 };
+
+    if (!driver->threads)
+        return times;
+    pthread_mutex_lock(&driver->lock);
+    times = (struct pl_driver_times){ .syncs = driver->sync.task_count,
+                                      .sync_ns = driver->sync.busy_ns,
+                                      .checkpoint_ns = driver->checkpointer.busy_ns,
+                                      .paced_ns = driver->paced_ns };
+    pthread_mutex_unlock(&driver->lock);
+    return times;
 }
 
 uint64_t pl_driver_behind_ms(struct pl_driver *driver)

@@ -75,6 +75,13 @@ void pl_driver_run(struct pl_driver *driver, struct pl_driver_job *job);
 
 /** As of the last turn. Any thread. */
 struct pl_shard_stats pl_driver_stats(struct pl_driver *driver);
+
+/** What its threads have done since the start; zeroes without threads. Any thread. */
+struct pl_driver_times {
+    uint64_t syncs, sync_ns, checkpoint_ns;
+    uint64_t paced_ns; /* in which pl_shard_is_paced() was true */
+};
+struct pl_driver_times pl_driver_times(struct pl_driver *driver);
 /** How long the oldest entry of the cluster's log has waited here to be applied. 0: none waits. Any thread. */
 uint64_t pl_driver_behind_ms(struct pl_driver *driver);
 

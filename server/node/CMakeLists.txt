@@ -7,9 +7,11 @@ add_library(pl_node STATIC
   command.c
   discarded.c
   embedded.c
+  exposition.c
   host.c
   jobs.c
   loader.c
+  metrics.c
   missing_modules.c
   node.c
   offline_backup.c

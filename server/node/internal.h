@@ -25,7 +25,9 @@ struct pl_group_role {
  *     reload.c            RELOAD
  *     check.c             CHECK
  *     backup.c            BACKUP
+ *     metrics.c           reads the metrics
  *     stats.c             STATS
+ *     exposition.c        the metrics for Prometheus
  *     command.c           NODE, RING
  *     embedded.c          what only an embedding program asks
  *     missing_modules.c   tables whose modules are not loaded

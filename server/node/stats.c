@@ -2,208 +2,54 @@
 #include "node/stats.h"
 
 #include "node/internal.h"
+#include "node/metrics.h"
 #include "route/metrics_sum.h"
 #include "route/table_stats.h"
 #include "stream/feed.h"
 
 #include <cjson/cJSON.h>
+#include <math.h>
 
 /* ---- the node ----------------------------------------------------------------------------------------- */
 
-/* Of all replicas on the node: amounts are summed, and of delays the longest counts. Without a replica they are zeroes. */
-struct totals {
-    uint32_t replica_count;
-    struct pl_shard_stats shard; /* positions in the log, its term and its lease are those of group 0 */
-    uint64_t lag_entries, lag_ms, log_kept_bytes, cold_requests;
-    uint64_t store_bytes, disk_free_bytes, readers, oldest_reader_lag;
-    int room_rc; /* not 0: the sizes of store and disk are not known */
-};
-
-static uint64_t larger(uint64_t a, uint64_t b)
+static void merge(struct pl_metric_values *all, struct pl_metric_values replica, uint16_t group)
 {
-    return a > b ? a : b;
+    for (int i = 0; i < PL_METRIC_TOTAL; i++) {
+        enum pl_metric_scope scope = pl_metrics[i].scope;
+
+        if (scope == PL_METRIC_OF_SUM)
+            all->of[i] += replica.of[i];
+        else if (scope == PL_METRIC_OF_META ? group == PL_META_GROUP : replica.of[i] > all->of[i])
+            all->of[i] = replica.of[i];
+    }
 }
 
-static void sum_cross_group(struct pl_cross_group_stats *sum, const struct pl_cross_group_stats *shard)
+/* JSON has no infinity, so a lease without an end is -1. */
+static void add_metric(cJSON *json, const struct pl_metric *metric, double value)
 {
-    sum->outbox.records += shard->outbox.records;
-    sum->outbox.bytes += shard->outbox.bytes;
-    sum->outbox.lag_ms = larger(sum->outbox.lag_ms, shard->outbox.lag_ms);
-    sum->locks += shard->locks;
-    sum->lock_waits += shard->lock_waits;
-    sum->attempts += shard->attempts;
-    sum->retries += shard->retries;
-    sum->unresolved += shard->unresolved;
-}
-
-static void sum_shard(struct pl_shard_stats *sum, const struct pl_shard_stats *shard)
-{
-    sum->writes += shard->writes;
-    sum->transactions += shard->transactions;
-    sum->conditions_failed += shard->conditions_failed;
-    sum->batches += shard->batches;
-    sum->changes += shard->changes;
-    sum->checkpoints += shard->checkpoints;
-    sum->unflushed_bytes += shard->unflushed_bytes;
-    sum->queued += shard->queued;
-    sum->inflight_keys += shard->inflight_keys;
-    sum->script_bytes += shard->script_bytes;
-    sum->full = sum->full || shard->full;
-    sum->maintenance.background_done += shard->maintenance.background_done;
-    sum->maintenance.expired += shard->maintenance.expired;
-    sum->maintenance.expiry_lag_ms = larger(sum->maintenance.expiry_lag_ms, shard->maintenance.expiry_lag_ms);
-    if (sum->maintenance.background == PL_BACKGROUND_IDLE)
-        sum->maintenance.background = shard->maintenance.background;
-    sum_cross_group(&sum->cross_group, &shard->cross_group);
-}
-
-static void sum_store(struct totals *totals, struct pl_store *store)
-{
-    struct pl_store_room room = { 0 };
-    struct pl_store_lag lag = { 0 };
-    int rc = pl_store_room(store, &room);
-
-    if (rc != 0)
-        totals->room_rc = rc;
-    totals->store_bytes += room.file_bytes;
-    totals->disk_free_bytes = room.disk_free_bytes;
-    pl_store_lag(store, &lag);
-    totals->readers += lag.reader_count;
-    totals->oldest_reader_lag = larger(totals->oldest_reader_lag, lag.last_txn_id - lag.oldest_txn_id);
-}
-
-static void sum_replica(struct totals *totals, struct pl_replica *replica, bool is_first)
-{
-    struct pl_shard_stats shard = pl_driver_stats(replica->driver);
-
-    if (is_first)
-        totals->shard = shard;
+    if (isnan(value))
+        return;
+    if (pl_metric_words(metric) != NULL)
+        cJSON_AddStringToObject(json, metric->field, pl_metric_words(metric)[(int)value]);
+    else if (metric->kind == PL_METRIC_FLAG)
+        cJSON_AddBoolToObject(json, metric->field, value != 0);
     else
-        sum_shard(&totals->shard, &shard);
-    totals->replica_count++;
-    totals->cold_requests += pl_fetcher_count(replica->fetcher);
-    totals->lag_entries += shard.last_entry - shard.applied_entry;
-    totals->log_kept_bytes += shard.journal_end - shard.journal_start;
-    if (replica->lease != NULL)
-        totals->lag_ms = larger(totals->lag_ms, pl_driver_behind_ms(replica->driver));
-    sum_store(totals, replica->store);
+        cJSON_AddNumberToObject(json, metric->field, isinf(value) ? -1 : value);
 }
 
-/* `meta` is the replica of group 0, or NULL. */
-static struct totals totals_of(struct pl_node *node, struct pl_replica *meta)
+static void add_metrics(cJSON *json, struct pl_node *node)
 {
     struct pl_host *hosts[PL_RING_HELD_MAX];
-    struct totals totals = { 0 };
+    uint32_t count = pl_host_hold_all(node, hosts);
+    struct pl_metric_values own = pl_metrics_of_node(node, hosts, count),
+                            all = pl_metrics_of_replica(node, NULL);
 
-    if (meta != NULL)
-        sum_replica(&totals, meta, true);
-    for (uint32_t left = pl_host_hold_all(node, hosts); left-- > 0; pl_host_release(hosts[left]))
-        if (hosts[left]->group != PL_META_GROUP)
-            sum_replica(&totals, hosts[left]->replica, false);
-    if (totals.replica_count == 0)
-        totals.room_rc =
-            pl_disk_free_bytes(&node->disk, pl_datadir_path(node->dir), &totals.disk_free_bytes, NULL);
-    return totals;
-}
-
-static void add_store_stats(cJSON *json, const struct totals *totals)
-{
-    if (totals->room_rc == 0) {
-        cJSON_AddNumberToObject(json, "store_bytes", (double)totals->store_bytes);
-        cJSON_AddNumberToObject(json, "disk_free_bytes", (double)totals->disk_free_bytes);
+    for (uint32_t i = 0; i < count; i++) {
+        merge(&all, pl_metrics_of_replica(node, hosts[i]->replica), hosts[i]->group);
+        pl_host_release(hosts[i]);
     }
-    cJSON_AddNumberToObject(json, "readers", (double)totals->readers);
-    cJSON_AddNumberToObject(json, "oldest_reader_lag", (double)totals->oldest_reader_lag);
-}
-
-static void add_stats(cJSON *json, struct pl_node *node, const struct totals *totals)
-{
-    struct pl_shard_stats shard = totals->shard;
-    const struct {
-        const char *name;
-        double value;
-    } stats[] = {
-        { "uptime_ms", (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6 },
-        { "partitions", node->partition_count },
-        { "writes", (double)shard.writes },
-        { "transactions", (double)shard.transactions },
-        { "conditions_failed", (double)shard.conditions_failed },
-        { "batches", (double)shard.batches },
-        { "changes", (double)shard.changes },
-        { "checkpoints", (double)shard.checkpoints },
-        { "unflushed_bytes", (double)shard.unflushed_bytes },
-        { "memory_budget_bytes", (double)node->options.settings.memory_bytes },
-        { "cold_requests", (double)totals->cold_requests },
-        { "queued", (double)shard.queued },
-        { "inflight_keys", (double)shard.inflight_keys },
-        { "journal_start", (double)shard.journal_start },
-        { "journal_end", (double)shard.journal_end },
-        { "journal_durable", (double)shard.journal_durable },
-        { "script_bytes", (double)shard.script_bytes },
-        { "chore_done", (double)shard.maintenance.background_done },
-        { "expired", (double)shard.maintenance.expired },
-        { "expiry_lag_ms", (double)shard.maintenance.expiry_lag_ms },
-    };
-
-    for (size_t i = 0; i < sizeof stats / sizeof stats[0]; i++)
-        cJSON_AddNumberToObject(json, stats[i].name, stats[i].value);
-    cJSON_AddStringToObject(json, "chore",
-                            shard.maintenance.background == PL_BACKGROUND_IDLE      ? "idle"
-                            : shard.maintenance.background == PL_BACKGROUND_FILLING ? "backfill"
-                                                                                    : "sweep");
-    cJSON_AddBoolToObject(json, "full", shard.full);
-    add_store_stats(json, totals);
-}
-
-/* -1: it has no end, because nobody else votes. */
-static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
-{
-    uint64_t now_ns = pl_clock_monotonic_ns(&node->options.clock);
-
-    return until_ns == UINT64_MAX ? -1 : until_ns > now_ns ? (double)((until_ns - now_ns) / 1000000) : 0;
-}
-
-static void add_cross_group_stats(cJSON *json, const struct pl_cross_group_stats *stats)
-{
-    cJSON_AddNumberToObject(json, "index_queued", (double)stats->outbox.records);
-    cJSON_AddNumberToObject(json, "index_queued_bytes", (double)stats->outbox.bytes);
-    cJSON_AddNumberToObject(json, "index_lag_ms", (double)stats->outbox.lag_ms);
-    cJSON_AddNumberToObject(json, "locks", stats->locks);
-    cJSON_AddNumberToObject(json, "lock_waits", (double)stats->lock_waits);
-    cJSON_AddNumberToObject(json, "commit_attempts", (double)stats->attempts);
-    cJSON_AddNumberToObject(json, "commit_retries", (double)stats->retries);
-    cJSON_AddNumberToObject(json, "unresolved_commits", stats->unresolved);
-}
-
-static void add_member_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica,
-                             const struct totals *totals)
-{
-    const struct pl_node_roster *roster = &node->cluster.roster;
-    struct pl_shard_stats shard = totals->shard;
-    struct pl_leader leader = pl_role_leader(&node->role);
-
-    cJSON_AddStringToObject(json, "role",
-                            totals->replica_count == 0                 ? "spare"
-                            : leader.node == pl_node_facts(node)->node ? "leader"
-                                                                       : "follower");
-    cJSON_AddBoolToObject(json, "has_leader", leader.node != 0);
-    cJSON_AddNumberToObject(json, "term", (double)(replica == NULL ? leader.term : shard.term));
-    cJSON_AddNumberToObject(json, "elections",
-                            replica == NULL ? 0 : (double)(shard.term - replica->opened_term));
-    cJSON_AddNumberToObject(json, "applied_entry", (double)shard.applied_entry);
-    cJSON_AddNumberToObject(json, "lag_entries", (double)totals->lag_entries);
-    cJSON_AddNumberToObject(json, "lag_ms", (double)totals->lag_ms);
-    cJSON_AddNumberToObject(json, "lease_ms", lease_left_ms(node, shard.lease_ns));
-    cJSON_AddNumberToObject(json, "log_kept_bytes", (double)totals->log_kept_bytes);
-    if (roster->copies != NULL)
-        cJSON_AddNumberToObject(json, "copies_under_way", roster->copies(roster->state));
-    if (node->cluster.clock_in_doubt != NULL)
-        cJSON_AddBoolToObject(json, "clock_in_doubt", atomic_load(node->cluster.clock_in_doubt));
-    if (!pl_role_is_ring(&node->role))
-        return;
-    cJSON_AddNumberToObject(json, "replicas", totals->replica_count);
-    cJSON_AddNumberToObject(json, "order_waits", (double)atomic_load(&node->order_waits));
-    add_cross_group_stats(json, &shard.cross_group);
+    for (int i = 0; i < PL_METRIC_TOTAL; i++)
+        add_metric(json, &pl_metrics[i], pl_metric_is_of_replica(&pl_metrics[i]) ? all.of[i] : own.of[i]);
 }
 
 void pl_node_count_order_wait(struct pl_node *node)
@@ -213,13 +59,10 @@ void pl_node_count_order_wait(struct pl_node *node)
 
 static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
 {
-    struct totals totals = totals_of(node, replica);
     struct pl_host *host = replica == NULL ? NULL : replica->owner;
     int rc;
 
-    add_stats(json, node, &totals);
-    if (node->options.cluster != NULL)
-        add_member_stats(json, node, replica, &totals);
+    add_metrics(json, node);
     rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);
     return rc != 0 ? rc : pl_procedures_stats(&node->procedure_counts, json);
 }

@@ -153,13 +153,19 @@ static bool note(struct pl_buf *seen, uint16_t id)
 
 int pl_metrics_sum_add(struct pl_metrics_sum *sum, struct pl_bytes part, uint16_t group)
 {
-    cJSON *json = cJSON_ParseWithLength(part.data, part.len), *node;
-    unsigned scopes = OF_RUN;
+    cJSON *json = cJSON_ParseWithLength(part.data, part.len);
 
-    if (!cJSON_IsObject(json)) {
-        cJSON_Delete(json);
-        return PL_EIO;
-    }
+    if (cJSON_IsObject(json))
+        return pl_metrics_sum_take(sum, json, group);
+    cJSON_Delete(json);
+    return PL_EIO;
+}
+
+int pl_metrics_sum_take(struct pl_metrics_sum *sum, cJSON *json, uint16_t group)
+{
+    unsigned scopes = OF_RUN;
+    cJSON *node;
+
     node = cJSON_DetachItemFromObjectCaseSensitive(json, "node");
     scopes |= note(&sum->groups, group) ? OF_GROUP : 0;
     scopes |= node != NULL && note(&sum->nodes, (uint16_t)node->valueint) ? OF_NODE : 0;

@@ -28,6 +28,9 @@ int pl_metrics_write_part(struct cJSON *json, uint16_t node, struct pl_buf *out)
 /** Add a part that `group` has sent, or any other JSON object. PL_ENOMEM; PL_EIO if it is none. */
 int pl_metrics_sum_add(struct pl_metrics_sum *sum, struct pl_bytes part, uint16_t group);
 
+/** The same for an object that was made here. Takes `json`, also when it fails. PL_ENOMEM. */
+int pl_metrics_sum_take(struct pl_metrics_sum *sum, struct cJSON *json, uint16_t group);
+
 /** Append the sum as a JSON object, once. `is_incomplete` adds "counts_incomplete". PL_ENOMEM. */
 int pl_metrics_sum_write(struct pl_metrics_sum *sum, bool is_incomplete, struct pl_buf *out);
 

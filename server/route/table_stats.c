@@ -134,6 +134,8 @@ static bool add_hot_keys(cJSON *to, uint32_t id, const struct pl_key_schema *key
     cJSON *at;
     bool added;
 
+    if (set == NULL)
+        return true;
     if (pl_hot_keys_gather(set, id, &requests, &capacity) != 0)
         return false;
     at = cJSON_AddObjectToObject(to, "hot_keys");

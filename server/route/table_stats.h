@@ -29,7 +29,7 @@ struct cJSON;
  */
 enum { PL_TABLE_STATS_KEYS_MAX = 16 };
 
-/** Items are counted in the partitions of `span`. `left_out` may be NULL. PL_ENOMEM: some of it is missing. */
+/** Items are counted in the partitions of `span`. `left_out` and `hot_keys` may be NULL. PL_ENOMEM: some of it is missing. */
 int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_span span,
                    struct pl_left_out *left_out, struct pl_hot_keys_set *hot_keys,
                    const struct pl_clock *clock, struct cJSON *to);

@@ -128,6 +128,7 @@ static void step_mover(struct pl_shard *shard)
         pl_rpc_queue_add(&shard->rpcs, step.rpc_to, &step.rpc);
     if (!step.has_changed_owner)
         return;
+    shard->stats.moves += rebalance->mover.epochs[rebalance->mover.move.partition] != 0;
     pl_shard_change_owner(shard, rebalance->mover.move.partition);
     pl_maintenance_reset(shard->maintenance);
     pl_maintenance_wake(shard->maintenance);

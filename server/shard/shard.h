@@ -341,6 +341,7 @@ struct pl_cross_group_stats {
 
 struct pl_shard_stats {
     uint64_t writes, transactions, conditions_failed, batches, changes, checkpoints;
+    uint64_t moves; /* partitions that it has gained as a leader */
     uint64_t journal_start, journal_end, journal_durable, applied_position;
     uint64_t unflushed_bytes; /* of memory, for writes that no checkpoint has completed */
     size_t queued, inflight_keys, script_bytes;

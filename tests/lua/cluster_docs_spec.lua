@@ -76,7 +76,7 @@ describe("docs/cluster.md", function()
 
   it("lists the metrics that only a member has", function()
     local metrics = cluster.ask("n2", "STATS")
-    for _, text in ipairs { page, markdown.read "docs/operating.md" } do
+    for _, text in ipairs { page, markdown.read "docs/monitoring.md" } do
       for _, row in ipairs(markdown.rows(markdown.section(text, "Metrics"))) do
         for _, name in ipairs(markdown.words(row[1])) do
           assert.is_not_nil(metrics[name], name)

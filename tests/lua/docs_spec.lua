@@ -479,6 +479,6 @@ describe("the program and its pages agree about", function()
   end)
 
   it("the metrics of STATS", function()
-    table_agrees("docs/operating.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
+    table_agrees("docs/monitoring.md", "Metrics", all(ask "STATS", '"([%w_]+)":'))
   end)
 end)

@@ -35,6 +35,7 @@ local SEES = {
   cluster = { "base", "model", "replica", "node", "net", "peers" },
   codec = { "base", "model" },
   front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec" },
+  admin = { "base", "node", "net", "codec", "front" },
   shell = { "base", "model", "net", "codec" },
 
   -- Files. `transfer` is a client, which also serves a directory at rest to itself and makes one from a backup.

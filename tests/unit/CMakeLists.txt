@@ -6,6 +6,7 @@ function(pl_unit_test name)
 endfunction()
 
 pl_unit_test(bytes_test pl_base)
+pl_unit_test(prometheus_test pl_base)
 pl_unit_test(deadline_test pl_base Threads::Threads)
 pl_unit_test(descriptors_test pl_base)
 pl_unit_test(logger_test pl_base)

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-static const struct pl_dynamo_call *const calls[] = {
+const struct pl_dynamo_call *const pl_dynamo_calls[PL_DYNAMO_CALL_TOTAL] = {
 #define PL_DYNAMO_ADDRESS(call) &pl_dynamo_##call,
     PL_DYNAMO_CALLS(PL_DYNAMO_ADDRESS)
 #undef PL_DYNAMO_ADDRESS
@@ -30,16 +30,23 @@ static bool is_named(const struct pl_dynamo_call *call, struct pl_bytes name)
     return i == name.len && call->name[i] == '\0';
 }
 
-const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target)
+uint32_t pl_dynamo_call_index(struct pl_bytes target)
 {
     bool streams = take_prefix(&target, "DynamoDBStreams_20120810.");
 
     if (!streams && !take_prefix(&target, "DynamoDB_20120810."))
-        return NULL;
-    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++)
-        if (is_named(calls[i], target) && calls[i]->streams == streams)
-            return calls[i];
-    return NULL;
+        return PL_DYNAMO_CALL_TOTAL;
+    for (uint32_t i = 0; i < PL_DYNAMO_CALL_TOTAL; i++)
+        if (is_named(pl_dynamo_calls[i], target) && pl_dynamo_calls[i]->streams == streams)
+            return i;
+    return PL_DYNAMO_CALL_TOTAL;
+}
+
+const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target)
+{
+    uint32_t index = pl_dynamo_call_index(target);
+
+    return index < PL_DYNAMO_CALL_TOTAL ? pl_dynamo_calls[index] : NULL;
 }
 
 int pl_dynamo_check_each(struct pl_dynamo_request *request, const pl_dynamo_check_fn *checks)

@@ -86,6 +86,15 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
 PL_DYNAMO_CALLS(PL_DYNAMO_DECLARE)
 #undef PL_DYNAMO_DECLARE
 
+#define PL_DYNAMO_ONE(...) +1
+enum { PL_DYNAMO_CALL_TOTAL = PL_DYNAMO_CALLS(PL_DYNAMO_ONE) };
+#undef PL_DYNAMO_ONE
+
+extern const struct pl_dynamo_call *const pl_dynamo_calls[PL_DYNAMO_CALL_TOTAL];
+
+/** The place there of what pl_dynamo_call_find() finds, or PL_DYNAMO_CALL_TOTAL. */
+uint32_t pl_dynamo_call_index(struct pl_bytes target);
+
 /** A ValidationException. Returns PL_EINVALID. */
 int pl_dynamo_invalid(struct pl_dynamo_request *request, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+#include "admin/pages.h"
+
+#include "base/machine.h"
+#include "base/prometheus.h"
+#include "front/endpoint.h"
+#include "node/exposition.h"
+
+#include <time.h>
+
+static bool is_ready(const struct pl_admin_subject *subject)
+{
+    return subject->node != NULL && pl_node_failed(subject->node) == 0 &&
+           pl_endpoint_is_healthy(subject->loops[0]);
+}
+
+static unsigned write_readiness(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    struct pl_reason why = { "the server is starting or stopping" };
+
+    if (is_ready(subject)) {
+        pl_buf_append_bytes(out, pl_str("ready\n"));
+        return 200;
+    }
+    if (subject->node != NULL && pl_node_failed(subject->node) == 0)
+        pl_node_tell_leader(subject->node, &why);
+    pl_buf_append_format(out, "not ready: %s\n", why.text);
+    return 503;
+}
+
+static void write_single(struct pl_buf *out, const char *name, const char *type, const char *help,
+                         double value)
+{
+    pl_prometheus_write_head(out, name, type, help);
+    pl_prometheus_write_sample(out, name, NULL, value);
+}
+
+static void write_process(struct pl_buf *out)
+{
+    struct pl_machine_usage memory = pl_machine_usage();
+    struct timespec cpu = { 0 };
+
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    write_single(out, "process_cpu_seconds_total", "counter", "CPU time of all threads.",
+                 (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9);
+    if (memory.resident_bytes == 0)
+        return;
+    write_single(out, "process_resident_memory_bytes", "gauge",
+                 "Resident memory, with the mapped pages of the store.", (double)memory.resident_bytes);
+    write_single(out, "perilune_memory_bytes", "gauge", "Resident memory that no file backs.",
+                 (double)memory.anonymous_bytes);
+}
+
+static void write_info(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    struct pl_buf labels = { 0 };
+
+    pl_prometheus_add_label(&labels, "version", pl_str(PL_VERSION));
+    if (subject->node != NULL && pl_node_facts(subject->node)->node != 0)
+        pl_prometheus_add_label(&labels, "node", pl_str(pl_node_facts(subject->node)->name));
+    pl_prometheus_write_head(out, "perilune_info", "gauge",
+                             "The release, and the node's name in its cluster.");
+    pl_prometheus_write_sample(out, "perilune_info", &labels, 1);
+    pl_buf_deinit(&labels);
+}
+
+static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    uint64_t connections = 0;
+
+    write_info(subject, out);
+    write_single(out, "perilune_ready", "gauge", "1 if /readyz answers with 200.", is_ready(subject));
+    write_process(out);
+    if (subject->node == NULL)
+        return;
+    for (uint32_t i = 0; i < subject->loop_count; i++)
+        connections += pl_loop_connection_count(subject->loops[i]);
+    write_single(out, "perilune_connections", "gauge", "Open connections of clients.", (double)connections);
+    pl_request_metrics_write(subject->requests, out);
+    pl_exposition_write(subject->node, out);
+}
+
+unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path, struct pl_buf *out)
+{
+    if (pl_bytes_equal(path, pl_str("/readyz")))
+        return write_readiness(subject, out);
+    if (pl_bytes_equal(path, pl_str("/livez"))) {
+        pl_buf_append_bytes(out, pl_str("alive\n"));
+        return 200;
+    }
+    if (pl_bytes_equal(path, pl_str("/metrics"))) {
+        write_metrics(subject, out);
+        return 200;
+    }
+    pl_buf_append_bytes(out, pl_str("not found: this port has /livez, /readyz and /metrics\n"));
+    return 404;
+}

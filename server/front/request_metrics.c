@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: MIT */
+#include "front/request_metrics.h"
+
+#include "base/prometheus.h"
+#include "codec/dynamo/call.h"
+#include "front/exchange.h"
+#include "front/http_connection.h"
+#include "front/request.h"
+
+#include <stdlib.h>
+
+/* The verbs and then the API's calls. Each of the two lists ends with an entry for what is none of them. */
+enum {
+    UNKNOWN_VERB = PL_VERB_TOTAL,
+    FIRST_CALL,
+    UNKNOWN_CALL = FIRST_CALL + PL_DYNAMO_CALL_TOTAL,
+    OPERATION_TOTAL
+};
+
+enum outcome { OK, REJECTED, INVALID, DENIED, THROTTLED, UNAVAILABLE, FAILED, OUTCOME_TOTAL };
+
+static const char *const outcome_names[OUTCOME_TOTAL] = { "ok",        "rejected",    "invalid", "denied",
+                                                          "throttled", "unavailable", "error" };
+
+enum { US = 1000, MS = 1000 * US, BUCKET_TOTAL = 17 };
+
+static const uint64_t bucket_ends_ns[BUCKET_TOTAL] = {
+    100 * US, 250 * US, 500 * US, 1 * MS,    2500 * US,    5 * MS,       10 * MS,       25 * MS,    50 * MS,
+    100 * MS, 250 * MS, 500 * MS, 1000 * MS, 2500ULL * MS, 5000ULL * MS, 10000ULL * MS, UINT64_MAX,
+};
+
+/* The counters of one operation. */
+enum {
+    FIRST_OUTCOME = 0,
+    DURATION_NS = OUTCOME_TOTAL,
+    FIRST_BUCKET,
+    COUNTER_TOTAL = FIRST_BUCKET + BUCKET_TOTAL
+};
+
+struct pl_request_meter {
+    uint64_t slow_ns;
+    const struct pl_logger *logger;
+    _Atomic uint64_t counters[OPERATION_TOTAL][COUNTER_TOTAL];
+};
+
+struct pl_request_metrics {
+    uint32_t meter_count;
+    struct pl_request_meter meters[];
+};
+
+struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, uint64_t slow_ms,
+                                                  const struct pl_logger *logger)
+{
+    struct pl_request_metrics *metrics = calloc(1, sizeof *metrics + meter_count * sizeof metrics->meters[0]);
+
+    if (metrics == NULL)
+        return NULL;
+    metrics->meter_count = meter_count;
+    for (uint32_t i = 0; i < meter_count; i++) {
+        metrics->meters[i].slow_ns = slow_ms == 0 ? UINT64_MAX : slow_ms * MS;
+        metrics->meters[i].logger = logger;
+    }
+    return metrics;
+}
+
+void pl_request_metrics_free(struct pl_request_metrics *metrics)
+{
+    free(metrics);
+}
+
+struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *metrics, uint32_t index)
+{
+    return metrics == NULL ? NULL : &metrics->meters[index];
+}
+
+static const char *protocol_name(uint32_t operation)
+{
+    return operation < FIRST_CALL ? "line" : "http";
+}
+
+static const char *operation_name(uint32_t operation)
+{
+    if (operation == UNKNOWN_VERB || operation == UNKNOWN_CALL)
+        return "unknown";
+    return operation < FIRST_CALL ? pl_verbs[operation].word : pl_dynamo_calls[operation - FIRST_CALL]->name;
+}
+
+/* --- outcomes --- */
+
+/* By the code that the client sees, because that is all that a forwarded reply says. `code` may go on after it. */
+static enum outcome outcome_of_code(struct pl_bytes code)
+{
+    static const struct {
+        const char *prefix;
+        enum outcome outcome;
+    } codes[] = {
+        { "ConditionalCheckFailed", REJECTED },
+        { "TransactionCanceled", REJECTED },
+        { "TransactionConflict", REJECTED },
+        { "TransactionInProgress", REJECTED },
+        { "DuplicateItem", REJECTED },
+        { "WriteRejected", REJECTED },
+        { "ProvisionedThroughputExceeded", THROTTLED },
+        { "RequestLimitExceeded", THROTTLED },
+        { "Throttling", THROTTLED },
+        { "AccessDenied", DENIED },
+        { "UnrecognizedClient", DENIED },
+        { "MissingAuthenticationToken", DENIED },
+        { "IncompleteSignature", DENIED },
+        { "InvalidSignature", DENIED },
+        { "ServiceUnavailable", UNAVAILABLE },
+        { "NotLeader", UNAVAILABLE },
+        { "InternalServerError", FAILED },
+        { "StorageFull", FAILED },
+        { "ScriptError", FAILED },
+    };
+
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
+        if (pl_bytes_has_prefix(code, pl_str(codes[i].prefix)))
+            return codes[i].outcome;
+    return INVALID;
+}
+
+static struct pl_bytes after(struct pl_bytes text, size_t len)
+{
+    return len < text.len ? pl_bytes(text.data + len, text.len - len) : pl_str("");
+}
+
+/* The last line of a reply is `[#tag] ERR Code sentence` if it has failed. */
+static enum outcome outcome_of_lines(struct pl_bytes reply, struct pl_bytes tag)
+{
+    const char *newline = reply.len == 0 ? NULL : memrchr(reply.data, '\n', reply.len - 1);
+    struct pl_bytes last = after(reply, newline == NULL ? 0 : (size_t)(newline + 1 - reply.data));
+
+    last = after(last, tag.len > 0 ? tag.len + 1 : 0);
+    return pl_bytes_has_prefix(last, pl_str("ERR ")) ? outcome_of_code(after(last, 4)) : OK;
+}
+
+static enum outcome outcome_of_request(const struct pl_request *request)
+{
+    if (request->written)
+        return outcome_of_lines(pl_buf_view(&request->reply), request->line.tag);
+    return request->op.reply.rc == 0 ? OK : outcome_of_code(pl_str(pl_error_code(request->op.reply.rc)));
+}
+
+/* The body of a failure begins with {"__type":"prefix#Code", unless there was no memory for it. */
+static enum outcome outcome_of_call(const struct pl_dynamo_request *call)
+{
+    const char *hash;
+
+    if (call->status == 200)
+        return OK;
+    hash = call->body.len == 0 ? NULL : memchr(call->body.data, '#', call->body.len);
+    return hash == NULL
+               ? FAILED
+               : outcome_of_code(after(pl_buf_view(&call->body), (size_t)(hash + 1 - call->body.data)));
+}
+
+/* --- counting --- */
+
+static void add(_Atomic uint64_t *counter, uint64_t amount)
+{
+    atomic_store_explicit(counter, atomic_load_explicit(counter, memory_order_relaxed) + amount,
+                          memory_order_relaxed);
+}
+
+/* A binary search. As a loop it would take twice the instructions. */
+static size_t bucket_of(uint64_t duration_ns)
+{
+    size_t bucket = duration_ns > bucket_ends_ns[7] ? 8 : 0;
+
+    bucket += duration_ns > bucket_ends_ns[bucket + 3] ? 4 : 0;
+    bucket += duration_ns > bucket_ends_ns[bucket + 1] ? 2 : 0;
+    bucket += duration_ns > bucket_ends_ns[bucket];
+    return bucket + (duration_ns > bucket_ends_ns[bucket]);
+}
+
+static inline void count(struct pl_request_meter *meter, uint32_t operation, enum outcome outcome,
+                         uint64_t duration_ns)
+{
+    _Atomic uint64_t *counters = meter->counters[operation];
+
+    add(&counters[FIRST_OUTCOME + outcome], 1);
+    add(&counters[DURATION_NS], duration_ns);
+    add(&counters[FIRST_BUCKET + bucket_of(duration_ns)], 1);
+}
+
+/* `name` is what the client has sent as that of a table or procedure. Nothing else of the request is logged. */
+static void log_slow(const struct pl_request_meter *meter, uint32_t operation, enum outcome outcome,
+                     uint64_t duration_ns, struct pl_bytes name, const struct pl_link *link)
+{
+    struct pl_remote remote;
+
+    if (!pl_table_name_is_valid(name))
+        name = pl_str("-");
+    pl_link_remote(link, &remote);
+    pl_log(meter->logger, PL_LOG_WARN, "slow request",
+           "ms=%.1f protocol=%s operation=%s %s=%.*s outcome=%s address=%s", (double)duration_ns / MS,
+           protocol_name(operation), operation_name(operation),
+           operation == PL_VERB_CALL ? "procedure" : "table", (int)name.len, name.data,
+           outcome_names[outcome], remote.host[0] == '\0' ? "-" : remote.host);
+}
+
+/* Of a batch or transaction: the first. */
+static struct pl_bytes table_of_operation(const struct pl_operation *op)
+{
+    return (op->child_count > 0 ? &op->children[0] : op)->asked.table_name;
+}
+
+/* A line that is not kept may be gone by now, and one that was forwarded may never have been parsed. */
+static struct pl_bytes name_in_request(const struct pl_request *request)
+{
+    enum pl_argument first = request->line.verb->arguments[0];
+    struct pl_bytes rest;
+    size_t len = 0;
+
+    if (!request->kept || request->op.reply.rc == PL_ENOMEM)
+        return request->op.plan.table == NULL ? pl_str("") : request->op.plan.table->name;
+    if (first != PL_ARGUMENT_TABLE && first != PL_ARGUMENT_SOURCE && first != PL_ARGUMENT_CALL)
+        return table_of_operation(&request->op);
+    rest = pl_bytes_trim(request->line.rest);
+    while (len < rest.len && strchr(" \t/", rest.data[len]) == NULL)
+        len++;
+    return pl_bytes(rest.data, len);
+}
+
+void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_request *request)
+{
+    uint64_t duration_ns = uv_hrtime() - request->began_ns;
+    uint32_t operation = (uint32_t)(request->line.verb - pl_verbs);
+    enum outcome outcome = outcome_of_request(request);
+
+    count(meter, operation, outcome, duration_ns);
+    if (duration_ns >= meter->slow_ns)
+        log_slow(meter, operation, outcome, duration_ns, name_in_request(request), request->link);
+}
+
+void pl_request_meter_refuse_line(struct pl_request_meter *meter, const struct pl_verb *verb, int rc)
+{
+    if (meter != NULL)
+        count(meter, verb == NULL ? UNKNOWN_VERB : (uint32_t)(verb - pl_verbs),
+              outcome_of_code(pl_str(pl_error_code(rc))), 0);
+}
+
+void pl_request_meter_begin_call(struct pl_exchange *exchange, struct pl_bytes target)
+{
+    exchange->began_ns = uv_hrtime();
+    exchange->call_index = pl_dynamo_call_index(target);
+}
+
+void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchange *exchange)
+{
+    const struct pl_dynamo_request *call = &exchange->call.dynamo;
+    uint64_t duration_ns = uv_hrtime() - exchange->began_ns;
+    uint32_t operation = FIRST_CALL + exchange->call_index;
+    enum outcome outcome = outcome_of_call(call);
+
+    exchange->began_ns = 0;
+    count(meter, operation, outcome, duration_ns);
+    if (duration_ns >= meter->slow_ns)
+        log_slow(meter, operation, outcome, duration_ns, table_of_operation(&call->op),
+                 &exchange->connection->client.link);
+}
+
+/* --- for Prometheus --- */
+
+static const char requests_name[] = "perilune_requests_total";
+#define DURATION_NAME "perilune_request_duration_seconds"
+
+static void write_outcomes(const uint64_t *sums, struct pl_buf *labels, struct pl_buf *out)
+{
+    size_t before = labels->len;
+
+    for (int i = 0; i < OUTCOME_TOTAL; i++, labels->len = before) {
+        pl_prometheus_add_label(labels, "outcome", pl_str(outcome_names[i]));
+        pl_prometheus_write_sample(out, requests_name, labels, (double)sums[FIRST_OUTCOME + i]);
+    }
+}
+
+static void write_histogram(const uint64_t *sums, struct pl_buf *labels, struct pl_buf *out)
+{
+    size_t before = labels->len;
+    uint64_t so_far = 0;
+
+    for (int i = 0; i < BUCKET_TOTAL; i++, labels->len = before) {
+        char end[16] = "+Inf";
+
+        if (i < BUCKET_TOTAL - 1)
+            snprintf(end, sizeof end, "%g", (double)bucket_ends_ns[i] / 1e9);
+        so_far += sums[FIRST_BUCKET + i];
+        pl_prometheus_add_label(labels, "le", pl_str(end));
+        pl_prometheus_write_sample(out, DURATION_NAME "_bucket", labels, (double)so_far);
+    }
+    pl_prometheus_write_sample(out, DURATION_NAME "_sum", labels, (double)sums[DURATION_NS] / 1e9);
+    pl_prometheus_write_sample(out, DURATION_NAME "_count", labels, (double)so_far);
+}
+
+/* False: no client has used the operation. */
+static bool sum_meters(const struct pl_request_metrics *metrics, uint32_t operation, uint64_t *sums)
+{
+    uint64_t any = 0;
+
+    for (int i = 0; i < COUNTER_TOTAL; i++) {
+        sums[i] = 0;
+        for (uint32_t m = 0; m < metrics->meter_count; m++)
+            sums[i] += atomic_load_explicit(&metrics->meters[m].counters[operation][i], memory_order_relaxed);
+        any |= sums[i];
+    }
+    return any != 0;
+}
+
+static void write_family(const struct pl_request_metrics *metrics, struct pl_buf *out,
+                         void (*write)(const uint64_t *sums, struct pl_buf *labels, struct pl_buf *out))
+{
+    uint64_t sums[COUNTER_TOTAL];
+    struct pl_buf labels = { 0 };
+
+    for (uint32_t operation = 0; operation < OPERATION_TOTAL; operation++, labels.len = 0) {
+        if (!sum_meters(metrics, operation, sums))
+            continue;
+        pl_prometheus_add_label(&labels, "protocol", pl_str(protocol_name(operation)));
+        pl_prometheus_add_label(&labels, "operation", pl_str(operation_name(operation)));
+        write(sums, &labels, out);
+    }
+    pl_buf_deinit(&labels);
+}
+
+void pl_request_metrics_write(const struct pl_request_metrics *metrics, struct pl_buf *out)
+{
+    pl_prometheus_write_head(out, requests_name, "counter", "Requests of this node's clients.");
+    write_family(metrics, out, write_outcomes);
+    pl_prometheus_write_head(out, DURATION_NAME, "histogram",
+                             "Time from reading a request to having its reply.");
+    write_family(metrics, out, write_histogram);
+}

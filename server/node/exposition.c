@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/exposition.h"
+
+#include "base/prometheus.h"
+#include "node/internal.h"
+#include "node/metrics.h"
+#include "partition/ownership.h"
+#include "route/metrics_sum.h"
+#include "route/table_stats.h"
+
+#include <cjson/cJSON.h>
+#include <math.h>
+#include <stdlib.h>
+
+enum { NAME_BYTES_MAX = 80 };
+
+/* Samples are found by replica and table, but must be written by metric. */
+struct exposition {
+    struct pl_node *node;
+    struct pl_buf labels; /* of what is being visited: a visitor adds its own, and cuts them off again */
+    struct family {
+        char name[NAME_BYTES_MAX];
+        bool is_in_ms; /* in STATS */
+        struct pl_buf samples;
+    } families[PL_METRIC_TOTAL];
+    bool has_failed;
+};
+
+static void name_family(struct family *family, const struct pl_metric *metric)
+{
+    static const char *const prefixes[] = {
+        [PL_METRIC_OF_PROCEDURE] = "procedure_",   [PL_METRIC_OF_JOB] = "job_",
+        [PL_METRIC_OF_TABLE] = "table_",           [PL_METRIC_OF_INDEX] = "index_",
+        [PL_METRIC_OF_THROUGHPUT] = "throughput_", [PL_METRIC_OF_TRIGGER] = "trigger_",
+    };
+    const char *prefix = prefixes[metric->scope];
+    int len = (int)strlen(metric->field);
+
+    family->is_in_ms = strcmp(metric->field + len - 3, "_ms") == 0;
+    snprintf(family->name, sizeof family->name, "perilune_%s%.*s%s%s", prefix == NULL ? "" : prefix,
+             family->is_in_ms ? len - 3 : len, metric->field, family->is_in_ms ? "_seconds" : "",
+             metric->kind == PL_METRIC_COUNTER ? "_total" : "");
+}
+
+/* ---- samples ------------------------------------------------------------------------------------------ */
+
+/* Returns the length of the labels before it. */
+static size_t add_label(struct exposition *e, const char *name, struct pl_bytes value)
+{
+    size_t before = e->labels.len;
+
+    pl_prometheus_add_label(&e->labels, name, value);
+    return before;
+}
+
+static void add_sample(struct exposition *e, int index, double value)
+{
+    const char *const *words = pl_metric_words(&pl_metrics[index]);
+    struct family *family = &e->families[index];
+
+    if (isnan(value))
+        return;
+    if (words == NULL)
+        pl_prometheus_write_sample(&family->samples, family->name, &e->labels,
+                                   family->is_in_ms ? value / 1000 : value);
+    for (int i = 0; words != NULL && words[i] != NULL; i++) {
+        size_t before = add_label(e, pl_metrics[index].field, pl_str(words[i]));
+
+        pl_prometheus_write_sample(&family->samples, family->name, &e->labels, i == (int)value);
+        e->labels.len = before;
+    }
+}
+
+static void add_values(struct exposition *e, struct pl_metric_values values)
+{
+    for (int i = 0; i < PL_METRIC_TOTAL; i++)
+        add_sample(e, i, values.of[i]);
+}
+
+static const cJSON *member(const cJSON *object, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(object, name);
+}
+
+/* STATS leaves out a flag that is false. */
+static void add_object(struct exposition *e, enum pl_metric_scope scope, const cJSON *object)
+{
+    for (int i = 0; object != NULL && i < PL_METRIC_TOTAL; i++) {
+        const cJSON *value = pl_metrics[i].scope == scope ? member(object, pl_metrics[i].field) : NULL;
+
+        if (pl_metrics[i].scope == scope && pl_metrics[i].kind == PL_METRIC_FLAG)
+            add_sample(e, i, cJSON_IsTrue(value));
+        else if (value != NULL)
+            add_sample(e, i, value->valuedouble);
+    }
+}
+
+/* Each member of `objects`, with its name as a label. */
+static void add_each(struct exposition *e, enum pl_metric_scope scope, const char *label,
+                     const cJSON *objects)
+{
+    for (const cJSON *object = objects == NULL ? NULL : objects->child; object != NULL;
+         object = object->next) {
+        size_t before = add_label(e, label, pl_str(object->string));
+
+        add_object(e, scope, object);
+        e->labels.len = before;
+    }
+}
+
+/* ---- tables ------------------------------------------------------------------------------------------- */
+
+/* The partitions that a group owns. */
+struct owned {
+    struct pl_host *host;
+    struct pl_snapshot *snapshot;
+    struct pl_span *spans;
+    uint32_t span_count;
+};
+
+static int find_spans(struct owned *owned)
+{
+    struct pl_ownership ownership;
+    int rc = pl_snapshot_renew(owned->snapshot);
+
+    if (rc == 0)
+        rc = pl_ownership_read(owned->snapshot, owned->host->group, &ownership);
+    for (uint32_t p = 0; rc == 0 && p < owned->host->node->partition_count; p++) {
+        if (pl_ownership_epoch(&ownership, p) == 0)
+            continue;
+        if (p == 0 || pl_ownership_epoch(&ownership, p - 1) == 0)
+            owned->spans[owned->span_count++].first = (uint16_t)p;
+        owned->spans[owned->span_count - 1].last = (uint16_t)p;
+    }
+    pl_snapshot_reset(owned->snapshot);
+    return rc;
+}
+
+/* As in STATS table, but without what names keys. NULL: no memory. */
+static cJSON *describe(struct pl_host *host, const struct pl_table *table, struct pl_span span)
+{
+    cJSON *json = cJSON_CreateObject();
+
+    if (json != NULL && pl_table_stats(table, host->replica->counters, span, NULL, NULL,
+                                       &host->node->options.clock, json) == 0)
+        return json;
+    cJSON_Delete(json);
+    return NULL;
+}
+
+static int sum_spans(const struct owned *owned, struct pl_table *table, struct pl_metrics_sum *sum)
+{
+    struct pl_host *host = owned->host;
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && i < owned->span_count; i++) {
+        cJSON *json = describe(host, table, owned->spans[i]);
+
+        if (json == NULL)
+            return PL_ENOMEM;
+        rc = pl_triggers_stats(host->triggers, table, host->replica->counters, owned->spans[i],
+                               owned->snapshot, json);
+        if (rc == 0)
+            rc = pl_metrics_sum_take(sum, json, host->group);
+        else
+            cJSON_Delete(json);
+    }
+    return rc;
+}
+
+static void add_contents(struct exposition *e, const struct owned *owned, struct pl_table *table)
+{
+    struct pl_metrics_sum sum = { 0 };
+
+    if (sum_spans(owned, table, &sum) != 0)
+        e->has_failed = true;
+    add_object(e, PL_METRIC_OF_TABLE, sum.json);
+    add_each(e, PL_METRIC_OF_INDEX, "index", member(sum.json, "indexes"));
+    add_each(e, PL_METRIC_OF_TRIGGER, "trigger", member(sum.json, "triggers"));
+    pl_metrics_sum_deinit(&sum);
+}
+
+static void add_throughput(struct exposition *e, const struct owned *owned, struct pl_table *table)
+{
+    cJSON *json = describe(owned->host, table, (struct pl_span){ 0 });
+    const cJSON *index;
+
+    e->has_failed = e->has_failed || json == NULL;
+    add_each(e, PL_METRIC_OF_THROUGHPUT, "access", member(json, "throughput"));
+    cJSON_ArrayForEach(index, member(json, "indexes"))
+    {
+        size_t before = add_label(e, "index", pl_str(index->string));
+
+        add_each(e, PL_METRIC_OF_THROUGHPUT, "access", member(index, "throughput"));
+        e->labels.len = before;
+    }
+    cJSON_Delete(json);
+}
+
+static void visit_tables(struct exposition *e, const struct owned *owned,
+                         void (*visit)(struct exposition *e, const struct owned *owned,
+                                       struct pl_table *table))
+{
+    struct pl_tables *tables = pl_replica_tables(owned->host->replica);
+
+    for (uint32_t i = 0; i < tables->count && i < PL_EXPOSITION_TABLES_MAX; i++) {
+        size_t before = add_label(e, "table", tables->tables[i]->name);
+
+        visit(e, owned, tables->tables[i]);
+        e->labels.len = before;
+    }
+    pl_tables_unref(tables);
+}
+
+/* If the store cannot be read, only these metrics are left out: the others show what is wrong. */
+static void add_owned(struct exposition *e, struct pl_host *host)
+{
+    struct owned owned = { .host = host, .spans = calloc(e->node->partition_count, sizeof *owned.spans) };
+
+    if (owned.spans == NULL) {
+        e->has_failed = true;
+    } else if (pl_snapshot_open(host->replica->state, &owned.snapshot) == 0) {
+        if (find_spans(&owned) == 0)
+            visit_tables(e, &owned, add_contents);
+        pl_snapshot_close(owned.snapshot);
+    }
+    free(owned.spans);
+}
+
+/* ---- the node ----------------------------------------------------------------------------------------- */
+
+static void add_group(struct exposition *e, struct pl_host *host)
+{
+    struct pl_replica *replica = host->replica;
+    char name[8];
+
+    snprintf(name, sizeof name, "g%u", host->group);
+    add_label(e, "group", pl_str(name));
+    add_values(e, pl_metrics_of_replica(e->node, replica));
+    if (replica->lease == NULL || pl_role_lead_term(replica->role) != 0)
+        add_owned(e, host);
+    e->labels.len = 0;
+}
+
+static void add_jobs(struct exposition *e, struct pl_host *meta)
+{
+    cJSON *json = cJSON_CreateObject();
+
+    if (json == NULL || pl_tasks_stats(meta->tasks, json) != 0)
+        e->has_failed = true;
+    add_each(e, PL_METRIC_OF_JOB, "name", member(json, "jobs")); /* the label `job` is Prometheus's own */
+    cJSON_Delete(json);
+}
+
+static void add_procedures(struct exposition *e)
+{
+    cJSON *json = cJSON_CreateObject();
+
+    if (json == NULL || pl_procedures_stats(&e->node->procedure_counts, json) != 0)
+        e->has_failed = true;
+    add_object(e, PL_METRIC_OF_PROCEDURE, member(json, "procedures"));
+    cJSON_Delete(json);
+}
+
+static void add_all(struct exposition *e)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(e->node, hosts);
+
+    add_values(e, pl_metrics_of_node(e->node, hosts, count));
+    add_procedures(e);
+    if (count > 0) /* all replicas of a node share their allowances */
+        visit_tables(e, &(struct owned){ .host = hosts[0] }, add_throughput);
+    for (uint32_t i = 0; i < count; i++) {
+        add_group(e, hosts[i]);
+        if (hosts[i]->group == PL_META_GROUP)
+            add_jobs(e, hosts[i]);
+        pl_host_release(hosts[i]);
+    }
+}
+
+void pl_exposition_write(struct pl_node *node, struct pl_buf *out)
+{
+    struct exposition e = { .node = node };
+
+    for (int i = 0; i < PL_METRIC_TOTAL; i++)
+        name_family(&e.families[i], &pl_metrics[i]);
+    add_all(&e);
+    for (int i = 0; i < PL_METRIC_TOTAL; i++) {
+        struct family *family = &e.families[i];
+
+        if (family->samples.len > 0)
+            pl_prometheus_write_head(out, family->name,
+                                     pl_metrics[i].kind == PL_METRIC_COUNTER ? "counter" : "gauge",
+                                     pl_metrics[i].help);
+        pl_buf_append_bytes(out, pl_buf_view(&family->samples));
+        e.has_failed = e.has_failed || family->samples.failed;
+        pl_buf_deinit(&family->samples);
+    }
+    out->failed = out->failed || e.has_failed;
+    pl_buf_deinit(&e.labels);
+}

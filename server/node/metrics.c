@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/metrics.h"
+
+#include "node/internal.h"
+
+#include <math.h>
+
+const struct pl_metric pl_metrics[PL_METRIC_TOTAL] = {
+#define ROW(field, kind, scope, where, help)                                                                 \
+    { #field, PL_METRIC_##kind, PL_METRIC_OF_##scope, PL_METRIC_IN_##where, help },
+    PL_METRICS(ROW)
+#undef ROW
+};
+
+enum role { LEADER, FOLLOWER, SPARE };
+
+const char *const *pl_metric_words(const struct pl_metric *metric)
+{
+    static const char *const roles[] = {
+        [LEADER] = "leader", [FOLLOWER] = "follower", [SPARE] = "spare", NULL
+    };
+    static const char *const chores[] = { [PL_BACKGROUND_IDLE] = "idle",
+                                          [PL_BACKGROUND_FILLING] = "backfill",
+                                          [PL_BACKGROUND_SWEEPING] = "sweep",
+                                          NULL };
+
+    return metric->kind == PL_METRIC_ROLE ? roles : metric->kind == PL_METRIC_CHORE ? chores : NULL;
+}
+
+static bool node_has(struct pl_node *node, const struct pl_metric *metric)
+{
+    switch (metric->where) {
+    case PL_METRIC_IN_SERVER:
+        return node->options.threads;
+    case PL_METRIC_IN_CLUSTER:
+        return node->options.cluster != NULL;
+    case PL_METRIC_IN_RING:
+        return node->options.cluster != NULL && pl_role_is_ring(&node->role);
+    default:
+        return true;
+    }
+}
+
+static void clear_others(struct pl_node *node, bool is_of_replica, double *values)
+{
+    for (int i = 0; i < PL_METRIC_TOTAL; i++) {
+        const struct pl_metric *metric = &pl_metrics[i];
+
+        if (!(is_of_replica ? pl_metric_is_of_replica(metric) : metric->scope == PL_METRIC_OF_NODE) ||
+            !node_has(node, metric))
+            values[i] = NAN;
+    }
+}
+
+/* ---- the node ----------------------------------------------------------------------------------------- */
+
+/* A store also knows the free space of a file system in memory. `store` may be NULL. */
+static void read_disk(struct pl_node *node, struct pl_store *store, double *values)
+{
+    const char *path = pl_datadir_path(node->dir);
+    uint64_t size_bytes = node->options.threads ? pl_disk_size_bytes(path) : 0;
+    struct pl_store_room room = { 0 };
+    int rc = store != NULL ? pl_store_room(store, &room)
+                           : pl_disk_free_bytes(&node->disk, path, &room.disk_free_bytes, NULL);
+
+    values[PL_METRIC_NODE_disk_free_bytes] = rc == 0 ? (double)room.disk_free_bytes : NAN;
+    values[PL_METRIC_NODE_disk_bytes] = size_bytes > 0 ? (double)size_bytes : NAN;
+}
+
+static void read_membership(struct pl_node *node, uint32_t replica_count, double *values)
+{
+    const struct pl_node_cluster *cluster = &node->cluster;
+    uint16_t leader = pl_role_leader(&node->role).node;
+
+    values[PL_METRIC_NODE_role] = replica_count == 0                    ? SPARE
+                                  : leader == pl_node_facts(node)->node ? LEADER
+                                                                        : FOLLOWER;
+    values[PL_METRIC_NODE_has_leader] = leader != 0;
+    values[PL_METRIC_NODE_copies_under_way] =
+        cluster->roster.copies == NULL ? NAN : (double)cluster->roster.copies(cluster->roster.state);
+    values[PL_METRIC_NODE_clock_in_doubt] =
+        cluster->clock_in_doubt == NULL ? NAN : (double)atomic_load(cluster->clock_in_doubt);
+    values[PL_METRIC_NODE_damaged] = pl_node_is_corrupt(node);
+}
+
+static void read_ring(struct pl_node *node, uint32_t replica_count, double *values)
+{
+    const struct pl_role *role = &node->role;
+    uint16_t group = PL_META_GROUP;
+
+    values[PL_METRIC_NODE_replicas] = replica_count;
+    values[PL_METRIC_NODE_order_waits] = (double)atomic_load(&node->order_waits);
+    for (uint32_t p = 0; p < node->partition_count; p++) {
+        struct pl_route route = pl_routing_table_route(&node->routing, (uint16_t)p, 0);
+
+        if (route.group != group)
+            role = pl_node_role_in(node, route.group);
+        group = route.group;
+        values[PL_METRIC_NODE_moves_under_way] += route.is_moving;
+        values[PL_METRIC_NODE_leaderless_partitions] +=
+            role != NULL && (pl_role_leader(role).node == 0 || pl_role_is_isolated(role));
+    }
+}
+
+struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host *const *hosts,
+                                           uint32_t replica_count)
+{
+    struct pl_metric_values values = { {
+        [PL_METRIC_NODE_uptime_ms] =
+            (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6,
+        [PL_METRIC_NODE_partitions] = node->partition_count,
+        [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,
+    } };
+
+    read_disk(node, replica_count > 0 ? hosts[0]->replica->store : NULL, values.of);
+    if (node->options.cluster != NULL)
+        read_membership(node, replica_count, values.of);
+    if (node->options.cluster != NULL && pl_role_is_ring(&node->role))
+        read_ring(node, replica_count, values.of);
+    clear_others(node, false, values.of);
+    return values;
+}
+
+/* ---- a replica ---------------------------------------------------------------------------------------- */
+
+static double lease_left_ms(const struct pl_node *node, uint64_t until_ns)
+{
+    uint64_t now_ns = pl_clock_monotonic_ns(&node->options.clock);
+    uint64_t left_ms = until_ns > now_ns ? (until_ns - now_ns) / 1000000 : 0;
+
+    return until_ns == UINT64_MAX ? INFINITY : (double)left_ms;
+}
+
+static struct pl_metric_values of_shard(const struct pl_node *node, const struct pl_shard_stats *shard)
+{
+    const struct pl_cross_group_stats *across = &shard->cross_group;
+
+    return (struct pl_metric_values){ {
+        [PL_METRIC_SUM_writes] = (double)shard->writes,
+        [PL_METRIC_SUM_transactions] = (double)shard->transactions,
+        [PL_METRIC_SUM_conditions_failed] = (double)shard->conditions_failed,
+        [PL_METRIC_SUM_batches] = (double)shard->batches,
+        [PL_METRIC_SUM_changes] = (double)shard->changes,
+        [PL_METRIC_SUM_checkpoints] = (double)shard->checkpoints,
+        [PL_METRIC_SUM_unflushed_bytes] = (double)shard->unflushed_bytes,
+        [PL_METRIC_SUM_queued] = (double)shard->queued,
+        [PL_METRIC_SUM_inflight_keys] = (double)shard->inflight_keys,
+        [PL_METRIC_META_journal_start] = (double)shard->journal_start,
+        [PL_METRIC_META_journal_end] = (double)shard->journal_end,
+        [PL_METRIC_META_journal_durable] = (double)shard->journal_durable,
+        [PL_METRIC_SUM_script_bytes] = (double)shard->script_bytes,
+        [PL_METRIC_SUM_chore_done] = (double)shard->maintenance.background_done,
+        [PL_METRIC_SUM_expired] = (double)shard->maintenance.expired,
+        [PL_METRIC_LARGEST_expiry_lag_ms] = (double)shard->maintenance.expiry_lag_ms,
+        [PL_METRIC_LARGEST_chore] = shard->maintenance.background,
+        [PL_METRIC_LARGEST_full] = shard->full,
+        [PL_METRIC_SUM_groups_led] = shard->leads,
+        [PL_METRIC_META_term] = (double)shard->term,
+        [PL_METRIC_META_applied_entry] = (double)shard->applied_entry,
+        [PL_METRIC_SUM_lag_entries] = (double)(shard->last_entry - shard->applied_entry),
+        [PL_METRIC_META_lease_ms] = lease_left_ms(node, shard->lease_ns),
+        [PL_METRIC_SUM_log_kept_bytes] = (double)(shard->journal_end - shard->journal_start),
+        [PL_METRIC_SUM_moves] = (double)shard->moves,
+        [PL_METRIC_SUM_index_queued] = (double)across->outbox.records,
+        [PL_METRIC_SUM_index_queued_bytes] = (double)across->outbox.bytes,
+        [PL_METRIC_LARGEST_index_lag_ms] = (double)across->outbox.lag_ms,
+        [PL_METRIC_SUM_locks] = across->locks,
+        [PL_METRIC_SUM_lock_waits] = (double)across->lock_waits,
+        [PL_METRIC_SUM_commit_attempts] = (double)across->attempts,
+        [PL_METRIC_SUM_commit_retries] = (double)across->retries,
+        [PL_METRIC_SUM_unresolved_commits] = across->unresolved,
+    } };
+}
+
+static void read_threads(struct pl_replica *replica, double *values)
+{
+    struct pl_driver_times times = pl_driver_times(replica->driver);
+
+    values[PL_METRIC_SUM_syncs] = (double)times.syncs;
+    values[PL_METRIC_SUM_sync_ms] = (double)times.sync_ns / 1e6;
+    values[PL_METRIC_SUM_checkpoint_ms] = (double)times.checkpoint_ns / 1e6;
+    values[PL_METRIC_SUM_backpressure_ms] = (double)times.paced_ns / 1e6;
+    values[PL_METRIC_SUM_cold_requests] = (double)pl_fetcher_count(replica->fetcher);
+    if (replica->lease != NULL)
+        values[PL_METRIC_LARGEST_lag_ms] = (double)pl_driver_behind_ms(replica->driver);
+}
+
+static void read_store(struct pl_replica *replica, double *values)
+{
+    struct pl_tables *tables = pl_replica_tables(replica);
+    struct pl_store_room room = { 0 };
+    struct pl_store_lag lag = { 0 };
+
+    values[PL_METRIC_LARGEST_tables] = tables->count;
+    pl_tables_unref(tables);
+    values[PL_METRIC_SUM_store_bytes] =
+        pl_store_room(replica->store, &room) == 0 ? (double)room.file_bytes : NAN;
+    pl_store_lag(replica->store, &lag);
+    values[PL_METRIC_SUM_readers] = lag.reader_count;
+    values[PL_METRIC_LARGEST_oldest_reader_lag] = (double)(lag.last_txn_id - lag.oldest_txn_id);
+}
+
+struct pl_metric_values pl_metrics_of_replica(struct pl_node *node, struct pl_replica *replica)
+{
+    struct pl_shard_stats shard = replica != NULL
+                                      ? pl_driver_stats(replica->driver)
+                                      : (struct pl_shard_stats){ .term = pl_role_leader(&node->role).term };
+    struct pl_metric_values values = of_shard(node, &shard);
+
+    if (replica != NULL) {
+        values.of[PL_METRIC_META_elections] = (double)(shard.term - replica->opened_term);
+        read_threads(replica, values.of);
+        read_store(replica, values.of);
+    }
+    clear_others(node, true, values.of);
+    return values;
+}
