@@ -93,6 +93,12 @@ describe("cmake --install #long", function()
     assert.are.equal(0, running:stop())
   end)
 
+  it("leaves the alert rules and the dashboard", function()
+    for _, name in ipairs { "alerts.yml", "dashboard.json" } do
+      assert.are.equal(read("packaging/monitoring/" .. name), read(prefix .. "/share/perilune/monitoring/" .. name))
+    end
+  end)
+
   it("leaves a configuration to start with, which another installation keeps", function()
     local file = prefix .. "/etc/perilune/perilune.conf"
     assert.is_truthy(read(file):find("scripts = " .. prefix .. "/etc/perilune/tables", 1, true))

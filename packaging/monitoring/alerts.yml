@@ -1,0 +1,142 @@
+# Alert rules for Prometheus. They expect the nodes in a scrape job named "perilune". See docs/monitoring.md.
+groups:
+  - name: perilune
+    rules:
+      - alert: PeriluneNodeDown
+        expr: up{job="perilune"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: Start the node again. A second failure can stop writes.
+
+      - alert: PeriluneNodeNotReady
+        expr: perilune_ready == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot serve clients"
+          description: It is still starting, or reaches no leader. /readyz gives the reason.
+
+      - alert: PeriluneNoLeader
+        expr: perilune_has_leader == 0 or perilune_leaderless_partitions > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows of no leader for some data"
+          description: Writes to that data fail. `perilune node list` shows which nodes are missing.
+
+      - alert: PeriluneReplicaDamaged
+        expr: perilune_damaged == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged store or journal"
+          description: The node rebuilds its replicas as soon as the others can spare it. Check its disk.
+
+      - alert: PeriluneDiskFull
+        expr: max without (group) (perilune_full) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} rejects puts for lack of space"
+          description: Free disk space. Reads and deletes still work.
+
+      - alert: PeriluneDiskSpaceLow
+        expr: perilune_disk_free_bytes / perilune_disk_bytes < 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk free"
+          description: Add disk space or nodes, or delete data.
+
+      - alert: PeriluneRequestsFail
+        expr: >-
+          sum by (job, instance) (rate(perilune_requests_total{outcome=~"error|unavailable"}[5m]))
+          / sum by (job, instance) (rate(perilune_requests_total[5m])) > 0.01
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests at {{ $labels.instance }} fail"
+          description: The node's log has the cause.
+
+      - alert: PeriluneRequestsSlow
+        expr: >-
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(perilune_request_duration_seconds_bucket{
+          operation=~"GET|PUT|UPDATE|DEL|(Get|Put|Update|Delete)Item"}[5m]))) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the requests for one item at {{ $labels.instance }} take over {{ $value | humanizeDuration }}"
+          description: Look at syncs, backpressure and cold requests. --slow-ms logs the tables and clients.
+
+      - alert: PeriluneBackpressure
+        expr: rate(perilune_backpressure_seconds_total[5m]) > 0.25
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Writes at {{ $labels.instance }} wait for checkpoints {{ $value | humanizePercentage }} of the time"
+          description: Raise --memory-mb, use a faster disk, or add nodes.
+
+      - alert: PeriluneThrottling
+        expr: sum without (instance) (rate(perilune_throughput_throttled_total[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Table {{ $labels.table }} throttles {{ $labels.access }}s"
+          description: Raise the provisioned throughput of the table or index.
+
+      - alert: PeriluneReplicationLag
+        expr: perilune_lag_seconds > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind in group {{ $labels.group }}"
+          description: Check the node's disk and CPU.
+
+      - alert: PeriluneFrequentElections
+        expr: max without (instance) (increase(perilune_elections_total[15m])) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Group {{ $labels.group }} keeps changing its leader"
+          description: Check the network and the disks, or raise --election-timeout-ms.
+
+      - alert: PeriluneClockInDoubt
+        expr: perilune_clock_in_doubt == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The other nodes do not confirm the clock of {{ $labels.instance }}"
+          description: Correct the clock that is wrong. Expiry and trimming wait while this node leads.
+
+      - alert: PeriluneIndexLag
+        expr: perilune_index_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An outbox of group {{ $labels.group }} has not advanced for {{ $value | humanizeDuration }}"
+          description: Global indexes are out of date. `perilune ring` shows which group lacks a leader.
+
+      - alert: PeriluneMoveStuck
+        expr: max by (job) (perilune_moves_under_way) > 0 unless sum by (job) (increase(perilune_moves_total[1h])) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Partitions are moving, but none has arrived for an hour
+          description: "`perilune ring` shows the moves and their progress."
+
+      - alert: PeriluneTriggerLag
+        expr: max by (job, table, trigger) (perilune_trigger_lag_seconds unless perilune_trigger_paused == 1) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} is {{ $value | humanizeDuration }} behind"
+          description: It loses records that become older than --stream-retention-ms. STATS of the table has its errors.
+
+      - alert: PeriluneDeadLetters
+        expr: sum by (job, table, trigger) (perilune_trigger_dead_letters) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has {{ $value }} dead letters"
+          description: Fix the cause, then replay or purge them with DEADLETTERS.
