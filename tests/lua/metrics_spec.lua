@@ -227,14 +227,16 @@ describe("the admin port #direct", function()
     assert.are.equal(400, call(follower, "DeleteItem",
       '{"TableName":"Things","Key":{"P":{"S":"a"}},"ConditionExpression":"attribute_not_exists(P)"}'))
     local counts = requests(follower)
-    assert.are.same({ 1, 1, 1 }, { counts["line PUT ok"], counts["line PUT rejected"], counts["http DeleteItem rejected"] })
+    assert.are.same({ 1, 1, 1 },
+      { counts["line PUT ok"], counts["line PUT rejected"], counts["http DeleteItem rejected"] })
     assert.is_nil(requests(nodes.n1)["line PUT ok"])
 
     local _, of_leader = expect_stats_in_metrics "n1"
     local _, of_follower = expect_stats_in_metrics "n2"
     assert.are.equal(1, admin.sum(of_leader, "perilune_table_items"))
     assert.is_nil(admin.sum(of_follower, "perilune_table_items"))
-    assert.are.same({ 1, 0 }, { of_follower['perilune_role{role="follower"}'], of_follower['perilune_role{role="leader"}'] })
+    assert.are.same({ 1, 0 },
+      { of_follower['perilune_role{role="follower"}'], of_follower['perilune_role{role="leader"}'] })
     assert.are.equal(200, (admin.get(admin.address(follower), "/readyz")))
 
     cluster.kill "n1"
