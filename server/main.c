@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/descriptors.h"
 #include "check.h"
+#include "codec/key_set.h"
+#include "key.h"
 #include "net/secret.h"
 #include "project.h"
 #include "server.h"
@@ -52,13 +54,19 @@ static int serve(int count, char **args)
 static int find_secret(struct pl_bytes id, struct pl_buf *out, struct pl_reason *why)
 {
     const struct pl_access_key *key = NULL;
+    struct pl_key_set *set = NULL;
     struct pl_config config;
     int rc = pl_config_read(&config, 0, NULL, environ, why);
 
     if (rc == 0)
         key = pl_access_key_find(&config.clients.access_keys, id);
+    if (rc == 0 && key == NULL && config.server.keys_file != NULL)
+        rc = pl_key_set_read(config.server.keys_file, &config.clients.access_keys, &set, why);
+    if (set != NULL)
+        key = pl_access_key_find(pl_key_set_keys(set), id);
     if (key != NULL)
         pl_buf_append_bytes(out, key->secret);
+    pl_key_set_unref(set);
     pl_config_deinit(&config);
     return rc != 0 ? rc : key == NULL ? PL_ENOTFOUND : pl_buf_status(out);
 }
@@ -203,6 +211,8 @@ static const struct command commands[] = {
       "restore a data directory or one table from a backup", restore },
     { "check", "perilune check [--cut-journal] DATA",
       "verify a backup, or a data directory that is not in use", check },
+    { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",
+      "create an access key with the permissions read, write, call, replicate or admin", pl_key_main },
     { "secret", "perilune secret FILE", "create the secret file that the nodes of a cluster share", secret },
     { "version", "perilune version", "print the version", version },
     { "help", "perilune help [command]", "list the commands, or show the flags of one", help },
@@ -245,6 +255,8 @@ static int help(int count, char **args)
         pl_nodes_print_flags(stdout);
     else if (command->run == ring)
         pl_ring_print_flags(stdout);
+    else if (command->run == pl_key_main)
+        pl_key_print_flags(stdout);
     else if (command->run == check)
         printf("  %-36s %s\n", "--cut-journal",
                "truncate the journal at the first damaged record; all later writes are lost");

@@ -10,6 +10,7 @@
 #include "front/connection.h"
 #include "front/http_connection.h"
 #include "front/http_shared.h"
+#include "front/keyring.h"
 #include "front/listener.h"
 #include "store/quarantine.h"
 
@@ -31,6 +32,7 @@ struct server {
     struct pl_logger logger;
     struct pl_log_quota log_quota;
     struct pl_client_tls *tls;           /* survives a rebuild */
+    struct pl_keyring *keyring;          /* survives it too. NULL: there is no keys file */
     struct pl_admin_port *admin;         /* NULL: --admin is off */
     struct pl_request_metrics *requests; /* NULL: --slow-ms is off too */
     struct pl_cluster *cluster;          /* NULL: this node is in none */
@@ -80,6 +82,30 @@ static bool speaks_http(const struct pl_config *config)
     return config->server.http.host[0] != '\0';
 }
 
+static bool has_keys(const struct server *server)
+{
+    return server->config->clients.access_keys.count > 0 || server->keyring != NULL;
+}
+
+static int load_keys(struct server *server)
+{
+    const struct pl_config *config = server->config;
+    struct pl_reason why = { { 0 } };
+    int rc = 0;
+
+    if (server->keyring != NULL && server->keyring->set == NULL)
+        rc = pl_keyring_load(server->keyring, config->server.keys_file, &config->clients.access_keys, &why);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
+static void reload_keys(struct server *server)
+{
+    if (server->keyring != NULL)
+        pl_keyring_reload(server->keyring, server->config->server.keys_file,
+                          &server->config->clients.access_keys, server->loops, server->loop_count,
+                          &server->logger);
+}
+
 static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
 {
     pl_link_pool_adopt(((struct server *)state)->link_pool, node, origin, socket);
@@ -110,7 +136,7 @@ static struct pl_cluster_options cluster_options(struct server *server, FILE *ou
     return (struct pl_cluster_options){
         .settings = server->config->cluster,
         .engine = server->config->engine,
-        .has_access_keys = server->config->clients.access_keys.count > 0,
+        .has_access_keys = has_keys(server),
         .logger = &server->logger,
         .out = out,
         .linked = linked,
@@ -230,6 +256,7 @@ static int start_loops(struct server *server)
         .node = server->node,
         .logger = &server->logger,
         .settings = config->clients,
+        .keyring = server->keyring,
         .unsent_bytes_max = 1 << 20,
         .random = pl_random_system(),
         .http = http_options(server),
@@ -413,6 +440,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
 
     (void)number;
     pl_client_tls_reload(server->tls, &server->logger);
+    reload_keys(server);
     if (server->cluster != NULL) {
         pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
                "SIGHUP does not change them; RELOAD does");
@@ -667,7 +695,7 @@ static void print_missing_modules(struct server *server, FILE *out)
 static const char *open_ports(const struct server *server)
 {
     const struct pl_client_settings *clients = &server->config->clients;
-    bool keys = clients->access_keys.count > 0;
+    bool keys = has_keys(server);
     bool line = !pl_address_is_loopback(&server->listener.address) &&
                 (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
     bool http = server->http_listening && !keys && !pl_address_is_loopback(&server->http_listener.address);
@@ -704,7 +732,7 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         fprintf(out, " --connect %s", address);
     if (server->tls->keys != NULL)
         fputs(" --tls", out);
-    if (pl_auth_is_on(server->loops[0]))
+    if (has_keys(server) && server->config->clients.line_access == PL_LINE_ACCESS_KEYS)
         fputs(" --user ID", out);
     fputc('\n', out);
     if (server->http_listening) {
@@ -729,7 +757,9 @@ static int start(struct server *server, FILE *out)
 {
     int rc;
 
-    rc = open_cluster(server, out);
+    rc = load_keys(server);
+    if (rc == 0)
+        rc = open_cluster(server, out);
     if (rc == 0)
         rc = open_node(server);
     if (rc == 0 && server->cluster != NULL)
@@ -795,6 +825,7 @@ static int serve(struct server *server, FILE *out)
     if (rc == 0) {
         pl_admin_port_show(server->admin, &(struct pl_admin_subject){ server->node, server->loops,
                                                                       server->loop_count, server->requests });
+        reload_keys(server); /* SIGHUP was ignored until now, and a node may have waited long */
         print_start(server, start_ns, out);
         uv_run(&server->uv, UV_RUN_DEFAULT);
     }
@@ -843,7 +874,7 @@ static struct pl_logger logger_of(const struct pl_config *config)
                                .format = config->server.log_format };
 }
 
-static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls,
+static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls, struct pl_keyring *keyring,
                              struct pl_admin_port *admin, FILE *out)
 {
     for (;;) {
@@ -851,6 +882,7 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
             .config = current,
             .logger = logger_of(current),
             .tls = tls,
+            .keyring = current->server.keys_file != NULL ? keyring : NULL,
             .admin = admin,
             .log_quota = { .lock = PTHREAD_MUTEX_INITIALIZER },
         };
@@ -875,6 +907,7 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     struct pl_config current = *config;
     struct pl_logger logger = logger_of(config);
     struct pl_client_tls tls = { .chain_path = config->server.tls_cert, .key_path = config->server.tls_key };
+    struct pl_keyring keyring = { .lock = PTHREAD_MUTEX_INITIALIZER };
     struct pl_admin_port *admin = NULL;
     struct pl_reason why = { { 0 } };
     int rc, exit_code;
@@ -885,7 +918,8 @@ int pl_server_run(const struct pl_config *config, FILE *out)
         pl_log(&logger, PL_LOG_ERROR, "cannot listen", "%s", pl_reason_text(&why, rc));
         return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
     }
-    exit_code = serve_and_rebuild(&current, &tls, admin, out);
+    exit_code = serve_and_rebuild(&current, &tls, &keyring, admin, out);
+    pl_keyring_deinit(&keyring);
     pl_tls_keys_free(tls.keys);
     pl_admin_port_close(admin);
     return exit_code;

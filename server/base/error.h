@@ -54,6 +54,7 @@
       "there is no such access key, or the proof is not right; each proof takes a nonce of its own")         \
     X(ENEEDAUTH, -51, "MissingAuthenticationTokenException",                                                 \
       "this server asks for an access key: send AUTH first (perilune shell --user ID does)")                 \
+    X(EDENIED, -52, "AccessDeniedException", "the access key has no permission for this request")            \
     X(ENOTLEADER, -60, "NotLeaderException", "- another node leads, and nothing was done here")              \
     X(EMOVED, -61, "ServiceUnavailable",                                                                     \
       "the partition has moved, and nothing was done: send the request again")

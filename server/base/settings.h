@@ -71,6 +71,8 @@
             "keys that clients must use on both ports; without keys anyone has full access")                 \
     CLIENTS(line_access, CHOICE, "line-access", "keys", 0, 0, "keys|open",                                   \
             "whether the line protocol requires an access key when keys are set")                            \
+    SERVER(keys_file, TEXT, "keys-file", "", 0, 0, "FILE",                                                   \
+           "file of access keys with permissions, written by perilune key new; SIGHUP reloads it")           \
     HTTP(region, NAME, "region", "us-east-1", 0, 64, "NAME", "region used in ARNs")                          \
     HTTP(account, DIGITS, "account", "000000000000", 12, 12, "ID",                                           \
          "12-digit account ID used in ARNs; ARNs of other accounts are rejected")                            \

@@ -1,7 +1,9 @@
 add_library(pl_codec STATIC
-  line_batch.c line_clauses.c line_parse.c line_transact.c line_write.c verbs.c
+  line_authorize.c line_batch.c line_clauses.c line_parse.c line_transact.c line_write.c verbs.c
   access_key.c encoding.c rpc_frames.c http.c http_chunks.c http_usual.c http_write.c sigv4.c sigv4_read.c
+  key_set.c permission.c
   dynamo/arn.c
+  dynamo/authorize.c
   dynamo/batch.c
   dynamo/batch_statements.c
   dynamo/call.c
@@ -21,6 +23,7 @@ add_library(pl_codec STATIC
   dynamo/legacy.c
   dynamo/limits.c
   dynamo/list_tables.c
+  dynamo/listing.c
   dynamo/metadata.c
   dynamo/params.c
   dynamo/query.c

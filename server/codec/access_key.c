@@ -68,10 +68,23 @@ static bool is_same(struct pl_bytes a, struct pl_bytes b)
     return a.len == b.len && memeql_sec(a.data, b.data, a.len);
 }
 
+/* Every id takes the same number of steps. There is at least one key. */
+static const struct pl_access_key *find_sorted(const struct pl_access_keys *keys, struct pl_bytes id)
+{
+    const struct pl_access_key *first = keys->keys;
+
+    for (uint32_t count = keys->count; count > 1; count -= count / 2)
+        if (pl_bytes_compare(first[count / 2 - 1].id, id) < 0)
+            first += count / 2;
+    return is_same(first->id, id) ? first : NULL;
+}
+
 const struct pl_access_key *pl_access_key_find(const struct pl_access_keys *keys, struct pl_bytes id)
 {
     const struct pl_access_key *found = NULL;
 
+    if (keys->is_sorted)
+        return find_sorted(keys, id);
     for (uint32_t i = 0; i < keys->count; i++)
         if (is_same(keys->keys[i].id, id) && found == NULL)
             found = &keys->keys[i];

@@ -13,11 +13,15 @@
  */
 struct pl_access_key {
     struct pl_bytes id, secret;
+    bool is_limited; /* to its grants (codec/permission.h). Otherwise it has full access */
+    uint32_t grant_count;
+    const struct pl_grant *grants;
 };
 
 struct pl_access_keys {
     const struct pl_access_key *keys;
     uint32_t count;
+    bool is_sorted; /* by id */
 };
 
 enum { PL_ACCESS_NONCE_LEN = 32, PL_ACCESS_PROOF_LEN = 64 };
@@ -28,7 +32,7 @@ enum { PL_ACCESS_NONCE_LEN = 32, PL_ACCESS_PROOF_LEN = 64 };
  */
 int pl_access_keys_read(const char *text, struct pl_access_keys *out);
 
-/** The first key with this id, or NULL. How long it takes does not tell which of them it is, if any. */
+/** The first key with this id, or NULL. It takes as many steps whichever it is, and if there is none. */
 const struct pl_access_key *pl_access_key_find(const struct pl_access_keys *keys, struct pl_bytes id);
 
 void pl_access_proof_make(struct pl_bytes secret, struct pl_bytes nonce, char proof[PL_ACCESS_PROOF_LEN]);

@@ -400,5 +400,10 @@ bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *requ
     if (!pl_sigv4_read_claims(&v))
         return false;
     v.signature.key = pl_access_key_find(sigv4->keys, v.signature.scope[0]);
-    return judge_signed_names(&v) && check_signature(&v);
+    if (!judge_signed_names(&v) || !check_signature(&v)) {
+        refusal->key_id = v.signature.scope[0];
+        return false;
+    }
+    sigv4->key = v.signature.key;
+    return true;
 }

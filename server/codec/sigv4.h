@@ -29,6 +29,8 @@ struct pl_sigv4 {
     const struct pl_access_key *cached_key; /* NULL: nothing is cached */
     char cached_scope[128];
     size_t cached_scope_len;
+    const struct pl_access_key
+        *key; /* that has signed the last request with a good signature; NULL without keys */
 };
 
 /** `keys` and `service` ("dynamodb") are lent until deinit; NULL or no keys: nothing is verified. */
@@ -45,6 +47,8 @@ struct pl_sigv4_request {
 struct pl_sigv4_refusal {
     const char *type; /* "InvalidSignatureException" */
     const char *sentence;
+    struct pl_bytes
+        key_id; /* set only if the key is unknown or the signature wrong. Good as long as `words` and the head */
 };
 
 /** True: the request may go on. `words` is scratch. */

@@ -1,5 +1,6 @@
 add_library(pl_front STATIC
   api_call.c
+  audit.c
   auth.c
   auth_delay.c
   backup.c
@@ -19,6 +20,7 @@ add_library(pl_front STATIC
   ring_snapshot.c
   ring_walk.c
   rpc_client.c
+  keyring.c
   leg.c
   link_pool.c
   order.c

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/api_call.h"
 
+#include "front/audit.h"
 #include "front/remote_operation.h"
 #include "front/scatter.h"
 
@@ -47,6 +48,8 @@ static bool is_for_leader(const struct pl_api_call *call)
     if (role == NULL || pl_role_lead_term(role) != 0 || call->outcome != PL_OUTCOME_UNCHANGED ||
         dynamo->input == NULL || call->was_sent)
         return false;
+    if (dynamo->access.key != NULL && dynamo->verdict != PL_DYNAMO_ALLOWED)
+        return false; /* the leader does not check permissions */
     if (dynamo->status != 200)
         return dynamo->op.reply.rc != PL_ETHROUGHPUT &&
                !(pl_role_is_isolated(role) && pl_role_serves_reads(role));
@@ -145,13 +148,28 @@ static void done(struct pl_operation *op)
         go_on(call, advance(call));
 }
 
+static void audit(const struct pl_api_call *call)
+{
+    const struct pl_dynamo_request *dynamo = &call->dynamo;
+
+    if (dynamo->verdict == PL_DYNAMO_DENIED)
+        pl_audit_refusal(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo));
+    else if (dynamo->access.permission == PL_PERMISSION_ADMIN)
+        pl_audit_action(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo),
+                        dynamo->access.name);
+}
+
 void pl_api_call_run(struct pl_api_call *call)
 {
     struct pl_dynamo_context context = context_of(call, call->asked.host);
+    enum pl_dynamo_step step;
 
     call->outcome = PL_OUTCOME_UNCHANGED;
     call->was_sent = false;
     call->dynamo.op.done = done;
     call->dynamo.op.owner = call;
-    go_on(call, pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context));
+    step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
+    if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
+        audit(call);
+    go_on(call, step);
 }

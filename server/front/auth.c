@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/auth.h"
 
+#include "codec/line_authorize.h"
+#include "front/audit.h"
 #include "front/connection.h"
 
 static const struct pl_client_settings *settings(const struct pl_loop *loop)
@@ -60,6 +62,12 @@ static bool is_delayed(struct pl_connection *c, const struct pl_remote *remote)
     return false;
 }
 
+static void use_keys_of_loop(struct pl_connection *c)
+{
+    pl_key_set_unref(c->auth.keys);
+    c->auth.keys = pl_key_set_ref(c->client.loop->keys);
+}
+
 /* The last proof counts: after a wrong one the connection is not authenticated, whatever was proved before. */
 static int judge(struct pl_connection *c, const struct pl_line *line)
 {
@@ -68,6 +76,8 @@ static int judge(struct pl_connection *c, const struct pl_line *line)
 
     auth->key = NULL;
     auth->has_nonce = false;
+    pl_buf_clear(&auth->raw_table);
+    use_keys_of_loop(c);
     if (!has_nonce)
         return PL_EAUTH;
     return pl_access_proof_verify(&settings(c->client.loop)->access_keys, line->word,
@@ -77,11 +87,9 @@ static int judge(struct pl_connection *c, const struct pl_line *line)
 static void note_wrong(struct pl_connection *c, const struct pl_line *line, const struct pl_remote *remote)
 {
     struct pl_loop *loop = c->client.loop;
-    struct pl_bytes id = pl_bytes_shortened(line->word, 64);
 
     pl_auth_delay_add(&loop->auth_delay, remote->network, uv_now(&loop->uv));
-    pl_log(loop->options.logger, PL_LOG_WARN, "refused an access key", "id=%.*s address=%s", (int)id.len,
-           id.data, remote->host);
+    pl_audit_wrong_key(loop, &c->client.link, line->word);
 }
 
 static bool answer_proof(struct pl_connection *c, const struct pl_line *line)
@@ -136,4 +144,109 @@ bool pl_auth_answer(struct pl_connection *c, struct pl_line *line)
     else
         give_nonce(c, line);
     return true;
+}
+
+/* --- permissions --- */
+
+static int remember(struct pl_buf *name, struct pl_bytes text)
+{
+    pl_buf_clear(name);
+    pl_buf_append_bytes(name, text);
+    return pl_buf_status(name);
+}
+
+/* Programs poll these, and they change nothing. */
+static bool is_status_query(const struct pl_line *line)
+{
+    return line->verb == &pl_verbs[PL_VERB_STATS] ||
+           (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||
+           (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0);
+}
+
+/* A raw import gets one line in the log, and not one for each item. */
+static void audit_action(struct pl_connection *c, const struct pl_line *line, const struct pl_operation *op,
+                         const struct pl_access *access)
+{
+    const char *request = line->verb->word;
+    struct pl_bytes subject = pl_bytes_trim(line->rest);
+
+    if (op->asked.actor == PL_ACTOR_RAW) {
+        if (pl_bytes_equal(pl_buf_view(&c->auth.raw_table), access->name))
+            return;
+        (void)remember(&c->auth.raw_table, access->name); /* without memory, the next one is logged too */
+        request = "RAW";
+        subject = access->name;
+    } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA) {
+        subject = access->name;
+    }
+    if (!is_status_query(line))
+        pl_audit_action(c->client.loop, &c->client.link, access, request, subject);
+}
+
+/* For all but the usual case. `rc` is the decision. */
+static int conclude(struct pl_connection *c, const struct pl_line *line, const struct pl_operation *op,
+                    const struct pl_access *access, int rc, struct pl_reason *why)
+{
+    bool is_backup = line->verb == &pl_verbs[PL_VERB_BACKUP];
+
+    if (rc == PL_EDENIED) {
+        pl_audit_refusal(c->client.loop, &c->client.link, access, line->verb->word);
+        return pl_access_explain(access, line->verb->word, why);
+    }
+    if (rc == 0 && (access->permission == PL_PERMISSION_ADMIN || is_backup))
+        audit_action(c, line, op, access);
+    if (rc == 0 && line->verb->kind == PL_VERB_LASTING)
+        rc = remember(&c->auth.followed, is_backup ? line->word : op->asked.table_name);
+    return rc;
+}
+
+int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op,
+                      struct pl_reason *why)
+{
+    struct pl_access access = { .key = c->auth.key };
+    int rc = pl_line_authorize(&access, line, op);
+
+    if (rc == 0 && access.permission != PL_PERMISSION_ADMIN && line->verb->kind != PL_VERB_LASTING)
+        return 0;
+    return conclude(c, line, op, &access, rc, why);
+}
+
+/* --- new keys --- */
+
+/* NULL: there is none. `key` is the new one with the connection's id. */
+static const char *cause_to_close(const struct pl_connection *c, const struct pl_access_key *key)
+{
+    if (key == NULL || !pl_bytes_equal(key->secret, c->auth.key->secret))
+        return "was revoked";
+    if ((c->tail != NULL || c->backup != NULL) &&
+        !pl_key_may(key, PL_PERMISSION_READ, pl_buf_view(&c->auth.followed)))
+        return "may no longer read what it was receiving";
+    return NULL;
+}
+
+void pl_auth_renew(struct pl_client *client)
+{
+    struct pl_connection *c = pl_container_of(client, struct pl_connection, client);
+    const struct pl_access_key *key;
+    const char *cause;
+
+    if (client->kind != &pl_connection_kind || c->auth.key == NULL || c->auth.keys == client->loop->keys)
+        return;
+    key = pl_access_key_find(&settings(client->loop)->access_keys, c->auth.key->id);
+    cause = cause_to_close(c, key);
+    if (cause != NULL) {
+        pl_log(client->loop->options.logger, PL_LOG_INFO, "closed a connection", "the access key %.*s %s",
+               (int)c->auth.key->id.len, c->auth.key->id.data, cause);
+        client->ignores_input = client->ending = true; /* also if it is about to move to another loop */
+        pl_client_cut(client);
+    }
+    c->auth.key = cause == NULL ? key : NULL;
+    use_keys_of_loop(c);
+}
+
+void pl_auth_deinit(struct pl_auth *auth)
+{
+    pl_key_set_unref(auth->keys);
+    pl_buf_deinit(&auth->followed);
+    pl_buf_deinit(&auth->raw_table);
 }

@@ -2,9 +2,10 @@
 #ifndef PL_FRONT_AUTH_H
 #define PL_FRONT_AUTH_H
 
-#include "codec/access_key.h"
+#include "codec/key_set.h"
 #include "codec/line.h"
 
+struct pl_client;
 struct pl_connection;
 struct pl_loop;
 
@@ -18,6 +19,9 @@ struct pl_loop;
  */
 struct pl_auth {
     const struct pl_access_key *key; /* as whom the connection has authenticated; NULL: as nobody */
+    struct pl_key_set *keys;         /* a reference to the set that has `key`; NULL without a keys file */
+    struct pl_buf followed;          /* the table of its last TAIL or BACKUP */
+    struct pl_buf raw_table;         /* that of its last raw write, which is in the log */
     char nonce[PL_ACCESS_NONCE_LEN];
     bool has_nonce;
     uint64_t due_ms; /* when the proof at the front of the input is judged; 0: none waits */
@@ -31,5 +35,20 @@ bool pl_auth_is_due(const struct pl_connection *c);
 
 /** Answer an AUTH. False when its verdict must wait: then nothing was done. */
 bool pl_auth_answer(struct pl_connection *c, struct pl_line *line);
+
+/**
+ * May the key of a connection that has authenticated make this parsed request? Logs refusals and administrative actions.
+ * PL_EDENIED, with a message; PL_ENOMEM.
+ */
+int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op,
+                      struct pl_reason *why);
+
+/**
+ * Go on with the keys that the client's loop has now. A connection is closed if its key is gone, has another secret, or may no
+ * longer read what a TAIL or BACKUP is sending. Clients of HTTP need nothing, because they sign each request.
+ */
+void pl_auth_renew(struct pl_client *client);
+
+void pl_auth_deinit(struct pl_auth *auth);
 
 #endif

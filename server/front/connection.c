@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/connection.h"
 
+#include "codec/line_authorize.h"
 #include "node/stats.h"
 
 static struct pl_connection *of_client(struct pl_client *client)
@@ -163,6 +164,10 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
     c->forwarded_bytes -= weight_of(request);
     if (rc == 0)
         rc = pl_request_complete_forward(request);
+    if (rc == 0 && request->line.verb == &pl_verbs[PL_VERB_TABLES] && request->authenticated != NULL) {
+        pl_line_filter_tables(&request->reply, request->line.tag, c->auth.key);
+        rc = pl_buf_status(&request->reply);
+    }
     request->written = rc == 0;
     if (rc != 0)
         fail(request, rc, why);
@@ -330,6 +335,8 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->may_leave = may_leave;
     request->done = done;
     request->owner = c;
+    if (c->auth.key != NULL)
+        request->authenticated = c;
     request->in_order = line->tag.len == 0;
     request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
     pl_client_hold(&c->client);
@@ -378,6 +385,14 @@ static void quit(struct pl_connection *c, struct pl_bytes tag)
     c->client.ending = true;
 }
 
+static int parse(struct pl_connection *c, struct pl_line *line, struct pl_operation *op,
+                 struct pl_reason *why)
+{
+    int rc = pl_line_parse(line, op, why);
+
+    return rc != 0 || c->auth.key == NULL ? rc : pl_auth_authorize(c, line, op, why);
+}
+
 /* A control verb fills no operation, so an empty one on the stack is enough. */
 static void control(struct pl_connection *c, struct pl_line *line)
 {
@@ -387,7 +402,7 @@ static void control(struct pl_connection *c, struct pl_line *line)
 
     pl_operation_init(&op, PL_OP_TABLES);
     why.text[0] = '\0';
-    rc = pl_line_parse(line, &op, &why);
+    rc = parse(c, line, &op, &why);
     pl_operation_deinit(&op);
     if (rc != 0) {
         refuse_line(c, line, rc, &why);
@@ -427,7 +442,7 @@ static void follow(struct pl_connection *c, struct pl_line *line)
     int rc;
 
     pl_operation_init(&op, PL_OP_TABLES);
-    rc = pl_line_parse(line, &op, &why);
+    rc = parse(c, line, &op, &why);
     from = line->word.len > 0 ? line->word : pl_str("latest");
     if (rc == 0 && line->verb == &pl_verbs[PL_VERB_BACKUP])
         rc = pl_backup_sender_begin(c, line->tag, line->word);
@@ -673,6 +688,11 @@ static void tick(struct pl_client *client, uint64_t now_ms)
         pl_tail_tick(c->tail, now_ms);
 }
 
+static void deinit(struct pl_client *client)
+{
+    pl_auth_deinit(&of_client(client)->auth);
+}
+
 static void refuse(struct pl_buf *to, int rc, const struct pl_reason *why)
 {
     pl_line_write_error(to, pl_str(""), rc, why);
@@ -685,5 +705,6 @@ const struct pl_client_kind pl_connection_kind = {
     .notified = notified,
     .is_quiet = is_quiet,
     .tick = tick,
+    .deinit = deinit,
     .refuse = refuse,
 };

@@ -21,7 +21,7 @@ enum pl_pipeline { PL_PIPELINE_NONE, PL_PIPELINE_GETS, PL_PIPELINE_WRITES };
  *   - In a cluster, what this node cannot do is forwarded to the leader (front/link_pool.h), under the same rules.
  *   - A wrong request gets an ERR and costs nothing else.
  *   - On a server with access keys nothing reaches the engine before an AUTH was right, and what follows an AUTH waits for
- *     its verdict (front/auth.h).
+ *     its verdict. Permissions are checked here, before a request runs or is forwarded (front/auth.h).
  *   - A TAIL goes on until the next line, which ends it before anything else is done with that line.
  *   - All that follows a BACKUP waits for its end.
  *   - After HELLO 2, a client that waits gets an empty line every second, as a heartbeat.

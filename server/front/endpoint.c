@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/endpoint.h"
 
+#include "codec/dynamo/listing.h"
+#include "front/audit.h"
 #include "front/http_connection.h"
 #include "front/remote_operation.h"
 
@@ -131,8 +133,33 @@ static struct pl_bytes type_of_answer(const struct pl_exchange *x, struct pl_byt
 
 /* --- calls --- */
 
+/* True: the call runs again for another page, for which it needs no second check of the key. */
+static bool filter_page(struct pl_exchange *x)
+{
+    struct pl_api_call *call = &x->call;
+    struct pl_bytes next;
+    int rc = pl_dynamo_listing_add(x->listing, &call->dynamo.body, &next);
+
+    if (rc != 0)
+        pl_dynamo_fail(&call->dynamo, rc, NULL);
+    if (rc != 0 || next.len == 0)
+        return false;
+    call->asked.body = next;
+    call->dynamo.access.key = NULL;
+    if (call->loop->role != NULL)
+        pl_rpc_client_hurry(&call->loop->meta.rpc_client);
+    pl_api_call_run(call);
+    return true;
+}
+
 static void conclude(struct pl_exchange *x)
 {
+    if (x->listing != NULL) {
+        if (x->call.dynamo.status == 200 && filter_page(x))
+            return;
+        pl_dynamo_listing_free(x->listing);
+        x->listing = NULL;
+    }
     answer(x, x->call.dynamo.status, x->reply.content_type, pl_buf_view(&x->call.dynamo.body));
 }
 
@@ -161,6 +188,13 @@ static void done(struct pl_api_call *call)
 {
     struct pl_exchange *x = pl_container_of(call, struct pl_exchange, call);
 
+    if (call->dynamo.needs_filter && x->listing == NULL) {
+        x->listing = pl_dynamo_listing_new(&call->dynamo, call->loop->keys);
+        if (x->listing == NULL) {
+            fail(x, PL_ENOMEM, NULL);
+            return;
+        }
+    }
     if (call->outcome != PL_OUTCOME_REFUSED) {
         conclude(x);
         return;
@@ -246,14 +280,17 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     struct pl_sigv4_request signature = { .head = &x->head,
                                           .body = pl_buf_view(&x->body),
                                           .now_ms = pl_http_shared_now_ms(shared(x)) };
-    struct pl_sigv4_refusal refusal;
+    struct pl_sigv4_refusal refusal = { 0 };
 
     if (loop_of(x)->options.meter != NULL)
         pl_request_meter_begin_call(x, target);
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
+        x->call.dynamo.access.key = shared(x)->sigv4.key;
         run(x, target, body);
         return;
     }
+    if (refusal.key_id.len > 0)
+        pl_audit_wrong_key(loop_of(x), &x->connection->client.link, refusal.key_id);
     pl_dynamo_refuse(&x->call.dynamo, target, body, refusal.type, refusal.sentence);
     conclude(x);
 }

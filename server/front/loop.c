@@ -3,6 +3,7 @@
 
 #include "front/connection.h"
 #include "front/http_shared.h"
+#include "front/keyring.h"
 #include "front/relayed.h"
 #include "front/rpc_server.h"
 
@@ -63,6 +64,7 @@ static void free_memory(struct pl_loop *loop)
 {
     if (loop->http_shared != NULL)
         pl_http_shared_free(loop->http_shared);
+    pl_key_set_unref(loop->keys);
     free(loop->scratch);
     free(loop);
 }
@@ -96,6 +98,8 @@ static struct pl_loop *new_loop(const struct pl_loop_options *options)
     if (loop == NULL)
         return NULL;
     loop->options = *options;
+    if (options->keyring != NULL)
+        pl_keyring_adopt(loop);
     loop->scratch = malloc(sizeof *loop->scratch);
     if (options->http != NULL)
         loop->http_shared = pl_http_shared_new(options->http, &loop->options.settings.access_keys);
@@ -281,10 +285,12 @@ uint32_t pl_loop_connection_count(const struct pl_loop *loop)
 static void open_mail(struct pl_loop *loop, const struct pl_loop_arrival *mail, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        if (mail[i].client != NULL)
+        if (mail[i].client != NULL) {
             pl_client_arrive(loop, mail[i].client, mail[i].fd);
-        else
+            pl_auth_renew(mail[i].client);
+        } else {
             pl_client_open(loop, mail[i].kind, mail[i].fd);
+        }
 }
 
 struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
@@ -346,6 +352,8 @@ static void woken(uv_async_t *async)
     migration = loop->migration_wanted;
     uv_mutex_unlock(&loop->mailbox_lock);
     adopt_migration(loop, migration);
+    if (loop->options.keyring != NULL) /* before the mail, so that no client arrives with newer keys */
+        pl_keyring_adopt(loop);
     if (count > 0) {
         open_mail(loop, mail, count);
         free(mail);

@@ -46,6 +46,8 @@ struct pl_loop_options {
     const struct pl_logger *logger;
     struct pl_request_meter *meter; /* NULL: requests are not counted. Lent until pl_loop_join() */
     struct pl_client_settings settings;
+    struct pl_keyring
+        *keyring; /* NULL: no keys file. Else its keys replace those of `settings`. Outlives the loop */
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
     struct pl_random random; /* of nonces; asked only where there are access keys */
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
@@ -143,6 +145,7 @@ struct pl_loop {
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_auth_delay auth_delay;
+    struct pl_key_set *keys; /* a reference to those of the keyring that are in use; NULL without one */
     struct pl_http_shared *http_shared; /* what connections of HTTP share; NULL without options.http */
 
     /* In a cluster; else `role` is NULL. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/request.h"
 
+#include "codec/line_authorize.h"
+#include "front/connection.h"
 #include "front/remote_operation.h"
 #include "front/ring_snapshot.h"
 #include "front/ring_walk.h"
@@ -499,6 +501,8 @@ static bool run_tables(struct pl_request *request)
 
     if (role == NULL || pl_role_knows_tables(role)) {
         pl_line_write_tables(&request->answer, request->line.tag, pl_router_tables(request->loop->router));
+        if (request->authenticated != NULL)
+            pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->auth.key);
         return true;
     }
     if (pl_role_is_ring(role))
@@ -529,7 +533,20 @@ static bool travels_unparsed(struct pl_request *request)
         !(is_verb(request, PL_VERB_PUT) || is_verb(request, PL_VERB_UPDATE) || is_verb(request, PL_VERB_DEL)))
         return false;
     request->op.name = request->line.verb->operation;
-    return is_for_leader(request);
+    return is_for_leader(request) &&
+           (request->authenticated == NULL ||
+            pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
+}
+
+/* False: the request has failed. */
+static bool authorize(struct pl_request *request)
+{
+    struct pl_reason why;
+    int rc = pl_auth_authorize(request->authenticated, &request->line, &request->op, &why);
+
+    if (rc != 0)
+        pl_operation_fail(&request->op, rc, rc == PL_EDENIED ? &why : NULL);
+    return rc == 0;
 }
 
 static bool run(struct pl_request *request)
@@ -538,7 +555,7 @@ static bool run(struct pl_request *request)
         return end_with(request, PL_ENOMEM);
     if (travels_unparsed(request))
         return end_with(request, PL_ENOTLEADER);
-    if (!parse(request))
+    if (!parse(request) || (request->authenticated != NULL && !authorize(request)))
         return true;
     if (request->line.verb->kind == PL_VERB_OPERATION)
         return run_operation(request);

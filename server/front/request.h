@@ -20,8 +20,9 @@ struct pl_request {
     struct pl_bytes modules;    /* of a RELOAD that another node has forwarded; lent while it begins */
     const struct pl_link *link; /* once it is closing, nobody waits for the reply */
     struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
-    bool deferrable;            /* a GET may wait for the end of the turn */
-    bool may_park;              /* it may wait for the disk elsewhere (route/parking.h) */
+    struct pl_connection *authenticated;    /* whose key must allow the request; NULL: nothing is checked */
+    bool deferrable;                        /* a GET may wait for the end of the turn */
+    bool may_park;                          /* it may wait for the disk elsewhere (route/parking.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "codec/dynamo/dynamo.h"
 
+#include "codec/dynamo/authorize.h"
 #include "codec/dynamo/call.h"
 #include "codec/dynamo/constraint.h"
 #include "codec/dynamo/failure.h"
@@ -99,6 +100,8 @@ static int read_call(struct pl_dynamo_request *request, struct pl_bytes target, 
         return pl_operation_fail(&request->op, rc, &why);
     }
     rc = check_constraints(request);
+    if (rc == 0 && request->access.key != NULL)
+        rc = pl_dynamo_authorize(request);
     return rc != 0 ? rc : request->call->begin(request);
 }
 
@@ -127,6 +130,11 @@ enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
     step = answer(request, rc);
     request->context = NULL;
     return step;
+}
+
+const char *pl_dynamo_call_name(const struct pl_dynamo_request *request)
+{
+    return request->call->name;
 }
 
 void pl_dynamo_refuse(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body,

@@ -2,6 +2,7 @@
 #ifndef PL_CODEC_DYNAMO_H
 #define PL_CODEC_DYNAMO_H
 
+#include "codec/permission.h"
 #include "model/operation.h"
 #include "model/tables.h"
 
@@ -20,6 +21,7 @@
  */
 struct pl_dynamo_call;
 struct pl_dynamo_node;
+struct pl_dynamo_parsed;
 
 /** What a call needs from its server. Views must be good only during read() and advance(). */
 struct pl_dynamo_context {
@@ -46,6 +48,11 @@ struct pl_dynamo_request {
     /* Everything below is reset with the request. */
     uint16_t status; /* of the answer, HTTP's: 200, 400, 500 or 503 */
 
+    /* With a key in `access`, read() checks the permissions (authorize.h). It does not use the key later. */
+    enum { PL_DYNAMO_UNDECIDED, PL_DYNAMO_ALLOWED, PL_DYNAMO_DENIED } verdict;
+    struct pl_access access;
+    bool needs_filter; /* the answer lists tables that the key may not see (listing.h) */
+
     /* The codec's own. */
     const struct pl_dynamo_call *call;
     const struct pl_dynamo_node *input;
@@ -56,8 +63,9 @@ struct pl_dynamo_request {
     bool untold;          /* the error has no sentence */
     uint32_t step;        /* how many operations were run */
     uint32_t row_count;
-    struct pl_bytes region; /* of the context, for rows that name it */
-    void *state;            /* the call's own data, in `arena` */
+    struct pl_bytes region;                /* of the context, for rows that name it */
+    void *state;                           /* the call's own data, in `arena` */
+    const struct pl_dynamo_parsed *parsed; /* statements that were parsed ahead, and are not yet read */
 };
 
 void pl_dynamo_request_init(struct pl_dynamo_request *request);
@@ -83,6 +91,9 @@ enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
  */
 void pl_dynamo_refuse(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body,
                       const char *type, const char *sentence);
+
+/** Such as "GetItem". Only for a request whose `verdict` is decided. */
+const char *pl_dynamo_call_name(const struct pl_dynamo_request *request);
 
 /** An error of the server itself, before or instead of an answer: by `rc` (PL_EOVERLOAD, PL_ENOMEM, ...). */
 void pl_dynamo_fail(struct pl_dynamo_request *request, int rc, const struct pl_reason *why);

@@ -89,16 +89,48 @@ static int keep_keys(struct pl_dynamo_request *request, struct pl_dynamo_stateme
     return s->keys.partition[0].name.data != NULL && s->keys.sort[0].name.data != NULL ? 0 : PL_ENOMEM;
 }
 
+static int parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                 enum pl_partiql_call call, struct pl_partiql *out)
+{
+    struct pl_partiql_source source = { .text = pl_dynamo_get_text(structure, "Statement"), .call = call };
+    int rc = take_parameters(request, structure, &source);
+
+    return rc != 0 ? rc : pl_partiql_parse(&source, &request->arena, out, pl_operation_why(&request->op));
+}
+
+int pl_dynamo_statements_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,
+                               enum pl_partiql_call call)
+{
+    const struct pl_dynamo_parsed **end = &request->parsed;
+    int rc = 0;
+
+    for (const struct pl_dynamo_node *at = first; at != NULL && rc == 0; at = at->next) {
+        struct pl_dynamo_parsed *parsed = pl_arena_zalloc(&request->arena, 1, sizeof *parsed);
+
+        if (parsed == NULL)
+            return PL_ENOMEM;
+        parsed->structure = at;
+        *end = parsed;
+        end = &parsed->next;
+        rc = parse(request, at, call, &parsed->partiql);
+    }
+    return rc;
+}
+
 int pl_dynamo_statement_read(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                              enum pl_partiql_call call, struct pl_dynamo_statement *out)
 {
-    struct pl_partiql_source source = { .text = pl_dynamo_get_text(structure, "Statement"), .call = call };
     struct pl_reason *why = pl_operation_why(&request->op);
-    int rc = take_parameters(request, structure, &source);
+    int rc = 0;
 
     *out = (struct pl_dynamo_statement){ .structure = structure };
-    if (rc == 0)
-        rc = pl_partiql_parse(&source, &request->arena, &out->partiql, why);
+    if (request->parsed == NULL) {
+        rc = parse(request, structure, call, &out->partiql);
+    } else {
+        PL_ASSERT(request->parsed->structure == structure);
+        out->partiql = request->parsed->partiql;
+        request->parsed = request->parsed->next;
+    }
     if (out->partiql.verb == PL_PARTIQL_CALL)
         return rc;
     if (rc != PL_ENOMEM)

@@ -27,6 +27,19 @@ extern const struct pl_dynamo_shape pl_dynamo_statement_text, pl_dynamo_statemen
 int pl_dynamo_statement_check_parameters(struct pl_dynamo_request *request,
                                          const struct pl_dynamo_node *structure);
 
+struct pl_dynamo_parsed {
+    const struct pl_dynamo_node *structure;
+    struct pl_partiql partiql;
+    const struct pl_dynamo_parsed *next;
+};
+
+/**
+ * Parse the statement of `first`, and those after it in its list, into `request->parsed`. pl_dynamo_statement_read() takes
+ * them from there, in their order. PL_EINVALID with the sentence in request->op.reply.why; PL_ENOMEM.
+ */
+int pl_dynamo_statements_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,
+                               enum pl_partiql_call call);
+
 /**
  * Check its parameters, parse it, and find its table and its item. PL_EINVALID with the sentence in
  * request->op.reply.why; PL_ENOMEM; PL_ENOTABLE, and then `out->partiql` is complete.
