@@ -5,11 +5,14 @@
 // PERILUNE is the program to measure, by default build/release/perilune; valgrind runs it. With words, only operations whose
 // names begin with one of them are measured. The flags are given to `perilune serve`.
 //
+// With KEY=full, the client uses a key of --access-keys. With KEY=limited, it uses one of 100 keys of a keys file.
+//
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
 // some rounds, so the median is taken.
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { createHash, createHmac } from "node:crypto";
+import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { median, startServer } from "./server.mjs";
 
@@ -22,6 +25,11 @@ const AT_ONCE = 16; // requests that are in flight together
 const SPAN = 4000; // each operation has so many keys of its own, so that none finds what another has just written
 const PAGES = 50; // partition keys with a hundred items each
 
+const { KEY } = process.env;
+const SECRET = "5".repeat(40);
+const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
+const sha256 = (text) => createHash("sha256").update(text).digest("hex");
+
 // --- requests -------------------------------------------------------------------------------------------------------
 
 // Each value is a new one: a put that changes nothing would cost less.
@@ -32,11 +40,20 @@ const name = (number) => `key:${String(number).padStart(9, "0")}`;
 const item = (i) => `{"K":"${name(i)}","V":"${value()}"}`;
 const key = (i) => `{"K":"${name(i)}"}`;
 
+function signature(time, scope, body) {
+  if (!KEY) return "0".repeat(64);
+  const canonical = `POST\n/\n\nhost:127.0.0.1\nx-amz-date:${time}\n\nhost;x-amz-date\n${sha256(body)}`;
+  const signingKey = scope.split("/").reduce(hmac, Buffer.from(`AWS4${SECRET}`));
+  return hmac(signingKey, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${sha256(canonical)}`).toString("hex");
+}
+
 function httpRequest(call, input) {
   const body = JSON.stringify(input);
-  return `POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: 20150830T123600Z\r\n` +
-    "Authorization: AWS4-HMAC-SHA256 Credential=bench/20150830/us-east-1/dynamodb/aws4_request, " +
-    `SignedHeaders=host;x-amz-date, Signature=${"0".repeat(64)}\r\n` +
+  const time = KEY ? new Date().toISOString().replace(/[-:]|\.\d+/g, "") : "20150830T123600Z";
+  const scope = `${time.slice(0, 8)}/us-east-1/dynamodb/aws4_request`;
+  return `POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: ${time}\r\n` +
+    `Authorization: AWS4-HMAC-SHA256 Credential=bench/${scope}, ` +
+    `SignedHeaders=host;x-amz-date, Signature=${signature(time, scope, body)}\r\n` +
     `X-Amz-Target: DynamoDB_20120810.${call}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
@@ -79,8 +96,21 @@ function* filling() {
 
 // --- the server and its clients -------------------------------------------------------------------------------------
 
+function keyFlags() {
+  if (KEY !== "limited") return KEY ? ["--access-keys", `bench:${SECRET}`] : [];
+  const ids = ["bench", ...Array.from({ length: 99 }, (_, i) => `app${i}`)];
+  writeFileSync(`${directory}/keys`, ids.map((id) => `${id} ${SECRET} read=Users,Bench* write=Users,Bench*\n`).join(""), { mode: 0o600 });
+  return ["--keys-file", `${directory}/keys`];
+}
+
 const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", "bench/tables",
-  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...flags]);
+  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...flags]);
+
+async function authenticate(socket) {
+  const ask = (line) => new Promise((resolve) => socket.once("data", (data) => resolve(data.toString())).write(line));
+  const { nonce } = JSON.parse((await ask("AUTH bench\n")).slice(3));
+  lineReply(await ask(`AUTH bench ${hmac(SECRET, nonce).toString("hex")}\n`));
+}
 
 // Sends `atOnce` requests, spread over its connections, and the next so many when all of these have been answered.
 class Client {
@@ -95,6 +125,7 @@ class Client {
       const socket = connect(port, "127.0.0.1", () => resolve(socket.setNoDelay()));
       socket.on("error", reject);
     })));
+    if (KEY && ends === lineReply) await authenticate(sockets[0]);
     return new Client(sockets, ends);
   }
 

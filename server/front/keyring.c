@@ -26,18 +26,20 @@ void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struc
                        struct pl_loop *const *loops, uint32_t loop_count, const struct pl_logger *logger)
 {
     struct pl_reason why = { { 0 } };
+    struct pl_logger without_quota = *logger; /* an operator must see whether a revocation has worked */
     struct stat info;
     int rc = pl_keyring_load(keyring, path, others, &why);
 
+    without_quota.quota = NULL;
     if (rc != 0) {
-        pl_log(logger, PL_LOG_ERROR, "kept the old access keys", "%s", pl_reason_text(&why, rc));
+        pl_log(&without_quota, PL_LOG_ERROR, "kept the old access keys", "%s", pl_reason_text(&why, rc));
         return;
     }
     for (uint32_t i = 0; i < loop_count; i++)
         uv_async_send(&loops[i]->wake);
     if (stat(path, &info) == 0 && (info.st_mode & (S_IROTH | S_IWOTH)) != 0)
         pl_log(logger, PL_LOG_WARN, "the keys file is open to all users", "run chmod o-rw %s", path);
-    pl_log(logger, PL_LOG_INFO, "loaded the keys file", "keys=%u file=%s",
+    pl_log(&without_quota, PL_LOG_INFO, "loaded the keys file", "keys=%u file=%s",
            pl_key_set_count_of_file(keyring->set), path);
 }
 

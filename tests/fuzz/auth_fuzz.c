@@ -46,6 +46,7 @@ static void close_connection(struct pl_connection *c)
     uv_close((uv_handle_t *)&c->client.link.tcp, let_go);
     uv_run(&c->client.loop->uv, UV_RUN_DEFAULT);
     pl_buf_deinit(&c->client.link.out);
+    pl_auth_deinit(&c->auth);
     free(c);
 }
 

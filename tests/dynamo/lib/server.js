@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreamsClient } from "@aws-sdk/client-dynamodb-streams";
 
-const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "build/sanitize", "perilune");
+export const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "build/sanitize", "perilune");
 const MOVING_RING = fileURLToPath(new URL("../../moving-ring", import.meta.url));
 
 const CREDENTIALS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" };
@@ -89,13 +89,13 @@ export async function startGroups(flags) {
 }
 
 /** @param {string[]} flags */
-const startFollower = (flags) => startCluster(flags, ["a", "b"]);
+export const startFollower = (flags) => startCluster(flags, ["a", "b"]);
 
 /**
  * The other node of zone b answers its eventual reads.
  * @param {string[]} flags
  */
-async function startSpare(flags) {
+export async function startSpare(flags) {
   const spare = await startCluster(["--ring", "--groups", "0", ...flags], ["a", "b", "c"], "b");
   // Until the spare has heard of a schema change it forwards the client's bytes, which is not what these tests are for.
   spare.client.middlewareStack.add((next, { commandName }) => async (args) => {
@@ -110,7 +110,7 @@ async function startSpare(flags) {
 export const startNode = (...flags) => launch(BINARY, ["serve"], flags);
 
 /** @param {string} program @param {string[]} words @param {string[]} flags */
-async function launch(program, words, flags) {
+export async function launch(program, words, flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
   const child = spawn(
     program,
@@ -135,6 +135,7 @@ async function launch(program, words, flags) {
   return {
     endpoint,
     said,
+    pid: child.pid,
     line, // the line protocol's HOST:PORT
     peer: /other nodes +(\S+)/.exec(said.join(""))?.[1],
     client: new DynamoDBClient(options),

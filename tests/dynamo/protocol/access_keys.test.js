@@ -1,50 +1,16 @@
 // SPDX-License-Identifier: MIT
 // Access keys: what each client may do, on both ports.
 import assert from "node:assert/strict";
-import { createHmac } from "node:crypto";
-import { once } from "node:events";
-import { connect } from "node:net";
-import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
 import * as dynamodb from "@aws-sdk/client-dynamodb";
 import * as streams from "@aws-sdk/client-dynamodb-streams";
+import { openLine } from "../lib/line.js";
 import { startServer } from "../lib/server.js";
 
 const KEYS = ["--access-keys", "app:correct-horse,reports:battery-staple"];
 const OPEN_VERBS = ["PING", "HELLO", "HELP", "AUTH", "QUIT"];
 const MISSING = "MissingAuthenticationTokenException";
 const UNRECOGNIZED = "UnrecognizedClientException";
-
-/** A connection of the line protocol, one request at a time. */
-async function openLine(address) {
-  const [host, port] = address.split(":");
-  const socket = connect(Number(port), host);
-  await once(socket, "connect");
-  const lines = createInterface({ input: socket })[Symbol.asyncIterator]();
-  return {
-    /** All lines of the reply. */
-    async askAll(request) {
-      const reply = [];
-      socket.write(`${request}\n`);
-      do {
-        const { value, done } = await lines.next();
-        assert.ok(!done, `the connection ended after ${request}`);
-        reply.push(value);
-      } while (reply.at(-1).startsWith("ROW "));
-      return reply;
-    },
-    async ask(request) {
-      return (await this.askAll(request)).at(-1);
-    },
-    async authenticate(id, secret) {
-      const reply = await this.ask(`AUTH ${id}`);
-      if (!reply.startsWith("OK ")) return reply;
-      const { nonce } = JSON.parse(reply.slice(3));
-      return this.ask(`AUTH ${id} ${createHmac("sha256", secret).update(nonce).digest("hex")}`);
-    },
-    close: () => socket.destroy(),
-  };
-}
 
 /**
  * What a client is told by the line protocol: "OK", or the error's code.
