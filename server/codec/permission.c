@@ -29,7 +29,8 @@ const char *pl_permission_word(enum pl_permission permission)
 /* --- grants --- */
 
 /* After a mismatch, only the last `*` has to take one more character. */
-static bool matches_from(struct pl_bytes pattern, struct pl_bytes name, size_t start)
+__attribute__((noinline)) static bool matches_from(struct pl_bytes pattern, struct pl_bytes name,
+                                                   size_t start)
 {
     size_t p = start, n = start, after_star = 0, taken_to = 0;
 
@@ -56,9 +57,11 @@ static inline bool matches(const struct pl_grant *grant, struct pl_bytes name)
 {
     size_t len = grant->prefix_len;
 
+    if (len > 0 && (name.len < len || name.data[0] != grant->pattern.data[0]))
+        return false;
     if (len == grant->pattern.len)
         return name.len == len && memcmp(name.data, grant->pattern.data, len) == 0;
-    if (len > 0 && (name.len < len || memcmp(name.data, grant->pattern.data, len) != 0))
+    if (len > 0 && memcmp(name.data, grant->pattern.data, len) != 0)
         return false;
     return len + 1 == grant->pattern.len || matches_from(grant->pattern, name, len);
 }
@@ -124,7 +127,7 @@ static int require_write(struct pl_access *access, const struct pl_asked *asked)
     return rc;
 }
 
-static int require_children(struct pl_access *access, struct pl_operation *op)
+__attribute__((noinline)) static int require_children(struct pl_access *access, struct pl_operation *op)
 {
     int rc = 0;
 
@@ -144,7 +147,7 @@ static int require_named(struct pl_access *access, struct pl_operation *op, cons
  * The member "table" names a new table, or renames a restored one. It is read with the catalog's own parser, so that both
  * see the same name.
  */
-static int require_definition(struct pl_access *access, struct pl_operation *op)
+__attribute__((noinline)) static int require_definition(struct pl_access *access, struct pl_operation *op)
 {
     cJSON *definition = cJSON_ParseWithLength(op->asked.definition.data, op->asked.definition.len);
     const cJSON *member;

@@ -184,14 +184,14 @@ static void audit_action(struct pl_connection *c, const struct pl_line *line, co
 }
 
 /* For all but the usual case. `rc` is the decision. */
-static int conclude(struct pl_connection *c, const struct pl_line *line, const struct pl_operation *op,
-                    const struct pl_access *access, int rc, struct pl_reason *why)
+__attribute__((noinline)) static int conclude(struct pl_connection *c, const struct pl_line *line,
+                                              struct pl_operation *op, const struct pl_access *access, int rc)
 {
     bool is_backup = line->verb == &pl_verbs[PL_VERB_BACKUP];
 
     if (rc == PL_EDENIED) {
         pl_audit_refusal(c->client.loop, &c->client.link, access, line->verb->word);
-        return pl_access_explain(access, line->verb->word, why);
+        return pl_access_explain(access, line->verb->word, pl_operation_why(op));
     }
     if (rc == 0 && (access->permission == PL_PERMISSION_ADMIN || is_backup))
         audit_action(c, line, op, access);
@@ -200,15 +200,14 @@ static int conclude(struct pl_connection *c, const struct pl_line *line, const s
     return rc;
 }
 
-int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op,
-                      struct pl_reason *why)
+int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op)
 {
     struct pl_access access = { .key = c->auth.key };
     int rc = pl_line_authorize(&access, line, op);
 
     if (rc == 0 && access.permission != PL_PERMISSION_ADMIN && line->verb->kind != PL_VERB_LASTING)
         return 0;
-    return conclude(c, line, op, &access, rc, why);
+    return op->reply.rc = conclude(c, line, op, &access, rc);
 }
 
 /* --- new keys --- */

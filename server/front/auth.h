@@ -38,10 +38,9 @@ bool pl_auth_answer(struct pl_connection *c, struct pl_line *line);
 
 /**
  * May the key of a connection that has authenticated make this parsed request? Logs refusals and administrative actions.
- * PL_EDENIED, with a message; PL_ENOMEM.
+ * A failure, PL_EDENIED or PL_ENOMEM, is also put into the reply of `op`.
  */
-int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op,
-                      struct pl_reason *why);
+int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op);
 
 /**
  * Go on with the keys that the client's loop has now. A connection is closed if its key is gone, has another secret, or may no

@@ -390,7 +390,9 @@ static int parse(struct pl_connection *c, struct pl_line *line, struct pl_operat
 {
     int rc = pl_line_parse(line, op, why);
 
-    return rc != 0 || c->auth.key == NULL ? rc : pl_auth_authorize(c, line, op, why);
+    if (rc != 0 || c->auth.key == NULL || pl_auth_authorize(c, line, op) == 0)
+        return rc;
+    return pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
 }
 
 /* A control verb fills no operation, so an empty one on the stack is enough. */

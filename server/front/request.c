@@ -526,7 +526,10 @@ static bool run_about_node(struct pl_request *request)
 
 /* --- from line to reply --- */
 
-/* The leader parses what is forwarded. Of the most frequent writes the verb alone tells that they will be. */
+/*
+ * The leader parses what is forwarded. Of the most frequent writes the verb alone tells that they will be. But the leader
+ * checks no permissions, so a line that may need more than the key has is parsed here too.
+ */
 static bool travels_unparsed(struct pl_request *request)
 {
     if (request->loop->role == NULL || pl_role_is_ring(request->loop->role) ||
@@ -538,24 +541,16 @@ static bool travels_unparsed(struct pl_request *request)
             pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
 }
 
-/* False: the request has failed. */
-static bool authorize(struct pl_request *request)
-{
-    struct pl_reason why;
-    int rc = pl_auth_authorize(request->authenticated, &request->line, &request->op, &why);
-
-    if (rc != 0)
-        pl_operation_fail(&request->op, rc, rc == PL_EDENIED ? &why : NULL);
-    return rc == 0;
-}
-
 static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
         return end_with(request, PL_ENOMEM);
     if (travels_unparsed(request))
         return end_with(request, PL_ENOTLEADER);
-    if (!parse(request) || (request->authenticated != NULL && !authorize(request)))
+    if (!parse(request))
+        return true;
+    if (request->authenticated != NULL &&
+        pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
     if (request->line.verb->kind == PL_VERB_OPERATION)
         return run_operation(request);
