@@ -64,6 +64,7 @@ static bool is_delayed(struct pl_connection *c, const struct pl_remote *remote)
 
 static void use_keys_of_loop(struct pl_connection *c)
 {
+    memset(c->auth.allowed, 0, sizeof c->auth.allowed);
     pl_key_set_unref(c->auth.keys);
     c->auth.keys = pl_key_set_ref(c->client.loop->keys);
 }
@@ -205,6 +206,11 @@ int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struc
     struct pl_access access = { .key = c->auth.key };
     int rc = pl_line_authorize(&access, line, op);
 
+    if (rc == 0 && pl_auth_is_plain(line, op) &&
+        op->asked.table_name.len <= sizeof c->auth.allowed[0].table) {
+        c->auth.allowed[op->name].len = (uint8_t)op->asked.table_name.len;
+        memcpy(c->auth.allowed[op->name].table, op->asked.table_name.data, op->asked.table_name.len);
+    }
     if (rc == 0 && access.permission != PL_PERMISSION_ADMIN && line->verb->kind != PL_VERB_LASTING)
         return 0;
     return op->reply.rc = conclude(c, line, op, &access, rc);

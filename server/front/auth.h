@@ -22,6 +22,11 @@ struct pl_auth {
     struct pl_key_set *keys;         /* a reference to the set that has `key`; NULL without a keys file */
     struct pl_buf followed;          /* the table of its last TAIL or BACKUP */
     struct pl_buf raw_table;         /* that of its last raw write, which is in the log */
+    /* For each of PUT, GET, UPDATE, DELETE and QUERY, the last table that `key` was allowed to use plainly. */
+    struct pl_auth_allowed {
+        uint8_t len; /* 0: none */
+        char table[63];
+    } allowed[PL_OP_QUERY + 1];
     char nonce[PL_ACCESS_NONCE_LEN];
     bool has_nonce;
     uint64_t due_ms; /* when the proof at the front of the input is judged; 0: none waits */
@@ -35,6 +40,24 @@ bool pl_auth_is_due(const struct pl_connection *c);
 
 /** Answer an AUTH. False when its verdict must wait: then nothing was done. */
 bool pl_auth_answer(struct pl_connection *c, struct pl_line *line);
+
+/** Does the decision about this request depend on nothing but the operation's name and table? */
+static inline bool pl_auth_is_plain(const struct pl_line *line, const struct pl_operation *op)
+{
+    return op->name <= PL_OP_QUERY && line->verb->kind == PL_VERB_OPERATION &&
+           op->asked.actor == PL_ACTOR_CLIENT && op->asked.returns == PL_RETURN_NONE &&
+           !op->asked.return_old_on_failure;
+}
+
+/** True: pl_auth_authorize() has allowed the same before, and need not be asked. */
+static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct pl_line *line,
+                                       const struct pl_operation *op)
+{
+    struct pl_bytes table = op->asked.table_name;
+
+    return pl_auth_is_plain(line, op) && table.len > 0 && auth->allowed[op->name].len == table.len &&
+           memcmp(auth->allowed[op->name].table, table.data, table.len) == 0;
+}
 
 /**
  * May the key of a connection that has authenticated make this parsed request? Logs refusals and administrative actions.

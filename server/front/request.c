@@ -550,6 +550,7 @@ static bool run(struct pl_request *request)
     if (!parse(request))
         return true;
     if (request->authenticated != NULL &&
+        !pl_auth_was_allowed(&request->authenticated->auth, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
     if (request->line.verb->kind == PL_VERB_OPERATION)

@@ -34,8 +34,9 @@ export function makeFolder(keys) {
   mkdirSync(join(path, "tables"));
   writeFileSync(join(path, "tables", "mine.lua"), MODULE);
   writeFileSync(file, keysText(keys), { mode: 0o600 });
-  const olderFlags = ["--access-keys", `root:${secretOf("root")}`, "--scripts", join(path, "tables")];
-  return { path, file, olderFlags, flags: [...olderFlags, "--keys-file", file], remove: () => rmSync(path, { recursive: true }) };
+  const olderFlags = ["--access-keys", `root:${secretOf("root")}`];
+  const flags = [...olderFlags, "--scripts", join(path, "tables"), "--keys-file", file];
+  return { path, file, olderFlags, flags, remove: () => rmSync(path, { recursive: true }) };
 }
 
 /**

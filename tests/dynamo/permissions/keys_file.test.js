@@ -84,10 +84,18 @@ for (const [what, start] of [["one node", (flags) => startNode(...flags, "--io-t
 
     it("applies other permissions to open connections, and ends a tail that may no longer read", async () => {
       const [client, following] = [await open("app"), await tail("app")];
+      assert.equal(await client.ask('GET Mine {"p":"a"}'), 'OK {"p":"a"}');
       await reload(keysText({ app: "write=Mine call=*" }));
       await assertClosed(following);
       assert.equal(await client.ask('GET Mine {"p":"a"}'), "ERR AccessDeniedException the access key app needs read on Mine for this GET");
       assert.equal(await client.ask("CALL MineProc"), 'OK "done"');
+    });
+
+    it("forgets what was allowed when a connection changes its key", async () => {
+      const client = await open("app");
+      assert.equal(await client.ask('PUT Mine {"p":"a"}'), "OK");
+      assert.equal(await client.authenticate("other", secretOf("other")), "OK");
+      assert.match(await client.ask('PUT Mine {"p":"a"}'), /^ERR AccessDeniedException/);
     });
 
     it("keeps the old keys if the file is broken or gone", async () => {

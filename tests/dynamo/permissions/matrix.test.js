@@ -199,7 +199,7 @@ it("has a case for every call of the API", () => {
 
 // --- the servers ---
 
-/** The leader knows no keys file. */
+/** The leader knows neither the keys file nor procedures. */
 async function startBehindOlderLeader(_, folder) {
   const secret = join(folder.path, "secret");
   execFileSync(BINARY, ["secret", secret]);
@@ -296,7 +296,7 @@ for (const [what, start] of Object.entries(SERVERS)) {
 
     it("keeps the order of a pipeline with refusals", async () => {
       const client = clients["write-mine"];
-      client.send(['PUT Mine {"p":"c"} COUNT', `GET Mine ${KEY}`, `PUT Other ${KEY}`, 'DEL Mine {"p":"c"}', `DEL Other ${KEY}`, "PING"].join("\n"));
+      client.send(['PUT Mine {"p":"c"}', `GET Mine ${KEY}`, `PUT Other ${KEY}`, 'DEL Mine {"p":"c"}', `DEL Other ${KEY}`, "PING"].join("\n"));
       for (const expected of ["OK", "ERR Access", "ERR Access", "OK", "ERR Access", "OK"]) assert.ok((await client.next()).startsWith(expected));
     });
 
