@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-#include "key.h"
+#include "shell/key.h"
 
 #include "base/folder.h"
 #include "codec/key_set.h"
-#include "server.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
+
+enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_CONFIG = 78 };
 
 struct new_key {
     const char *id;
@@ -33,12 +34,12 @@ static int read_arguments(struct new_key *key, int count, char **args, struct pl
             key->path = args[i] + sizeof flag;
         else if (args[i][0] == '-')
             return pl_reason_set(why, PL_EINVALID, "the only flag is --keys-file FILE");
-        else if (key->id == NULL)
+        else if (key->id[0] == '\0')
             key->id = args[i];
         else
             pl_buf_append_format(&key->permissions, " %s", args[i]);
     }
-    if (key->id == NULL || strcmp(args[0], "new") != 0 || strchr(key->id, '=') != NULL)
+    if (key->id[0] == '\0' || strcmp(args[0], "new") != 0 || strchr(key->id, '=') != NULL)
         return pl_reason_set(
             why, PL_EINVALID,
             "expected new, an ID and permissions, such as: perilune key new shop read=Users");
@@ -129,15 +130,15 @@ static int create(const struct new_key *key, struct pl_reason *why)
 int pl_key_main(int count, char **args)
 {
     struct pl_reason why = { { 0 } };
-    struct new_key key = { 0 };
+    struct new_key key = { .id = "" };
     int rc = read_arguments(&key, count, args, &why);
-    int code = rc == PL_EINVALID ? PL_EXIT_USAGE : PL_EXIT_FAILURE;
+    int code = rc == PL_EINVALID ? EXIT_USAGE : EXIT_FAILED;
 
     if (rc == 0)
         rc = create(&key, &why);
     pl_buf_deinit(&key.permissions);
     if (rc == 0)
-        return PL_EXIT_OK;
+        return 0;
     fprintf(stderr, "perilune key: %s\n", pl_reason_text(&why, rc));
-    return rc == PL_ECONFIG ? PL_EXIT_CONFIG : code;
+    return rc == PL_ECONFIG ? EXIT_CONFIG : code;
 }
