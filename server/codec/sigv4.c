@@ -387,6 +387,13 @@ static bool judge_signed_names(struct pl_sigv4_verifier *v)
     return true;
 }
 
+static const struct pl_access_key *find_key(const struct pl_sigv4 *sigv4, struct pl_bytes id)
+{
+    const struct pl_access_key *last = sigv4->cached_key;
+
+    return last != NULL && pl_bytes_equal(last->id, id) ? last : pl_access_key_find(sigv4->keys, id);
+}
+
 bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *request, struct pl_buf *words,
                      struct pl_sigv4_refusal *refusal)
 {
@@ -399,7 +406,7 @@ bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *requ
         return true;
     if (!pl_sigv4_read_claims(&v))
         return false;
-    v.signature.key = pl_access_key_find(sigv4->keys, v.signature.scope[0]);
+    v.signature.key = find_key(sigv4, v.signature.scope[0]);
     if (!judge_signed_names(&v) || !check_signature(&v)) {
         refusal->key_id = v.signature.scope[0];
         return false;

@@ -6,11 +6,16 @@
 #include "codec/dynamo/stream_names.h"
 
 /* A malformed ARN is taken as a name. If a pattern matches that, the call itself rejects it. */
-static int require(struct pl_dynamo_request *request, enum pl_permission permission, struct pl_bytes table)
+static struct pl_bytes name_of(struct pl_bytes table)
 {
     if (pl_dynamo_arn_is(table))
         (void)pl_dynamo_arn_table(table, &table);
-    return pl_access_require(&request->access, permission, table);
+    return table;
+}
+
+static int require(struct pl_dynamo_request *request, enum pl_permission permission, struct pl_bytes table)
+{
+    return pl_access_require(&request->access, permission, name_of(table));
 }
 
 static bool asks_for(const struct pl_dynamo_node *structure, const char *member)
@@ -54,12 +59,15 @@ static int listed_tables(struct pl_dynamo_request *request, enum pl_permission p
     return 0;
 }
 
+/* Looking up the two members costs more than asking whether the key may read anyway. */
 static int written_item(struct pl_dynamo_request *request, enum pl_permission permission)
 {
-    int rc = table_name(request, permission);
+    struct pl_bytes table = name_of(pl_dynamo_get_text(request->input, "TableName"));
+    int rc = pl_access_require(&request->access, permission, table);
 
-    if (rc == 0 && (asks_for(request->input, "ReturnValues") || asks_for(request->input, ON_FAILURE)))
-        rc = table_name(request, PL_PERMISSION_READ);
+    if (rc == 0 && !pl_key_may(request->access.key, PL_PERMISSION_READ, table) &&
+        (asks_for(request->input, "ReturnValues") || asks_for(request->input, ON_FAILURE)))
+        rc = pl_access_require(&request->access, PL_PERMISSION_READ, table);
     return rc;
 }
 
