@@ -2,6 +2,7 @@
 #include "server.h"
 
 #include "admin/port.h"
+#include "banner.h"
 #include "base/descriptors.h"
 #include "cluster/cluster.h"
 #include "cluster/rebuild.h"
@@ -610,147 +611,6 @@ static int watch_signals(struct server *server)
     return 0;
 }
 
-/* --- messages at the start --- */
-
-static void print_table(const struct pl_table *table, FILE *out)
-{
-    const char *separator = " (";
-
-    fprintf(out, "%.*s", (int)table->name.len, table->name.data);
-    if (table->index_count > 0) {
-        fprintf(out, "%s%u %s", separator, table->index_count, table->index_count == 1 ? "index" : "indexes");
-        separator = ", ";
-    }
-    if (table->trigger_count > 0) {
-        fprintf(out, "%s%u %s", separator, table->trigger_count,
-                table->trigger_count == 1 ? "trigger" : "triggers");
-        separator = ", ";
-    }
-    if (*separator == ',')
-        fputc(')', out);
-}
-
-static void print_tables(struct server *server, FILE *out)
-{
-    struct pl_router *router = pl_attachment_router(server->attachment);
-    const struct pl_tables *all = pl_router_tables(router);
-
-    fprintf(out, "  tables         ");
-    if (all->count == 0 && (pl_attachment_replica(server->attachment) == NULL ||
-                            (server->cluster != NULL && !pl_node_standing(server->node).whole)))
-        fprintf(out, "those of the cluster: see TABLES");
-    else if (all->count == 0)
-        fprintf(out, "none yet: HELP CREATE, or --scripts DIR");
-    for (uint32_t i = 0; i < all->count; i++) {
-        if (i > 0)
-            fputs("   ", out);
-        print_table(all->tables[i], out);
-    }
-    fputc('\n', out);
-    pl_router_release_snapshot(router);
-}
-
-enum { MISSING_SHOWN_MAX = 10 };
-
-struct missing {
-    FILE *out;
-    const char *scripts_path;
-    bool clustered;
-    uint32_t count;
-};
-
-static void print_missing(void *state, const struct pl_missing_module *module)
-{
-    struct missing *missing = state;
-
-    if (missing->count++ >= MISSING_SHOWN_MAX)
-        return;
-    fprintf(missing->out, "  %s %.*s: its module %.*s is not ",
-            module->refuses_writes ? "refuses writes" : "triggers wait ", (int)module->table.len,
-            module->table.data, (int)module->module.len, module->module.data);
-    if (missing->clustered)
-        fputs("loaded: see the log\n", missing->out);
-    else if (missing->scripts_path == NULL)
-        fputs("loaded, for --scripts DIR is missing\n", missing->out);
-    else
-        fprintf(missing->out, "in --scripts %s\n", missing->scripts_path);
-}
-
-/*
- * A table that a module has defined cannot do much without it. Few people look for that in the log, so it is
- * also printed.
- */
-static void print_missing_modules(struct server *server, FILE *out)
-{
-    struct missing missing = { .out = out,
-                               .scripts_path = server->config->engine.scripts,
-                               .clustered = server->cluster != NULL };
-
-    pl_node_missing_modules(server->node, print_missing, &missing);
-    if (missing.count > MISSING_SHOWN_MAX)
-        fprintf(out, "                 and %u more: see the log\n", missing.count - MISSING_SHOWN_MAX);
-}
-
-/* The flags of the ports that other machines reach and that ask for no access key; NULL: there is none. */
-static const char *open_ports(const struct server *server)
-{
-    const struct pl_client_settings *clients = &server->config->clients;
-    bool keys = has_keys(server);
-    bool line = !pl_address_is_loopback(&server->listener.address) &&
-                (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
-    bool http = server->http_listening && !keys && !pl_address_is_loopback(&server->http_listener.address);
-
-    return line && http ? "--listen and --http" : line ? "--listen" : http ? "--http" : NULL;
-}
-
-static void warn_of_open_ports(const struct server *server, FILE *out)
-{
-    const char *ports = open_ports(server);
-
-    if (ports == NULL)
-        return;
-    pl_log(&server->logger, PL_LOG_WARN, "anybody may read and write everything",
-           "other machines reach %s, and no access key is asked for", ports);
-    fprintf(
-        out,
-        "  *** WARNING: anybody on the network may read and write everything through %s: no access key is "
-        "asked for ***\n",
-        ports);
-}
-
-static void print_start(struct server *server, uint64_t start_ns, FILE *out)
-{
-    char address[PL_ADDRESS_TEXT_MAX];
-
-    pl_address_format(&server->listener.address, address);
-    fprintf(out, "perilune %s  node %s  %u partitions  data %s  ready in %llu ms\n", PL_VERSION,
-            server->cluster == NULL ? "n1" : pl_node_facts(server->node)->name,
-            pl_node_partition_count(server->node), server->config->engine.path,
-            (unsigned long long)((uv_hrtime() - start_ns) / 1000000));
-    fprintf(out, "  line protocol  %-19s try: perilune shell", address);
-    if (server->listener.address.port != 7890)
-        fprintf(out, " --connect %s", address);
-    if (server->tls->keys != NULL)
-        fputs(" --tls", out);
-    if (has_keys(server) && server->config->clients.line_access == PL_LINE_ACCESS_KEYS)
-        fputs(" --user ID", out);
-    fputc('\n', out);
-    if (server->http_listening) {
-        pl_address_format(&server->http_listener.address, address);
-        fprintf(out, "  DynamoDB API   %s://%s\n", server->tls->keys != NULL ? "https" : "http", address);
-    }
-    if (server->admin != NULL) {
-        pl_address_format(&server->config->server.admin, address);
-        fprintf(out, "  metrics        http://%s/metrics\n", address);
-    }
-    if (server->cluster != NULL)
-        pl_cluster_print(server->cluster, out);
-    warn_of_open_ports(server, out);
-    print_tables(server, out);
-    print_missing_modules(server, out);
-    fflush(out);
-}
-
 /* --- start to end --- */
 
 static int start(struct server *server, FILE *out)
@@ -812,6 +672,25 @@ static void close_handles(struct server *server)
 }
 
 /* Returns the exit code. */
+static void print_start(struct server *server, uint64_t start_ns, FILE *out)
+{
+    struct pl_banner banner = {
+        .config = server->config,
+        .logger = &server->logger,
+        .node = server->node,
+        .attachment = server->attachment,
+        .cluster = server->cluster,
+        .line = &server->listener.address,
+        .http = server->http_listening ? &server->http_listener.address : NULL,
+        .admin = server->admin != NULL ? &server->config->server.admin : NULL,
+        .has_keys = has_keys(server),
+        .has_tls = server->tls->keys != NULL,
+        .ready_ms = (uv_hrtime() - start_ns) / 1000000,
+    };
+
+    pl_banner_print(&banner, out);
+}
+
 static int serve(struct server *server, FILE *out)
 {
     uint64_t start_ns = uv_hrtime();
