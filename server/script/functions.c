@@ -300,7 +300,7 @@ static const char *const field_names[] = {
 static void set_item(lua_State *L, const struct call *call, enum field field, const struct pl_item *item)
 {
     lua_pushvalue(L, field);
-    pl_item_push(L, call->functions->loan, item);
+    push_item(L, call, item);
     lua_rawset(L, -3);
 }
 

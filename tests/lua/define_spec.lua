@@ -89,6 +89,17 @@ describe("db:define", function()
     check.raises("http used after its function returned", function() kept.request { url = "http://a.example/" } end)
   end)
 
+  it("gives triggers ordinary tables, which they may keep", function()
+    local kept
+    assert(define { stream = "new_and_old_images",
+      triggers = { keep = { run = function(records) kept = records[1] end } } })
+    assert(db:put("Notes", { Id = "a", Text = "one" }))
+    assert(db:put("Notes", { Id = "a", Text = "two" }))
+    db:close()
+    assert.are.same({ { Id = "a" }, { Id = "a", Text = "one" }, { Id = "a", Text = "two" } },
+      { kept.keys, kept.old, kept.new })
+  end)
+
   it("replaces tables and routines one by one", function()
     local function returning(value) return function() return value end end
     assert(define { before_write = returning(false), procedures = { a = returning(1), b = returning(2) } })

@@ -208,7 +208,8 @@ describe("the folders of server/", function()
       end
     end
     table.sort(loose)
-    assert.are.equal("banner banner check check config config main project project server server", table.concat(loose, " "))
+    assert.are.equal("banner banner check check config config main project project server server",
+      table.concat(loose, " "))
   end)
 
   it("include only what they may see", function()
