@@ -114,6 +114,12 @@ static const char *advise(struct pl_bytes name, enum pl_config_origin origin, ch
     return advice;
 }
 
+/* A name that is close to a setting's is a typing error, and not a secret. */
+static bool may_quote_name(struct pl_bytes name, enum pl_config_origin origin)
+{
+    return pl_config_may_quote(name) || find_nearest(name, origin) != NULL;
+}
+
 /* --- flags --- */
 
 struct flag {
@@ -129,13 +135,40 @@ static bool may_stand_alone(struct pl_bytes key)
     return found != PL_CONFIG_COUNT && strcmp(settings[found].argument, "no|yes") == 0;
 }
 
+/* A word after the value of --access-keys is probably a part of that value, however it looks. */
+static int refuse_argument(char *const *args, int at, struct pl_reason *why)
+{
+    bool follows_keys = (at >= 1 && pl_bytes_has_prefix(pl_str(args[at - 1]), pl_str("--access-keys="))) ||
+                        (at >= 2 && strcmp(args[at - 2], "--access-keys") == 0);
+
+    if (follows_keys)
+        return pl_reason_set(why, PL_EINVALID,
+                             "expected a flag after --access-keys ID:SECRET,ID:SECRET, which has no spaces");
+    if (!pl_config_may_quote(pl_str(args[at])))
+        return pl_reason_set(why, PL_EINVALID,
+                             "expected a flag such as --data DIR as argument %d " PL_CONFIG_NOT_SHOWN,
+                             at + 1);
+    return pl_reason_set(why, PL_EINVALID, "expected a flag such as --data DIR, found '%s'", args[at]);
+}
+
+static int refuse_flag(struct pl_bytes name, struct pl_reason *why)
+{
+    char advice[ADVICE_MAX];
+
+    if (!may_quote_name(name, PL_CONFIG_FLAG))
+        return pl_reason_set(why, PL_EINVALID,
+                             "a flag is unknown " PL_CONFIG_NOT_SHOWN ": see perilune help serve");
+    return pl_reason_set(why, PL_EINVALID, "there is no flag --%.*s: %s", (int)name.len, name.data,
+                         advise(name, PL_CONFIG_FLAG, advice));
+}
+
 /* `--key value` or `--key=value`. `*at` becomes the last argument that belongs to it. */
 static int read_flag(int count, char *const *args, int *at, struct flag *out, struct pl_reason *why)
 {
     const char *text = args[*at], *equals;
 
     if (strncmp(text, "--", 2) != 0 || text[2] == '\0')
-        return pl_reason_set(why, PL_EINVALID, "expected a flag such as --data DIR, found '%s'", text);
+        return refuse_argument(args, *at, why);
     text += 2;
     equals = strchr(text, '=');
     out->key = equals == NULL ? pl_str(text) : pl_bytes(text, (size_t)(equals - text));
@@ -153,15 +186,13 @@ static int read_flag(int count, char *const *args, int *at, struct flag *out, st
 static int take_flag(struct pl_config *config, const struct flag *flag, bool early, struct pl_reason *why)
 {
     int key = find(flag->key);
-    char advice[ADVICE_MAX];
 
     if (pl_bytes_equal(flag->key, pl_str("print-config"))) {
         config->print = true;
         return 0;
     }
     if (key == PL_CONFIG_COUNT && !pl_bytes_equal(flag->key, pl_str("config")))
-        return pl_reason_set(why, PL_EINVALID, "there is no flag --%.*s: %s", (int)flag->key.len,
-                             flag->key.data, advise(flag->key, PL_CONFIG_FLAG, advice));
+        return refuse_flag(flag->key, why);
     if (flag->value == NULL)
         return pl_reason_set(why, PL_EINVALID, "--%.*s expects a value", (int)flag->key.len, flag->key.data);
     if (key != PL_CONFIG_COUNT)
@@ -256,6 +287,10 @@ static int store_line(struct pl_config *config, const struct pl_config_line *lin
     int key = find(line->key), rc;
     char advice[ADVICE_MAX];
 
+    if (key == PL_CONFIG_COUNT && !may_quote_name(line->key, PL_CONFIG_FILE))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s:%u: the text before = is not the name of a setting " PL_CONFIG_NOT_SHOWN,
+                             config->file, number);
     if (key == PL_CONFIG_COUNT)
         return pl_reason_set(why, PL_ECONFIG, "%s:%u: there is no setting '%.*s': %s", config->file, number,
                              (int)line->key.len, line->key.data, advise(line->key, PL_CONFIG_FILE, advice));

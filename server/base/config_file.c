@@ -85,7 +85,17 @@ static struct pl_bytes with_plain_spaces(char *text, size_t len)
     return pl_bytes(text, to);
 }
 
-/* The part of the line that is surely no secret. */
+enum { QUOTED_BYTES_MAX = 31 };
+
+bool pl_config_may_quote(struct pl_bytes text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (!isalpha((unsigned char)text.data[i]) && memchr("-_./[]", text.data[i], 6) == NULL)
+            return false;
+    return text.len <= QUOTED_BYTES_MAX;
+}
+
+/* What follows a space or a colon may be a secret. */
 static struct pl_bytes first_word(struct pl_bytes text)
 {
     size_t len = 0;
@@ -104,6 +114,8 @@ int pl_config_line_read(char *text, size_t len, struct pl_config_line *out, stru
     *out = (struct pl_config_line){ 0 };
     if (said.len == 0)
         return 0;
+    if (equals == NULL && !pl_config_may_quote(first_word(said)))
+        return pl_reason_set(why, PL_ECONFIG, "expected key = value, found other text " PL_CONFIG_NOT_SHOWN);
     if (equals == NULL)
         return pl_reason_set(why, PL_ECONFIG, "expected key = value, found '%.*s'", (int)first_word(said).len,
                              said.data);

@@ -27,6 +27,15 @@ struct pl_config_line {
 int pl_config_line_read(char *text, size_t len, struct pl_config_line *out, struct pl_reason *why);
 
 /**
+ * Whether an error message may quote `text`, which was found in place of a setting's name. It may be a secret from another
+ * file, so only short words without digits, spaces or colons are quoted.
+ */
+bool pl_config_may_quote(struct pl_bytes text);
+
+/** What an error message says in place of text that it may not quote. */
+#define PL_CONFIG_NOT_SHOWN "(not shown, because it may be a secret)"
+
+/**
  * Write `key = value`, in quotes when they are needed. When a line cannot hold the value, write a comment, so
  * that no wrong value is read back.
  */

@@ -66,6 +66,10 @@ int pl_shell_secret_find(struct pl_bytes id, pl_shell_secret_fn configured, stru
     struct pl_reason said = { .text = "" };
     int rc;
 
+    if (memchr(id.data, ':', id.len) != NULL)
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "--user takes only the ID of an access key: put ID:SECRET in PERILUNE_ACCESS_KEYS");
     /* Before the configuration is looked at: that may be the server's alone, or wrong. */
     if (list != NULL && take_from(list, id, out))
         return pl_buf_status(out);

@@ -14,7 +14,8 @@ typedef int (*pl_shell_secret_fn)(struct pl_bytes id, struct pl_buf *out, struct
  *     `configured`            where a server would have it
  *     the terminal            which shows nothing of what is typed
  *
- * PL_ENOTFOUND, with a sentence: nowhere, and there is no terminal. Wipe `out` before you free it.
+ * PL_ENOTFOUND, with a sentence: nowhere, and there is no terminal. PL_EINVALID: `id` has a colon.
+ * Wipe `out` before you free it.
  */
 int pl_shell_secret_find(struct pl_bytes id, pl_shell_secret_fn configured, struct pl_buf *out,
                          struct pl_reason *why);

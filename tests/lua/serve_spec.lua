@@ -202,6 +202,17 @@ describe("perilune serve", function()
       refuses(USAGE, { "expected a flag such as --data DIR, found 'chat.data'" }, "chat.data")
     end)
 
+    it("does not repeat an argument that may be a secret", function()
+      for _, words in ipairs {
+        { "--access-keys", "a:b", "c:hidden" }, { "--access-keys", "a", "hidden" }, { "--access-keys=a", "hidden" },
+        { "c:hidden" }, { "--access-keys c:hidden" },
+      } do
+        local said, code = server.run("serve", table.unpack(words))
+        assert.are.equal(USAGE, code, said)
+        assert.is_nil(said:find "hidden", said)
+      end
+    end)
+
     it("refuses a key that nobody knows, wherever it stands", function()
       local file = write(folder .. "/conf", "# ours\ndata = " .. data .. "\ncolour = blue\n")
       refuses(CONFIGURATION, { file .. ":3: there is no setting 'colour'" }, "--config", file)

@@ -345,6 +345,11 @@ static void a_file_that_cannot_be_read_is_refused_with_the_cause(void)
                   "%s: %s", cases[i].text, why.text);
     CHECK(read_text("access-keys = a:b,\nc:hidden\n") == PL_ECONFIG && strstr(why.text, "hidden") == NULL);
     CHECK(read_text("access-keys = 'a:b', 'c:hidden'\n") == PL_ECONFIG && strstr(why.text, "hidden") == NULL);
+    CHECK(read_text("shop hidden read=Users\n") == PL_ECONFIG && strstr(why.text, "hidden") == NULL);
+    CHECK(read_text("82d2hidden\n") == PL_ECONFIG && strstr(why.text, "hidden") == NULL);
+    CHECK(read_text("hiddenhiddenhiddenhiddenhiddenhidden=\n") == PL_ECONFIG &&
+          strstr(why.text, "hidden") == NULL);
+    CHECK(read_text("data2 = x\n") == PL_ECONFIG && strstr(why.text, "'data2': did you mean data?") != NULL);
     CHECK(read_config(LIST("--config", "/tmp"), NOTHING) == PL_ECONFIG &&
           strstr(why.text, "cannot read /tmp") != NULL);
 }
