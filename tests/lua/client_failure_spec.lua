@@ -126,6 +126,16 @@ describe("a client whose server misbehaves", function()
     assert.are.same({ {}, {}, {} }, stranger:requests())
   end)
 
+  it("goes on waiting for a record at another node when a stopping node ends the TAIL", function()
+    local ended = 'END {"count":0,"position":"p"}\n'
+    local record = 'ROW {"event":"insert","shard":0,"sequence":"1","at":1,"keys":{"Id":7}}\n'
+    local stopping <close> = mock { { ended, ended .. CLOSE }, { CLOSE } }
+    local other <close> = mock { { record .. 'END {"count":1,"position":"q"}\n' } }
+    local tail = assert(connect(stopping, other):tail("Notes", { wait_ms = 120000 }))
+    assert.are.same({ Id = 7 }, tail().keys)
+    assert.are.same({ { "TAIL Notes FROM p" } }, other:requests())
+  end)
+
   it("names every node that it could not reach", function()
     local gone, also_gone = mock {}, mock {}
     gone:requests()

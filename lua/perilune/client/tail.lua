@@ -26,6 +26,8 @@ Tail.__index = Tail
 
 local tail_options = options.accepting "from wait_ms"
 
+local RESUME_PAUSE_MS = 20
+
 -- ---- one request ----------------------------------------------------------------------------------------
 
 local function is_position(row)
@@ -119,11 +121,14 @@ end
 function Tail:__call()
   if self.is_closed then error("the tail is closed", 2) end
   if self.session.is_closed then error("ServiceUnavailable: the database is closed", 2) end
-  local record = self:take()
+  local record, until_ms = self:take(), transport.now_ms() + self.wait_ms
   while not record and not self.group.has_ended do
-    local outcome = self:fetch(self.wait_ms)
+    local outcome = self:fetch(math.max(0, math.ceil(until_ms - transport.now_ms())))
     if not outcome[1] then error(outcome[3] .. ": " .. outcome[2], 2) end
-    if not self.group.records[1] then break end
+    if not self.group.records[1] then
+      if until_ms - transport.now_ms() <= RESUME_PAUSE_MS then break end
+      transport.sleep(RESUME_PAUSE_MS) -- a node that stops ends its TAILs before the wait is over
+    end
     record = self:take()
   end
   return record
