@@ -115,6 +115,9 @@ static bool begins_permission(struct pl_bytes text)
 static int take_patterns(struct pl_bytes *text, enum pl_permission permission, struct pl_buf *grants,
                          struct pl_reason *why)
 {
+    unsigned count = 0;
+    bool has_all = false;
+
     do {
         struct pl_bytes pattern = take_word(text, ",");
         struct pl_grant grant;
@@ -124,6 +127,12 @@ static int take_patterns(struct pl_bytes *text, enum pl_permission permission, s
                 why, PL_ECONFIG,
                 "expected names after %s=, with commas between them. A name has letters, digits "
                 "and characters of _.-, and * stands for any characters",
+                pl_permission_word(permission));
+        has_all = has_all || pl_bytes_equal(pattern, pl_str("*"));
+        if (++count > 1 && has_all)
+            return pl_reason_set(
+                why, PL_ECONFIG,
+                "a * among the names after %s= would allow every name: remove it, or the other names",
                 pl_permission_word(permission));
         grant = pl_grant_make(permission, pattern);
         pl_buf_append(grants, &grant, sizeof grant);
@@ -144,7 +153,7 @@ static int take_permissions(struct pl_bytes text, struct pl_buf *grants, struct 
             return pl_reason_set(
                 why, PL_ECONFIG,
                 "permission %u does not begin with read=, write=, call=, replicate= or admin=. "
-                "For example, write read=Users,Orders or admin=*",
+                "Two valid examples are read=Users,Orders and admin=*",
                 number);
         rc = take_patterns(&text, permission, grants, why);
     }

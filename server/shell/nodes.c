@@ -105,7 +105,8 @@ static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
         struct pl_reason last = { { 0 } };
         int rc = check_once(nodes, &unsafe_ms, &last);
 
-        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || pl_admin_has_code(&last, PL_EAUTH))
+        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || pl_admin_has_code(&last, PL_EAUTH) ||
+            pl_admin_has_code(&last, PL_EDENIED))
             return pl_reason_set(why, rc, "%s", last.text);
         if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
             return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,

@@ -152,8 +152,9 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
     cJSON_Delete(wait->ring);
     wait->ring = NULL;
     rc = pl_admin_ask(&command->admin, "RING", &wait->ring, &wait->step);
-    if (rc != 0 && (rc == PL_EAUTH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
-                    pl_admin_has_code(&wait->step, PL_ENEEDAUTH)))
+    if (rc != 0 &&
+        (rc == PL_EAUTH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
+         pl_admin_has_code(&wait->step, PL_ENEEDAUTH) || pl_admin_has_code(&wait->step, PL_EDENIED)))
         return pl_reason_set(why, rc, "%s", wait->step.text);
     if (rc == 0 && !cJSON_HasObjectItem(wait->ring, "version"))
         pl_reason_set(&wait->step, 0,

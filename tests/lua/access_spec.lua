@@ -92,6 +92,12 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
     assert.is_truthy(said:find("no terminal to ask at: perilune.conf:1: ", 1, true), said)
   end)
 
+  it("refuses ID:SECRET without repeating it", function()
+    local said, code = shell("", "--user", "app:hidden", "-c", "PING")
+    assert.are.equal("--user takes only the ID of an access key: put ID:SECRET in PERILUNE_ACCESS_KEYS\n", said)
+    assert.are.equal(1, code)
+  end)
+
   it("runs nothing when the secret is wrong", function()
     local said, code = shell("PERILUNE_ACCESS_KEYS=app:wrong", "--user", "app", "-c", "PING")
     assert.is_truthy(said:find("^ERR UnrecognizedClientException [^\n]*\n$"), said)
@@ -153,6 +159,31 @@ describe("the load generator", function()
     assert.are.equal("load: --user nobody: PERILUNE_ACCESS_KEYS has no secret of it\n", said)
     assert.are.equal(1, code)
     shell(environment, "--user", "app", "-c", "DROP Bench")
+  end)
+end)
+
+describe("a command that waits #direct", function()
+  it("gives up at once if its key lacks the permission", function()
+    local own = server.new_folder()
+    assert.are.equal(0, select(2, server.run("key", "new", "app", "read=*", "--keys-file", own .. "/keys")))
+    assert.are.equal(0, select(2, server.run("secret", own .. "/secret")))
+    local nodes = {}
+    finally(function()
+      for _, node in ipairs(nodes) do node:stop() end
+      server.remove(own)
+    end)
+    for i = 1, 3 do
+      local peer = nodes[1] and table.concat(nodes[1].lines, "\n"):match "other nodes%s+(%S+)"
+      nodes[i] = assert(server.start(own .. "/log" .. i, "--data", own .. "/data" .. i, "--keys-file", own .. "/keys",
+        "--peer", "127.0.0.1:0", "--cluster-secret", own .. "/secret", peer and "--join" or "--bootstrap-expect",
+        peer or "1"))
+    end
+    for _, command in ipairs { "node", "ring" } do
+      local said, code = server.execute(("PERILUNE_KEYS_FILE=%s/keys %s %s wait --timeout 120 --user app --connect %s")
+        :format(own, server.quote(server.program), command, nodes[1].address))
+      assert.is_truthy(said:find("perilune " .. command .. ": AccessDeniedException", 1, true), said)
+      assert.are.equal(1, code)
+    end
   end)
 end)
 
