@@ -434,6 +434,20 @@ static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl
         pl_log(&server->logger, PL_LOG_ERROR, "kept the old Lua modules", "%s", pl_reason_text(why, rc));
 }
 
+static void show_at_admin_port(struct server *server)
+{
+    struct pl_admin_subject subject = {
+        .node = server->node,
+        .loops = server->loops,
+        .loop_count = server->loop_count,
+        .requests = server->requests,
+        .certificate_expiry = server->tls->keys != NULL ? pl_tls_keys_expiry(server->tls->keys) : 0,
+    };
+
+    if (!server->stopping)
+        pl_admin_port_show(server->admin, &subject);
+}
+
 static void told_to_reload(uv_signal_t *handle, int number)
 {
     struct server *server = handle->data;
@@ -441,6 +455,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
 
     (void)number;
     pl_client_tls_reload(server->tls, &server->logger);
+    show_at_admin_port(server);
     reload_keys(server);
     if (server->cluster != NULL) {
         pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
@@ -702,9 +717,10 @@ static int serve(struct server *server, FILE *out)
     if (rc == 0)
         rc = start(server, out);
     if (rc == 0) {
-        pl_admin_port_show(server->admin, &(struct pl_admin_subject){ server->node, server->loops,
-                                                                      server->loop_count, server->requests });
-        reload_keys(server); /* SIGHUP was ignored until now, and a node may have waited long */
+        /* SIGHUP was ignored until now, and a node may have waited long. */
+        pl_client_tls_reload_if_changed(server->tls, &server->logger);
+        reload_keys(server);
+        show_at_admin_port(server);
         print_start(server, start_ns, out);
         uv_run(&server->uv, UV_RUN_DEFAULT);
     }
@@ -794,7 +810,7 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     pl_descriptors_raise_limit();
     rc = current.server.admin.host[0] == '\0' ? 0 : pl_admin_port_open(&current.server.admin, &admin, &why);
     if (rc != 0) {
-        pl_log(&logger, PL_LOG_ERROR, "cannot listen", "%s", pl_reason_text(&why, rc));
+        pl_log(&logger, PL_LOG_ERROR, "cannot listen", "admin: %s", pl_reason_text(&why, rc));
         return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
     }
     exit_code = serve_and_rebuild(&current, &tls, &keyring, admin, out);

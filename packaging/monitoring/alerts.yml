@@ -109,6 +109,14 @@ groups:
           summary: "The other nodes do not confirm the clock of {{ $labels.instance }}"
           description: Correct the clock that is wrong. Expiry and trimming wait while this node leads.
 
+      - alert: PeriluneCertificateExpires
+        expr: perilune_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires within 7 days, or has expired"
+          description: Replace the files of tls-cert and tls-key, then send SIGHUP.
+
       - alert: PeriluneIndexLag
         expr: perilune_index_lag_seconds > 60
         for: 5m

@@ -76,6 +76,10 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
     for (uint32_t i = 0; i < subject->loop_count; i++)
         connections += pl_loop_connection_count(subject->loops[i]);
     write_single(out, "perilune_connections", "gauge", "Open connections of clients.", (double)connections);
+    if (subject->certificate_expiry != 0)
+        write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
+                     "When the certificate of the client ports expires.",
+                     (double)subject->certificate_expiry);
     pl_request_metrics_write(subject->requests, out);
     pl_exposition_write(subject->node, out);
 }

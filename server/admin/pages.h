@@ -10,6 +10,7 @@ struct pl_admin_subject {
     struct pl_loop *const *loops; /* at least one */
     uint32_t loop_count;
     const struct pl_request_metrics *requests;
+    int64_t certificate_expiry; /* in seconds since 1970; 0: no TLS */
 };
 
 /** Append the body of /livez, /readyz or /metrics, and return the HTTP status. Failures show in pl_buf_status(). Any thread. */

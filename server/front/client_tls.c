@@ -16,6 +16,14 @@ static void log_loaded(const struct pl_client_tls *tls, const struct pl_logger *
                tls->chain_path, date);
 }
 
+/* Zeroes if the file is missing, which loading it then reports. */
+static struct stat stat_chain(const struct pl_client_tls *tls)
+{
+    struct stat status;
+
+    return tls->chain_path != NULL && stat(tls->chain_path, &status) == 0 ? status : (struct stat){ 0 };
+}
+
 int pl_client_tls_open(struct pl_client_tls *tls, const struct pl_logger *logger)
 {
     struct pl_reason why = { { 0 } };
@@ -23,6 +31,7 @@ int pl_client_tls_open(struct pl_client_tls *tls, const struct pl_logger *logger
 
     if (tls->keys != NULL || (tls->chain_path == NULL && tls->key_path == NULL))
         return 0;
+    tls->loaded = stat_chain(tls);
     if (tls->chain_path == NULL || tls->key_path == NULL)
         rc = pl_reason_set(&why, PL_ECONFIG, "TLS needs both --tls-cert and --tls-key");
     else
@@ -37,13 +46,25 @@ int pl_client_tls_open(struct pl_client_tls *tls, const struct pl_logger *logger
 void pl_client_tls_reload(struct pl_client_tls *tls, const struct pl_logger *logger)
 {
     struct pl_reason why = { { 0 } };
+    struct stat status = stat_chain(tls);
     int rc;
 
     if (tls->keys == NULL)
         return;
     rc = pl_tls_keys_reload(tls->keys, tls->chain_path, tls->key_path, &why);
-    if (rc == 0)
-        log_loaded(tls, logger);
-    else
+    if (rc != 0) {
         pl_log(logger, PL_LOG_ERROR, "kept the old TLS certificate", "%s", pl_reason_text(&why, rc));
+        return;
+    }
+    tls->loaded = status;
+    log_loaded(tls, logger);
+}
+
+void pl_client_tls_reload_if_changed(struct pl_client_tls *tls, const struct pl_logger *logger)
+{
+    struct stat status = stat_chain(tls);
+
+    if (status.st_ino != tls->loaded.st_ino || status.st_ctim.tv_sec != tls->loaded.st_ctim.tv_sec ||
+        status.st_ctim.tv_nsec != tls->loaded.st_ctim.tv_nsec)
+        pl_client_tls_reload(tls, logger);
 }

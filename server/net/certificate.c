@@ -52,6 +52,19 @@ static int no_passphrase(char *to, int room, int is_writing, void *state)
     return -1;
 }
 
+/* Frees `context`. */
+static int refuse_key(SSL_CTX *context, const char *chain_path, const char *key_path, struct pl_reason *why)
+{
+    struct pl_reason said;
+    int rc = refuse_file(NULL, key_path, "a private key in PEM format, without a passphrase", &said);
+    bool is_swapped = SSL_CTX_use_PrivateKey_file(context, chain_path, SSL_FILETYPE_PEM) == 1;
+
+    ERR_clear_error();
+    SSL_CTX_free(context);
+    return pl_reason_set(why, rc, "tls-key: %s%s", said.text,
+                         is_swapped ? ". Are tls-cert and tls-key swapped?" : "");
+}
+
 int pl_certificate_load(const char *chain_path, const char *key_path, SSL_CTX **out, struct pl_reason *why)
 {
     SSL_CTX *context = new_context();
@@ -61,7 +74,7 @@ int pl_certificate_load(const char *chain_path, const char *key_path, SSL_CTX **
     SSL_CTX_set_default_passwd_cb(context, no_passphrase);
     /* With the key first, each of the three checks fails only for its own reason. */
     if (SSL_CTX_use_PrivateKey_file(context, key_path, SSL_FILETYPE_PEM) != 1)
-        return refuse_file(context, key_path, "a private key in PEM format, without a passphrase", why);
+        return refuse_key(context, chain_path, key_path, why);
     if (SSL_CTX_use_certificate_chain_file(context, chain_path) != 1)
         return refuse_file(context, chain_path, "certificates in PEM format", why);
     if (SSL_CTX_check_private_key(context) != 1) {
@@ -74,12 +87,23 @@ int pl_certificate_load(const char *chain_path, const char *key_path, SSL_CTX **
     return 0;
 }
 
+static time_t seconds_of(const ASN1_TIME *date)
+{
+    struct tm parts = { 0 };
+
+    return ASN1_TIME_to_tm(date, &parts) == 1 ? timegm(&parts) : 0;
+}
+
 time_t pl_certificate_expiry(const SSL_CTX *context)
 {
-    struct tm end = { 0 };
+    return seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+}
 
-    return ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context)), &end) == 1 ? timegm(&end)
-                                                                                             : 0;
+const char *pl_certificate_check_dates(const SSL_CTX *context, time_t now)
+{
+    if (now < seconds_of(X509_get0_notBefore(SSL_CTX_get0_certificate(context))))
+        return "is not valid yet";
+    return pl_certificate_expiry(context) <= now ? "has expired" : NULL;
 }
 
 /* --- a client --- */

@@ -17,6 +17,9 @@ int pl_certificate_load(const char *chain_path, const char *key_path, SSL_CTX **
 /** The end of the validity of a server's certificate. */
 time_t pl_certificate_expiry(const SSL_CTX *context);
 
+/** What is wrong with the dates of a server's certificate: "has expired" or "is not valid yet". NULL: nothing. */
+const char *pl_certificate_check_dates(const SSL_CTX *context, time_t now);
+
 /** A client's context, which trusts the authorities in `path`, or those of the system if it is NULL. */
 int pl_certificate_load_authorities(const char *path, SSL_CTX **out, struct pl_reason *why);
 

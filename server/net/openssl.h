@@ -78,6 +78,7 @@
     X(TLS_method)                                                                                            \
     X(X509_VERIFY_PARAM_set1_ip_asc)                                                                         \
     X(X509_get0_notAfter)                                                                                    \
+    X(X509_get0_notBefore)                                                                                   \
     X(X509_verify_cert_error_string)
 
 #define PL_OPENSSL_FUNCTION(name) __typeof__(name) *name;
@@ -149,6 +150,7 @@ extern struct pl_openssl pl_openssl;
 #define TLS_method                            pl_openssl.TLS_method
 #define X509_VERIFY_PARAM_set1_ip_asc         pl_openssl.X509_VERIFY_PARAM_set1_ip_asc
 #define X509_get0_notAfter                    pl_openssl.X509_get0_notAfter
+#define X509_get0_notBefore                   pl_openssl.X509_get0_notBefore
 #define X509_verify_cert_error_string         pl_openssl.X509_verify_cert_error_string
 
 /** Call it before any of them; more than once is allowed, on any thread. PL_ECONFIG, with a sentence: it is not installed. */

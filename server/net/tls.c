@@ -260,10 +260,15 @@ static bool is_another_secret(const struct pl_tls *tls, unsigned long error)
 static int explain_handshake(const struct pl_tls *tls, const char *text, struct pl_reason *why)
 {
     long verdict = SSL_get_verify_result(tls->ssl);
+    bool lacks_authority = verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+                           verdict == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+                           verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+                           verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 
     if (verdict != X509_V_OK)
-        return pl_reason_set(why, PL_EAUTH, "its certificate is not trusted: %s",
-                             X509_verify_cert_error_string(verdict));
+        return pl_reason_set(
+            why, PL_EAUTH, "its certificate is not trusted: %s%s", X509_verify_cert_error_string(verdict),
+            lacks_authority ? " (for a private authority, pass its certificate with --tls-ca)" : "");
     return pl_reason_set(why, PL_EAUTH, "the TLS handshake failed: %s", text == NULL ? "no reason" : text);
 }
 
@@ -491,9 +496,17 @@ int pl_tls_keys_reload(struct pl_tls_keys *keys, const char *chain_path, const c
 {
     SSL_CTX *old = keys->context, *context;
     int rc = pl_certificate_load(chain_path, key_path, &context, why);
+    time_t now = time(NULL);
+    const char *flaw;
 
     if (rc != 0)
         return rc;
+    /* If the old one is not valid either, nothing is lost, and this machine's clock may be wrong. */
+    flaw = pl_certificate_check_dates(context, now);
+    if (flaw != NULL && pl_certificate_check_dates(old, now) == NULL) {
+        SSL_CTX_free(context);
+        return pl_reason_set(why, PL_ECONFIG, "the certificate in %s %s", chain_path, flaw);
+    }
     pthread_mutex_lock(&keys->lock);
     keys->context = context;
     pthread_mutex_unlock(&keys->lock);

@@ -94,7 +94,8 @@ describe("Prometheus #long #direct", function()
   it("has each series that the rules or the manual name, and the manual has each alert", function()
     local manual, rules = markdown.read "docs/monitoring.md", markdown.read(RULES)
     for name in (rules .. manual):gmatch "%f[%w_]p%l+_[%l_]*%l%f[^%w_]" do
-      if name:find "^perilune_" or name:find "^process_" then
+      local needs_tls = name:find "^perilune_tls_" -- see tls_spec.lua
+      if not needs_tls and (name:find "^perilune_" or name:find "^process_") then
         cluster.wait_until(name .. " exists", function() return query(("%s or %s_count"):format(name, name))[1] end)
       end
     end

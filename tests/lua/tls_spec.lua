@@ -1,4 +1,5 @@
 --- TLS on the client ports: the server, the commands and the Lua client.
+local admin = require "admin"
 local cluster = require "cluster"
 local luasec = require "perilune.client.luasec"
 local markdown = require "markdown"
@@ -111,6 +112,8 @@ describe("TLS #direct", function()
         { chain, folder .. "/other.key", chain .. " does not match the key in " .. folder .. "/other.key" },
         { chain, folder .. "/locked.key", "locked.key: expected a private key in PEM format, without a passphrase" },
         { chain, chain, "server.pem: expected a private key" },
+        { key, chain, "tls-key: " .. chain .. ": expected a private key" },
+        { key, chain, "Are tls-cert and tls-key swapped?" },
         { key, key, "server.key: expected certificates in PEM format" },
         { folder .. "/none", key, "cannot read " .. folder .. "/none: No such file" },
         { chain, "", "TLS needs both --tls-cert and --tls-key" },
@@ -218,6 +221,48 @@ describe("TLS #direct", function()
       assert.are.equal("server", subject_of(running))
     end)
 
+    it("keeps a valid certificate if the new one has expired or is not valid yet", function()
+      local running = serve "server"
+      for name, flaw in pairs { expired = "has expired", future = "is not valid yet" } do
+        install(name)
+        must("kill -HUP %d", running.pid)
+        wait_for_log(running, "kept the old TLS certificate: [^\n]*/chain " .. flaw)
+        assert.are.equal("server", subject_of(running))
+      end
+    end)
+
+    it("replaces a certificate that is not valid, and reports the expiry as a metric", function()
+      local running = serve("expired", "--admin", "127.0.0.1:0")
+      local function expiry() return admin.scrape(running).perilune_tls_expiry_timestamp_seconds end
+      assert.is_true(expiry() <= os.time())
+      install "future"
+      must("kill -HUP %d", running.pid)
+      cluster.wait_until("the metric has the year 2100", function() return expiry() == 4102444800 end)
+    end)
+
+    it("renews it on a node that is waiting for its cluster", function()
+      local peers = { cluster.free_address(), cluster.free_address() }
+      local flags = { "--bootstrap-expect", "2", "--voters", "1", "--join", table.concat(peers, ",") }
+      install "server"
+      local pipe = assert(io.popen(("cd %s; echo $$; exec %s serve --data waits --listen 127.0.0.1:0 --http off \z
+        --tls-cert chain --tls-key key --peer %s %s 2>log"):format(folder, server.program, peers[1],
+        table.concat(flags, " "))))
+      local pid, said = pipe:read "l", ""
+      finally(function()
+        server.execute("kill " .. pid)
+        pipe:close()
+      end)
+      local function read_until(text)
+        repeat said = said .. assert(pipe:read "L", said) until said:find(text)
+      end
+      read_until "waits for"
+      install "renewed"
+      must("kill -HUP %s", pid)
+      start("--name", "other", "--peer", peers[2], table.unpack(flags))
+      read_until "line protocol"
+      assert.are.equal("renewed", subject_of { address = said:match "line protocol%s+(%S+:%d+)" })
+    end)
+
     it("renews it on the node of a cluster, which the commands reach", function()
       local first = serve("server", "--peer", "127.0.0.1:0", "--bootstrap-expect", "1", "--name", "n1", "--voters", "1")
       local second = serve("server", "--peer", "127.0.0.1:0", "--voters", "1",
@@ -310,7 +355,8 @@ describe("TLS #direct", function()
     end)
 
     it("refuses an unknown authority", function()
-      all_refuse(serve("server").address, nil, "unable to get local issuer", "certificate verify failed")
+      all_refuse(serve("server").address, nil, "unable to get local issuer certificate (for a private authority, \z
+        pass its certificate with --tls-ca)", "certificate verify failed (check its dates, and set tls_ca")
     end)
 
     it("refuses a server without TLS", function()
@@ -331,6 +377,11 @@ describe("TLS #direct", function()
       local address = "127.0.0.1:" .. select(2, listener:getsockname())
       assert.are.equal("TimeoutException", (select(3, perilune.connect { address, tls_ca = ca, timeout_ms = 100 })))
       listener:close()
+    end)
+
+    it("says why it cannot read the file of authorities", function()
+      local _, db, message = pcall(perilune.connect, { start().address, tls_ca = folder .. "/none" })
+      says(message or db, "cannot read " .. folder .. "/none: No such file")
     end)
 
     it("does not let tls = false hide an option that asks for TLS", function()

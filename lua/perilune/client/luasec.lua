@@ -28,6 +28,9 @@ function luasec.new_context(authorities)
   if not has_luasec then return nil, "TLS needs LuaSec (the rock luasec, or Debian's lua-sec)" end
   authorities = authorities or os.getenv "SSL_CERT_FILE" or find_system_bundle()
   if not authorities then return nil, "the system's certificate authorities were not found: set tls_ca" end
+  local file, unreadable = io.open(authorities) -- LuaSec does not report the cause
+  if not file then return nil, "cannot read " .. unreadable end
+  file:close()
   local context, problem = ssl.newcontext {
     mode = "client", protocol = "any", options = { "no_sslv3", "no_tlsv1", "no_tlsv1_1" },
     verify = "peer", cafile = authorities,
@@ -74,6 +77,9 @@ local function shake_hands(secured, host)
   local is_open, problem = secured:dohandshake()
   if not is_open then
     problem = luasec.translate(problem)
+    if problem == "certificate verify failed" then
+      problem = problem .. " (check its dates, and set tls_ca for a private authority)"
+    end
     return (problem == "timeout" or problem == "closed") and problem or "the TLS handshake failed: " .. problem
   end
   local certificate = secured:getpeercertificate()
