@@ -15,8 +15,6 @@
 struct stage {
     struct pl_peers *peers;
     struct pl_logger logger;
-    char *said;
-    size_t said_len;
     atomic_uint count; /* of messages */
 };
 
@@ -39,7 +37,7 @@ static void stage_open(struct stage *stage)
     };
 
     *stage = (struct stage){ 0 };
-    stage->logger.out = open_memstream(&stage->said, &stage->said_len);
+    stage->logger.out = tmpfile();
     options.logger = &stage->logger;
     CHECK(pl_peers_start(&options, &stage->peers, NULL) == 0);
     pl_peers_open_inbox(stage->peers, true);
@@ -50,21 +48,26 @@ static void stage_close(struct stage *stage)
     pl_peers_open_inbox(stage->peers, false);
     pl_peers_stop(stage->peers);
     fclose(stage->logger.out);
-    free(stage->said);
 }
 
-static void wait_for_log(struct stage *stage, const char *text)
+/* Returns the rest of the log from there. It is a file, because ThreadSanitizer does not see the lock of a stream in memory. */
+static const char *wait_for_log(struct stage *stage, const char *text)
 {
+    static char said[1 << 20];
     bool found = false;
 
     for (int i = 0; i < 3000 && !found; i++) {
+        ssize_t len;
+
         usleep(5000);
-        flockfile(stage->logger.out);
         fflush(stage->logger.out);
-        found = strstr(stage->said, text) != NULL;
-        funlockfile(stage->logger.out);
+        len = pread(fileno(stage->logger.out), said, sizeof said - 1, 0);
+        CHECK(len >= 0);
+        said[len] = '\0';
+        found = strstr(said, text) != NULL;
     }
-    CHECK_MSG(found, "%s, in: %s", text, stage->said);
+    CHECK_MSG(found, "%s, in: %s", text, said);
+    return strstr(said, text);
 }
 
 /* --- a stranger --- */
@@ -431,7 +434,7 @@ static void an_address_that_is_of_no_use_is_told_once(void)
     wait_for_log(&stage, "nobody:1: the host is not known");
     wait_for_log(&stage, "0.0.0.0:1: it is on another machine, and that takes a cluster secret");
     usleep(300000);
-    CHECK(strstr(strstr(stage.said, "nobody:1") + 1, "nobody:1") == NULL);
+    CHECK(strstr(wait_for_log(&stage, "nobody:1") + 1, "nobody:1") == NULL);
     stage_close(&stage);
 }
 
