@@ -119,11 +119,18 @@ static void evaluate(struct pl_operation *op)
     pl_buf_deinit(&bytes);
 }
 
+/* As a router does. What that does not prepare just gets an error to reply with. */
 static int prepare(struct pl_operation *op)
 {
     switch (op->name) {
     case PL_OP_RECORDS:
         return PL_ETRIMMED;
+    case PL_OP_DESCRIBE:
+    case PL_OP_DEAD_LETTERS:
+    case PL_OP_REPLAY_DEAD_LETTERS:
+    case PL_OP_PURGE_DEAD_LETTERS:
+    case PL_OP_CALL:
+        return PL_ENOTABLE;
     case PL_OP_BATCH_GET:
     case PL_OP_BATCH_WRITE:
         return pl_prepare_batch(op, tables, 64);
