@@ -233,6 +233,7 @@ static const struct pl_http_options *http_options(struct server *server)
         .head_timeout_ms = HTTP_HEAD_TIMEOUT_MS,
         .body_rate_min = HTTP_BODY_RATE_MIN,
         .settings = config->http,
+        .region = config->engine.region,
         .clock = pl_clock_system(),
         .random = pl_random_system(),
     };

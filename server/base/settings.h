@@ -73,7 +73,14 @@
             "whether the line protocol requires an access key when keys are set")                            \
     SERVER(keys_file, TEXT, "keys-file", "", 0, 0, "FILE",                                                   \
            "file of access keys with permissions, written by perilune key new; SIGHUP reloads it")           \
-    HTTP(region, NAME, "region", "us-east-1", 0, 64, "NAME", "region used in ARNs")                          \
+    ENGINE(region, NAME, "region", "us-east-1", 0, 64, "NAME",                                               \
+           "this database's region, in ARNs and global tables")                                              \
+    ENGINE(regions, TEXT, "regions", "", 0, 0, "NAME=HOST:PORT,...",                                         \
+           "line protocol addresses of the other regions; repeat a name for several")                        \
+    SERVER(region_user, TEXT, "region-user", "", 0, 0, "ID",                                                 \
+           "which of this server's access keys it uses at other regions")                                    \
+    SERVER(region_ca, TEXT, "region-ca", "", 0, 0, "FILE",                                                   \
+           "authority of other regions' certificates (default: the system's)")                               \
     HTTP(account, DIGITS, "account", "000000000000", 12, 12, "ID",                                           \
          "12-digit account ID used in ARNs; ARNs of other accounts are rejected")                            \
     HTTP(table_delay_ms, NUMBER, "table-delay-ms", "0", 0, 3600000, "MS",                                    \

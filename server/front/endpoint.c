@@ -89,7 +89,7 @@ bool pl_endpoint_is_healthy(const struct pl_loop *loop)
 
 static void answer_health(struct pl_exchange *x)
 {
-    struct pl_bytes region = shared(x)->options->settings.region;
+    struct pl_bytes region = shared(x)->options->region;
     struct pl_buf *body = &x->call.dynamo.body;
     bool healthy = pl_endpoint_is_healthy(loop_of(x));
     struct pl_reason why;
@@ -260,7 +260,7 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
                                            .head = target,
                                            .body = body,
                                            .host = pl_http_value(&x->head, PL_HTTP_HOST),
-                                           .region = options->settings.region,
+                                           .region = options->region,
                                            .account = options->settings.account,
                                            .table_delay_ms = (uint32_t)options->settings.table_delay_ms };
     call->clock = options->clock;

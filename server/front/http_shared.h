@@ -18,6 +18,7 @@ struct pl_http_options {
     uint64_t head_timeout_ms;  /* from a request's first byte to the end of its head; 0: no limit */
     uint32_t body_rate_min; /* average bytes a second; checked once a body has taken as long as a head may */
     struct pl_http_settings settings;
+    struct pl_bytes region; /* in ARNs */
     struct pl_clock clock;
     struct pl_random random;
 };

@@ -93,6 +93,7 @@ static void decrypt(struct pl_link *link, struct pl_bytes wire)
     char *plain = link->scratch->plain;
     struct pl_reason why;
     size_t total = 0;
+    bool was_open = pl_tls_is_open(link->tls);
     int rc = 0, send_rc;
 
     why.text[0] = '\0';
@@ -105,7 +106,8 @@ static void decrypt(struct pl_link *link, struct pl_bytes wire)
     /* These are messages of TLS itself. A client could ask for any number of them, and read none. */
     if (rc == 0 && link->encrypted.len > KEPT_BYTES_MAX && link->writing)
         rc = pl_reason_set(&why, PL_ELIMIT, "it does not read the messages of TLS");
-    send_rc = send_buffer(link, &link->encrypted);
+    /* A client's first request has waited for the end of the handshake. */
+    send_rc = rc == 0 && !was_open ? pl_link_flush(link) : send_buffer(link, &link->encrypted);
     if (rc != 0 && rc != PL_ECLOSED) {
         link->events->tls_failed(link, rc, &why);
         return;

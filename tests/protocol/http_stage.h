@@ -31,7 +31,7 @@ static inline void stage_init(struct stage *stage)
     stage->http = (struct pl_http_options){
         .body_bytes_max = STAGE_BODY_BYTES_MAX,
         .gathered_bytes_max = 10 * STAGE_BODY_BYTES_MAX,
-        .settings.region = pl_str("us-east-1"),
+        .region = pl_str("us-east-1"),
         .settings.account = pl_str("000000000000"),
         .clock = pl_clock_system(),
         .random = pl_random_system(),

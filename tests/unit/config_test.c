@@ -172,7 +172,7 @@ static void the_http_api_may_be_elsewhere_or_off(void)
 {
     CHECK(read_config(NOTHING, NOTHING) == 0);
     CHECK(strcmp(config.server.http.host, "127.0.0.1") == 0 && config.server.http.port == 8000);
-    CHECK(config.clients.access_keys.count == 0 && pl_bytes_equal(config.http.region, pl_str("us-east-1")));
+    CHECK(config.clients.access_keys.count == 0 && pl_bytes_equal(config.engine.region, pl_str("us-east-1")));
     CHECK(pl_bytes_equal(config.http.account, pl_str("000000000000")));
     CHECK(read_config(LIST("--account", "123456789012"), NOTHING) == 0);
     CHECK(pl_bytes_equal(config.http.account, pl_str("123456789012")));
@@ -314,7 +314,7 @@ static void a_file_may_have_comments_quotes_and_any_line_ends(void)
     CHECK(strcmp(config.engine.path, "a#b") == 0 && strcmp(config.engine.scripts, "# it's \" ") == 0);
     CHECK(read_text("data = a\rio-threads = 2 #\rregion = \"x\"\r#") == 0);
     CHECK(strcmp(config.engine.path, "a") == 0 && config.server.io_threads == 2 &&
-          config.http.region.len == 1);
+          config.engine.region.len == 1);
     CHECK(read_text("access-keys = a:b,\xC2\xA0"
                     "c:d\nscripts = # none\n") == 0);
     CHECK(pl_bytes_equal(config.clients.access_keys.keys[1].id, pl_str("c")) &&

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NET_LINE_CLIENT_H
+#define PL_NET_LINE_CLIENT_H
+
+#include "net/address.h"
+#include "net/link.h"
+
+/**
+ * One connection of the line protocol to another database, on a libuv loop. Nothing in it blocks. Requests get tags, so
+ * any number may be open, and each reply is handed over in one piece.
+ *
+ *     pause ─▸ resolve ─▸ connect ─▸ TLS, AUTH ─▸ greeting ─▸ ready
+ *       ▴         │          │           │            │         │
+ *       └─────────┴──────────┴───────────┴────────────┴─────────┘  after a failure, the next address
+ *
+ * A request that is made while the client is not ready waits until every address has been tried once. No request is ever
+ * repeated. An idle connection sends PING, and one that stays silent is closed. Everything happens on the loop's thread.
+ */
+struct pl_line_client;
+struct pl_tls_keys;
+
+struct pl_line_client_events {
+    /** Append the proof for a nonce (codec/access_key.h). Needed only with a `user`. */
+    int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
+    /** Append the first request of each connection, and judge its reply: an error ends the connection. Both may be NULL. */
+    void (*greet)(void *state, struct pl_buf *out);
+    int (*greeted)(void *state, struct pl_bytes reply, struct pl_reason *why);
+    /** The client is ready (0), or has lost its connection, or has tried every address in vain. May be NULL. */
+    void (*changed)(void *state, int rc, const struct pl_reason *why);
+    /** The last call after pl_line_client_close(). The client is freed already. */
+    void (*closed)(void *state);
+};
+
+/** All pointers are lent until `closed`. */
+struct pl_line_client_options {
+    uv_loop_t *loop;
+    struct pl_link_scratch *scratch;
+    const struct pl_address_list *addresses; /* of one database */
+    struct pl_tls_keys *tls; /* NULL: plain text. Otherwise chain and host name are verified */
+    const char *user;        /* the id of an access key; NULL: no AUTH */
+    uint32_t silence_ms;     /* also the limit for each attempt to connect */
+    uint32_t requests_max;   /* open at one time */
+    size_t reply_bytes_max;  /* of all incomplete replies together; more ends the connection */
+    const struct pl_line_client_events *events;
+    void *state;
+};
+
+/**
+ * With 0, `reply` has the reply's lines without their tags, each with its line feed, and is good during the call. Its last line
+ * may be an ERR. Any other `rc` has a sentence, and the request may or may not have been executed.
+ */
+typedef void (*pl_line_client_done_fn)(void *state, int rc, const struct pl_reason *why,
+                                       struct pl_bytes reply);
+
+/** It begins to connect in the loop's next turn. PL_ENOMEM. */
+int pl_line_client_open(const struct pl_line_client_options *options, struct pl_line_client **out);
+
+/**
+ * Send `line`, which has no tag and no line feed, and is copied. After 0, `done` is called exactly once, later. PL_EOVERLOAD:
+ * too many are open. PL_ECLOSED, PL_ENOMEM.
+ */
+int pl_line_client_send(struct pl_line_client *client, struct pl_bytes line, uint32_t timeout_ms,
+                        pl_line_client_done_fn done, void *state);
+
+/** Stop reading, or go on. Replies that were read already still arrive. Silence does not count meanwhile, but deadlines do. */
+void pl_line_client_hold(struct pl_line_client *client, bool is_held);
+
+/** Open requests fail with PL_ECLOSED, and then `closed` is called; both later. A running name lookup is waited for. */
+void pl_line_client_close(struct pl_line_client *client);
+
+#endif
