@@ -1,0 +1,89 @@
+// Links between regions, which delay what passes and can be cut. It prints the port of its one control connection, and ends with
+// that connection. Each line there gets one line as its answer:
+//
+//   OPEN                      the port of a new link, on 127.0.0.1
+//   TARGET port target        the link leads to that port of 127.0.0.1
+//   DELAY port ms             in each direction
+//   STATE port up|cut|mute    cut: connections are reset. mute: they stay open, and nothing arrives
+import { connect, createServer } from "node:net";
+import { createInterface } from "node:readline";
+
+/** @typedef {import("node:net").Socket} Socket */
+/** @typedef {{ target: number, delayMs: number, state: string, sockets: Set<Socket> }} Link */
+
+const WINDOW_BYTES = 8 << 20; // on the way in one direction, like a TCP window
+
+/** @type {Map<number, Link>} */
+const links = new Map();
+
+/**
+ * @param {import("node:net").Server} server
+ * @returns {Promise<number>} its port
+ */
+const listen = (server) => new Promise((resolve) => server.listen(0, "127.0.0.1", () =>
+  resolve(/** @type {import("node:net").AddressInfo} */ (server.address()).port)));
+
+/** @param {Link} link @param {Socket} from @param {Socket} to */
+function pass(link, from, to) {
+  /** @type {{ dueMs: number, bytes: Buffer }[]} */
+  const queue = [];
+  let queuedBytes = 0;
+  const flow = () => queuedBytes + to.writableLength < WINDOW_BYTES ? from.resume() : from.pause();
+  const deliver = () => {
+    to.cork();
+    while (queue.length > 0 && queue[0].dueMs <= performance.now()) {
+      const { bytes } = queue[0];
+      queue.shift();
+      queuedBytes -= bytes.length;
+      if (link.state === "up" && !to.destroyed) to.write(bytes);
+    }
+    to.uncork();
+    flow();
+    if (queue.length > 0) setTimeout(deliver, queue[0].dueMs - performance.now());
+  };
+  link.sockets.add(from.setNoDelay(true));
+  from.on("data", (bytes) => {
+    queuedBytes += bytes.length;
+    if (queue.push({ dueMs: performance.now() + link.delayMs, bytes }) === 1) deliver();
+    flow();
+  });
+  to.on("drain", flow);
+  from.on("error", () => from.destroy());
+  from.on("close", () => {
+    link.sockets.delete(from);
+    if (link.state !== "mute") setTimeout(() => to.destroy(), link.delayMs + 5);
+  });
+}
+
+async function open() {
+  /** @type {Link} */
+  const link = { target: 0, delayMs: 0, state: "up", sockets: new Set() };
+  const port = await listen(createServer((from) => {
+    if (link.state === "cut" || link.target === 0) return from.destroy();
+    const to = connect(link.target, "127.0.0.1");
+    pass(link, from, to);
+    pass(link, to, from);
+  }));
+  links.set(port, link);
+  return port;
+}
+
+/** @param {string[]} words */
+async function obey([command, port, value]) {
+  if (command === "OPEN") return open();
+  const link = links.get(Number(port));
+  if (!link) throw new Error(`there is no link ${port}`);
+  if (command === "TARGET") link.target = Number(value);
+  else if (command === "DELAY") link.delayMs = Number(value);
+  else if (value !== link.state) {
+    if (value !== "mute") link.sockets.forEach((socket) => socket.destroy()); // a muted connection has lost bytes
+    link.state = value;
+  }
+  return "OK";
+}
+
+console.log(await listen(createServer(async (control) => {
+  control.setNoDelay(true);
+  for await (const line of createInterface({ input: control })) control.write(`${await obey(line.split(" "))}\n`);
+  process.exit(0);
+})));
