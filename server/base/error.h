@@ -57,7 +57,8 @@
     X(EDENIED, -52, "AccessDeniedException", "the access key has no permission for this request")            \
     X(ENOTLEADER, -60, "NotLeaderException", "- another node leads, and nothing was done here")              \
     X(EMOVED, -61, "ServiceUnavailable",                                                                     \
-      "the partition has moved, and nothing was done: send the request again")
+      "the partition has moved, and nothing was done: send the request again")                               \
+    X(EREGION, -70, "ServiceUnavailable", "the global table does not take this request in this region now")
 
 enum pl_error {
 #define PL_ERROR_NUMBER(name, number, code, sentence) PL_##name = number,

@@ -20,7 +20,9 @@
     X(RAW_WRITES, 3, "raw-writes") /* stream records that triggers skip */                                   \
     X(RING, 4,                                                                                               \
       "ring") /* replica ids, and nodes without a replica. It is not in the catalog, so backups lack it */   \
-    X(INDEX_VERSIONS, 5, "index-versions") /* the index field version */
+    X(INDEX_VERSIONS, 5, "index-versions") /* the index field version */                                     \
+    X(GLOBAL_TABLES, 6,                                                                                      \
+      "global-tables") /* versions of items; regions in tables, triggers and stream records */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

@@ -8,7 +8,8 @@
  * A leader's maintenance, done in small steps between its clients' writes. The scheduler decides which step runs.
  *
  *     background work   backfill.h, cleanup.h           asked for by the catalog; one job at a time
- *     timed work        expiry.h, tokens.h, trim.h      periodic
+ *     timed work        expiry.h, tokens.h, trim.h,     periodic
+ *                       purge.h
  *
  * Steps make ordinary changes, so followers and recovery need no clock. A step runs only when the previous one of its
  * kind is applied, because it reads from a snapshot. So the journal sets the pace. Call all functions on the shard's
@@ -20,6 +21,7 @@ struct pl_maintenance_options {
     uint32_t partition_count;
     uint32_t expiry_period_ms;
     uint32_t stream_retention_ms;
+    uint32_t purge_period_ms;
     struct pl_backfill_options backfill;
     const struct pl_logger *logger;
 };

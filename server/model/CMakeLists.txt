@@ -8,6 +8,7 @@ add_library(pl_model STATIC
   definition_indexes.c
   definition_triggers.c
   enforcement.c
+  global.c
   item.c
   key.c
   legacy.c
@@ -16,6 +17,7 @@ add_library(pl_model STATIC
   numeral.c
   operation.c
   record.c
+  region_request.c
   rows.c
   table.c
   table_describe.c
@@ -23,6 +25,7 @@ add_library(pl_model STATIC
   table_stored.c
   tables.c
   transaction.c
+  version.c
   wire_format.c
   wire_reply.c
   wire_request.c

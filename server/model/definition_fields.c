@@ -201,3 +201,11 @@ int pl_definition_sort(const struct pl_definition_reader *l, const struct pl_def
     }
     return 0;
 }
+
+int pl_definition_take_region(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                              const cJSON *json, struct pl_bytes *out)
+{
+    if (!cJSON_IsString(json) || !pl_region_name_is_valid(pl_str(json->valuestring)))
+        return pl_definition_expected(l, at, "the name of a region, such as \"eu-west-1\"", json);
+    return pl_definition_take_text(l, at, json->valuestring, PL_REGION_NAME_MAX, out);
+}

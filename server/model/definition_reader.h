@@ -55,6 +55,10 @@ int pl_definition_take_text(const struct pl_definition_reader *l, const struct p
 int pl_definition_take_table_name(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                                   const char *text, struct pl_bytes *out);
 
+/** The name of a region. */
+int pl_definition_take_region(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                              const cJSON *json, struct pl_bytes *out);
+
 /** The member `name` of `object`, a whole number from `min` to `max`. Without it `*out` stays as it is. */
 int pl_definition_take_integer(const struct pl_definition_reader *l, const struct pl_definition_place *outer,
                                const cJSON *object, const char *name, int64_t min, int64_t max, int64_t *out);

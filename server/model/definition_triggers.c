@@ -5,13 +5,18 @@ static int take_event(const struct pl_definition_reader *l, const struct pl_defi
                       const cJSON *json, struct pl_trigger *trigger)
 {
     const char *name = cJSON_IsString(json) ? json->valuestring : "";
-    bool *event = strcmp(name, "insert") == 0   ? &trigger->on_insert
-                  : strcmp(name, "modify") == 0 ? &trigger->on_modify
-                  : strcmp(name, "remove") == 0 ? &trigger->on_remove
-                                                : NULL;
+    bool *event = strcmp(name, "insert") == 0     ? &trigger->on_insert
+                  : strcmp(name, "modify") == 0   ? &trigger->on_modify
+                  : strcmp(name, "remove") == 0   ? &trigger->on_remove
+                  : strcmp(name, "conflict") == 0 ? &trigger->on_conflict
+                                                  : NULL;
 
     if (event == NULL)
-        return pl_definition_expected(l, at, "\"insert\", \"modify\" or \"remove\"", json);
+        return pl_definition_expected(l, at, "\"insert\", \"modify\", \"remove\" or \"conflict\"", json);
+    if (event == &trigger->on_conflict && l->table->stream != PL_STREAM_NEW_AND_OLD_IMAGES)
+        return pl_definition_wrong(l, at,
+                                   "a conflict has the item that lost and the one that won, so it needs "
+                                   "stream = \"new_and_old_images\"");
     if (*event)
         return pl_definition_wrong(l, at, "\"%s\" is given twice", name);
     *event = true;
@@ -109,13 +114,36 @@ static int take_function(const struct pl_definition_reader *l, const struct pl_d
     return pl_definition_check_function(l, &function, pl_definition_field(json, function.name));
 }
 
+/* Whose writes it gets, and where it runs. */
+static int take_regions(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                        const cJSON *json, struct pl_trigger *trigger)
+{
+    struct pl_definition_place from_at = { .outer = at, .name = "from" },
+                               region_at = { .outer = at, .name = "region" };
+    const cJSON *from = pl_definition_field(json, "from"), *region = pl_definition_field(json, "region");
+    bool is_listed = l->table->region_count == 0;
+    int rc;
+
+    trigger->from_all = cJSON_IsString(from) && strcmp(from->valuestring, "all") == 0;
+    if (from != NULL && !trigger->from_all &&
+        !(cJSON_IsString(from) && strcmp(from->valuestring, "here") == 0))
+        return pl_definition_expected(l, &from_at, "\"here\" or \"all\"", from);
+    if (region == NULL)
+        return 0;
+    rc = pl_definition_take_region(l, &region_at, region, &trigger->region);
+    for (uint32_t i = 0; i < l->table->region_count; i++)
+        is_listed = is_listed || pl_bytes_equal(l->table->regions[i], trigger->region);
+    return rc != 0 || is_listed ? rc
+                                : pl_definition_expected(l, &region_at, "one of the table's regions", region);
+}
+
 static int take_trigger(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    static const char *const known[] = { "on",        "batch",   "batch_window_ms", "retries",
-                                         "max_age_s", "max_age", "parallel",        "filter",
-                                         "run",       "deliver", "paused",          "atomic",
-                                         NULL };
+    static const char *const known[] = {
+        "on",  "batch",   "batch_window_ms", "retries", "max_age_s", "max_age", "parallel", "filter",
+        "run", "deliver", "paused",          "atomic",  "from",      "region",  NULL
+    };
     struct pl_definition_place paused = { .outer = at, .name = "paused" },
                                filter = { .outer = at, .name = "filter" };
     int rc;
@@ -133,6 +161,8 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
         rc = take_trigger_settings(l, at, json, trigger);
     if (rc == 0)
         rc = pl_definition_take_bool(l, &paused, pl_definition_field(json, "paused"), &trigger->paused);
+    if (rc == 0)
+        rc = take_regions(l, at, json, trigger);
     if (rc == 0)
         rc = take_function(l, at, json, trigger);
     if (rc == 0 && pl_definition_field(json, "filter") != NULL) {

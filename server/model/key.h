@@ -53,6 +53,10 @@ enum pl_key_kind {
     PL_KIND_INBOX = 28,  /* how many of those have arrived */
     PL_KIND_LOCK = 29,   /* a partition's share of a prepared transaction */
     PL_KIND_COMMIT = 30, /* a committed transaction that may still hold locks */
+    /* Of a global table, under its versions id: see partition/version.h. */
+    PL_KIND_VERSION = 31, /* an item's timestamp, by the item's key */
+    PL_KIND_CHANGED = 32, /* keys in the order of their last change, by sequence number */
+    PL_KIND_REGION = 33,  /* positions in other regions, and how far tombstones are purged */
 };
 
 struct pl_key {

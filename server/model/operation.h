@@ -42,7 +42,10 @@
     X(DESCRIBE, "DESCRIBE", READ)                                                                            \
     X(CREATE, "CREATE", SCHEMA)                                                                              \
     X(ALTER, "ALTER", SCHEMA)                                                                                \
-    X(DROP, "DROP", SCHEMA)
+    X(DROP, "DROP", SCHEMA)                                                                                  \
+    X(REGION_READ, "REGION", READ) /* these three by the server itself: see region_request.h */              \
+    X(REGION_WRITE, "REGION", WRITE)                                                                         \
+    X(REGION_ALTER, "REGION", SCHEMA)
 
 enum pl_operation_name {
 #define PL_OPERATION_NAME(name, verb, kind) PL_OP_##name,
@@ -199,6 +202,12 @@ struct pl_asked {
             enum pl_records_from from;
             uint64_t after;
         } records;
+        /* REGION_READ, REGION_WRITE, REGION_ALTER */
+        struct {
+            struct pl_bytes body;
+            uint16_t partition;
+            struct pl_region_plan *plan; /* partition/region_plan.h */
+        } region;
     };
 };
 

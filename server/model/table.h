@@ -3,6 +3,7 @@
 #define PL_MODEL_TABLE_H
 
 #include "model/allowance.h"
+#include "model/global.h"
 #include "model/item.h"
 #include "model/key.h"
 
@@ -102,6 +103,11 @@ struct pl_trigger {
     bool deliver; /* its function is `deliver`, a task that may use the network, instead of `run` */
     bool paused;  /* it does not run, and keeps its position in the stream */
     bool atomic;  /* `run` never falls back to autocommit mode */
+
+    /* For global tables. */
+    bool on_conflict;       /* it gets the records of writes made here that have lost to another region's */
+    bool from_all;          /* it gets the writes of all regions, and not only those made here */
+    struct pl_bytes region; /* it runs only there; empty: in every region */
 };
 
 struct pl_table {
@@ -136,6 +142,12 @@ struct pl_table {
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
 
+    struct pl_bytes *regions; /* in which the definition wants the table, in the order given */
+    uint32_t region_count;
+    struct pl_global *global; /* NULL: a local table */
+    uint32_t versions_id; /* of the keyspaces of versions, and of the count of tombstones; 0: a local table */
+    bool versions_filling; /* items from before it was global are still being listed */
+
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
 
@@ -168,7 +180,8 @@ enum {
  *
  * A trigger also takes "batch_window_ms", "retries", "max_age_s", "parallel", "paused", "atomic" and
  * "filter": {"$function":true}, and "deliver" instead of "run"; "on" is all three when absent. "stream": false
- * is no stream. In "Name:T" the type is what follows the last colon.
+ * is no stream. For global tables there are "regions": ["us-east-1","eu-west-1"], and in a trigger "from": "all" or
+ * "here", "region" and the event "conflict". In "Name:T" the type is what follows the last colon.
  *
  * "dynamodb" is kept and returned unchanged: it is what DynamoDB's API stores with a table (tags, table
  * class, ...). Only enforcement.h uses it. A module that does not mention it leaves it as it was.

@@ -159,6 +159,12 @@ static void add_trigger(struct writer *w, cJSON *json, const struct pl_trigger *
         add_text(w, on, "", pl_str("modify"));
     if (trigger->on_remove)
         add_text(w, on, "", pl_str("remove"));
+    if (trigger->on_conflict)
+        add_text(w, on, "", pl_str("conflict"));
+    if (trigger->from_all)
+        add_text(w, json, "from", pl_str("all"));
+    if (trigger->region.len > 0)
+        add_text(w, json, "region", trigger->region);
     if (!trigger->deliver) {
         add_number(w, json, "batch", trigger->batch);
         add_number(w, json, "batch_window_ms", trigger->batch_window_ms);
@@ -181,6 +187,14 @@ static void add_triggers(struct writer *w, cJSON *to, const struct pl_table *tab
 
     for (uint32_t i = 0; i < table->trigger_count; i++)
         add_trigger(w, add(w, triggers, table->triggers[i].name, cJSON_CreateObject()), &table->triggers[i]);
+}
+
+static void add_regions(struct writer *w, cJSON *to, const struct pl_table *table)
+{
+    cJSON *regions = table->region_count > 0 ? add(w, to, pl_str("regions"), cJSON_CreateArray()) : NULL;
+
+    for (uint32_t i = 0; i < table->region_count; i++)
+        add_text(w, regions, "", table->regions[i]);
 }
 
 static void add_dynamodb(struct writer *w, cJSON *to, const struct pl_table *table)
@@ -206,6 +220,7 @@ static void add_table(struct writer *w, cJSON *json, const struct pl_table *tabl
         add_function(w, json, pl_str("before_write"));
     add_conditions(w, json, table);
     add_triggers(w, json, table);
+    add_regions(w, json, table);
     add_dynamodb(w, json, table);
 }
 

@@ -94,6 +94,29 @@ static int take_dynamodb(const struct pl_definition_reader *l, const cJSON *json
     return 0;
 }
 
+static int take_regions(const struct pl_definition_reader *l, const cJSON *json)
+{
+    struct pl_definition_place at = { .name = "regions" };
+    struct pl_table *table = l->table;
+    int rc;
+
+    if (json == NULL)
+        return 0;
+    if (!cJSON_IsArray(json) || json->child == NULL || cJSON_GetArraySize(json) > PL_REGIONS_MAX)
+        return pl_definition_expected(l, &at, "a list of 1 to 8 names of regions", json);
+    rc = pl_definition_take_room(l, json, sizeof *table->regions, &table->regions);
+    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next) {
+        struct pl_definition_place here = { .outer = &at, .index = (int)table->region_count };
+
+        rc = pl_definition_take_region(l, &here, child, &table->regions[table->region_count]);
+        for (uint32_t i = 0; i < table->region_count && rc == 0; i++)
+            if (pl_bytes_equal(table->regions[i], table->regions[table->region_count]))
+                rc = pl_definition_wrong(l, &here, "\"%s\" is given twice", child->valuestring);
+        table->region_count++;
+    }
+    return rc;
+}
+
 static int take_name(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "table" };
@@ -107,7 +130,7 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
     static const char *const known[] = {
         "table",   "partition_key", "sort_key",   "ttl",      "stream",   "throughput", "deletion_protection",
-        "indexes", "before_write",  "conditions", "triggers", "dynamodb", NULL
+        "indexes", "before_write",  "conditions", "triggers", "dynamodb", "regions",    NULL
     };
     struct pl_definition_place protection = { .name = "deletion_protection" };
     struct pl_table *table = l->table;
@@ -133,6 +156,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
         rc = take_before_write(l, pl_definition_field(json, "before_write"));
     if (rc == 0)
         rc = take_conditions(l, pl_definition_field(json, "conditions"));
+    if (rc == 0)
+        rc = take_regions(l, pl_definition_field(json, "regions"));
     if (rc == 0)
         rc = pl_definition_take_triggers(l, pl_definition_field(json, "triggers"));
     if (rc == 0)

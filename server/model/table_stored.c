@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/feature.h"
+#include "base/fields.h"
 #include "model/enforcement.h"
 
 #include <stdlib.h>
@@ -18,18 +19,31 @@
  *     index       name ▸ id u32 ▸ global u8 ▸ state u8 ▸ keys ▸ projection u8 ▸ count ▸ names ▸ throughput
  *     trigger     name ▸ id u32 ▸ created_ms u64 ▸ flags u8 ▸ batch u32 ▸ batch_window_ms u32 ▸
  *                 retries u64 ▸ max_age_s u64 ▸ parallel u32
+ *     regions     count ▸ names ▸ for each trigger: on_conflict u8 ▸ from_all u8 ▸ region; then versions_id u32 ▸
+ *                 if that is not 0: versions_filling u8 ▸ length u32 ▸ the state (global.c)
  *     builds      for each index: version u32 ▸ rebuild_id u32 ▸ is_rebuilding u8; absent if all would be 0
+ *
+ * A table that needs PL_FEATURE_GLOBAL_TABLES has format 5, with `regions` before `builds`.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
-enum { FORMAT = 4 };
+enum { FORMAT = 4, REGIONS_FORMAT = 5 };
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
 
+static bool uses_regions(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->trigger_count; i++)
+        if (table->triggers[i].on_conflict || table->triggers[i].from_all ||
+            table->triggers[i].region.len > 0)
+            return true;
+    return table->region_count > 0 || table->global != NULL;
+}
+
 uint32_t pl_table_features(const struct pl_table *table)
 {
-    uint32_t features = 0;
+    uint32_t features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
 
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
@@ -143,9 +157,28 @@ static void put_trigger(struct pl_buf *out, const struct pl_trigger *trigger)
     put_u32(out, trigger->parallel);
 }
 
+static void put_regions(struct pl_buf *out, const struct pl_table *table)
+{
+    size_t begun;
+
+    put_texts(out, table->regions, table->region_count);
+    for (uint32_t i = 0; i < table->trigger_count; i++) {
+        pl_buf_append_byte(out, table->triggers[i].on_conflict);
+        pl_buf_append_byte(out, table->triggers[i].from_all);
+        put_text(out, table->triggers[i].region);
+    }
+    put_u32(out, table->versions_id);
+    if (table->versions_id == 0)
+        return;
+    pl_buf_append_byte(out, table->versions_filling);
+    begun = pl_fields_begin_sized(out);
+    pl_global_encode(table->global, out);
+    pl_fields_end_sized(out, begun);
+}
+
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
-    pl_buf_append_byte(out, FORMAT);
+    pl_buf_append_byte(out, uses_regions(table) ? REGIONS_FORMAT : FORMAT);
     put_text(out, table->name);
     put_u32(out, table->id);
     put_u64(out, table->version);
@@ -171,6 +204,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
         put_trigger(out, &table->triggers[i]);
     put_texts(out, table->conditions, table->condition_count);
     put_text(out, table->dynamodb);
+    if (uses_regions(table))
+        put_regions(out, table);
 }
 
 void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
@@ -419,9 +454,42 @@ static void take_builds(struct decoder *d, struct pl_table *table)
         fail(d, PL_ECORRUPT);
 }
 
+static void take_global(struct decoder *d, struct pl_table *table)
+{
+    struct pl_bytes bytes;
+    int rc;
+
+    table->versions_filling = take_u8(d, 1);
+    bytes.len = take_u32(d);
+    bytes.data = take(d, bytes.len);
+    rc = d->rc != 0 ? d->rc : pl_global_decode(bytes, d->arena, &table->global);
+    if (rc != 0)
+        fail(d, rc);
+}
+
+static void take_regions(struct decoder *d, struct pl_table *table)
+{
+    table->region_count = take_u8(d, PL_REGIONS_MAX);
+    table->regions = take_room(d, table->region_count, sizeof *table->regions);
+    for (uint32_t i = 0; d->rc == 0 && i < table->region_count; i++)
+        table->regions[i] = take_name(d);
+    for (uint32_t i = 0; d->rc == 0 && i < table->trigger_count; i++) {
+        table->triggers[i].on_conflict = take_u8(d, 1);
+        table->triggers[i].from_all = take_u8(d, 1);
+        table->triggers[i].region = take_text(d);
+    }
+    table->versions_id = take_u32(d);
+    if (table->versions_id != 0)
+        take_global(d, table);
+    if (d->rc == 0 && !uses_regions(table))
+        fail(d, PL_ECORRUPT);
+}
+
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    if (take_u8(d, FORMAT) != FORMAT)
+    uint8_t format = take_u8(d, REGIONS_FORMAT);
+
+    if (format < FORMAT)
         fail(d, PL_ECORRUPT);
     table->name = take_text(d);
     table->id = take_u32(d);
@@ -444,6 +512,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
     take_triggers(d, table);
     table->conditions = take_texts(d, &table->condition_count);
     table->dynamodb = take_text(d);
+    if (format == REGIONS_FORMAT)
+        take_regions(d, table);
     if (d->in.len > 0)
         take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))

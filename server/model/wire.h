@@ -23,7 +23,7 @@
  * wire_format.h describes the parts. Enums travel as their numbers, so new members go at their end.
  */
 
-/** True for reads and writes of items, their batches and transactions, CALL and RECORDS. A read must not have
+/** True for reads and writes of items, their batches and transactions, CALL, RECORDS and REGION_*. A read must not have
  * `plan.read_set`. A DESCRIBE travels only for a run of partitions, and then gives only their sizes. */
 bool pl_wire_carries(const struct pl_operation *op);
 

@@ -69,6 +69,8 @@ struct pl_wire_field {
 #define PL_WIRE_DEAD_LETTERS                                                                                 \
     (PL_WIRE_OPERATION(DEAD_LETTERS) | PL_WIRE_OPERATION(REPLAY_DEAD_LETTERS) |                              \
      PL_WIRE_OPERATION(PURGE_DEAD_LETTERS))
+#define PL_WIRE_REGIONS                                                                                      \
+    (PL_WIRE_OPERATION(REGION_READ) | PL_WIRE_OPERATION(REGION_WRITE) | PL_WIRE_OPERATION(REGION_ALTER))
 _Static_assert(PL_OP_COUNT <= 32, "a set of operations is a uint32_t");
 
 /* Parts of a field's initializer. */

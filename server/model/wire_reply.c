@@ -250,7 +250,8 @@ static const struct pl_wire_field result_fields[] = {
     { MEMBERS(reply.keyspace_sizes, reply.keyspace_count), .put = put_sizes, .take = take_sizes,
       .operations = OP(DESCRIBE) },
     { MEMBER(reply.crosses_groups), .max = 1 },
-    { MEMBER(reply.text), PL_WIRE_BYTES, .operations = OP(DESCRIBE) | PL_WIRE_DEAD_LETTERS },
+    { MEMBER(reply.text), PL_WIRE_BYTES,
+      .operations = OP(DESCRIBE) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
 };
@@ -371,7 +372,7 @@ static void take_result(struct pl_wire_reader *r, const struct pl_tables *tables
     op->reply.has_last_key = op->reply.last_key.bytes.data != NULL;
     pl_wire_require(r, op->reply.unprocessed <= op->child_count, "it leaves out more than was asked for");
     if (pl_wire_require(r, is_known(op->reply.rc), "it has an unknown error code") && tables != NULL &&
-        !is_parent(op))
+        !is_parent(op) && (PL_WIRE_REGIONS >> op->name & 1) == 0)
         restore_plan(r, tables, &result, request->reply.rc == 0, op);
 }
 

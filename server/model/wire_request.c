@@ -226,6 +226,8 @@ static const struct pl_wire_field fields[] = {
     { MEMBER(asked.dead_letter), PL_WIRE_BYTES, .operations = PL_WIRE_DEAD_LETTERS },
     { MEMBER(asked.is_free), .max = 1, .operations = OP(GET) },
     { MEMBER(asked.read_seed), .max = UINT64_MAX, .operations = OP(GET) | OP(QUERY) },
+    { MEMBER(asked.region.body), PL_WIRE_BYTES, .operations = PL_WIRE_REGIONS },
+    { MEMBER(asked.region.partition), .max = UINT16_MAX, .operations = PL_WIRE_REGIONS },
 };
 static const struct pl_wire_layout layout = { fields, sizeof fields / sizeof fields[0] };
 
@@ -257,6 +259,9 @@ static const struct kind {
     { PL_OP_REPLAY_DEAD_LETTERS },
     { PL_OP_PURGE_DEAD_LETTERS },
     { PL_OP_CALL },
+    { PL_OP_REGION_READ },
+    { PL_OP_REGION_WRITE },
+    { PL_OP_REGION_ALTER },
 };
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
 

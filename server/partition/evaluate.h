@@ -54,6 +54,18 @@ int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const s
 int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *intent,
                        const struct pl_table *table, struct pl_table_script *script);
 
+struct pl_received;
+struct pl_region_result;
+
+/**
+ * Put the effects of another region's version into `evaluator->change`, which stays empty unless it is newer than the stored
+ * one. It is never refused for its content. Adds to `conflicts` and `left_out` in `counts`. PL_ENOMEM, PL_EIO, PL_ECORRUPT;
+ * PL_ETHROUGHPUT: the group of a global index is too far behind.
+ */
+int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_received *received,
+                         const struct pl_table *table, struct pl_table_script *script,
+                         struct pl_region_result *counts);
+
 /** The item that a prepared operation names, as the next write would see it; a view. PL_ENOTFOUND: none. */
 int pl_evaluate_find(struct pl_evaluator *evaluator, const struct pl_operation *op, struct pl_item *out);
 

@@ -36,6 +36,9 @@ struct pl_index_work {
     const struct pl_bytes
         *resolved;         /* a resolve: those results. An index that cannot take the item leaves it out */
     struct pl_buf *queued; /* private */
+
+    uint32_t *
+        left_out; /* a write from another region: counts the indexes that cannot take the item, and leave it out */
 };
 
 /** The size of the entries that an item has in its table's local indexes, before and after a write. */

@@ -17,6 +17,7 @@ enum { PL_SEQUENCE_GROUPS = 8 };
  *
  * The streams of all tables share a partition's numbers. What is applied is also kept by stream, so that a reader need not look
  * for its records whenever another table was written. A few streams share such a number.
+ * A global table's list of changes counts as a stream, whose id is the table's `versions_id`.
  *
  * Numbers are drawn on the shard's thread. Any thread may ask what is applied.
  */
@@ -37,7 +38,7 @@ void pl_sequences_deinit(struct pl_sequences *sequences);
 
 uint64_t pl_sequences_draw(struct pl_sequences *sequences, uint16_t partition);
 
-/** True for the key of a stream record (stream.h). */
+/** True for the key of a stream record (stream.h), or of an entry in a global table's list of changes (version.h). */
 bool pl_sequence_is_in(struct pl_bytes key);
 
 /** Call this for each effect of a change that was applied or replayed. True when it was a stream record. */

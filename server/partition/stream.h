@@ -16,6 +16,8 @@
  *             the parts that are there, of keys, new image, old image: size u32 ▸ length u32 ▸ item bytes
  *                                                                                      (little-endian)
  *
+ * A global table's records have format 3. After the time they have: flags u8 (1: remote, 2: conflict) ▸ length u8 ▸ region.
+ *
  * The keys are stored separately only when no image has them. Sequence numbers grow within a partition, with
  * gaps (sequence.h), and begin with 1. Number 0 holds how far a partition has been trimmed, if it was: format
  * u8 (2) ▸ sequence u64. A reader has missed records only when that number is higher than the last record
@@ -25,6 +27,15 @@ enum pl_stream_event { PL_STREAM_INSERT = 1, PL_STREAM_MODIFY, PL_STREAM_REMOVE 
 
 /** "insert", "modify", "remove". */
 const char *pl_stream_event_name(enum pl_stream_event event);
+
+/** Where a write to a global table was made. Zeroes for a local table. */
+struct pl_stream_origin {
+    /** An expiry belongs to the item's last writer, or if that was removed, to the first region by name. */
+    struct pl_bytes region;
+    bool is_remote; /* that is not this database's incarnation */
+    bool
+        is_conflict; /* the old item was written here, and this write did not build on it. The images may be equal */
+};
 
 /** Views into the bytes from which it was read. */
 struct pl_stream_record {
@@ -39,9 +50,10 @@ struct pl_stream_record {
     struct pl_item new, old;
     bool has_keys; /* no image has them: pl_stream_record_keys() finds them in either case */
     struct pl_item keys;
+    struct pl_stream_origin origin;
 };
 
-/** One write's part in the stream of its table. Either item may be NULL, not both; they differ. */
+/** One write's part in the stream of its table. Either item may be NULL, not both; they differ, except in a conflict. */
 struct pl_stream_write {
     const struct pl_table *table; /* with a stream */
     uint16_t partition;
@@ -50,6 +62,7 @@ struct pl_stream_write {
     enum pl_actor actor;
     uint8_t cascade_depth;
     int64_t at_ms;
+    struct pl_stream_origin origin;
 };
 
 /** Append the effect to `change`. */

@@ -6,6 +6,7 @@
 #include "store/journal.h"
 
 struct pl_catalog;
+struct pl_counters;
 struct pl_lock_table;
 
 /**
@@ -17,6 +18,7 @@ struct pl_writer {
     struct pl_evaluator *evaluator;   /* reads through `view` */
     const struct pl_catalog *catalog; /* as of the newest change; `change_catalog` updates it */
     struct pl_script *script;         /* NULL: there are no modules */
+    struct pl_counters *counters;     /* of what is applied */
     const struct pl_clock *clock;
     uint32_t partition_count;
     const uint32_t *epochs; /* by partition, as in partition/ownership.h; NULL: the group owns all */

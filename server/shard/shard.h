@@ -64,6 +64,8 @@ struct pl_shard_options {
     uint32_t checkpoint_interval_ms;    /* 0: 5000 */
     uint64_t checkpoint_journal_bytes;  /* 0: it follows the size of the store (memory.h) */
     atomic_uint *shard_count; /* of the open shards that share `settings.memory_bytes`; NULL: it is alone */
+    bool has_regions; /* a new table with `regions` refuses clients until it has joined or was founded */
+    uint32_t purge_period_ms; /* between two rounds of purging tombstones; 0: 60000 */
     bool shrinks_journal;     /* when it is closed cleanly; not for a member */
     struct pl_clock clock;
     const struct pl_logger *logger;
