@@ -27,6 +27,7 @@ add_library(pl_codec STATIC
   dynamo/metadata.c
   dynamo/params.c
   dynamo/query.c
+  dynamo/replicas.c
   dynamo/rules.c
   dynamo/settings.c
   dynamo/shape.c

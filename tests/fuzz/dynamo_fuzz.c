@@ -196,10 +196,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     pl_dynamo_request_reset(&request);
     step = pl_dynamo_read(&request, pl_buf_view(&target), pl_bytes(data + size - rest, rest), &context);
-    for (int i = 0; step == PL_DYNAMO_RUN; i++) {
+    for (int i = 0; step != PL_DYNAMO_ANSWERED; i++) {
         if (i == 100)
             abort(); /* a batch of statements takes one each, and no call more */
-        request.op.reply.rc = run(&request.op, tables);
+        request.op.reply.rc = step == PL_DYNAMO_COMMAND ? 0 : run(&request.op, tables);
         step = pl_dynamo_advance(&request, &context);
     }
     check_answer(&request);

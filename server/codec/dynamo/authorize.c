@@ -239,6 +239,11 @@ static const struct rule {
     { &pl_dynamo_list_exports, no_table },
     { &pl_dynamo_list_imports, no_table },
     { &pl_dynamo_list_global_tables, no_table },
+    { &pl_dynamo_create_global_table, no_table },
+    { &pl_dynamo_describe_global_table, no_table },
+    { &pl_dynamo_describe_global_table_settings, no_table },
+    { &pl_dynamo_update_global_table, no_table },
+    { &pl_dynamo_update_global_table_settings, no_table },
 
     { NULL, all_tables, PL_PERMISSION_UNKNOWN },
 };

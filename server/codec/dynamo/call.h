@@ -51,6 +51,7 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
     X(transact_write_items)                                                                                  \
     X(scan)                                                                                                  \
     X(batch_execute_statement)                                                                               \
+    X(create_global_table)                                                                                   \
     X(create_table)                                                                                          \
     X(delete_backup)                                                                                         \
     X(delete_table)                                                                                          \
@@ -58,6 +59,8 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
     X(describe_continuous_backups)                                                                           \
     X(describe_contributor_insights)                                                                         \
     X(describe_endpoints)                                                                                    \
+    X(describe_global_table)                                                                                 \
+    X(describe_global_table_settings)                                                                        \
     X(describe_kinesis_streaming_destination)                                                                \
     X(describe_limits)                                                                                       \
     X(describe_stream)                                                                                       \
@@ -79,6 +82,8 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
     X(tag_resource)                                                                                          \
     X(untag_resource)                                                                                        \
     X(update_continuous_backups)                                                                             \
+    X(update_global_table)                                                                                   \
+    X(update_global_table_settings)                                                                          \
     X(update_table)                                                                                          \
     X(update_time_to_live)
 

@@ -54,7 +54,7 @@ static enum pl_dynamo_step answer(struct pl_dynamo_request *request, int rc)
 {
     if (rc == PL_DYNAMO_GO_ON) {
         request->step++;
-        return PL_DYNAMO_RUN;
+        return request->command.len > 0 ? PL_DYNAMO_COMMAND : PL_DYNAMO_RUN;
     }
     if (rc == 0)
         rc = pl_buf_status(&request->body);
@@ -123,6 +123,7 @@ enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
     int rc = request->op.reply.rc;
 
     request->context = context;
+    request->command.len = 0;
     if (rc == 0)
         rc = request->call->finish(request);
     else if (request->call->failed != NULL)

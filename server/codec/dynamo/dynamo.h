@@ -34,7 +34,11 @@ struct pl_dynamo_context {
     uint32_t partition_count; /* a stream has the same number of shards */
 };
 
-enum pl_dynamo_step { PL_DYNAMO_ANSWERED, PL_DYNAMO_RUN };
+enum pl_dynamo_step {
+    PL_DYNAMO_ANSWERED,
+    PL_DYNAMO_RUN,
+    PL_DYNAMO_COMMAND, /* as RUN, but the caller runs `command`, and puts its result into `op.reply` */
+};
 
 /** Zeroed memory plus pl_dynamo_request_init() is an empty request. */
 struct pl_dynamo_request {
@@ -46,7 +50,8 @@ struct pl_dynamo_request {
     struct pl_buf bytes;   /* encoded items of the request */
 
     /* Everything below is reset with the request. */
-    uint16_t status; /* of the answer, HTTP's: 200, 400, 500 or 503 */
+    uint16_t status;         /* of the answer, HTTP's: 200, 400, 500 or 503 */
+    struct pl_bytes command; /* a REGION request of the line protocol, without a line feed */
 
     /* With a key in `access`, read() checks the permissions (authorize.h). It does not use the key later. */
     enum { PL_DYNAMO_UNDECIDED, PL_DYNAMO_ALLOWED, PL_DYNAMO_DENIED } verdict;

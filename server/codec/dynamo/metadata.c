@@ -12,16 +12,61 @@ cJSON *pl_dynamo_metadata_read(const struct pl_table *table)
     return cJSON_ParseWithLength(table->dynamodb.data, table->dynamodb.len);
 }
 
-const cJSON *pl_dynamo_metadata_index(const cJSON *metadata, struct pl_bytes index)
+static const cJSON *find_in(const cJSON *metadata, const char *object, struct pl_bytes name)
 {
     const cJSON *at;
 
-    cJSON_ArrayForEach(at, cJSON_GetObjectItemCaseSensitive(metadata, "indexes"))
+    cJSON_ArrayForEach(at, cJSON_GetObjectItemCaseSensitive(metadata, object))
     {
-        if (pl_bytes_equal(pl_str(at->string), index))
+        if (at->string != NULL && pl_bytes_equal(pl_str(at->string), name))
             return at;
     }
     return NULL;
+}
+
+const cJSON *pl_dynamo_metadata_index(const cJSON *metadata, struct pl_bytes index)
+{
+    return find_in(metadata, "indexes", index);
+}
+
+const cJSON *pl_dynamo_metadata_replica(const cJSON *metadata, struct pl_bytes region)
+{
+    return find_in(metadata, "replicas", region);
+}
+
+static bool overlay(cJSON *base, const cJSON *overrides)
+{
+    for (const cJSON *at = overrides->child; at != NULL; at = at->next) {
+        cJSON *old = cJSON_GetObjectItemCaseSensitive(base, at->string), *copy;
+
+        if (cJSON_IsObject(old) && cJSON_IsObject(at)) {
+            if (!overlay(old, at))
+                return false;
+            continue;
+        }
+        cJSON_DeleteItemFromObjectCaseSensitive(base, at->string);
+        copy = cJSON_Duplicate(at, true);
+        if (!cJSON_AddItemToObject(base, at->string, copy)) {
+            cJSON_Delete(copy);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The overrides are copied first, because a hand-written one could replace "replicas" itself. */
+bool pl_dynamo_metadata_override(cJSON *metadata, struct pl_bytes region)
+{
+    const cJSON *own = pl_dynamo_metadata_replica(metadata, region);
+    cJSON *copy;
+    bool is_done;
+
+    if (!cJSON_IsObject(own))
+        return true;
+    copy = cJSON_Duplicate(own, true);
+    is_done = copy != NULL && overlay(metadata, copy);
+    cJSON_Delete(copy);
+    return is_done;
 }
 
 static uint64_t larger_of(const cJSON *pair, const char *name, uint64_t least)

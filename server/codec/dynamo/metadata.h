@@ -15,7 +15,10 @@ struct cJSON;
  *       "on_demand_ms": 1700000000000,        when the table last became on demand
  *       "stream_ms": 1700000000000,           the label of a stream that was switched off
  *       "increase_ms": ..., "decrease_ms": ...    when its throughput was last raised and lowered
- *       "indexes": {"ByUser": {"on_demand": {..}, "warm": {..}, "increase_ms": ..., "decrease_ms": ...}} }
+ *       "indexes": {"ByUser": {"on_demand": {..}, "warm": {..}, "increase_ms": ..., "decrease_ms": ...}},
+ *       "replicas": {"eu-west-1": {"read":5, "on_demand": {..}, "table_class": .., "sse": {..}, "indexes": {..}}} }
+ *
+ * "replicas" has the overrides of each region. All regions store all of them, and each applies its own to its descriptions.
  *
  * It is changed by patches (RFC 7396), so a change names only the members that differ.
  */
@@ -25,6 +28,12 @@ struct cJSON *pl_dynamo_metadata_read(const struct pl_table *table);
 
 /** The metadata of an index; NULL: none. */
 const struct cJSON *pl_dynamo_metadata_index(const struct cJSON *metadata, struct pl_bytes index);
+
+/** The overrides of a region; NULL: none. */
+const struct cJSON *pl_dynamo_metadata_replica(const struct cJSON *metadata, struct pl_bytes region);
+
+/** Replace members of `metadata` by the overrides of `region`. False: no memory. */
+bool pl_dynamo_metadata_override(struct cJSON *metadata, struct pl_bytes region);
 
 /** The WarmThroughput of a table or index: the requested one, but at least what it can serve anyway. */
 struct pl_throughput pl_dynamo_metadata_warm(const struct cJSON *metadata, struct pl_throughput throughput);

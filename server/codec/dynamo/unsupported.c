@@ -176,6 +176,31 @@ const struct pl_dynamo_call pl_dynamo_list_global_tables = { .name = "ListGlobal
                                                              .input = &nothing,
                                                              .begin = list_global_tables };
 
+/* ---- the first version of global tables ------------------------------------------------------------- */
+
+static int refuse_first_version(struct pl_dynamo_request *request)
+{
+    return pl_dynamo_invalid(request,
+                             P "DynamoDB global tables version 2017.11.29 is not supported. Use "
+                               "version 2019.11.21: UpdateTable with ReplicaUpdates, and DescribeTable");
+}
+
+const struct pl_dynamo_call pl_dynamo_create_global_table = { .name = "CreateGlobalTable",
+                                                              .input = &nothing,
+                                                              .begin = refuse_first_version };
+const struct pl_dynamo_call pl_dynamo_describe_global_table = { .name = "DescribeGlobalTable",
+                                                                .input = &nothing,
+                                                                .begin = refuse_first_version };
+const struct pl_dynamo_call pl_dynamo_describe_global_table_settings = {
+    .name = "DescribeGlobalTableSettings", .input = &nothing, .begin = refuse_first_version
+};
+const struct pl_dynamo_call pl_dynamo_update_global_table = { .name = "UpdateGlobalTable",
+                                                              .input = &nothing,
+                                                              .begin = refuse_first_version };
+const struct pl_dynamo_call pl_dynamo_update_global_table_settings = { .name = "UpdateGlobalTableSettings",
+                                                                       .input = &nothing,
+                                                                       .begin = refuse_first_version };
+
 /* ---- around one table ------------------------------------------------------------------------------- */
 
 static int describe_kinesis(struct pl_dynamo_request *request)

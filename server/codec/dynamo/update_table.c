@@ -4,6 +4,7 @@
 #include "codec/dynamo/description.h"
 #include "codec/dynamo/index_updates.h"
 #include "codec/dynamo/metadata.h"
+#include "codec/dynamo/replicas.h"
 #include "codec/dynamo/settings.h"
 #include "codec/dynamo/table_shapes.h"
 #include "model/json/json.h"
@@ -18,9 +19,6 @@
  * UpdateTable: one change for each call. The request becomes a patch of the definition (catalog/schema.h). It
  * is checked here against the table as this thread sees it.
  */
-static const struct pl_dynamo_shape replica = { .kind = PL_DYNAMO_STRUCTURE,
-                                                .name = "ReplicationGroupUpdate" };
-static const struct pl_dynamo_shape replicas = { .kind = PL_DYNAMO_LIST, .element = &replica };
 static const struct pl_dynamo_shape witness = { .kind = PL_DYNAMO_STRUCTURE,
                                                 .name = "GlobalTableWitnessGroupUpdate" };
 static const struct pl_dynamo_shape witnesses = { .kind = PL_DYNAMO_LIST, .element = &witness };
@@ -38,7 +36,7 @@ static const struct pl_dynamo_member members[] = {
     { "GlobalSecondaryIndexUpdates", &pl_dynamo_global_index_updates, false },
     { "StreamSpecification", &pl_dynamo_stream_specification, false },
     { "SSESpecification", &pl_dynamo_sse_specification, false },
-    { "ReplicaUpdates", &replicas, false },
+    { "ReplicaUpdates", &pl_dynamo_replica_updates, false },
     { "TableClass", &pl_dynamo_string, false },
     { "DeletionProtectionEnabled", &pl_dynamo_boolean, false },
     { "OnDemandThroughput", &pl_dynamo_on_demand_throughput, false },
@@ -178,12 +176,15 @@ static int check_supported(struct pl_dynamo_request *request)
     return pl_dynamo_check_absent(request, unsupported);
 }
 
-static int check_here(struct pl_dynamo_request *request)
+static int check_consistency(struct pl_dynamo_request *request)
 {
-    if (!has(request, "ReplicaUpdates") && !has(request, "MultiRegionConsistency") &&
-        !has(request, "GlobalTableWitnessUpdates"))
-        return 0;
-    return pl_dynamo_invalid(request, P "replicas in other regions are not available here");
+    if (has(request, "GlobalTableWitnessUpdates") ||
+        pl_bytes_equal(pl_dynamo_get_text(request->input, "MultiRegionConsistency"), pl_str("STRONG")))
+        return pl_dynamo_invalid(request, P "MultiRegionConsistency STRONG and witnesses are not available "
+                                            "here: only EVENTUAL is");
+    if (has(request, "MultiRegionConsistency") && !has(request, "ReplicaUpdates"))
+        return pl_dynamo_invalid(request, P "MultiRegionConsistency can only be given with ReplicaUpdates");
+    return 0;
 }
 
 /* A new index may be created with the change to on demand, and so may a stream: neither needs provisioned units. */
@@ -258,7 +259,7 @@ static int check_request(struct pl_dynamo_request *request)
         check_supported,
         check_something_asked,
         check_alone,
-        check_here,
+        check_consistency,
         check_indexes,
         check_together,
         check_units,
@@ -473,12 +474,16 @@ static int begin_update(struct pl_dynamo_request *request)
         rc = check_against(request, table);
     if (rc != 0)
         return rc;
+    if (has(request, "ReplicaUpdates"))
+        return pl_dynamo_replicas_begin(request, table);
     write_patch(request, table, &request->bytes);
     return pl_dynamo_alter(request, table);
 }
 
 static int finish_update(struct pl_dynamo_request *request)
 {
+    if (request->op.name == PL_OP_REGION_ALTER)
+        return pl_dynamo_replicas_continue(request);
     if (request->op.name == PL_OP_ALTER)
         return pl_dynamo_describe(request, request->op.asked.table_name);
     pl_buf_append_bytes(&request->body, pl_str("{\"TableDescription\":"));
