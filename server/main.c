@@ -7,6 +7,7 @@
 #include "server.h"
 #include "shell/key.h"
 #include "shell/nodes.h"
+#include "shell/regions.h"
 #include "shell/ring.h"
 #include "shell/shell.h"
 #include "transfer/commands.h"
@@ -87,6 +88,11 @@ static int node(int count, char **args)
 static int ring(int count, char **args)
 {
     return pl_ring_main(count, args, find_secret);
+}
+
+static int region(int count, char **args)
+{
+    return pl_regions_main(count, args, find_secret);
 }
 
 static int export_table(int count, char **args)
@@ -201,6 +207,9 @@ static const struct command commands[] = {
       "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
       "[flags]",
       "show where a cluster keeps its data, or change how its ring spreads it", ring },
+    { "region",
+      "perilune region add | list | wait | verify | remove | pause | resume | rejoin | keep ... [flags]",
+      "replicate tables between regions, watch them and compare them", region },
     { "export", "perilune export [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
       "write a table's items to a file", export_table },
     { "import", "perilune import [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
@@ -255,6 +264,8 @@ static int help(int count, char **args)
         pl_nodes_print_flags(stdout);
     else if (command->run == ring)
         pl_ring_print_flags(stdout);
+    else if (command->run == region)
+        pl_regions_print_flags(stdout);
     else if (command->run == pl_key_main)
         pl_key_print_flags(stdout);
     else if (command->run == check)

@@ -53,7 +53,7 @@ static int exchange(const struct pl_admin *admin, const char *address, const cha
     return rc;
 }
 
-int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, struct pl_reason *why)
+int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf *text, struct pl_reason *why)
 {
     const char *first = admin->current; /* so a silent node delays only the first of many requests */
     int rc = PL_ENOMEM;
@@ -67,8 +67,9 @@ int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, stru
         int result =
             address == NULL ? PL_ENOMEM : exchange(admin, address, request, &client, &reply, &failure);
 
-        if (result == 0 && json != NULL)
-            *json = cJSON_ParseWithLength(reply.text.data, reply.text.len);
+        pl_buf_clear(text);
+        if (result == 0)
+            pl_buf_append_bytes(text, reply.text);
         /* One node's refusal says more than another node's silence. */
         if (result == 0 || rc != PL_EINVALID)
             rc = pl_reason_set(why, result, "%s", failure.text);
@@ -77,6 +78,17 @@ int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, stru
         if (rc != 0)
             admin->current = admin->current[len] == ',' ? admin->current + len + 1 : admin->addresses;
     } while (rc != 0 && admin->current != first);
+    return rc != 0 ? rc : pl_buf_status(text);
+}
+
+int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, struct pl_reason *why)
+{
+    struct pl_buf text = { 0 };
+    int rc = pl_admin_ask_text(admin, request, &text, why);
+
+    if (rc == 0 && json != NULL)
+        *json = cJSON_ParseWithLength(text.data, text.len);
+    pl_buf_deinit(&text);
     return rc;
 }
 

@@ -10,7 +10,7 @@
 
 struct cJSON;
 
-/** How `perilune node` and `perilune ring` reach a cluster. */
+/** How `perilune node`, `ring` and `region` reach a cluster. */
 struct pl_admin {
     const char *addresses, *user; /* --connect and --user; `user` may be NULL */
     const char *volatile current; /* in `addresses`: the one being asked, or the last that replied OK */
@@ -30,6 +30,10 @@ void pl_admin_close(struct pl_admin *admin);
  * PL_EINVALID: the reply is ERR, and `why` has its code and sentence.
  */
 int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **json, struct pl_reason *why);
+
+/** The same, but `text` is replaced by the JSON as it was sent. */
+int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf *text,
+                      struct pl_reason *why);
 
 /** The lines of the help for --connect, --user and TLS. */
 void pl_admin_print_flags(FILE *out);

@@ -171,7 +171,7 @@ static int text_width(struct pl_bytes text)
     return sum;
 }
 
-static void print_text(struct pl_bytes text, FILE *out)
+void pl_grid_print_text(struct pl_bytes text, FILE *out)
 {
     for (size_t at = 0; at < text.len;) {
         struct glyph glyph = glyph_at(text, at);
@@ -186,7 +186,7 @@ static void print_text(struct pl_bytes text, FILE *out)
 
 static void print_padded(struct pl_bytes text, int width, FILE *out)
 {
-    print_text(text, out);
+    pl_grid_print_text(text, out);
     fprintf(out, "%*s", width - text_width(text), "");
 }
 
@@ -250,7 +250,7 @@ static void print_row(const struct pl_grid *grid, const struct pl_grid_row *row,
             continue;
         if (text.len > 0) {
             fprintf(out, "%*s", gap, "");
-            print_text(text, out);
+            pl_grid_print_text(text, out);
             gap = -text_width(text);
         }
         gap += layout->widths[column] + GAP;
@@ -292,7 +292,7 @@ static void print_record(const struct pl_grid *grid, const struct pl_grid_row *r
         if (cell == NULL)
             continue;
         print_padded(grid->columns[i], widest + GAP, out);
-        print_text(cell->text, out);
+        pl_grid_print_text(cell->text, out);
         fputc('\n', out);
     }
 }

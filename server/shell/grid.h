@@ -41,6 +41,9 @@ void pl_grid_print(const struct pl_grid *grid, int width, FILE *out);
 /** Print a line for each name of the only row: for one object. */
 void pl_grid_print_upright(const struct pl_grid *grid, FILE *out);
 
+/** Print text as a cell shows it: control characters become JSON's escapes. It needs a UTF-8 locale. */
+void pl_grid_print_text(struct pl_bytes text, FILE *out);
+
 /** Forget the rows and keep the columns. */
 void pl_grid_clear(struct pl_grid *grid);
 
