@@ -377,6 +377,8 @@ function database:call(name, args, options) end
 ---@field sequence string            grows within a shard
 ---@field at number                  seconds since 1970
 ---@field by? "expiry"               the item had expired, and was deleted by the database itself
+---@field region? string             in a global table: where the write was made
+---@field conflict? true             in a global table: `old` was written here, and has lost to this write
 ---@field keys perilune.item
 ---@field new? perilune.item
 ---@field old? perilune.item
@@ -440,9 +442,12 @@ function database:tail(table, options) end
 ---@field retries? integer             5 by default
 ---@field atomic? boolean
 ---@field paused? boolean
+---@field region? string               the only region in which it is scheduled
 
 ---@class perilune.trigger_definition
----@field on? ("insert"|"modify"|"remove")[]
+---@field on? ("insert"|"modify"|"remove"|"conflict")[]
+---@field from? "here"|"all"          in a global table: whose writes it gets. "here" by default
+---@field region? string              the only region in which it runs
 ---@field run? fun(records: table[], db: table)
 ---@field deliver? fun(record: table, db: table, http: perilune.http): any, string? instead of run
 ---@field paused? boolean
@@ -462,6 +467,7 @@ function database:tail(table, options) end
 ---@field stream? "keys_only"|"new_image"|"old_image"|"new_and_old_images"|false
 ---@field throughput? { read: integer, write: integer }
 ---@field deletion_protection? boolean
+---@field regions? string[]           makes it a global table on servers with --regions
 ---@field dynamodb? table<string, perilune.value> kept for DynamoDB's API and returned unchanged
 ---@field indexes? table<string, perilune.index_definition>
 ---@field before_write? fun(old: perilune.item?, new: perilune.item?): perilune.item?, string?

@@ -56,13 +56,17 @@ static struct pl_trigger_loss count_loss(struct pl_host *host, const struct pl_t
 struct pl_trigger_loss pl_host_count_loss(struct pl_host *host, struct pl_table *table,
                                           const struct pl_trigger *trigger, const struct pl_trigger *kept)
 {
-    struct pl_trigger_source source = { .table = table, .trigger = *trigger };
+    struct pl_trigger_source source = pl_trigger_source_of(table, trigger, &host->node->options.settings);
 
     if (kept != NULL) {
-        source.trigger.on_insert &= !kept->on_insert;
-        source.trigger.on_modify &= !kept->on_modify;
-        source.trigger.on_remove &= !kept->on_remove;
-        if (!source.trigger.on_insert && !source.trigger.on_modify && !source.trigger.on_remove)
+        struct pl_trigger *lost = &source.trigger,
+                          stays = pl_trigger_source_of(table, kept, &host->node->options.settings).trigger;
+
+        lost->on_insert &= !stays.on_insert;
+        lost->on_modify &= !stays.on_modify;
+        lost->on_remove &= !stays.on_remove;
+        lost->on_conflict &= !stays.on_conflict;
+        if (!lost->on_insert && !lost->on_modify && !lost->on_remove && !lost->on_conflict)
             return (struct pl_trigger_loss){ 0 };
     }
     return count_loss(host, &source, kept == NULL);

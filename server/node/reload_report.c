@@ -67,6 +67,19 @@ static void compare_keyspace(struct report *r, const char *kind, const struct pl
         add_change(r, old_id == 0 ? "create" : new_id == 0 ? "discard" : "rebuild", kind, table, pl_str(""));
 }
 
+/* A region that leaves the list stays a replica, so only additions are reported. */
+static void compare_regions(struct report *r, const struct pl_table *before, const struct pl_table *after)
+{
+    for (uint32_t i = 0; i < after->region_count; i++) {
+        bool is_new = true;
+
+        for (uint32_t j = 0; j < before->region_count; j++)
+            is_new = is_new && !pl_bytes_equal(before->regions[j], after->regions[i]);
+        if (is_new)
+            add_change(r, "create", "region", after, after->regions[i]);
+    }
+}
+
 static void add_loss(struct report *r, struct pl_table *table, const struct pl_trigger *trigger,
                      const struct pl_trigger *kept)
 {
@@ -110,6 +123,7 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
     compare_keyspace(r, "ttl", after, before->expiry_id, after->expiry_id);
     compare_keyspace(r, "stream", after, before->stream_id, after->stream_id);
     compare_triggers(r, before, after);
+    compare_regions(r, before, after);
 }
 
 /* ---- the report --------------------------------------------------------------------------------------- */

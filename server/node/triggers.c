@@ -552,6 +552,7 @@ int pl_triggers_open(struct pl_triggers *triggers)
     const struct pl_replica *replica = pool->attachments->replica;
     struct pl_schedule_options options = { .partition_count = pool->attachments->partition_count,
                                            .sequences = replica->sequences,
+                                           .settings = pool->settings,
                                            .deliveries_max = (uint32_t)pool->settings->task_threads,
                                            .rest_ns = pool->threads ? ROUND_NS : 0 };
     int rc = pl_schedule_new(&options, &triggers->schedule);
@@ -698,6 +699,8 @@ int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, stru
         char name[PL_TABLE_NAME_MAX + 1];
         cJSON *at;
 
+        if (triggers != NULL)
+            source = pl_trigger_source_of(table, &table->triggers[i], triggers->pool.options.settings);
         snprintf(name, sizeof name, "%.*s", (int)source.trigger.name.len, source.trigger.name.data);
         at = cJSON_AddObjectToObject(all, name);
         if (at == NULL || (source.trigger.paused && cJSON_AddTrueToObject(at, "paused") == NULL) ||

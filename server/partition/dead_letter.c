@@ -234,6 +234,12 @@ static int build_row(struct pl_read_context *context, const struct pl_table *tab
     add_string(&b, "sequence", pl_str(digits));
     add_time(&b, "at", record.at_ms);
     add_string(&b, "by", pl_str(pl_actor_name(record.actor)));
+    if (record.origin.region.len > 0)
+        add_string(&b, "region", record.origin.region);
+    if (record.origin.is_conflict) {
+        pl_builder_name(&b, pl_str("conflict"));
+        pl_builder_bool(&b, true);
+    }
     add_item(&b, "keys", keys);
     if (images && record.has_new)
         add_item(&b, "new", record.new);

@@ -27,7 +27,7 @@ bool pl_runner_is_transient(int rc)
 {
     return rc == PL_ENOMEM || rc == PL_EFULL || rc == PL_EIO || rc == PL_EREADONLY || rc == PL_EOVERLOAD ||
            rc == PL_ETHROUGHPUT || rc == PL_ECONFLICT || rc == PL_ECLOSED || rc == PL_ENOTFOUND ||
-           rc == PL_ENOTLEADER || rc == PL_EMOVED;
+           rc == PL_ENOTLEADER || rc == PL_EMOVED || rc == PL_EREGION;
 }
 
 /* A cancelled transaction has the cause only in the replies of its children. */
@@ -313,7 +313,7 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
     bool is_refusal = cause == PL_ECONDITION || cause == PL_EREJECTED;
 
     if (runner->exceeds_limit || cause == PL_ENOTLEADER || cause == PL_EMOVED || cause == PL_EUNSURE ||
-        cause == PL_ENOMEM || (runner->options.fails_on_error && !is_refusal))
+        cause == PL_ENOMEM || cause == PL_EREGION || (runner->options.fails_on_error && !is_refusal))
         fail_run(runner, request, rc, site);
     else if (pl_runner_is_transient(cause))
         runner->transient_error = cause;

@@ -311,6 +311,14 @@ static void push_record(lua_State *L, const struct call *call, const struct pl_s
         lua_pushstring(L, record->id);
         lua_setfield(L, -2, "id");
     }
+    if (record->region.len > 0) {
+        lua_pushlstring(L, record->region.data, record->region.len);
+        lua_setfield(L, -2, "region");
+    }
+    if (record->is_conflict) {
+        lua_pushboolean(L, true);
+        lua_setfield(L, -2, "conflict");
+    }
     lua_pushvalue(L, FIELD_EVENT);
     lua_pushstring(L, record->event);
     lua_rawset(L, -3);

@@ -40,6 +40,8 @@ struct pl_script_record {
     const char *id; /* NULL: the record is shown without one */
     const char *event;
     const char *by;
+    struct pl_bytes region; /* empty: it is shown without one, as a local table's records are */
+    bool is_conflict;
     uint64_t sequence;
     int64_t at_ms;
     struct pl_item keys;

@@ -31,7 +31,7 @@ static bool is_identifier(const char *name)
 
 static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
-    static const char *const known[] = { "cron", "run", "retries", "paused", NULL };
+    static const char *const known[] = { "cron", "run", "retries", "paused", "region", NULL };
     struct pl_definition_reader reader = { .why = why };
     struct pl_definition_place jobs = { .name = "jobs" }, at = { .outer = &jobs, .name = job->string },
                                paused = { .outer = &at, .name = "paused" };
@@ -46,6 +46,19 @@ static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_
     return rc;
 }
 
+static int read_job_region(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
+{
+    const cJSON *region = cJSON_GetObjectItemCaseSensitive(job, "region");
+
+    if (region == NULL)
+        return 0;
+    if (!cJSON_IsString(region) || !pl_region_name_is_valid(pl_str(region->valuestring)))
+        return pl_reason_set(why, PL_EINVALID,
+                             "jobs.%s.region: expected a region's name such as \"us-east-1\"", job->string);
+    snprintf(out->region, sizeof out->region, "%s", region->valuestring);
+    return 0;
+}
+
 static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
     const cJSON *cron = cJSON_GetObjectItemCaseSensitive(job, "cron");
@@ -53,7 +66,7 @@ static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *
 
     if (!cJSON_IsObject(job) || is_function(job))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s: expected a table with cron and run", job->string);
-    if (read_job_options(job, out, why) != 0)
+    if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0)
         return PL_EINVALID;
     if (!is_function(cJSON_GetObjectItemCaseSensitive(job, "run")))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s.run: expected a function", job->string);

@@ -3,6 +3,7 @@
 #define PL_SCRIPT_ROUTINE_H
 
 #include "model/cron.h"
+#include "model/global.h"
 
 struct cJSON;
 
@@ -14,10 +15,11 @@ enum { PL_ROUTINE_NAME_MAX = 64 };
 struct pl_routine {
     enum pl_routine_kind kind;
     char name[PL_ROUTINE_NAME_MAX + 1];
-    struct pl_cron cron; /* the schedule of a job */
-    uint32_t retries;    /* how often a job's failed run is repeated */
-    bool paused;         /* the job runs only on request */
-    const char *file;    /* the module's name, owned by the script */
+    struct pl_cron cron;                 /* the schedule of a job */
+    uint32_t retries;                    /* how often a job's failed run is repeated */
+    bool paused;                         /* the job runs only on request */
+    char region[PL_REGION_NAME_MAX + 1]; /* the only one in which the job is scheduled; empty: all */
+    const char *file;                    /* the module's name, owned by the script */
     uint32_t line;
     int function; /* a reference in the registry of the module's Lua state */
     const struct pl_program_definition *definition; /* not NULL: the reference is that one's (program.h) */

@@ -20,9 +20,23 @@ void pl_lane_deinit(struct pl_lane *lane)
 
 /* ---- holding records -------------------------------------------------------------------------------- */
 
+struct pl_trigger pl_lane_rules(const struct pl_trigger *trigger, struct pl_bytes region)
+{
+    struct pl_trigger rules = *trigger;
+
+    if (region.len > 0 && trigger->region.len > 0 && !pl_bytes_equal(trigger->region, region))
+        rules.on_insert = rules.on_modify = rules.on_remove = rules.on_conflict = false;
+    return rules;
+}
+
 bool pl_lane_wants(const struct pl_trigger *rules, const struct pl_stream_record *record)
 {
-    if (record->at_ms < rules->created_ms || record->actor == PL_ACTOR_RAW)
+    if (record->at_ms < rules->created_ms)
+        return false;
+    /* The lost write was made here, whatever kind of write has won. */
+    if (record->origin.is_conflict && rules->on_conflict)
+        return true;
+    if (record->actor == PL_ACTOR_RAW || (record->origin.is_remote && !rules->from_all))
         return false;
     switch (record->event) {
     case PL_STREAM_INSERT:
@@ -76,6 +90,8 @@ int pl_lane_hold(struct pl_lane *lane, const struct pl_stream_record *record, st
     at->record.new.bytes.data += record->has_new ? moved : 0;
     at->record.old.bytes.data += record->has_old ? moved : 0;
     at->record.keys.bytes.data += record->has_keys ? moved : 0;
+    if (record->origin.region.len > 0)
+        at->record.origin.region.data += moved;
     if (lane->count == lane->first)
         lane->held_since_ns = now_ns;
     lane->count++;

@@ -77,7 +77,13 @@ void pl_lane_deinit(struct pl_lane *lane);
 /** What to do now. `applied`: the last sequence number that can be read. */
 enum pl_lane_step pl_lane_next(struct pl_lane *lane, uint64_t applied, uint64_t now_ns, int64_t wall_ms);
 
-/** False when the trigger does not handle this kind of record, or was declared after it, and for a raw write. */
+/** The trigger as it runs in `region`: without events if it belongs to another. Empty: the database is in no region. */
+struct pl_trigger pl_lane_rules(const struct pl_trigger *trigger, struct pl_bytes region);
+
+/**
+ * False when the trigger does not handle this kind of record, or was declared after it, and for a raw write. Also false for
+ * another region's write, unless the trigger asks for those, or for the conflict that the write has caused.
+ */
 bool pl_lane_wants(const struct pl_trigger *rules, const struct pl_stream_record *record);
 bool pl_lane_has_room(const struct pl_lane *lane);
 /** Hold a copy of the record, whose views are into `value`. PL_ENOMEM: it is not held. */

@@ -22,6 +22,12 @@ void pl_stream_record_write_json(struct pl_buf *out, const struct pl_stream_reco
         pl_buf_append_bytes(out, pl_str(",\"by\":\"expiry\""));
     if (record->actor == PL_ACTOR_RAW)
         pl_buf_append_bytes(out, pl_str(",\"raw\":true"));
+    if (record->origin.region.len > 0) {
+        pl_buf_append_bytes(out, pl_str(",\"region\":"));
+        pl_json_write_string(out, record->origin.region);
+    }
+    if (record->origin.is_conflict)
+        pl_buf_append_bytes(out, pl_str(",\"conflict\":true"));
     pl_buf_clear(scratch);
     if (pl_stream_record_keys(record, keys, scratch, &key) == 0)
         write_member(out, "keys", key);

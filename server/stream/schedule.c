@@ -128,7 +128,8 @@ static bool is_same(const struct pl_trigger_source *source, const struct pl_tabl
            a->created_ms == b->created_ms && a->on_insert == b->on_insert && a->on_modify == b->on_modify &&
            a->on_remove == b->on_remove && a->batch == b->batch && a->batch_window_ms == b->batch_window_ms &&
            a->retries == b->retries && a->max_age_s == b->max_age_s && a->parallel == b->parallel &&
-           a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic;
+           a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic &&
+           a->on_conflict == b->on_conflict && a->from_all == b->from_all;
 }
 
 static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)
@@ -163,16 +164,25 @@ static int add_entry(struct pl_schedule *schedule, struct pl_table *table, const
     return 0;
 }
 
+/* Until its first copy is complete, a global table refuses all requests, and its triggers would only fail. */
+static bool is_being_copied(const struct pl_table *table)
+{
+    return table->global != NULL &&
+           (table->global->state == PL_GLOBAL_JOINING || table->global->state == PL_GLOBAL_COPYING);
+}
+
 static int learn_trigger(struct pl_schedule *schedule, struct pl_table *table,
                          const struct pl_trigger *trigger)
 {
+    struct pl_trigger rules = pl_trigger_source_of(table, trigger, schedule->options.settings).trigger;
     struct pl_schedule_entry *entry = find(schedule, trigger->id);
 
-    if (entry != NULL && is_same(&entry->source, table, trigger)) {
+    rules.paused = rules.paused || is_being_copied(table);
+    if (entry != NULL && is_same(&entry->source, table, &rules)) {
         entry->was_named = true;
         return 0;
     }
-    return add_entry(schedule, table, trigger, entry);
+    return add_entry(schedule, table, &rules, entry);
 }
 
 static void retire_others(struct pl_schedule *schedule)

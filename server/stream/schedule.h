@@ -20,6 +20,7 @@ struct pl_schedule;
 struct pl_schedule_options {
     uint32_t partition_count;
     const struct pl_sequences *sequences;
+    const struct pl_engine_settings *settings;
     uint32_t deliveries_max; /* tasks of one `deliver` trigger that may be taken at the same time */
     uint64_t rest_ns; /* an idle lane of such a trigger rests this long, so that it skips records in bulk */
 };

@@ -21,6 +21,17 @@ enum { OUTAGE_PAUSES_MAX = 5 }; /* so that a lane continues within seconds when 
  * In a ring, nothing is done with records unless the group still owns their partition after they were read.
  */
 
+/* A server that knows no other region runs every trigger of a local table, so a module can be tried on a laptop. */
+struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const struct pl_trigger *trigger,
+                                              const struct pl_engine_settings *settings)
+{
+    bool is_in_region = settings->regions != NULL || table->global != NULL;
+
+    return (struct pl_trigger_source){
+        .table = table, .trigger = pl_lane_rules(trigger, is_in_region ? settings->region : pl_str(""))
+    };
+}
+
 void pl_trigger_context_deinit(struct pl_trigger_context *context)
 {
     pl_runner_deinit(&context->runner);
@@ -282,7 +293,7 @@ static void wait_out(struct pl_trigger_context *context, const struct pl_trigger
                      struct pl_trigger_lane *at, int rc, const struct pl_reason *why)
 {
     tell_trouble(context, source, rc, why);
-    if (rc == PL_ECLOSED && at->lane.pauses > OUTAGE_PAUSES_MAX)
+    if ((rc == PL_ECLOSED || rc == PL_EREGION) && at->lane.pauses > OUTAGE_PAUSES_MAX)
         at->lane.pauses = OUTAGE_PAUSES_MAX;
     pl_lane_troubled(&at->lane, now_ns(context), pl_random_next(&context->random));
 }

@@ -3,6 +3,7 @@
 #define PL_STREAM_TRIGGER_H
 
 #include "base/logger.h"
+#include "base/settings.h"
 #include "partition/dead_letter.h"
 #include "partition/progress.h"
 #include "procedure/runner.h"
@@ -47,6 +48,10 @@ struct pl_trigger_source {
     struct pl_trigger_stats *stats;   /* outlives this; may be NULL in tests */
     struct pl_trigger_budget *budget; /* outlives this */
 };
+
+/** A source without `stats` and `budget`. It borrows `table`. */
+struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const struct pl_trigger *trigger,
+                                              const struct pl_engine_settings *settings);
 
 /** What a worker lends to its steps. All of it belongs to the worker, or may be used by any thread. */
 struct pl_trigger_context {

@@ -8,6 +8,8 @@ int pl_trigger_show_record(const struct pl_trigger_source *source, const struct 
 {
     *out = (struct pl_script_record){ .event = pl_stream_event_name(record->event),
                                       .by = pl_actor_name(record->actor),
+                                      .region = record->origin.region,
+                                      .is_conflict = record->origin.is_conflict,
                                       .sequence = record->sequence,
                                       .at_ms = record->at_ms,
                                       .has_new = record->has_new,

@@ -117,12 +117,21 @@ static int advance(const struct pl_job *job, struct pl_job_record *record, struc
     return run_recorded(job, record, result, why);
 }
 
+/* A server that knows no other region runs every job, so a module can be tried on a laptop. */
+static bool belongs_elsewhere(const struct pl_job *job)
+{
+    const struct pl_engine_settings *settings = job->task->options.settings;
+
+    return job->routine->region[0] != '\0' && settings->regions != NULL &&
+           !pl_bytes_equal(pl_str(job->routine->region), settings->region);
+}
+
 int pl_job_step(const struct pl_job *job, struct pl_job_result *result, struct pl_reason *why)
 {
     struct pl_job_record record;
     int rc;
 
-    if (job->routine->paused) {
+    if (job->routine->paused || belongs_elsewhere(job)) {
         result->next_ms = INT64_MAX;
         return 0;
     }

@@ -27,7 +27,8 @@ struct pl_job_result {
     int64_t due_s;
     int rc;
     struct pl_reason why;
-    int64_t next_ms; /* wall time at which the next step is due; INT64_MAX: the job is paused */
+    int64_t
+        next_ms; /* wall time at which the next step is due; INT64_MAX: the job is paused, or another region's */
 };
 
 /**

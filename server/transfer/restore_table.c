@@ -241,6 +241,8 @@ static int restore_table(struct restore *restore)
     int rc;
 
     cJSON_DeleteItemFromObject(definition, "table");
+    cJSON_DeleteItemFromObject(definition,
+                               "regions"); /* old items must not reach other regions by accident */
     remove_functions(definition);
     if (cJSON_AddStringToObject(definition, "table", restore->transfer->new_name) != NULL)
         complete = cJSON_PrintUnformatted(definition);
