@@ -324,6 +324,30 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+{
+    struct pl_table *table;
+    uint64_t code_hash;
+    int rc;
+
+    if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0 ||
+        value.data[0] != RECORD_TABLE)
+        return 0;
+    rc = read_table(pl_bytes(value.data + 1, value.len - 1), &code_hash, &table);
+    if (rc != 0)
+        return rc;
+    if (table->global != NULL) {
+        table->global->state = PL_GLOBAL_DETACHED;
+        table->global->is_dropped = false;
+        pl_buf_append_byte(out, RECORD_TABLE);
+        pl_fields_put(out, code_hash, 8);
+        pl_table_encode_base(table, out);
+        rc = pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+    }
+    pl_table_unref(table);
+    return rc;
+}
+
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out)
 {
     struct pl_bytes value;

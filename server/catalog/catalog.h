@@ -76,6 +76,12 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
 int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
                            struct pl_reason *why);
 
+/**
+ * For a restore. If the record is a global table, append its value with the state DETACHED and return 1, and otherwise return 0.
+ * Its items may have outlived tombstones that the other regions have purged. PL_ENOMEM, PL_ECORRUPT.
+ */
+int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out);
+
 /** Call pl_table_provision() for every table. Do this when the catalog becomes the group's present one. */
 void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool all_enforced,
                           uint64_t now_ns);

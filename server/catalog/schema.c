@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "catalog/schema.h"
 
+#include "catalog/schema_region.h"
 #include "model/enforcement.h"
 
 #include <cjson/cJSON.h>
@@ -237,6 +238,30 @@ static void carry_over_triggers(struct pl_catalog *catalog, const struct pl_tabl
     }
 }
 
+int pl_schema_copy_global(struct pl_table *table, const struct pl_global *global)
+{
+    struct pl_buf bytes = { 0 };
+    int rc;
+
+    table->global = NULL;
+    if (global == NULL)
+        return 0;
+    pl_global_encode(global, &bytes);
+    rc = pl_buf_status(&bytes);
+    if (rc == 0)
+        rc = pl_global_decode(pl_buf_view(&bytes), &table->arena, &table->global);
+    pl_buf_deinit(&bytes);
+    return rc;
+}
+
+/* A definition only wishes for regions. Removing a name from it removes no region, because files differ during a rollout. */
+static int carry_over_global(const struct pl_table *current, struct pl_table *table)
+{
+    table->versions_id = current->versions_id;
+    table->versions_filling = current->versions_filling;
+    return pl_schema_copy_global(table, current->global);
+}
+
 /* ---- changes ---------------------------------------------------------------------------------------- */
 
 int pl_schema_create(struct pl_catalog *catalog, const struct pl_table *definition, uint64_t code_hash,
@@ -367,7 +392,7 @@ static void carry_over_index(struct pl_catalog *catalog, const struct pl_index *
     }
 }
 
-static int compare_tables(const struct pl_table *a, const struct pl_table *b, bool *same)
+int pl_schema_compare(const struct pl_table *a, const struct pl_table *b, bool *same)
 {
     struct pl_buf left = { 0 }, right = { 0 };
     int rc;
@@ -418,7 +443,9 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     carry_over_triggers(catalog, current, table, now_ms, change);
     rc = carry_over_metadata(current, table);
     if (rc == 0)
-        rc = compare_tables(current, table, &same);
+        rc = carry_over_global(current, table);
+    if (rc == 0)
+        rc = pl_schema_compare(current, table, &same);
     if (rc != 0 || (same_code && same)) {
         pl_table_unref(table);
         return rc;
@@ -443,17 +470,13 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
     return pl_schema_alter(catalog, current, definition, code_hash, now_ms, change, why);
 }
 
-int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
-                   struct pl_buf *change, struct pl_reason *why)
+int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
+                      struct pl_buf *change)
 {
-    int rc;
+    int rc = pl_catalog_add_garbage(catalog, table->id, PL_KIND_ITEM, change);
 
-    if (table->deletion_protection)
-        return pl_reason_set(
-            why, PL_EINVALID,
-            "Resource cannot be deleted as it is currently protected against deletion. Disable "
-            "deletion protection first.");
-    rc = pl_catalog_add_garbage(catalog, table->id, PL_KIND_ITEM, change);
+    if (rc == 0 && table->versions_id != 0)
+        rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
     if (rc == 0)
@@ -462,6 +485,22 @@ int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int
         return rc;
     /* The garbage record replaces the table's record: both have the table's id as their key. */
     return pl_catalog_forget_table(catalog, table->id);
+}
+
+int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
+                   struct pl_buf *change, struct pl_reason *why)
+{
+    const struct pl_global *global = table->global;
+
+    if (table->deletion_protection)
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "Resource cannot be deleted as it is currently protected against deletion. Disable "
+            "deletion protection first.");
+    if (global != NULL && global->own != 0 && global->state != PL_GLOBAL_DETACHED &&
+        pl_global_has_others(global))
+        return pl_schema_leave_regions(catalog, table, change);
+    return pl_schema_discard(catalog, table, now_ms, change);
 }
 
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
@@ -481,6 +520,8 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
     }
     if (copy->expiry_id == id)
         copy->expiry_filling = false;
+    if (copy->versions_id == id)
+        copy->versions_filling = false;
     rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
     pl_table_unref(copy);
     return rc;

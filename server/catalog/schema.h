@@ -35,11 +35,15 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
                               uint64_t code_hash, int64_t now_ms, struct pl_buf *change,
                               struct pl_reason *why);
 
-/** PL_EINVALID when the table is protected. */
+/** Drop the table without any check. */
+int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
+                      struct pl_buf *change);
+
+/** PL_EINVALID when the table is protected. One that has other regions only begins to leave them. */
 int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                    struct pl_buf *change, struct pl_reason *why);
 
-/** Record that the backfill or rebuild with this id (pl_index_fill_id(), or the table's `expiry_id`) is complete. */
+/** Record that the backfill or rebuild with this id (pl_index_fill_id(), `expiry_id` or `versions_id`) is complete. */
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
                        struct pl_buf *change);
 
@@ -52,6 +56,12 @@ int pl_schema_rebuild_indexes(struct pl_catalog *catalog, bool refills, struct p
 /** Apply ALTER's patch (RFC 7396: null removes) to the table's definition. `out` has one reference. */
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,
                     struct pl_reason *why);
+
+/** `same` says whether both tables would be stored as the same bytes. PL_ENOMEM. */
+int pl_schema_compare(const struct pl_table *a, const struct pl_table *b, bool *same);
+
+/** Give a table that nobody has seen yet its own copy of `global`, which may be NULL. Fails as pl_global_decode(). */
+int pl_schema_copy_global(struct pl_table *table, const struct pl_global *global);
 
 /** Read CREATE's definition, which may have no functions: those come from modules. */
 int pl_schema_parse(struct pl_bytes text, struct pl_table **out, struct pl_reason *why);

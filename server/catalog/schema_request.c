@@ -2,6 +2,7 @@
 #include "catalog/schema_request.h"
 
 #include "catalog/schema.h"
+#include "catalog/schema_region.h"
 
 /* Streams and triggers are found by their table's name. A table that is being restored has neither yet. */
 static int check_name(const struct pl_catalog *catalog, const struct pl_table *table, struct pl_bytes name,
@@ -66,6 +67,8 @@ int pl_schema_request_apply(struct pl_catalog *next, struct pl_operation *op, st
 
     if (op->name == PL_OP_CREATE)
         return create(next, op, now_ms, change);
+    if (op->name == PL_OP_REGION_ALTER)
+        return pl_schema_alter_region(next, op, now_ms, change);
     table = pl_tables_find(next->tables, op->asked.table_name);
     if (table == NULL)
         return pl_operation_refuse(op, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",

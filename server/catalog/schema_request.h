@@ -7,7 +7,7 @@
 #include "script/script.h"
 
 /**
- * Apply a CREATE, ALTER or DROP to `next`, a copy of the catalog, and append its effects to `change`. `script` holds
+ * Apply a CREATE, ALTER, DROP or REGION_ALTER to `next`, a copy of the catalog, and append its effects to `change`. `script` holds
  * the loaded modules and may be NULL; their tables can only be changed by a reload. A refusal's message goes into the
  * reply of `op`. After a failure the caller frees `next` and `change`.
  */

@@ -4,12 +4,15 @@ add_library(pl_maintenance STATIC
   cleanup.c
   expiry.c
   expiry_cursors.c
-  finished.c scheduler.c
+  finished.c
+  purge.c
+  scheduler.c
   tokens.c
   trim.c
   verify.c
   verify_groups.c
   verify_stream.c
   verify_trigger.c
+  verify_versions.c
   walk.c)
 target_link_libraries(pl_maintenance PUBLIC pl_catalog)

@@ -10,6 +10,7 @@
 #include "partition/collection.h"
 #include "partition/expiry.h"
 #include "partition/index.h"
+#include "partition/version.h"
 
 enum {
     STEP_RECORDS = 256,
@@ -32,7 +33,7 @@ static bool can_fill(const struct pl_table *table, const struct pl_index *index,
            (script != NULL && pl_script_table(script, table->name) != NULL);
 }
 
-/* The id of the table's first index that can be filled, else that of its expiries if they need it, else 0. */
+/* The id of the table's first index that can be filled, else that of its versions or expiries if they need it, else 0. */
 static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script,
                              const struct pl_finished *finished)
 {
@@ -42,6 +43,8 @@ static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *scr
         if (id != 0 && can_fill(table, &table->indexes[i], script) && !pl_finished_has(finished, id, true))
             return id;
     }
+    if (table->versions_filling && !pl_finished_has(finished, table->versions_id, true))
+        return table->versions_id;
     return table->expiry_filling && !pl_finished_has(finished, table->expiry_id, true) ? table->expiry_id : 0;
 }
 
@@ -199,7 +202,22 @@ static int count_collection(struct pl_backfill *job, const struct pl_index_work 
     return rc;
 }
 
-/* Here and below: `index` is NULL when expiries are filled. */
+/* List an item from before the table was global, unless a write has done that. */
+static int fill_version(const struct pl_index_work *work, struct pl_sequences *sequences, struct pl_item item)
+{
+    struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena };
+    struct pl_stored_version stored;
+    int rc = pl_version_locate_item(&versions, item, work->scratch);
+
+    if (rc == 0)
+        rc = pl_version_get(&versions, true, &stored);
+    if (rc != 0 || stored.sequence != 0)
+        return rc == PL_EINVALID ? PL_ECORRUPT : rc;
+    stored.sequence = pl_sequences_draw(sequences, versions.partition);
+    return pl_version_replace(&versions, NULL, &stored, 0, work->scratch, work->change);
+}
+
+/* Here and below: `index` is NULL when expiries or versions are filled. */
 static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct pl_index_work *work,
                       const struct pl_index *index, struct pl_bytes record)
 {
@@ -209,7 +227,10 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
 
     while (rc == 0 && pl_record_next(&cursor, &entry)) {
         pl_buf_clear(work->change);
-        rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
+        if (job->fill_id == work->table->versions_id)
+            rc = fill_version(work, writer->evaluator->sequences, entry.item);
+        else
+            rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
         if (rc == 0 && work->change->len > 0)
             rc = append(job, writer, work->change);
         job->walk.done++;
@@ -350,7 +371,8 @@ static int fill(struct pl_backfill *job, struct pl_writer *writer)
 
     if (pl_walk_is_over(&job->walk))
         return 1; /* an earlier step could not change the catalog */
-    if (index == NULL && (table == NULL || table->expiry_id != job->fill_id))
+    if (index == NULL &&
+        (table == NULL || (table->expiry_id != job->fill_id && table->versions_id != job->fill_id)))
         return 1; /* it was dropped meanwhile, or needs another rebuild */
     if (index != NULL && !can_fill(table, index, writer->script))
         return PL_ESCRIPT;

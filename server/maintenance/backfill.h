@@ -10,8 +10,8 @@
 #include "partition/writer.h"
 
 /**
- * Adds a table's existing items to a new index, or to the expiries of a new TTL attribute, and then activates that in
- * the catalog. After an interruption it starts again and skips what is there. In a cluster, where the leader may
+ * Adds a table's existing items to a new index, to the expiries of a new TTL attribute, or to the versions of a table that
+ * has become global, and then activates that in the catalog. After an interruption it starts again and skips what is there. In a cluster, where the leader may
  * change at any time, it continues at its bookmark (bookmark.h).
  *
  * A rebuild is the same walk over a readable index whose function has changed. It replaces each item's entry as a write of
@@ -28,8 +28,8 @@ struct pl_backfill_options {
 
 struct pl_backfill {
     struct pl_backfill_options options;
-    uint32_t fill_id;                    /* pl_index_fill_id(), or the id of the expiries */
-    uint32_t index_id;                   /* 0: expiries are filled, or no step has run */
+    uint32_t fill_id;                    /* pl_index_fill_id(), or the id of the expiries or versions */
+    uint32_t index_id;                   /* 0: no index is filled, or no step has run */
     struct pl_walk walk;                 /* over the table's items */
     struct pl_collection_count counting; /* the collection that must be counted before the walk continues */
     uint64_t failed;                     /* items that the index could not take */

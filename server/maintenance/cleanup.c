@@ -5,6 +5,7 @@
 #include "model/record.h"
 #include "partition/change.h"
 #include "partition/dead_letter.h"
+#include "partition/version.h"
 
 enum { STEP_RECORDS = 256, STEP_ITEM_BYTES = 8 << 20 };
 
@@ -26,7 +27,7 @@ bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
 static bool is_counted(enum pl_key_kind kind)
 {
     return kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX ||
-           kind == PL_KIND_TRIGGER;
+           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION;
 }
 
 /* Of a trigger's records, only dead letters are counted. */
@@ -46,25 +47,33 @@ static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl
 {
     struct pl_record_cursor cursor;
     struct pl_record_entry entry;
+    struct pl_stored_version stored;
 
     pl_change_delete(change, key);
     if (kind == PL_KIND_TRIGGER)
         uncount_dead_letter(key, record, items, size_bytes);
     else if (is_counted(kind) && pl_record_open(record, &cursor) == 0)
         while (pl_record_next(&cursor, &entry)) {
-            *items -= 1;
+            /* Of versions, only tombstones are counted. */
+            *items -= kind != PL_KIND_VERSION ||
+                      (pl_version_read(entry.item, &stored) == 0 && stored.version.is_deleted);
             *size_bytes -= entry.item.size_bytes;
         }
 }
 
-/* After an index's entries come the stored places of its function's entries. */
+/* The next kind of records under the same id; 0: there is none. */
+static enum pl_key_kind next_kind(enum pl_key_kind kind)
+{
+    if (kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX)
+        return PL_KIND_INDEX_PLACE;
+    return kind == PL_KIND_VERSION ? PL_KIND_CHANGED : kind == PL_KIND_CHANGED ? PL_KIND_REGION : 0;
+}
+
 static void next_partition(struct pl_walk *walk)
 {
-    bool is_index = walk->space.kind == PL_KIND_LOCAL_INDEX || walk->space.kind == PL_KIND_GLOBAL_INDEX;
-
     pl_walk_next_partition(walk);
-    if (is_index && pl_walk_is_over(walk)) {
-        walk->space.kind = PL_KIND_INDEX_PLACE;
+    if (pl_walk_is_over(walk) && next_kind(walk->space.kind) != 0) {
+        walk->space.kind = next_kind(walk->space.kind);
         walk->partition = 0;
     }
 }

@@ -227,13 +227,19 @@ static void note_lag(struct step *step)
         reaper->lag_ms = lag_ms;
 }
 
+static bool is_paused(const struct pl_table *table)
+{
+    return table->global != NULL &&
+           (table->global->state != PL_GLOBAL_ACTIVE || table->global->pauses_expiry);
+}
+
 /* 1 when more is due here, or a failure: then this place is visited again. */
 static int visit(struct step *step)
 {
     struct pl_reaper *reaper = step->reaper;
     int rc = 0;
 
-    if (!pl_writer_owns(step->writer, reaper->partition)) {
+    if (!pl_writer_owns(step->writer, reaper->partition) || is_paused(step->table)) {
         reaper->partition++;
         return 1;
     }

@@ -5,6 +5,7 @@
 #include "catalog/catalog.h"
 #include "maintenance/cleanup.h"
 #include "maintenance/expiry.h"
+#include "maintenance/purge.h"
 #include "maintenance/tokens.h"
 #include "maintenance/trim.h"
 
@@ -18,7 +19,7 @@ enum {
     BUSY_REST = 9, /* while they are, a step is followed by a pause of this many times its duration */
 };
 
-enum timed_kind { EXPIRY, TOKENS, TRIM, TIMED_KINDS };
+enum timed_kind { EXPIRY, TOKENS, TRIM, PURGE, TIMED_KINDS };
 
 struct timed_work {
     const char *what; /* as in "cannot <what>" */
@@ -45,6 +46,7 @@ struct pl_maintenance {
     struct pl_reaper reaper;
     struct pl_token_sweeper tokens;
     struct pl_trim trim;
+    struct pl_purge purge;
     enum timed_kind next_timed;
     uint64_t timed_batch; /* the next step waits until this batch is applied */
     bool is_busy;         /* clients are active */
@@ -62,7 +64,9 @@ struct pl_maintenance *pl_maintenance_new(const struct pl_maintenance_options *o
         .is_pending = true,
         .timed = { [EXPIRY] = { "delete what has expired", options->expiry_period_ms },
                    [TOKENS] = { "forget the tokens of transactions", TOKENS_PERIOD_MS },
-                   [TRIM] = { "trim streams", TRIM_PERIOD_MS } },
+                   [TRIM] = { "trim streams", TRIM_PERIOD_MS },
+                   [PURGE] = { "purge tombstones", options->purge_period_ms } },
+        .purge.period_ms = options->purge_period_ms,
         .reaper.cursors.partition_count = options->partition_count,
         .trim.retention_ms = options->stream_retention_ms,
     };
@@ -188,6 +192,8 @@ static int run_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl_w
         return rc;
     if (kind == EXPIRY)
         return pl_reaper_step(&m->reaper, writer, m->is_busy);
+    if (kind == PURGE)
+        return pl_purge_step(&m->purge, writer);
     return kind == TOKENS ? pl_token_sweeper_step(&m->tokens, writer) : pl_trim_step(&m->trim, writer);
 }
 
@@ -306,6 +312,7 @@ void pl_maintenance_reset(struct pl_maintenance *m)
     pl_finished_deinit(&m->finished);
     m->has_finished = false;
     m->tokens = (struct pl_token_sweeper){ 0 };
+    m->purge = (struct pl_purge){ .period_ms = m->purge.period_ms };
     m->background_batch = m->timed_batch = 0;
 }
 

@@ -448,6 +448,8 @@ static int verify_table(struct walk *walk)
     }
     if (rc == 0 && walk->table->collection_id != 0)
         rc = walk_keyspace(walk, PL_KIND_COLLECTION, walk->table->collection_id);
+    if (rc == 0 && walk->table->global != NULL)
+        rc = pl_verify_versions(walk->verify, walk->work->view, walk->table);
     return rc;
 }
 

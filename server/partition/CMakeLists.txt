@@ -23,10 +23,14 @@ add_library(pl_partition STATIC
   progress.c
   read.c
   read_set.c
+  region_plan.c
+  region_read.c
+  region_record.c
   sequence.c
   stream.c
   token.c
   transact.c
   transit.c
+  version.c
   write_view.c)
 target_link_libraries(pl_partition PUBLIC pl_store pl_script)

@@ -7,7 +7,9 @@
 #include "partition/expiry.h"
 #include "partition/index.h"
 #include "partition/prepare.h"
+#include "partition/region_plan.h"
 #include "partition/stream.h"
+#include "partition/version.h"
 #include "script/sentence.h"
 
 void pl_evaluator_deinit(struct pl_evaluator *evaluator)
@@ -26,7 +28,8 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator)
  *                                                            write_effects ◂─ return_values ◂─┘
  *
  * Each step returns 0 or the reason for a refusal, which ends the write with an empty change. The effects are the
- * item, its count, index entries, the size of its collection, its expiry and the stream record, in this order.
+ * item, its count, index entries, the size of its collection, its expiry, its version and the stream record, in this
+ * order. A version from another region goes straight from find_old to write_effects.
  */
 struct write {
     struct pl_evaluator *evaluator;
@@ -35,9 +38,24 @@ struct write {
     struct pl_table_script *script;
     bool has_old, has_new;
     struct pl_item old, new;
-    struct pl_capacity used;        /* by the table's indexes */
-    const struct pl_intent *intent; /* that is resolved; usually NULL */
+    struct pl_capacity used;         /* by the table's indexes */
+    const struct pl_intent *intent;  /* that is resolved; usually NULL */
+    struct received_write *received; /* from another region; usually NULL */
 };
+
+struct received_write {
+    const struct pl_received *version;
+    struct pl_version_work work;
+    struct pl_stored_version before;
+    bool has_before, is_conflict;
+    uint32_t *left_out;
+};
+
+/* It was acknowledged elsewhere, so no limit may refuse it. */
+static bool is_decided(const struct write *w)
+{
+    return w->intent != NULL || w->received != NULL;
+}
 
 /* ---- capacity --------------------------------------------------------------------------------------- */
 
@@ -49,6 +67,9 @@ static bool is_free(const struct write *w)
 
 static int admit(struct write *w)
 {
+    if (w->table->global != NULL &&
+        pl_version_admit(w->table, w->op->name != PL_OP_CONDITION_CHECK, &w->evaluator->why) != 0)
+        return PL_EREGION;
     return is_free(w) ? 0 : pl_admission_write(w->table, &w->evaluator->clock, &w->evaluator->why);
 }
 
@@ -251,7 +272,7 @@ static int64_t record_ms(const struct write *w)
     return at_ms;
 }
 
-static void tell_stream(struct write *w)
+static void tell_stream(struct write *w, struct pl_stream_origin origin)
 {
     struct pl_evaluator *e = w->evaluator;
     struct pl_stream_write write = { .table = w->table,
@@ -259,13 +280,62 @@ static void tell_stream(struct write *w)
                                      .old = w->has_old ? &w->old : NULL,
                                      .new = w->has_new ? &w->new : NULL,
                                      .actor = w->op->asked.actor,
-                                     .cascade_depth = w->op->asked.cascade_depth };
+                                     .cascade_depth = w->op->asked.cascade_depth,
+                                     .origin = origin };
 
-    if (w->table->stream_id == 0)
-        return;
     write.sequence = pl_sequences_draw(e->sequences, w->op->plan.partition);
     write.at_ms = record_ms(w);
     pl_stream_append(&write, &e->change);
+}
+
+static int locate_version(struct write *w, struct pl_version_work *out)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    *out = (struct pl_version_work){ &e->view, w->table, e->partition_count, &e->arena };
+    return pl_version_locate_at(out, w->op->plan.pk, w->op->plan.tail, w->op->plan.place);
+}
+
+/* Store the version, with a stream record if the item has changed or a conflict must be reported. */
+static int store_version(struct write *w, const struct pl_version_work *work,
+                         const struct pl_stored_version *before, const struct pl_version *version)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_stored_version after = { *version, pl_sequences_draw(e->sequences, work->partition) };
+    bool is_conflict = w->received != NULL && w->received->is_conflict;
+    int rc = pl_version_replace(work, before, &after, w->received != NULL ? w->received->version->source : 0,
+                                &e->scratch, &e->change);
+
+    if (rc == 0 && w->table->stream_id != 0 && (is_conflict || !changes_nothing(w))) {
+        struct pl_stream_origin origin = pl_version_origin(w->table->global, version);
+
+        origin.is_conflict = is_conflict;
+        tell_stream(w, origin);
+    }
+    return rc != 0 ? rc : pl_buf_status(&e->change);
+}
+
+static int write_version(struct write *w)
+{
+    const struct received_write *received = w->received;
+    struct pl_version version = { .is_deleted = !w->has_new,
+                                  .actor = w->op->asked.actor,
+                                  .cascade_depth = w->op->asked.cascade_depth };
+    struct pl_stored_version stored;
+    const struct pl_stored_version *before;
+    struct pl_version_work work;
+    int rc;
+
+    if (received != NULL)
+        return store_version(w, &received->work, received->has_before ? &received->before : NULL,
+                             &received->version->row.version);
+    rc = locate_version(w, &work);
+    if (rc == 0)
+        rc = pl_version_get(&work, w->has_old, &stored);
+    before = rc == 0 ? &stored : NULL;
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = pl_version_make(&work, before, pl_clock_wall_ms(&w->evaluator->clock), &version);
+    return rc != 0 ? rc : store_version(w, &work, before, &version);
 }
 
 static struct pl_collection_work collection_work(struct write *w)
@@ -275,7 +345,7 @@ static struct pl_collection_work collection_work(struct write *w)
     return (struct pl_collection_work){ .view = &e->view,
                                         .partition_count = e->partition_count,
                                         .table = w->table,
-                                        .bytes_max = w->intent == NULL ? e->collection_bytes_max : 0,
+                                        .bytes_max = is_decided(w) ? 0 : e->collection_bytes_max,
                                         .arena = &e->arena,
                                         .scratch = &e->scratch,
                                         .change = &e->change };
@@ -334,11 +404,12 @@ static int write_effects(struct write *w)
     pl_change_count(&e->change, w->op->plan.partition, w->table->id,
                     (int64_t)w->has_new - (int64_t)w->has_old, new_bytes - old_bytes);
     if (w->table->index_count > 0) {
+        work.left_out = w->received != NULL ? w->received->left_out : NULL;
         rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
                              &w->evaluator->why);
-        if (rc == 0 && w->intent == NULL)
+        if (rc == 0 && !is_decided(w))
             rc = check_size_with_entries(w, local);
-        if (rc == 0 && w->intent == NULL)
+        if (rc == 0 && !is_decided(w))
             rc = admit_to_indexes(w);
         if (rc == 0)
             rc = update_collection(w);
@@ -350,8 +421,19 @@ static int write_effects(struct write *w)
         if (rc != 0)
             return rc;
     }
-    tell_stream(w);
+    if (w->table->global != NULL)
+        return write_version(w);
+    if (w->table->stream_id != 0)
+        tell_stream(w, (struct pl_stream_origin){ 0 });
     return pl_buf_status(&e->change);
+}
+
+/* In a global table even a write that changes nothing gets a timestamp. Otherwise an earlier write elsewhere would beat it. */
+static int write_decided(struct write *w)
+{
+    if (!changes_nothing(w))
+        return write_effects(w);
+    return w->table->global != NULL ? write_version(w) : 0;
 }
 
 /* The effects of a prepare are dropped. They only show that the write keeps all limits. */
@@ -359,10 +441,20 @@ static int write_intent(struct write *w)
 {
     struct pl_buf *intents = w->evaluator->intents;
     size_t begun = pl_intent_begin(intents, w->op, w->table->id, w->has_new ? &w->new : NULL);
-    int rc = write_effects(w);
+    int rc = changes_nothing(w) ? 0 : write_effects(w);
 
     pl_fields_end_sized(intents, begun);
     return rc != 0 ? rc : pl_buf_status(intents);
+}
+
+/* An update that creates nothing gets no timestamp, because it must not delete what another region has put. */
+static int write_unchanged(struct write *w)
+{
+    int rc = tell_collection(w);
+
+    if (rc != 0 || w->table->global == NULL || (w->op->name == PL_OP_UPDATE && !w->has_new))
+        return rc;
+    return w->evaluator->intents == NULL ? write_version(w) : write_intent(w);
 }
 
 /* ---- the reply -------------------------------------------------------------------------------------- */
@@ -420,7 +512,7 @@ static int judge(struct write *w)
     if (rc == 0)
         rc = return_values(w);
     if (rc != 0 || changes_nothing(w))
-        return rc != 0 ? rc : tell_collection(w);
+        return rc != 0 ? rc : write_unchanged(w);
     return w->evaluator->intents == NULL ? write_effects(w) : write_intent(w);
 }
 
@@ -475,7 +567,8 @@ int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *i
     struct pl_keyspace space = { PL_KIND_ITEM, table->id, evaluator->partition_count };
     struct pl_operation op = { .name = intent->has_item ? PL_OP_PUT : PL_OP_DELETE,
                                .asked = { .actor = intent->actor, .cascade_depth = intent->cascade_depth },
-                               .plan = { .pk = intent->pk, .partition = intent->partition } };
+                               .plan = {
+                                   .pk = intent->pk, .tail = intent->tail, .partition = intent->partition } };
     struct write w = { .evaluator = evaluator,
                        .op = &op,
                        .table = table,
@@ -490,7 +583,53 @@ int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *i
     rc = pl_place_make(&op.plan.place, &space, intent->pk, intent->tail, &evaluator->arena);
     if (rc == 0)
         rc = find_old(&w);
-    return rc != 0 || changes_nothing(&w) ? rc : write_effects(&w);
+    return rc != 0 ? rc : write_decided(&w);
+}
+
+/* A lost delete is no conflict. */
+static bool is_conflict(const struct pl_version *loser, const struct pl_version *winner, uint64_t own)
+{
+    return loser->at.incarnation == own && !loser->is_deleted && !pl_version_builds_on(winner, loser->at);
+}
+
+int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_received *received,
+                         const struct pl_table *table, struct pl_table_script *script,
+                         struct pl_region_result *counts)
+{
+    const struct pl_version *version = &received->row.version;
+    struct pl_operation op = { .name = version->is_deleted ? PL_OP_DELETE : PL_OP_PUT,
+                               .asked = { .actor = version->actor, .cascade_depth = version->cascade_depth },
+                               .plan = { .pk = received->pk,
+                                         .tail = received->tail,
+                                         .place = received->place,
+                                         .partition = pl_get_be16(received->place.key.data) } };
+    struct received_write r = { .version = received, .left_out = &counts->left_out };
+    struct write w = { .evaluator = evaluator,
+                       .op = &op,
+                       .table = table,
+                       .script = script,
+                       .has_new = !version->is_deleted,
+                       .new = received->row.item,
+                       .received = &r };
+    int rc;
+
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    evaluator->why.text[0] = '\0';
+    rc = find_old(&w);
+    if (rc == 0)
+        rc = locate_version(&w, &r.work);
+    if (rc == 0)
+        rc = pl_version_get(&r.work, w.has_old, &r.before);
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    r.has_before = rc == 0;
+    if (r.has_before && pl_timestamp_compare(version->at, r.before.version.at) <= 0)
+        return 0;
+    r.is_conflict = r.has_before && is_conflict(&r.before.version, version, table->global->own);
+    rc = write_decided(&w);
+    counts->conflicts += rc == 0 && r.is_conflict;
+    return rc;
 }
 
 int pl_evaluate_find(struct pl_evaluator *evaluator, const struct pl_operation *op, struct pl_item *out)

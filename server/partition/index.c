@@ -474,8 +474,12 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
     struct pl_index_entry old, new;
     int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
 
-    if (work->resolved != NULL && (has == PL_EINVALID || has == PL_ESCRIPT))
-        has = PL_ENOTFOUND; /* the index was defined after the prepare, and its backfill does the same */
+    /* After a prepare this happens if the index was defined later, and its backfill does the same. */
+    if ((has == PL_EINVALID || has == PL_ESCRIPT) && (work->resolved != NULL || work->left_out != NULL)) {
+        has = PL_ENOTFOUND;
+        if (work->left_out != NULL)
+            ++*work->left_out;
+    }
     if (has == 0 && stays(work, index, before, after)) {
         old = new;
         had = entry_item(work, index, before, &old.item, why);

@@ -3,6 +3,7 @@
 
 #include "partition/change.h"
 #include "partition/commit.h"
+#include "partition/region_plan.h"
 
 enum { HASH_AT = 7, ID_AT = 7 };
 
@@ -93,6 +94,10 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
         break;
     case PL_OP_QUERY:
         pl_lock_key_put(keys, (struct pl_lock_key){ .pk_hash = pl_key_hash(op->plan.pk) });
+        break;
+    case PL_OP_REGION_WRITE:
+        for (uint32_t i = 0; i < op->asked.region.plan->row_count; i++)
+            pl_lock_key_put(keys, pl_lock_key_of(&op->asked.region.plan->rows[i].place, PL_LOCK_WRITE));
         break;
     default:
         for (uint32_t i = 0; i < op->child_count; i++)

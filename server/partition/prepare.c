@@ -3,6 +3,7 @@
 
 #include "partition/index.h"
 #include "partition/place.h"
+#include "partition/version.h"
 
 #include <stdlib.h>
 
@@ -348,7 +349,10 @@ static int find_table(struct pl_operation *op, const struct pl_tables *tables)
     if (table == NULL)
         return PL_ENOTABLE;
     op->plan.table = pl_table_ref(table);
-    return 0;
+    /* The shard decides about writes, with the newest state. */
+    if (table->global == NULL || table->global->state >= PL_GLOBAL_ACTIVE)
+        return 0;
+    return pl_version_admit(table, false, pl_operation_why(op));
 }
 
 static int prepare_by_name(struct pl_operation *op)

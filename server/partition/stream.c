@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "partition/stream.h"
 
+#include "base/fields.h"
 #include "partition/change.h"
 
 enum {
     FORMAT = 1,
     TRIM_FORMAT = 2,
+    GLOBAL_FORMAT = 3,
     TRIM_BYTES = 1 + 8,
     HEAD_BYTES = 6 + 8,
     PART_HEAD_BYTES = 8,
@@ -13,6 +15,7 @@ enum {
     SEQUENCE_AT = 7
 };
 enum { HAS_KEYS = 1, HAS_NEW = 2, HAS_OLD = 4, ALL_PARTS = 7 };
+enum { REMOTE = 1, CONFLICT = 2 };
 
 const char *pl_stream_event_name(enum pl_stream_event event)
 {
@@ -106,7 +109,7 @@ static bool shows_old(enum pl_stream_view view)
 
 static void put_head(struct pl_buf *out, const struct pl_stream_write *write, uint8_t parts)
 {
-    uint8_t head[HEAD_BYTES] = { FORMAT,
+    uint8_t head[HEAD_BYTES] = { write->table->global != NULL ? GLOBAL_FORMAT : FORMAT,
                                  write->old == NULL   ? PL_STREAM_INSERT
                                  : write->new == NULL ? PL_STREAM_REMOVE
                                                       : PL_STREAM_MODIFY,
@@ -117,6 +120,12 @@ static void put_head(struct pl_buf *out, const struct pl_stream_write *write, ui
 
     pl_put_le64(head + 6, (uint64_t)write->at_ms);
     pl_buf_append(out, head, sizeof head);
+    if (head[0] == FORMAT)
+        return;
+    pl_buf_append_byte(out,
+                       (write->origin.is_remote ? REMOTE : 0) | (write->origin.is_conflict ? CONFLICT : 0));
+    pl_buf_append_byte(out, (uint8_t)write->origin.region.len);
+    pl_buf_append_bytes(out, write->origin.region);
 }
 
 static void put_part_head(uint8_t head[PART_HEAD_BYTES], uint32_t size_bytes, size_t len)
@@ -195,13 +204,24 @@ static bool take_parts(struct pl_bytes in, uint8_t parts, struct pl_stream_recor
            (!out->has_old || take_part(&in, &out->old)) && in.len == 0;
 }
 
+static void take_origin(struct pl_fields *in, struct pl_stream_origin *out)
+{
+    uint64_t flags = pl_fields_take(in, 1, REMOTE | CONFLICT);
+
+    out->is_remote = (flags & REMOTE) != 0;
+    out->is_conflict = (flags & CONFLICT) != 0;
+    out->region = pl_fields_take_bytes(in, pl_fields_take(in, 1, PL_REGION_NAME_MAX));
+}
+
 int pl_stream_record_read(struct pl_bytes key, struct pl_bytes value, struct pl_stream_record *out)
 {
     struct pl_stream_record record = { 0 };
     const uint8_t *head = (const uint8_t *)value.data;
+    struct pl_fields in = { 0 };
 
-    if (key.len != PL_STREAM_KEY_BYTES || value.len < HEAD_BYTES || head[0] != FORMAT ||
-        head[1] < PL_STREAM_INSERT || head[1] > PL_STREAM_REMOVE || head[2] < PL_STREAM_KEYS_ONLY ||
+    if (key.len != PL_STREAM_KEY_BYTES || value.len < HEAD_BYTES ||
+        (head[0] != FORMAT && head[0] != GLOBAL_FORMAT) || head[1] < PL_STREAM_INSERT ||
+        head[1] > PL_STREAM_REMOVE || head[2] < PL_STREAM_KEYS_ONLY ||
         head[2] > PL_STREAM_NEW_AND_OLD_IMAGES || head[3] > PL_ACTOR_RAW || head[5] == 0 ||
         head[5] > ALL_PARTS)
         return PL_ECORRUPT;
@@ -212,7 +232,10 @@ int pl_stream_record_read(struct pl_bytes key, struct pl_bytes value, struct pl_
     record.actor = head[3];
     record.cascade_depth = head[4];
     record.at_ms = (int64_t)pl_get_le64(head + 6);
-    if (!take_parts(pl_bytes(value.data + HEAD_BYTES, value.len - HEAD_BYTES), head[5], &record))
+    in.rest = pl_bytes(value.data + HEAD_BYTES, value.len - HEAD_BYTES);
+    if (head[0] == GLOBAL_FORMAT)
+        take_origin(&in, &record.origin);
+    if (in.failed || !take_parts(in.rest, head[5], &record))
         return PL_ECORRUPT;
     *out = record;
     return 0;

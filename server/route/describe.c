@@ -51,6 +51,17 @@ static bool add_ttl_state(cJSON *to, const struct pl_description *d)
     return !table->expiry_filling || add_progress(at, d, table->expiry_id);
 }
 
+static bool add_global(cJSON *to, const struct pl_global *global)
+{
+    struct pl_bytes region = pl_global_own_region(global);
+    char name[PL_REGION_NAME_MAX + 1] = { 0 };
+    cJSON *at = cJSON_AddObjectToObject(to, "global");
+
+    memcpy(name, region.data, region.len);
+    return at != NULL && cJSON_AddStringToObject(at, "state", pl_global_state_name(global->state)) != NULL &&
+           (region.len == 0 || cJSON_AddStringToObject(at, "region", name) != NULL);
+}
+
 static bool add_state(cJSON *to, const struct pl_description *d)
 {
     const struct pl_table *table = d->table;
@@ -60,6 +71,7 @@ static bool add_state(cJSON *to, const struct pl_description *d)
         cJSON_AddStringToObject(to, "state", "active") == NULL ||
         cJSON_AddNumberToObject(to, "created_ms", (double)table->created_ms) == NULL ||
         !add_counts(to, d->sizes[0]) || !add_ttl_state(to, d) ||
+        (table->global != NULL && !add_global(to, table->global)) ||
         (d->is_incomplete && cJSON_AddTrueToObject(to, "counts_incomplete") == NULL))
         return false;
     if (table->index_count == 0)

@@ -6,6 +6,7 @@
 #include "partition/prepare.h"
 #include "partition/prepare_transaction.h"
 #include "partition/read.h"
+#include "partition/region_read.h"
 #include "route/describe.h"
 #include "route/gather.h"
 #include "route/parking.h"
@@ -188,8 +189,26 @@ static int refuse_without_lead(struct pl_router *router, struct pl_operation *op
     return pl_operation_fail(op, PL_ENOTLEADER, NULL);
 }
 
+/* If the table has left its regions meanwhile, the read may have missed records that were cleaned up. */
+static int read_for_region(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_region_source source = { router->read_context.snapshot, pl_router_tables(router),
+                                       router->replica.sequences, router->replica.counters };
+    int rc = pl_region_read(&source, op);
+    struct pl_tables *newest = callbacks->tables(callbacks->state);
+    const struct pl_table *table;
+
+    if (rc == 0)
+        rc = pl_region_find_table(op, newest, &table);
+    pl_tables_unref(newest);
+    return rc;
+}
+
 static int read_span(struct pl_router *router, struct pl_operation *op)
 {
+    if (op->name == PL_OP_REGION_READ)
+        return read_for_region(router, op);
     if (op->name == PL_OP_RECORDS)
         return pl_records_read(router->read_context.snapshot, router->replica.sequences, op);
     if (op->name == PL_OP_DEAD_LETTERS)
@@ -411,6 +430,24 @@ static int read_records(struct pl_router *router, struct pl_operation *op)
     return rc != 0 ? rc : read_span(router, op);
 }
 
+/* The tables of this turn may be from before the lease began. */
+static int read_region(struct pl_router *router, struct pl_operation *op)
+{
+    uint64_t term = begin_to_read(router);
+    struct pl_span span = { op->asked.region.partition, op->asked.region.partition };
+    int rc;
+
+    if (!is_newest(router, term))
+        return refuse_without_lead(router, op);
+    pl_router_renew_tables(router);
+    rc = pl_region_prepare(op, pl_router_tables(router), router->options.partition_count);
+    if (rc == 0)
+        rc = take_snapshot(router);
+    if (rc == 0)
+        rc = is_in_ring(router) ? read_owned(router, op, span) : read_span(router, op);
+    return is_newest(router, term) ? rc : refuse_without_lead(router, op);
+}
+
 /* ---- batches ---------------------------------------------------------------------------------------- */
 
 static int read_child(struct pl_router *router, struct pl_operation *batch, struct pl_operation *child,
@@ -523,6 +560,9 @@ static int prepare(struct pl_router *router, struct pl_operation *op)
     case PL_OP_TRANSACT_WRITE:
         return op->reply.rc =
                    pl_prepare_transaction(op, pl_router_tables(router), router->options.partition_count);
+    case PL_OP_REGION_WRITE:
+        pl_router_renew_tables(router);
+        return pl_region_prepare(op, pl_router_tables(router), router->options.partition_count);
     default:
         return 0;
     }
@@ -543,6 +583,8 @@ static bool start(struct pl_router *router, struct pl_operation *op)
         return complete(op, describe(router, op));
     case PL_OP_RECORDS:
         return complete(op, read_records(router, op));
+    case PL_OP_REGION_READ:
+        return complete(op, read_region(router, op));
     case PL_OP_BATCH_GET:
         return complete(op, read_children(router, op));
     case PL_OP_BATCH_WRITE:
@@ -562,6 +604,7 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     case PL_OP_UPDATE_PROGRESS: /* a worker has prepared it, and knows the partition */
     case PL_OP_TRANSACT_GET:    /* the shard handles all children at the same moment */
     case PL_OP_TRANSACT_WRITE:
+    case PL_OP_REGION_WRITE:
     case PL_OP_PUT:
     case PL_OP_UPDATE:
     case PL_OP_DELETE:
@@ -613,10 +656,11 @@ static bool run(struct pl_router *router, struct pl_operation *op)
     return start(router, op);
 }
 
-/* A table or an index that is not there: who follows may hear of it a moment after it was made. */
+/* A follower hears of a new table, index, region or state of a global table a moment after its leader. */
 static bool misses_something(const struct pl_operation *op)
 {
-    return op->reply.rc == PL_ENOTABLE || is_unrouted(op, op->reply.rc) ||
+    return op->reply.rc == PL_ENOTABLE || op->reply.rc == PL_EREGION || op->name == PL_OP_REGION_WRITE ||
+           is_unrouted(op, op->reply.rc) ||
            (op->reply.rc == PL_EINVALID && op->asked.walk.index_name.len > 0 && op->plan.index == NULL);
 }
 

@@ -22,6 +22,7 @@ add_library(pl_shard STATIC
   pipeline.c
   progress.c
   rebalance.c
+  region.c
   replay.c
   ring.c
   shard.c

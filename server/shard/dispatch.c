@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/dispatch.h"
 
+#include "catalog/schema_region.h"
 #include "catalog/schema_request.h"
 #include "partition/admission.h"
 #include "shard/catalog_state.h"
@@ -20,6 +21,7 @@ bool pl_shard_grows(const struct pl_operation *op)
     case PL_OP_DROP:
     case PL_OP_CONDITION_CHECK:
     case PL_OP_TRANSACT_GET:
+    case PL_OP_REGION_ALTER: /* so that a region can be removed, and its tombstones purged, on a full disk */
         return false;
     case PL_OP_TRANSACT_WRITE:
     case PL_OP_CALL:
@@ -108,6 +110,8 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
         return rc;
     rc = pl_schema_request_apply(&next, op, pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
                                  &change);
+    if (rc == 0 && shard->options.has_regions)
+        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, &change);
     return pl_shard_adopt_catalog(shard, rc, &next, &change,
                                   pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));
@@ -125,6 +129,8 @@ static int evaluate(struct pl_shard *shard, struct pl_operation *op)
         return pl_shard_update_progress(shard, op);
     if (op->name == PL_OP_UPDATE_JOB)
         return pl_shard_update_job(shard, op);
+    if (op->name == PL_OP_REGION_WRITE)
+        return pl_shard_write_region(shard, op);
     return op->name == PL_OP_DRY_RUN ? pl_shard_dry_run(shard, op) : pl_shard_transact(shard, op);
 }
 
@@ -145,6 +151,11 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc)
 {
     if (rc == 0)
         rc = evaluate(shard, op);
+    if (rc == 1) {
+        op->next = NULL;
+        pl_shard_submit(shard, op);
+        return;
+    }
     if (rc != 0 && rc != PL_ECONDITION)
         op->reply.has_item = false; /* the item that it was to return was not written */
     op->reply.rc = rc;

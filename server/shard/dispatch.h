@@ -38,6 +38,9 @@ int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op);
 int pl_shard_commit_progress(struct pl_shard *shard, struct pl_operation *op);
 int pl_shard_update_job(struct pl_shard *shard, struct pl_operation *op);
 
+/** region.c: a page from another region, or its acknowledgement. 1: it is not complete, and must be queued again. */
+int pl_shard_write_region(struct pl_shard *shard, struct pl_operation *op);
+
 /** commit.c: validate the read set, if `op` has one, and evaluate the children into `shard->transact.change`. */
 int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op);
 /** What comes before and after the evaluation of its children, which has returned `rc`. */

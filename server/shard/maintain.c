@@ -43,6 +43,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .evaluator = &shard->evaluator,
                                .catalog = pl_shard_catalog(shard),
                                .script = pl_shard_script(shard),
+                               .counters = shard->counters,
                                .clock = &shard->options.clock,
                                .partition_count = shard->partition_count,
                                .epochs = pl_shard_epochs(shard),

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "catalog/schema.h"
+#include "catalog/schema_region.h"
 #include "script/pack.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
@@ -148,6 +149,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     if (rc != 0)
         return rc;
     rc = define_tables(shard, script, &next, &change, why);
+    if (rc == 0 && shard->options.has_regions)
+        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, &change);
     if (rc == 0 && shard->member) {
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);

@@ -418,13 +418,13 @@ int pl_shard_prepare_error(const struct pl_shard *shard)
 static void finish_all(struct pl_shard *shard, struct pl_batch *batch)
 {
     struct pl_operation *op = batch->first;
-    bool must_sync_groups = batch->tables != NULL && shard->is_spread;
+    const struct pl_tables *tables = batch->tables != NULL ? batch->tables : pl_shard_catalog(shard)->tables;
 
     while (op != NULL) {
         struct pl_operation *next = op->next;
 
-        if (must_sync_groups && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
-            pl_shard_finish_when_synced(shard, op, batch->tables->catalog_version);
+        if (shard->is_spread && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+            pl_shard_finish_when_synced(shard, op, tables->catalog_version);
         else
             pl_shard_finish(shard, op);
         op = next;

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: MIT */
+#include "catalog/schema_region.h"
+
+#include "catalog/schema.h"
+#include "model/region_request.h"
+
+#define NAME(bytes) (int)(bytes).len, (bytes).data
+
+static bool is_founder(const struct pl_global *global)
+{
+    return global != NULL && global->own != 0 && global->own == global->founder;
+}
+
+/* `global` is NULL for a local table. Appends nothing if the table has that state. */
+static int set_global(struct pl_catalog *next, const struct pl_table *current, const struct pl_global *global,
+                      struct pl_buf *change)
+{
+    struct pl_table *table;
+    bool is_same = true;
+    int rc = pl_table_copy(current, &table);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_schema_copy_global(table, global);
+    if (global == NULL)
+        table->versions_id = 0;
+    else if (table->versions_id == 0)
+        table->versions_id = pl_catalog_draw_id(next, change);
+    table->versions_filling =
+        is_founder(global) && (current->versions_filling || !is_founder(current->global));
+    if (rc == 0)
+        rc = pl_schema_compare(current, table, &is_same);
+    if (rc == 0 && table->versions_id == 0 && current->versions_id != 0)
+        rc = pl_catalog_add_garbage(next, current->versions_id, PL_KIND_VERSION, change);
+    table->version++;
+    if (rc == 0 && !is_same)
+        rc = pl_catalog_set_table(next, table, pl_catalog_code(next, table->id), change);
+    pl_table_unref(table);
+    return rc;
+}
+
+int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *table, struct pl_buf *change)
+{
+    struct pl_global global = *table->global;
+
+    global.state = PL_GLOBAL_LEAVING;
+    global.is_dropped = true;
+    return set_global(next, table, &global, change);
+}
+
+int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_buf *change)
+{
+    static const struct pl_global undecided = { .state = PL_GLOBAL_JOINING };
+    struct pl_tables *before = pl_tables_ref(next->tables);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < before->count && rc == 0; i++) {
+        const struct pl_table *table = before->tables[i];
+
+        if (table->id >= first_id && table->region_count > 0 && table->global == NULL)
+            rc = set_global(next, table, &undecided, change);
+    }
+    pl_tables_unref(before);
+    return rc;
+}
+
+/* ---- the requests ------------------------------------------------------------------------------------- */
+
+struct alteration {
+    struct pl_catalog *next;
+    struct pl_region_request request;
+    int64_t now_ms;
+    struct pl_buf *change;
+    struct pl_reason *why;
+};
+
+/* Gives the table in `next` the request's state. */
+static int finish(struct alteration *a)
+{
+    struct pl_table *table = pl_table_ref(pl_tables_find(a->next->tables, a->request.table));
+    int rc = set_global(a->next, table, a->request.global, a->change);
+
+    pl_table_unref(table);
+    return rc;
+}
+
+static int check_name(struct alteration *a, const struct pl_table *definition)
+{
+    if (pl_bytes_equal(definition->name, a->request.table))
+        return 0;
+    return pl_reason_set(a->why, PL_EINVALID, "table: expected %.*s", NAME(a->request.table));
+}
+
+static int create(struct alteration *a)
+{
+    struct pl_table *definition;
+    int rc = pl_schema_parse(a->request.definition, &definition, a->why);
+
+    if (rc != 0)
+        return rc;
+    rc = check_name(a, definition);
+    if (rc == 0)
+        rc = pl_schema_create(a->next, definition, 0, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc != 0 ? rc : finish(a);
+}
+
+static int patch(struct alteration *a, const struct pl_table *table)
+{
+    struct pl_table *definition;
+    int rc;
+
+    if (table->module.len > 0)
+        return pl_reason_set(a->why, PL_EINVALID, "the table %.*s is defined by %.*s", NAME(table->name),
+                             NAME(table->module));
+    rc = pl_schema_patch(table, a->request.definition, &definition, a->why);
+    if (rc != 0)
+        return rc;
+    rc = check_name(a, definition);
+    if (rc == 0)
+        rc = pl_schema_alter(a->next, table, definition, 0, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc;
+}
+
+static int set(struct alteration *a, const struct pl_table *table)
+{
+    int rc;
+
+    if (table->global != NULL && table->global->own != 0 && table->global->own != a->request.global->own)
+        return pl_reason_set(a->why, PL_EINVALID, "%.*s must be emptied before it gets another incarnation",
+                             NAME(table->name));
+    rc = a->request.definition.len > 0 ? patch(a, table) : 0;
+    return rc != 0 ? rc : finish(a);
+}
+
+/* Make a copy of a table the definition of a new one. pl_schema_create() draws all ids again. */
+static void forget_data(struct pl_table *table)
+{
+    table->global = NULL;
+    table->versions_id = 0;
+    table->versions_filling = false;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        table->indexes[i].state = PL_INDEX_ACTIVE;
+        table->indexes[i].rebuild_id = 0;
+        table->indexes[i].is_rebuilding = false;
+    }
+}
+
+static int empty(struct alteration *a, const struct pl_table *table)
+{
+    uint64_t code_hash = pl_catalog_code(a->next, table->id);
+    struct pl_table *definition;
+    int rc = pl_table_copy(table, &definition);
+
+    if (rc != 0)
+        return rc;
+    forget_data(definition);
+    rc = pl_schema_discard(a->next, table, a->now_ms, a->change);
+    if (rc == 0)
+        rc = pl_schema_create(a->next, definition, code_hash, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc != 0 ? rc : finish(a);
+}
+
+int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int64_t now_ms,
+                           struct pl_buf *change)
+{
+    struct alteration a = { .next = next, .now_ms = now_ms, .change = change, .why = pl_operation_why(op) };
+    const struct pl_table *table = pl_tables_find(next->tables, op->asked.table_name);
+    int rc = pl_region_request_read(op, &a.request);
+
+    if (rc != 0)
+        return rc;
+    if (a.request.global == NULL && a.request.kind <= PL_REGION_EMPTY)
+        return pl_reason_set(a.why, PL_EINVALID, "the request has no global state");
+    if (a.request.kind == PL_REGION_CREATE)
+        return create(&a);
+    if (table == NULL)
+        return PL_ENOTABLE;
+    if (table->id != a.request.table_id || table->version != a.request.table_version)
+        return pl_reason_set(a.why, PL_EINUSE, "%.*s has changed meanwhile", NAME(table->name));
+    if (a.request.kind == PL_REGION_KEEP)
+        return set_global(next, table, NULL, change);
+    if (a.request.kind == PL_REGION_DROP)
+        return pl_schema_discard(next, table, now_ms, change);
+    return a.request.kind == PL_REGION_SET ? set(&a, table) : empty(&a, table);
+}
