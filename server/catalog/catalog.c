@@ -128,10 +128,13 @@ static int remember_closed(struct pl_catalog *catalog, struct pl_table *table, i
     return adopt_tables(catalog, pl_tables_with_closed(catalog->tables, table, closed_ms));
 }
 
-static int remember_code(struct pl_catalog *catalog, uint32_t table_id, uint64_t hash)
+/* No other thread has seen `table` yet. */
+static int remember_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t hash)
 {
+    uint32_t table_id = table->id;
     struct pl_code *codes;
 
+    table->code_hash = hash;
     for (uint32_t i = 0; i < catalog->code_count; i++) {
         if (catalog->codes[i].table_id == table_id) {
             catalog->codes[i].hash = hash;
@@ -195,7 +198,7 @@ static int load_table(struct pl_catalog *catalog, uint32_t id, struct pl_bytes v
 
     if (rc != 0)
         return rc;
-    rc = table->id != id ? PL_ECORRUPT : remember_code(catalog, id, code_hash);
+    rc = table->id != id ? PL_ECORRUPT : remember_code(catalog, table, code_hash);
     if (rc == 0)
         rc = replace_tables(catalog, id, table);
     pl_table_unref(table);
@@ -276,7 +279,7 @@ static int load_build(struct pl_catalog *catalog, uint32_t index_id, struct pl_b
         if (in.failed || in.rest.len > 0 || index->projection != PL_PROJECT_FUNCTION)
             return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of index %u cannot be read",
                                  index_id);
-        return remember_code(catalog, table->id, code_hash);
+        return remember_code(catalog, table, code_hash);
     }
     return 0;
 }
@@ -408,7 +411,7 @@ int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uin
     pl_table_encode_base(table, &record);
     rc = put_record(change, table->id, &record);
     if (rc == 0)
-        rc = remember_code(catalog, table->id, code_hash);
+        rc = remember_code(catalog, table, code_hash);
     return rc != 0 ? rc : replace_tables(catalog, table->id, table);
 }
 

@@ -226,6 +226,14 @@ static const struct pl_trigger *find_trigger(const struct pl_table *table, struc
     return NULL;
 }
 
+/* A trigger that ran only in another region has skipped the records so far, and its checkpoint may not say so. */
+static bool moves_here(const struct pl_table *current, const struct pl_trigger *old,
+                       const struct pl_trigger *trigger)
+{
+    return current->global != NULL && old->region.len > 0 && !pl_bytes_equal(old->region, trigger->region) &&
+           !pl_bytes_equal(old->region, pl_global_own_region(current->global));
+}
+
 static void carry_over_triggers(struct pl_catalog *catalog, const struct pl_table *current,
                                 struct pl_table *table, int64_t now_ms, struct pl_buf *change)
 {
@@ -234,7 +242,7 @@ static void carry_over_triggers(struct pl_catalog *catalog, const struct pl_tabl
         const struct pl_trigger *old = current == NULL ? NULL : find_trigger(current, trigger->name);
 
         trigger->id = old != NULL ? old->id : pl_catalog_draw_id(catalog, change);
-        trigger->created_ms = old != NULL ? old->created_ms : now_ms;
+        trigger->created_ms = old != NULL && !moves_here(current, old, trigger) ? old->created_ms : now_ms;
     }
 }
 

@@ -4,6 +4,8 @@
 #include "catalog/schema.h"
 #include "model/region_request.h"
 
+#include <stdlib.h>
+
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 static bool is_founder(const struct pl_global *global)
@@ -39,13 +41,26 @@ static int set_global(struct pl_catalog *next, const struct pl_table *current, c
     return rc;
 }
 
+/* A table that has never been active has no writes of its own, so it leaves at once. */
 int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *table, struct pl_buf *change)
 {
     struct pl_global global = *table->global;
+    struct pl_incarnation *list = calloc(global.incarnation_count, sizeof *list);
+    int rc;
 
-    global.state = PL_GLOBAL_LEAVING;
+    if (list == NULL)
+        return PL_ENOMEM;
+    global.state = global.state >= PL_GLOBAL_ACTIVE ? PL_GLOBAL_LEAVING : PL_GLOBAL_DETACHED;
     global.is_dropped = true;
-    return set_global(next, table, &global, change);
+    for (uint32_t i = 0; i < global.incarnation_count; i++) {
+        list[i] = global.incarnations[i];
+        if (list[i].id == global.own && global.state == PL_GLOBAL_DETACHED)
+            list[i].is_removed = true;
+    }
+    global.incarnations = list;
+    rc = set_global(next, table, &global, change);
+    free(list);
+    return rc;
 }
 
 int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_buf *change)

@@ -130,6 +130,10 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
         return pl_definition_expected(l, &from_at, "\"here\" or \"all\"", from);
     if (region == NULL)
         return 0;
+    if (trigger->on_conflict)
+        return pl_definition_wrong(
+            l, &region_at,
+            "a conflict is reported in the region whose write lost, so this trigger must run in all");
     rc = pl_definition_take_region(l, &region_at, region, &trigger->region);
     for (uint32_t i = 0; i < l->table->region_count; i++)
         is_listed = is_listed || pl_bytes_equal(l->table->regions[i], trigger->region);

@@ -8,7 +8,7 @@
  *
  *     global        state u8 ▸ own u64 ▸ founder u64 ▸ pauses_expiry u8 ▸ is_dropped u8 ▸ time of the settings u64 ▸
  *                   their incarnation u64 ▸ notes ▸ count u32 ▸ incarnations
- *     incarnation   id u64 ▸ region ▸ partition count u32 ▸ is_removed u8
+ *     incarnation   id u64 ▸ region ▸ partition count u32 ▸ is_removed u8 ▸ state u8
  */
 enum { NOTES_BYTES_MAX = 1 << 20, PARTITIONS_MAX = 1 << 16 };
 
@@ -77,6 +77,7 @@ void pl_global_encode(const struct pl_global *global, struct pl_buf *out)
         pl_fields_put_sized(out, global->incarnations[i].region);
         pl_fields_put(out, global->incarnations[i].partition_count, 4);
         pl_fields_put(out, global->incarnations[i].is_removed, 1);
+        pl_fields_put(out, global->incarnations[i].state, 1);
     }
 }
 
@@ -86,6 +87,7 @@ static void take_incarnation(struct pl_fields *in, uint64_t previous_id, struct 
     out->region = pl_fields_take_sized(in);
     out->partition_count = (uint32_t)pl_fields_take(in, 4, PARTITIONS_MAX);
     out->is_removed = pl_fields_take_bool(in);
+    out->state = (enum pl_global_state)pl_fields_take(in, 1, PL_GLOBAL_DETACHED);
     pl_fields_require(in, out->id > previous_id && pl_region_name_is_valid(out->region) &&
                               __builtin_popcount(out->partition_count) == 1);
 }

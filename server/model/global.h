@@ -31,13 +31,6 @@ struct pl_timestamp {
 /** By time, incarnation and `is_expired`, in that order. Below, equal to or above 0. */
 int pl_timestamp_compare(struct pl_timestamp a, struct pl_timestamp b);
 
-struct pl_incarnation {
-    uint64_t id; /* random, and never 0 */
-    struct pl_bytes region;
-    uint32_t partition_count; /* of its database; a power of two */
-    bool is_removed;
-};
-
 /** The numbers are stored. */
 enum pl_global_state {
     PL_GLOBAL_JOINING, /* clients are refused */
@@ -49,6 +42,14 @@ enum pl_global_state {
 
 /** "joining", "copying", ... */
 const char *pl_global_state_name(enum pl_global_state state);
+
+struct pl_incarnation {
+    uint64_t id; /* random, and never 0 */
+    struct pl_bytes region;
+    uint32_t partition_count; /* of its database; a power of two */
+    bool is_removed;
+    enum pl_global_state state; /* as last heard; the engine only stores it */
+};
 
 struct pl_global {
     enum pl_global_state state;

@@ -49,6 +49,10 @@ static const struct pl_wire_field request_fields[] = {
     { ASKED(table_version), .max = UINT64_MAX },
     { ASKED(global), .put = put_global, .take = take_global },
     { ASKED(definition), PL_WIRE_TEXT },
+    { ASKED(rows_max), .max = PL_REGION_PAGE_ROWS_MAX },
+    { ASKED(bytes_max), .max = PL_REGION_PAGE_BYTES },
+    { ASKED(wait_ms), .max = 60000 },
+    { ASKED(is_caught_up), .max = 1 },
 };
 
 static const struct pl_wire_layout request_layout = { request_fields,
@@ -144,6 +148,7 @@ void pl_region_channel_put(struct pl_buf *rows, const struct pl_region_channel *
     pl_fields_put(rows, channel->arc_index, 4);
     pl_fields_put(rows, channel->position, 8);
     pl_fields_put(rows, channel->acknowledged, 8);
+    pl_fields_put(rows, channel->complete, 8);
 }
 
 bool pl_region_channel_take(struct pl_fields *in, struct pl_region_channel *out)
@@ -154,6 +159,7 @@ bool pl_region_channel_take(struct pl_fields *in, struct pl_region_channel *out)
     out->arc_index = pl_fields_take_u32(in);
     out->position = pl_fields_take_u64(in);
     out->acknowledged = pl_fields_take_u64(in);
+    out->complete = pl_fields_take_u64(in);
     return !in->failed;
 }
 

@@ -69,13 +69,18 @@ struct pl_region_request {
     struct pl_arc arc;
     uint64_t after;
 
+    /* PULL */
+    uint32_t rows_max, bytes_max; /* 0: PL_REGION_PAGE_ROWS_MAX, PL_REGION_PAGE_BYTES */
+    uint32_t wait_ms; /* how long the front may hold it while it finds nothing; the engine ignores this */
+
     /* APPLY */
+    bool is_caught_up;    /* the page was, so `complete` of the channel is stored too */
     struct pl_bytes rows; /* see pl_version_row_put() */
     uint64_t to, clock_floor_us;
     uint64_t gc_horizon; /* of this partition, from a result that came before the pull was sent */
 
     struct pl_bytes locks; /* STATUS: only these are looked for; empty: all */
-    struct pl_bytes start; /* SCAN: `next` of the last page; empty: the partition's beginning */
+    struct pl_bytes start; /* SCAN: it begins after this `order` of any region's digest; may be empty */
     struct pl_item key;    /* LOOKUP */
 
     /* The catalog. */
@@ -87,7 +92,7 @@ struct pl_region_request {
 };
 
 enum {
-    PL_REGION_PAGE_ROWS_MAX = 256,
+    PL_REGION_PAGE_ROWS_MAX = 2048,
     PL_REGION_PAGE_BYTES = 1 << 20,    /* a page ends with the row that reaches this */
     PL_REGION_PAGE_ENTRIES_MAX = 4096, /* that are looked at */
 };
@@ -103,7 +108,7 @@ struct pl_region_result {
     /* PULL */
     uint64_t to; /* the last entry that was looked at, or `after`: writes to other tables do not raise it */
     bool is_at_end;        /* of the list */
-    bool is_caught_up;     /* also, all old items are listed, and the table is active */
+    bool is_caught_up;     /* also, all old items are listed, and the table is active or leaving */
     bool is_ahead;         /* `after` was never given out here, so this disk was put back */
     uint64_t acknowledged; /* what is stored for the channel */
 
@@ -116,10 +121,10 @@ struct pl_region_result {
     uint64_t table_version; /* that the partition acts on */
     struct pl_bytes
         locks; /* names the prepared transactions that will write to the table; empty: there are none */
-    uint64_t last_sequence; /* the end of the list: a channel with this position has all of it */
+    uint64_t last_sequence; /* the end of the list */
     uint64_t items, tombstones;
 
-    struct pl_bytes next; /* SCAN; empty: the partition has no more */
+    struct pl_bytes next; /* SCAN: the next page's `start`; empty: the partition has no more */
 };
 
 /** Make the fresh or reset `op` this request. All of it is copied. PL_ENOMEM. */
@@ -136,12 +141,14 @@ int pl_region_result_read(const struct pl_operation *op, struct pl_region_result
 
 /* Rows. Writers append. Readers return views, and false at the end or if `in` fails. */
 
-/** What a partition has stored about a channel. Without a record both numbers are 0. */
+/** What a partition has stored about a channel. Without a record the numbers are 0. */
 struct pl_region_channel {
     uint64_t other;
     uint32_t arc_index;
     uint64_t position;     /* in the other's list: all up to here is stored */
     uint64_t acknowledged; /* the other's position in this partition's list */
+    /** 1 + the position after the last page that was caught up; 0: none was. A key that is written again moves past any other page. */
+    uint64_t complete;
 };
 
 void pl_region_channel_put(struct pl_buf *rows, const struct pl_region_channel *channel);

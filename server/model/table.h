@@ -142,6 +142,7 @@ struct pl_table {
     struct pl_bytes module;   /* file name of the Lua module that defines it; empty: made by CREATE */
     struct pl_bytes dynamodb; /* JSON, as it was given: see pl_table_from_json(); empty: none */
 
+    uint64_t code_hash;       /* of its module, in a table of the catalog; a copy and the wire form lack it */
     struct pl_bytes *regions; /* in which the definition wants the table, in the order given */
     uint32_t region_count;
     struct pl_global *global; /* NULL: a local table */

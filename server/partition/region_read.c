@@ -17,9 +17,10 @@ struct reader {
     const struct pl_region_source *source;
     struct pl_operation *op;
     const struct pl_region_request *request;
-    struct pl_version_work work; /* its arena is emptied for each row */
+    struct pl_version_work work; /* its arena is emptied for each row of a pull */
     struct pl_stream_walk list;
     struct pl_buf rows, locks, scratch;
+    struct pl_bytes order; /* of the last digest; in the arena */
     struct pl_region_result result;
 };
 
@@ -111,12 +112,14 @@ static int add_version(struct reader *r, const struct pl_changed *entry)
 
 static int walk_list(struct reader *r)
 {
+    uint32_t rows_max = r->request->rows_max != 0 ? r->request->rows_max : PL_REGION_PAGE_ROWS_MAX;
+    uint32_t bytes_max = r->request->bytes_max != 0 ? r->request->bytes_max : PL_REGION_PAGE_BYTES;
     struct pl_changed entry;
     int rc = pl_changed_seek(&r->list, r->request->after + 1, &entry);
 
     r->result.to = r->request->after;
-    for (int i = 0; rc == 0 && i < PL_REGION_PAGE_ENTRIES_MAX &&
-                    r->result.row_count < PL_REGION_PAGE_ROWS_MAX && r->rows.len < PL_REGION_PAGE_BYTES;
+    for (int i = 0; rc == 0 && i < PL_REGION_PAGE_ENTRIES_MAX && r->result.row_count < rows_max &&
+                    r->rows.len < bytes_max;
          i++) {
         rc = add_version(r, &entry);
         if (rc != 0)
@@ -153,8 +156,9 @@ static int pull(struct reader *r)
     if (rc == 0)
         rc = pl_region_channel_get(r->work.view, table, r->list.partition, &channel);
     r->result.acknowledged = channel.acknowledged;
-    r->result.is_caught_up = r->result.is_at_end && !r->result.is_ahead && !table->versions_filling &&
-                             table->global->state == PL_GLOBAL_ACTIVE;
+    r->result.is_caught_up =
+        r->result.is_at_end && !r->result.is_ahead && !table->versions_filling &&
+        (table->global->state == PL_GLOBAL_ACTIVE || table->global->state == PL_GLOBAL_LEAVING);
     return rc != 0 ? rc : read_head(r);
 }
 
@@ -182,7 +186,6 @@ static int add_digest(struct reader *r, struct pl_item like, bool only_items)
     struct pl_version_row row = { 0 };
     int rc;
 
-    pl_arena_reset(r->work.arena);
     rc = pl_version_locate_item(&r->work, like, &r->scratch);
     if (rc == PL_EINVALID || (rc == 0 && r->work.partition != r->list.partition))
         return pl_operation_refuse(r->op, PL_EINVALID, "the key is not one of partition %u",
@@ -198,8 +201,10 @@ static int add_digest(struct reader *r, struct pl_item like, bool only_items)
     if (row.item.bytes.data != NULL)
         digest.hash = pl_key_hash(row.item.bytes) | 1;
     rc = make_order(r, &digest.order);
-    if (rc == 0)
-        rc = decode_key(r, &digest.key);
+    if (rc != 0 || pl_bytes_compare(digest.order, r->request->start) <= 0)
+        return rc;
+    r->order = digest.order;
+    rc = decode_key(r, &digest.key);
     if (rc == 0)
         pl_region_digest_put(&r->rows, &digest);
     r->result.row_count++;
@@ -226,7 +231,7 @@ static int scan(struct reader *r)
     int rc;
 
     if (from.len > PL_KEY_BYTES_MAX - ORDER_AT)
-        return pl_operation_refuse(r->op, PL_EINVALID, "the start of the scan is too long");
+        from.len = PL_KEY_BYTES_MAX - ORDER_AT;
     pl_key_partition_start(&start, &space, r->list.partition, 0);
     if (from.len > 0) {
         memcpy(start.bytes + ORDER_AT, from.data, from.len);
@@ -234,8 +239,9 @@ static int scan(struct reader *r)
     }
     rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &space, r->list.partition)) {
-        if (r->result.row_count >= SCAN_ROWS_MAX || read_bytes + r->rows.len >= PL_REGION_PAGE_BYTES) {
-            r->result.next = pl_bytes(key.data + ORDER_AT, key.len - ORDER_AT);
+        if (r->result.row_count >= SCAN_ROWS_MAX ||
+            (r->result.row_count > 0 && read_bytes + r->rows.len >= PL_REGION_PAGE_BYTES)) {
+            r->result.next = r->order;
             return 0;
         }
         read_bytes += record.len;
@@ -295,7 +301,7 @@ static void add_channel(void *state, const struct pl_region_channel *channel)
 {
     struct reader *r = state;
 
-    if (channel->position == 0 && channel->acknowledged == 0)
+    if (channel->position == 0 && channel->acknowledged == 0 && channel->complete == 0)
         return;
     pl_region_channel_put(&r->rows, channel);
     r->result.row_count++;

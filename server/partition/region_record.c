@@ -65,19 +65,20 @@ void pl_region_head_set(struct pl_buf *change, const struct pl_table *table, uin
 int pl_region_channel_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
                           struct pl_region_channel *channel)
 {
-    uint64_t *const numbers[] = { &channel->position, &channel->acknowledged };
+    uint64_t *const numbers[] = { &channel->position, &channel->acknowledged, &channel->complete };
     uint8_t key[KEY_BYTES_MAX];
 
-    return get_numbers(view, key_of(key, table, partition, channel), numbers, 2);
+    return get_numbers(view, key_of(key, table, partition, channel), numbers,
+                       sizeof numbers / sizeof numbers[0]);
 }
 
 void pl_region_channel_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
                            const struct pl_region_channel *channel)
 {
-    const uint64_t numbers[] = { channel->position, channel->acknowledged };
+    const uint64_t numbers[] = { channel->position, channel->acknowledged, channel->complete };
     uint8_t key[KEY_BYTES_MAX];
 
-    set_numbers(change, key_of(key, table, partition, channel), numbers, 2);
+    set_numbers(change, key_of(key, table, partition, channel), numbers, sizeof numbers / sizeof numbers[0]);
 }
 
 int pl_region_each_channel(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,

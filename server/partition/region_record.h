@@ -9,7 +9,7 @@
  * What a partition of a global table stores about the other regions. Keys are big-endian, and values little-endian u64.
  *
  *     head      partition u16 ▸ REGION ▸ versions id u32 ▸ 0 u64                      ─▸ the fields below, in their order
- *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged
+ *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged ▸ complete
  *
  * A missing record reads as zeroes. Readers fail with PL_EIO or PL_ECORRUPT. Writers append an effect to `change`.
  */

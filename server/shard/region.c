@@ -91,6 +91,7 @@ static int apply(struct page *page)
 {
     const struct pl_region_request *request = &page->plan->request;
     struct pl_buf *change = &page->shard->evaluator.change;
+    uint64_t complete = page->channel.complete;
     int rc;
 
     if (page->channel.position != request->after)
@@ -109,7 +110,9 @@ static int apply(struct page *page)
         pl_region_head_set(change, page->table, request->partition, &page->head);
     }
     page->channel.position = request->to;
-    if (request->to != request->after)
+    if (request->is_caught_up)
+        page->channel.complete = request->to + 1;
+    if (request->to != request->after || page->channel.complete != complete)
         pl_region_channel_set(change, page->table, request->partition, &page->channel);
     return append(page, PL_JOURNAL_SHRINK);
 }
