@@ -2,6 +2,7 @@
 #include "codec/dynamo/description.h"
 
 #include "codec/dynamo/metadata.h"
+#include "codec/dynamo/replicas.h"
 #include "codec/dynamo/stream_names.h"
 #include "model/json/json.h"
 
@@ -166,6 +167,8 @@ static void write_change_time(struct pl_buf *out, const cJSON *metadata, const c
 
 static void write_throughput(struct pl_buf *out, const cJSON *metadata, struct pl_throughput throughput)
 {
+    if (throughput.provisioned)
+        throughput.read_units = (uint64_t)number_in(metadata, "read", (int64_t)throughput.read_units);
     pl_buf_append_bytes(out, pl_str(",\"ProvisionedThroughput\":{"));
     write_change_time(out, metadata, "increase_ms", "LastIncreaseDateTime");
     write_change_time(out, metadata, "decrease_ms", "LastDecreaseDateTime");
@@ -323,14 +326,101 @@ static void write_sse(const struct description *d)
     pl_buf_append_byte(d->out, '}');
 }
 
-static void write_class(const struct description *d)
+static void write_class(struct pl_buf *out, const cJSON *metadata, const char *member)
 {
-    const cJSON *table_class = note(d, "table_class");
+    const cJSON *table_class = cJSON_GetObjectItemCaseSensitive(metadata, "table_class");
 
     if (!cJSON_IsString(table_class))
         return;
-    write_text(d->out, ",\"TableClassSummary\":{\"TableClass\":", pl_str(table_class->valuestring));
+    pl_buf_append_format(out, ",\"%s\":", member);
+    write_text(out, "{\"TableClass\":", pl_str(table_class->valuestring));
+    pl_buf_append_byte(out, '}');
+}
+
+/* ---- replicas --------------------------------------------------------------------------------------- */
+
+static void write_read_override(const struct description *d, const cJSON *overrides)
+{
+    bool is_provisioned = d->table->throughput.provisioned;
+    int64_t units = number_in(
+        is_provisioned ? overrides : cJSON_GetObjectItemCaseSensitive(overrides, "on_demand"), "read", 0);
+
+    if (units > 0)
+        pl_buf_append_format(d->out, ",\"%s\":{\"%s\":%lld}",
+                             is_provisioned ? "ProvisionedThroughputOverride" : "OnDemandThroughputOverride",
+                             is_provisioned ? "ReadCapacityUnits" : "MaxReadRequestUnits", (long long)units);
+}
+
+static void write_replica_indexes(const struct description *d, const cJSON *overrides)
+{
+    bool first = true;
+
+    for (uint32_t i = 0; i < d->table->index_count; i++) {
+        const struct pl_index *index = &d->table->indexes[i];
+
+        if (!index->global)
+            continue;
+        write_text(d->out,
+                   first ? ",\"GlobalSecondaryIndexes\":[{\"IndexName\":" : ",{\"IndexName\":", index->name);
+        write_read_override(d, pl_dynamo_metadata_index(overrides, index->name));
+        pl_buf_append_byte(d->out, '}');
+        first = false;
+    }
+    pl_buf_append(d->out, "]", !first);
+}
+
+static void write_replica(const struct description *d, const struct pl_incarnation *replica)
+{
+    const cJSON *overrides = pl_dynamo_metadata_replica(d->metadata, replica->region);
+    const cJSON *key =
+        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(overrides, "sse"), "key");
+
+    write_text(d->out, "{\"RegionName\":", replica->region);
+    pl_buf_append_format(d->out, ",\"ReplicaStatus\":\"%s\"",
+                         replica->state == PL_GLOBAL_ACTIVE     ? "ACTIVE"
+                         : replica->state == PL_GLOBAL_LEAVING  ? "DELETING"
+                         : replica->state == PL_GLOBAL_DETACHED ? "REGION_DISABLED"
+                                                                : "CREATING");
+    if (cJSON_IsString(key))
+        write_text(d->out, ",\"KMSMasterKeyId\":", pl_str(key->valuestring));
+    write_read_override(d, overrides);
+    write_replica_indexes(d, overrides);
+    write_class(d->out, overrides, "ReplicaTableClassSummary");
     pl_buf_append_byte(d->out, '}');
+}
+
+/* Only the other regions are listed, because Terraform compares the list with its `replica` blocks. */
+static void write_replicas(const struct description *d)
+{
+    const struct pl_global *global = d->table->global;
+    bool first = true;
+
+    for (uint32_t i = 0; global != NULL && i < global->incarnation_count; i++) {
+        if (!pl_dynamo_is_replica(global, &global->incarnations[i]))
+            continue;
+        pl_buf_append_bytes(d->out,
+                            pl_str(first ? ",\"GlobalTableVersion\":\"2019.11.21\",\"Replicas\":[" : ","));
+        write_replica(d, &global->incarnations[i]);
+        first = false;
+    }
+    pl_buf_append(d->out, "]", !first);
+}
+
+/* Waiters ask only for the table's status, so it is UPDATING while a replica comes or goes. */
+static enum pl_dynamo_table_state global_state(const struct pl_global *global)
+{
+    if (global->state == PL_GLOBAL_JOINING || global->state == PL_GLOBAL_COPYING)
+        return PL_DYNAMO_TABLE_CREATING;
+    if (global->state == PL_GLOBAL_LEAVING)
+        return global->is_dropped ? PL_DYNAMO_TABLE_DELETING : PL_DYNAMO_TABLE_UPDATING;
+    for (uint32_t i = 0; i < global->incarnation_count; i++) {
+        const struct pl_incarnation *other = &global->incarnations[i];
+
+        if (pl_dynamo_is_replica(global, other) && other->state != PL_GLOBAL_ACTIVE &&
+            other->state != PL_GLOBAL_DETACHED)
+            return PL_DYNAMO_TABLE_UPDATING;
+    }
+    return PL_DYNAMO_TABLE_AS_IT_IS;
 }
 
 /* ---- the table -------------------------------------------------------------------------------------- */
@@ -339,6 +429,8 @@ static const char *status_of(const struct description *d)
 {
     enum pl_dynamo_table_state state = d->state;
 
+    if (state == PL_DYNAMO_TABLE_AS_IT_IS && d->table->global != NULL)
+        state = global_state(d->table->global);
     if (state == PL_DYNAMO_TABLE_AS_IT_IS)
         state = pl_dynamo_table_state(d->table, d->context);
     switch (state) {
@@ -397,7 +489,8 @@ static void write_whole(const struct description *d)
         write_indexes(d, true);
         write_stream(d);
         write_sse(d);
-        write_class(d);
+        write_class(out, d->metadata, "TableClassSummary");
+        write_replicas(d);
         write_on_demand(out, d->metadata);
         write_warm(out, d->metadata, d->table->throughput);
     }
@@ -416,7 +509,7 @@ void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dyna
                              .metadata = metadata,
                              .state = state };
 
-    if (metadata == NULL)
+    if (metadata == NULL || !pl_dynamo_metadata_override(metadata, request->context->region))
         request->body.failed = true;
     else
         write_whole(&d);
