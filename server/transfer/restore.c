@@ -25,11 +25,26 @@ struct restore {
     struct pl_backup_reader reader;
     struct pl_progress_meter meter;
     bool has_modules; /* a file was written to SCRIPTS */
+    bool has_global_tables;
     struct pl_reason *why;
 };
 
+/* A global table is detached, because the other regions may have deleted its items and purged their tombstones since. */
+static int put_record(struct restore *restore, struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value,
+                      int64_t now_ms)
+{
+    struct pl_buf detached = { 0 };
+    int rc = pl_catalog_detach_record(key, value, &detached);
+
+    restore->has_global_tables = restore->has_global_tables || rc == 1;
+    if (rc >= 0)
+        rc = pl_heads_put_restored(txn, key, rc == 1 ? pl_buf_view(&detached) : value, now_ms);
+    pl_buf_deinit(&detached);
+    return rc;
+}
+
 /* Only a cluster keeps Lua modules and the bookmark of a backfill in its catalog. */
-static int put_records(struct pl_store *store, struct pl_bytes records)
+static int put_records(struct restore *restore, struct pl_store *store, struct pl_bytes records)
 {
     struct pl_clock clock = pl_clock_system();
     int64_t now_ms = pl_clock_wall_ms(&clock);
@@ -41,7 +56,7 @@ static int put_records(struct pl_store *store, struct pl_bytes records)
         return rc;
     while (rc == 0 && pl_state_transfer_take_record(&records, &key, &value) == 1)
         if (!pl_catalog_is_of_cluster(key))
-            rc = pl_heads_put_restored(txn, key, value, now_ms);
+            rc = put_record(restore, txn, key, value, now_ms);
     if (rc == 0)
         return pl_txn_commit(txn);
     pl_txn_abort(txn);
@@ -53,7 +68,7 @@ static int fill_store(struct restore *restore, struct pl_recovered *files)
     int rc = 0;
 
     while (rc == 0 && (rc = pl_backup_reader_next_block(&restore->reader, restore->why)) == 1) {
-        rc = put_records(files->store, restore->reader.records);
+        rc = put_records(restore, files->store, restore->reader.records);
         if (rc != 0)
             return pl_reason_set(restore->why, rc, "cannot write to %s: %s", restore->transfer->destination,
                                  rc == PL_EFULL ? "the disk is full" : pl_error_sentence(rc));
@@ -182,6 +197,9 @@ static void tell_result(const struct restore *restore)
     pl_backup_manifest_warn(manifest);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
+    if (restore->has_global_tables)
+        pl_progress_note(
+            "global tables are detached and refuse writes: run perilune region rejoin or keep for each");
 }
 
 int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)
