@@ -294,6 +294,9 @@ uint32_t pl_script_features(const struct pl_script *script)
             features |= pl_table_features(script->tables[i].module.table);
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
+        for (uint32_t j = 0; j < routines->count; j++)
+            if (routines->all[j].region[0] != '\0')
+                features |= PL_FEATURE_GLOBAL_TABLES;
         if (routines->all != NULL && routines->count == 0)
             features |= PL_FEATURE_PROCEDURES; /* an older release refuses even an empty field */
     }
