@@ -5,6 +5,8 @@ _perilune() {
 
   if ((COMP_CWORD == 1)) || [[ $command == help && $COMP_CWORD == 2 ]]; then
     words=$("$program" help 2>/dev/null | sed -n 's/^  perilune \([a-z]*\) .*/\1/p')
+  elif ((COMP_CWORD == 2)) && [[ $word != -* ]]; then
+    words=$("$program" help "$command" 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p')
   elif [[ $before == -* ]]; then
     argument=$("$program" help "$command" 2>/dev/null | sed -n "s/^  $before \([^ ][^ ]*\) .*/\1/p")
   fi

@@ -7,6 +7,9 @@ function __perilune_words
     set -l words (commandline -opc)
     set -l help (perilune help $words[2] 2>/dev/null)
     set -l argument
+    if test (count $words) -eq 2; and string replace -rf '^  ([a-z]+) .*  (.*)' '$1\t$2' $help
+        return
+    end
     if string match -q -- '-*' $words[-1]
         set argument (string replace -rf -- "^  $words[-1] (\S+) .*" '$1' $help)
     end

@@ -183,6 +183,11 @@ describe("cmake --install #long", function()
         assert.are.same({ "--cut-journal" }, offered "perilune check -")
       end)
 
+      it_with(shell, "offers the actions of perilune region", function()
+        assert.are.same({ "add", "keep", "list", "pause", "rejoin", "remove", "resume", "verify", "wait" },
+          offered "perilune region ''")
+      end)
+
       it_with(shell, "offers what may stand after a flag", function()
         assert.are.same({ "debug", "error", "info", "warn" }, offered "perilune serve --log-level ''")
         assert.is_truthy(table.concat(offered "perilune serve --data ''", " "):find("usr", 1, true))
