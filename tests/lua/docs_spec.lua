@@ -10,6 +10,7 @@ local NOT_RUN = {
   ["./dev serve"] = "it builds, and serves until it is stopped",
   ["./dev serve --scripts tables --data tutorial.data"] = "it builds, and serves until it is stopped",
   ["./dev build sanitize"] = "this test is part of that",
+  ["examples/regions/run"] = "it builds, and examples_spec runs it",
   ["./dev bench"] = "it takes minutes",
   ["useradd --system --home-dir /var/lib/perilune --shell /usr/sbin/nologin perilune"] = "it changes the machine",
   ["systemctl enable --now perilune-backup.timer"] = "it changes the machine",
@@ -365,7 +366,7 @@ describe("the program and its pages agree about", function()
   end)
 
   -- Each flag appears, in any form, on one of the pages that mention its command.
-  for _, command in ipairs { "shell", "node", "ring", "check", "export", "import", "backup", "restore" } do
+  for _, command in ipairs { "shell", "node", "ring", "region", "check", "export", "import", "backup", "restore" } do
     it("the flags of perilune " .. command, function()
       local text, flags = "", all(server.run("help", command), "\n  (%-[%w-]+)")
       assert(#flags > 0, "no flag")

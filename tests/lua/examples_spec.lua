@@ -176,12 +176,23 @@ exec %s "$verb" --connect %s "$@"
   end)
 end
 
+describe("the example regions #direct", function()
+  it("prints what its README shows, and the README quotes its module", function()
+    local blocks = markdown.blocks(read "examples/regions/README.md")
+    local said, code = server.execute("examples/regions/run " .. server.quote(server.program))
+    assert.are.equal("examples/regions/run\n", blocks[1].text)
+    assert.are.equal(blocks[2].text, said)
+    assert.are.equal(0, code)
+    assert.is_truthy(modules("regions")["carts.lua"]:find(blocks[3].text, 1, true))
+  end)
+end)
+
 describe("examples/", function()
   it("holds no example that is not tested here", function()
     local found = {}
     for name in lfs.dir("examples") do
-      -- client_nginx_spec.lua tests the example for nginx.
-      if not name:match("^%.") and name ~= "nginx" then found[#found + 1] = name end
+      -- client_nginx_spec.lua tests the example for nginx, and the one for regions has its own test above.
+      if not name:match("^%.") and name ~= "nginx" and name ~= "regions" then found[#found + 1] = name end
     end
     table.sort(found)
     assert.are.same(EXAMPLES, found)
