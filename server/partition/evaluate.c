@@ -447,12 +447,13 @@ static int write_intent(struct write *w)
     return rc != 0 ? rc : pl_buf_status(intents);
 }
 
-/* An update that creates nothing gets no timestamp, because it must not delete what another region has put. */
+/* An update that creates nothing gets no timestamp, because it must not delete what another region has put. After a dry
+ * run it has the name DELETE. */
 static int write_unchanged(struct write *w)
 {
     int rc = tell_collection(w);
 
-    if (rc != 0 || w->table->global == NULL || (w->op->name == PL_OP_UPDATE && !w->has_new))
+    if (rc != 0 || w->table->global == NULL || (w->op->plan.update != NULL && !w->has_new))
         return rc;
     return w->evaluator->intents == NULL ? write_version(w) : write_intent(w);
 }

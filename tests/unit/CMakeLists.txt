@@ -141,6 +141,8 @@ pl_unit_test(transact_test pl_shard pl_codec)
 pl_unit_test(shard_model_test pl_shard)
 pl_unit_test(expiry_test pl_partition)
 pl_unit_test(verify_test pl_shard)
+pl_unit_test(version_test pl_shard)
+target_link_options(version_test PRIVATE ${FAILING_ALLOCATION})
 
 pl_unit_test(stream_test pl_shard)
 pl_unit_test(sequence_test pl_partition)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What the simulator of the ring shows seldom, or is too small to show. Group 0 coordinates, and group 1 has the item. */
 #include "partition/ownership.h"
+#include "partition/region_read.h"
 
 #include "cross_group_rig.h"
 #include "test.h"
@@ -327,6 +328,88 @@ static void nobody_waits_for_a_queue_that_lags(void)
     CHECK(!pl_outbox_await(participant.outbox, &(struct pl_outbox_waiter){ 0 }, participant.turn.now_ns));
 }
 
+/* ---- global tables ------------------------------------------------------------------------------------ */
+
+static struct pl_sequences sequences;
+
+/* Both groups get the catalog change. Incarnation 1 is theirs, and 2 another region's. */
+static void make_global(void)
+{
+    static const struct pl_incarnation list[] = { { 1, { "us", 2 }, RIG_PARTITIONS }, { 2, { "eu", 2 }, 1 } };
+    static struct pl_global global = { PL_GLOBAL_ACTIVE, 1, 1, list, 2 };
+    struct rig *rigs[] = { &coordinator, &participant };
+
+    pl_sequences_deinit(&sequences);
+    CHECK(pl_sequences_init(&sequences, RIG_PARTITIONS) == 0);
+    for (int i = 0; i < 2; i++) {
+        rigs[i]->catalog.tables->tables[0]->global = &global;
+        rigs[i]->catalog.tables->tables[0]->versions_id = 99;
+        rigs[i]->evaluator.sequences = &sequences;
+    }
+}
+
+static void prepare_region(struct pl_operation *op, struct pl_region_request request)
+{
+    request.table = pl_str("Items");
+    request.partition = 1;
+    pl_operation_init(op, PL_OP_GET);
+    CHECK(pl_region_request_write(&request, op) == 0);
+    CHECK(pl_region_prepare(op, participant.catalog.tables, RIG_PARTITIONS) == 0);
+}
+
+/* Whether the status names a lock among those with the ids `among`. */
+static bool shows_lock(struct pl_bytes among)
+{
+    struct pl_region_source source = { participant.evaluator.view.snapshot, participant.catalog.tables,
+                                       &sequences };
+    struct pl_region_result status;
+    struct pl_operation op;
+
+    prepare_region(&op, (struct pl_region_request){ PL_REGION_STATUS, .locks = among });
+    CHECK(pl_counters_new(&source.counters) == 0 && pl_region_read(&source, &op) == 0);
+    CHECK(pl_region_result_read(&op, &status) == 0);
+    pl_counters_free(source.counters);
+    pl_operation_deinit(&op);
+    return status.locks.len > 0;
+}
+
+static void a_write_gets_its_version_when_it_is_resolved_even_if_it_changes_nothing(void)
+{
+    uint64_t drawn;
+
+    begin();
+    lock_the_item("SET V = 1");
+    make_global();
+    CHECK(shows_lock(pl_str("")) && !shows_lock(pl_str("twenty other bytes..")));
+    exchange();
+    CHECK(!shows_lock(pl_str("")) && count(&participant, 1, PL_KIND_VERSION) == 1);
+    pl_operation_deinit(&transaction);
+    lock_the_item("SET V = 1");
+    drawn = sequences.at[1].drawn;
+    exchange();
+    CHECK(sequences.at[1].drawn == drawn + 1 && count(&participant, 1, PL_KIND_CHANGED) == 1);
+}
+
+static void a_page_waits_for_the_locks_on_its_items(void)
+{
+    struct pl_version_row row = { .version.at = { 5, 2 } };
+    struct pl_operation page;
+
+    begin();
+    make_global();
+    lock_the_item("ADD V 1");
+    row.item = transaction.children[0].asked.item;
+    pl_buf_clear(&kept);
+    pl_version_row_put(&kept, &row);
+    prepare_region(&page, (struct pl_region_request){ PL_REGION_APPLY, .own = 1, .other = 2, .arc = { 1, 2 },
+                                                      .rows = pl_buf_view(&kept) });
+    CHECK(pl_participant_admit(participant.participant, &page, (struct pl_priority){ 9, 9 },
+                               participant.turn.now_ns) == 1);
+    exchange();
+    CHECK(participant.replies == 1 && page.reply.rc == 0);
+    pl_operation_deinit(&page);
+}
+
 int main(void)
 {
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
@@ -348,7 +431,10 @@ int main(void)
     RUN(a_target_with_an_older_catalog_takes_nothing);
     RUN(an_entry_of_a_dropped_index_only_moves_the_number);
     RUN(nobody_waits_for_a_queue_that_lags);
+    RUN(a_write_gets_its_version_when_it_is_resolved_even_if_it_changes_nothing);
+    RUN(a_page_waits_for_the_locks_on_its_items);
     end();
+    pl_sequences_deinit(&sequences);
     pl_buf_deinit(&messages);
     pl_buf_deinit(&kept);
     return test_summary();
