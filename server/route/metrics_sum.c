@@ -14,12 +14,24 @@ static const struct rule {
     enum scope scope;
     enum merge merge;
 } rules[] = {
-    { "hot_keys", OF_NODE },        { "half_life_s", OF_RUN, LARGEST }, { "errors", OF_NODE },
-    { "last_at", OF_RUN, LARGEST }, { "throughput", OF_NODE },          { "units", OF_RUN, LARGEST },
-    { "left", OF_RUN, SMALLEST },   { "left_out", OF_GROUP },           { "runs", OF_GROUP },
-    { "records", OF_GROUP },        { "failures", OF_GROUP },           { "waiting", OF_GROUP },
-    { "trimmed", OF_GROUP },        { "conflicts", OF_GROUP },          { "autocommit_runs", OF_GROUP },
+    { "hot_keys", OF_NODE },
+    { "half_life_s", OF_RUN, LARGEST },
+    { "errors", OF_NODE },
+    { "last_at", OF_RUN, LARGEST },
+    { "throughput", OF_NODE },
+    { "units", OF_RUN, LARGEST },
+    { "left", OF_RUN, SMALLEST },
+    { "left_out", OF_GROUP },
+    { "runs", OF_GROUP },
+    { "records", OF_GROUP },
+    { "failures", OF_GROUP },
+    { "waiting", OF_GROUP },
+    { "trimmed", OF_GROUP },
+    { "conflicts", OF_GROUP },
+    { "autocommit_runs", OF_GROUP },
     { "lag_ms", OF_RUN, LARGEST },
+    { "regions", OF_NODE },
+    { "clock_ahead_ms", OF_RUN, LARGEST },
 };
 
 static struct rule rule_of(const char *name)
@@ -119,7 +131,8 @@ static void merge_values(cJSON *to, cJSON *from, enum merge merge, unsigned scop
 static bool has_users_names(const cJSON *object)
 {
     return object->string != NULL && cJSON_IsObject(object->child) &&
-           (strcmp(object->string, "triggers") == 0 || strcmp(object->string, "indexes") == 0);
+           (strcmp(object->string, "triggers") == 0 || strcmp(object->string, "indexes") == 0 ||
+            strcmp(object->string, "regions") == 0);
 }
 
 /* `scopes` are those that are not counted yet. */

@@ -220,6 +220,11 @@ int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, s
     if (!add_counts(to, counters, span, table->id) || !add_throughput(to, table->allowances, clock) ||
         !add_hot_keys(to, table->id, &table->keys, hot_keys))
         return PL_ENOMEM;
+    if (table->global != NULL &&
+        cJSON_AddNumberToObject(
+            to, "tombstones",
+            (double)pl_counters_sum(counters, table->versions_id, span.first, span.last).items) == NULL)
+        return PL_ENOMEM;
     if (table->index_count == 0)
         return 0;
     indexes = cJSON_AddObjectToObject(to, "indexes");

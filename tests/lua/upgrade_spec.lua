@@ -14,6 +14,7 @@ if not PREVIOUS then return pending "upgrades need PL_PREVIOUS #long" end
 
 -- For each feature, a module that uses it.
 local MODULES = {
+  ["global-tables"] = [[return { table = "Everywhere", partition_key = "P:S", regions = { "us-east-1", "eu" } }]],
   ["index-versions"] = [[return { table = "Versioned", partition_key = "P:S",
     indexes = { ByV = { partition_key = "V:S", version = 1, project = function() end } } }]],
   library = [[return { table = "Ids", partition_key = "P:S",

@@ -205,6 +205,19 @@ static void each_wrong_field_is_named_with_what_was_expected(void)
         { TRIGGER("\"max_age_s\":60,\"max_age\":60,\"run\":" FUNCTION),
           "triggers.go.max_age: ", "one of them" },
         { TRIGGER("\"parallel\":11,\"run\":" FUNCTION), "triggers.go.parallel: ", "1 to 10" },
+        { WITH("\"regions\":\"us\""), "regions: expected a list of 1 to 8", "" },
+        { WITH("\"regions\":[\"1\",\"2\",\"3\",\"4\",\"5\",\"6\",\"7\",\"8\",\"9\"]"),
+          "regions: ", "1 to 8" },
+        { WITH("\"regions\":[\"us\",\"e u\"]"), "regions", "the name of a region" },
+        { WITH("\"regions\":[\"us\",\"us\"]"), "regions", "twice" },
+        { TRIGGER("\"on\":[\"conflict\"],\"run\":" FUNCTION), "triggers.go.on", "new_and_old_images" },
+        { TRIGGER("\"from\":\"eu\",\"run\":" FUNCTION), "triggers.go.from: ", "\"here\" or \"all\"" },
+        { WITH("\"regions\":[\"us\"],\"stream\":\"keys_only\",\"triggers\":{\"go\":{\"region\":\"eu\","
+               "\"run\":" FUNCTION "}}"),
+          "triggers.go.region: ", "one of the table's regions" },
+        { WITH("\"stream\":\"new_and_old_images\",\"triggers\":{\"go\":{\"on\":[\"conflict\"],\"region\":"
+               "\"eu\",\"run\":" FUNCTION "}}"),
+          "triggers.go.region: ", "must run in all" },
         { TRIGGER("\"filter\":1,\"run\":" FUNCTION), "triggers.go.filter: expected a function", "" },
         { TRIGGER("\"when\":1,\"run\":" FUNCTION), "triggers.go.when: there is no such field",
           "batch_window_ms" },
@@ -311,9 +324,14 @@ static void encode(const struct pl_table *table, struct pl_buf *out)
     CHECK(pl_buf_status(out) == 0);
 }
 
-static void a_table_survives_json(void)
+static const char with_regions[] =
+    WITH("\"regions\":[\"us\",\"eu\"],\"stream\":\"new_and_old_images\",\"triggers\":{"
+         "\"a\":{\"on\":[\"conflict\"],\"run\":" FUNCTION
+         "},\"b\":{\"from\":\"all\",\"region\":\"eu\",\"run\":" FUNCTION "}}");
+
+static void check_survives_json(const char *text)
 {
-    struct pl_table *t = sound(messages), *back;
+    struct pl_table *t = sound(text), *back;
     struct pl_buf one = { 0 }, two = { 0 };
     cJSON *json = pl_table_to_json(t);
 
@@ -327,6 +345,12 @@ static void a_table_survives_json(void)
     pl_table_unref(back);
     pl_buf_deinit(&one);
     pl_buf_deinit(&two);
+}
+
+static void a_table_survives_json(void)
+{
+    check_survives_json(messages);
+    check_survives_json(with_regions);
 }
 
 static void a_table_survives_the_catalog(void)
@@ -368,9 +392,10 @@ static void a_copy_shares_nothing_with_its_original(void)
     pl_table_unref(NULL);
 }
 
-static void bytes_that_are_no_table_are_corrupt_and_nothing_worse(void)
+/* Takes the reference. */
+static void check_damage_is_found(struct pl_table *t)
 {
-    struct pl_table *t = sound(messages), *back;
+    struct pl_table *back;
     struct pl_buf bytes = { 0 }, again = { 0 };
     uint64_t state = test_seed();
 
@@ -401,6 +426,18 @@ static void bytes_that_are_no_table_are_corrupt_and_nothing_worse(void)
     pl_table_unref(t);
     pl_buf_deinit(&bytes);
     pl_buf_deinit(&again);
+}
+
+static void bytes_that_are_no_table_are_corrupt_and_nothing_worse(void)
+{
+    static const struct pl_incarnation list[] = { { 3, { "us", 2 }, 64 }, { 9, { "eu", 2 }, 1, true } };
+    static struct pl_global global = { PL_GLOBAL_ACTIVE, 3, 9, list, 2, .notes = { "notes", 5 } };
+    struct pl_table *t = sound(with_regions);
+
+    t->global = &global;
+    t->versions_id = 5;
+    check_damage_is_found(t);
+    check_damage_is_found(sound(messages));
 }
 
 /* --- keys of items --- */
