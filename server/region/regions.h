@@ -22,7 +22,7 @@
  *     WAIT table                           {"done":false,"regions":[{"region":"eu","done":false,"problem":".."}]}
  *     VERIFY table [cursor]                {"regions":["eu","us"],"items":16384,"different":1,"next":"cursor",
  *                                           "differences":[{"key":{"Name":"Ada"},"problem":"missing in eu"}]}
- *     LIST [table]                         {"region":"us","tables":[{"table":"People","state":"active","problem":"..",
+ *     LIST [table]                         {"region":"us","tables":[{"table":"People","state":"copying","percent":41,"problem":"..",
  *                                           "regions":[{"region":"eu","state":"copying","percent":41,"lag_ms":84,
  *                                           "received":0,"duplicates":0,"conflicts":0,"clock_ahead_ms":0,"missing_ms":0,
  *                                           "paused":true,"modules_differ":true,"problem":".."}]}]}
@@ -67,9 +67,8 @@ enum { PL_REGION_REPLY_BYTES_MAX = 8 << 20 };
 struct pl_regions_limits {
     uint32_t
         hello_ms; /* 1000: how often clocks and states are exchanged. The other waits are multiples of it */
-    uint32_t round_ms;     /* 60,000: how often acknowledgements are stored, and tombstones released */
-    uint32_t page_rows;    /* 16,384 in one reply */
-    uint32_t change_rows;  /* 512 in one change */
+    uint32_t round_ms; /* 30,000: how often a channel acknowledges, so that tombstones can be purged */
+    uint32_t page_rows; /* 2,048 in one page. A reply has up to eight pages */
     uint64_t memory_bytes; /* 64 MiB for all pages that wait to be applied */
 };
 
@@ -119,8 +118,5 @@ enum { PL_REGION_STATS_MAX = 16 };
 /** For the partitions from `first` up to, but not including, `end`. Returns how many regions there are. */
 uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table, uint32_t first,
                           uint32_t end, struct pl_region_stats out[PL_REGION_STATS_MAX]);
-
-/** True while the clock of a linked region of `table` differs by more than 10 s, so its expiry must pause. NULL: of any table. */
-bool pl_regions_clocks_differ(const struct pl_regions *regions, const struct pl_table *table);
 
 #endif
