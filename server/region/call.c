@@ -31,6 +31,11 @@ void pl_region_call_free(struct pl_region_call *call)
     free(call);
 }
 
+struct pl_region_call **pl_region_call_link(struct pl_region_call *call)
+{
+    return &call->link;
+}
+
 static void finish(struct pl_region_call *call, int rc)
 {
     call->rc = rc;

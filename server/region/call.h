@@ -15,6 +15,7 @@ struct pl_region_call {
     void (*done)(struct pl_region_call *call);
     void *owner;
     struct pl_region_call *next; /* the owner's */
+    struct pl_region_call *link; /* the driver's */
     struct pl_regions *regions;
     uint64_t begun_ms;
     int region;  /* that was asked */
@@ -22,14 +23,15 @@ struct pl_region_call {
 
     int rc;
     struct pl_region_result result; /* of an operation */
-    struct pl_message reply;        /* of a request */
+    struct pl_region_message reply; /* of a request */
     struct pl_buf memory;           /* of `reply`, or the error message */
     struct pl_operation op;
 };
 
 /* These return NULL without memory. */
 
-struct pl_region_call *pl_region_call_run(struct pl_regions *regions, const struct pl_region_request *request);
+struct pl_region_call *pl_region_call_run(struct pl_regions *regions,
+                                          const struct pl_region_request *request);
 
 /** `region` may be this one, or PL_REGION_UNKNOWN. It fails if `request` lacks memory, or the link is paused. */
 struct pl_region_call *pl_region_call_send(struct pl_regions *regions, struct pl_bytes region,

@@ -131,7 +131,8 @@ static struct pl_region_call *await(struct channel *channel, struct pl_region_ca
     return call;
 }
 
-static void run(struct channel *channel, struct pl_region_request request, void (*done)(struct pl_region_call *call))
+static void run(struct channel *channel, struct pl_region_request request,
+                void (*done)(struct pl_region_call *call))
 {
     const struct pl_region_source *source = channel->source;
 
@@ -183,7 +184,7 @@ static void loaded(struct pl_region_call *call)
 
 static bool take_page(struct pl_bytes *pages, struct page *out)
 {
-    struct pl_message page;
+    struct pl_region_message page;
 
     if (!pl_message_take_object(pages, &page))
         return false;
@@ -240,7 +241,8 @@ static void pulled(struct pl_region_call *call)
     }
     channel->acknowledged = acknowledged;
     if (acknowledged > channel->position || !has_memory_for(call)) {
-        fail(channel, acknowledged > channel->position ? "the position is out of date" : "too many pages wait");
+        fail(channel,
+             acknowledged > channel->position ? "the position is out of date" : "too many pages wait");
         return;
     }
     if (channel->is_caught_up && channel->arrivals[0].call == NULL)
@@ -293,7 +295,8 @@ static void pull(struct channel *channel)
     }
     pl_buf_append_byte(&request, '}');
     channel->pull_gc_horizon = channel->gc_horizon;
-    channel->pull = await(channel, pl_region_call_send(regions, region_of(source), &request, PULL_TIMEOUT), pulled);
+    channel->pull =
+        await(channel, pl_region_call_send(regions, region_of(source), &request, PULL_TIMEOUT), pulled);
     pl_buf_deinit(&request);
 }
 
@@ -331,10 +334,10 @@ static void apply(struct channel *channel)
 
     (void)take_page(&channel->arrivals[0].pages, page);
     run(channel,
-        (struct pl_region_request){ PL_REGION_APPLY, .other = channel->source->id, .arc = channel->arc,
-                                    .after = channel->position, .rows = page->rows, .to = page->to,
-                                    .clock_floor_us = page->clock_floor_us, .is_caught_up = page->is_caught_up,
-                                    .gc_horizon = channel->arrivals[0].gc_horizon },
+        (struct pl_region_request){
+            PL_REGION_APPLY, .other = channel->source->id, .arc = channel->arc, .after = channel->position,
+            .rows = page->rows, .to = page->to, .clock_floor_us = page->clock_floor_us,
+            .is_caught_up = page->is_caught_up, .gc_horizon = channel->arrivals[0].gc_horizon },
         applied);
 }
 
@@ -342,7 +345,8 @@ static void apply(struct channel *channel)
 static void advance(struct channel *channel)
 {
     const struct pl_regions *regions = channel->source->regions;
-    bool may_ask = pl_regions_now_ms(regions) >= channel->due_ms && regions->links[channel->source->region].is_up;
+    bool may_ask =
+        pl_regions_now_ms(regions) >= channel->due_ms && regions->links[channel->source->region].is_up;
 
     if (regions->is_stopped)
         return;
@@ -357,7 +361,8 @@ static void advance(struct channel *channel)
 
 /* ---- all channels ------------------------------------------------------------------------------------- */
 
-static void add_source(struct pl_regions *regions, struct pl_region_watch *watch, const struct pl_incarnation *other)
+static void add_source(struct pl_regions *regions, struct pl_region_watch *watch,
+                       const struct pl_incarnation *other)
 {
     uint32_t partitions = regions->options.partition_count;
     uint32_t count = other->partition_count > partitions ? other->partition_count : partitions;
@@ -391,8 +396,9 @@ static bool pulls_from(const struct pl_region_watch *watch, uint64_t id)
     const struct pl_global *global = watch->table != NULL ? watch->table->global : NULL;
     const struct pl_incarnation *other = global != NULL ? pl_global_find(global, id) : NULL;
 
-    return other != NULL && !other->is_removed && other->id != global->own && other->state != PL_GLOBAL_JOINING &&
-           global->state != PL_GLOBAL_JOINING && global->state != PL_GLOBAL_DETACHED;
+    return other != NULL && !other->is_removed && other->id != global->own &&
+           other->state != PL_GLOBAL_JOINING && global->state != PL_GLOBAL_JOINING &&
+           global->state != PL_GLOBAL_DETACHED;
 }
 
 void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watch *watch)
@@ -410,7 +416,8 @@ void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watc
         free(source);
     }
     for (uint32_t i = 0; global != NULL && i < global->incarnation_count; i++)
-        if (pulls_from(watch, global->incarnations[i].id) && find_source(watch, global->incarnations[i].id) == NULL)
+        if (pulls_from(watch, global->incarnations[i].id) &&
+            find_source(watch, global->incarnations[i].id) == NULL)
             add_source(regions, watch, &global->incarnations[i]);
 }
 
@@ -463,8 +470,8 @@ void pl_region_channels_tick(struct pl_regions *regions)
                     advance(&source->channels[i]);
 }
 
-struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch, uint64_t incarnation,
-                                                       uint32_t first, uint32_t end)
+struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
+                                                       uint64_t incarnation, uint32_t first, uint32_t end)
 {
     const struct pl_region_source *source = find_source(watch, incarnation);
     struct pl_region_channel_totals totals = { 0 };
@@ -518,7 +525,7 @@ static void read_page(struct pl_flow *flow)
 /* If this is lost, the receiver sees that in later replies, and acknowledges again. */
 static void store_acknowledgement(struct pl_flow *flow, struct served *served)
 {
-    struct pl_region_request request = { PL_REGION_ACKNOWLEDGE, flow->name, served->read.partition,
+    struct pl_region_request request = { PL_REGION_ACKNOWLEDGE,    flow->name,         served->read.partition,
                                          flow->table->global->own, served->read.other, served->read.arc,
                                          served->acknowledges };
 
@@ -555,7 +562,8 @@ static bool refuses_page(struct pl_flow *flow)
         pl_flow_fail_with(flow, flow->calls, pl_str(""));
     } else if (flow->calls->result.is_ahead) {
         pl_region_detach(flow->regions, flow->table, flow->region);
-        pl_flow_fail(flow, PL_EREGION, "%.*s has lost changes that it had sent", PL_SHOWN(regions->options.name));
+        pl_flow_fail(flow, PL_EREGION, "%.*s has lost changes that it had sent",
+                     PL_SHOWN(regions->options.name));
     } else if (regions->links[pl_regions_index(regions, flow->region)].is_paused) {
         pl_flow_fail(flow, PL_EREGION, "%.*s has paused the link", PL_SHOWN(regions->options.name));
     } else {
@@ -592,7 +600,7 @@ static void page_read(struct pl_flow *flow)
 
 static bool read_pull(struct pl_flow *flow, struct served *served)
 {
-    struct pl_message *request = &flow->request;
+    struct pl_region_message *request = &flow->request;
     struct pl_region_request *read = &served->read;
     uint32_t partitions = flow->regions->options.partition_count;
 
@@ -628,8 +636,8 @@ void pl_region_serve_pull(struct pl_flow *flow)
     }
     asker = pl_global_find(flow->table->global, served->read.other);
     if (asker == NULL || asker->is_removed || !pl_bytes_equal(asker->region, flow->region)) {
-        pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s does not count %.*s among its regions", PL_SHOWN(flow->name),
-                     PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+        pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s does not count %.*s among its regions",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
         return;
     }
     pl_message_open(pl_flow_begin_reply(flow), "pages", '[');

@@ -27,8 +27,8 @@ struct pl_region_channel_totals {
 };
 
 /** Of the channels from one incarnation to the partitions from `first` up to `end`. */
-struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch, uint64_t incarnation,
-                                                       uint32_t first, uint32_t end);
+struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
+                                                       uint64_t incarnation, uint32_t first, uint32_t end);
 
 /** The first step of PULL. */
 void pl_region_serve_pull(struct pl_flow *flow);

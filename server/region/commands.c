@@ -205,7 +205,8 @@ static int check_others(struct pl_flow *flow, struct pl_reason *why)
     const struct pl_global *global = flow->table->global;
     uint32_t count = 1;
 
-    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL; count++) {
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;
+         count++) {
         struct pl_region_view view;
         int rc = pl_region_view_of(flow, other->region, &view, why);
 
@@ -273,7 +274,8 @@ void pl_region_serve_add(struct pl_flow *flow)
     else if (is_listed && command->has_begun)
         pl_flow_end(flow);
     else if (is_listed)
-        pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]));
+        pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name),
+                     PL_SHOWN(flow->words[0]));
     else
         probe(flow);
 }
@@ -295,11 +297,14 @@ static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *ca
     unsigned count = (unsigned)(s < 120 ? s : s < 7200 ? s / 60 : s / 3600);
 
     if (link->is_up)
-        pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: add FORCE", pl_region_call_error(call),
-                     PL_SHOWN(flow->words[0]));
+        pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: add FORCE",
+                     pl_region_call_error(call), PL_SHOWN(flow->words[0]));
     else
         pl_flow_fail(flow, PL_EREGION, "%.*s is missing for %u %s; what only it has would be lost: add FORCE",
-                     PL_SHOWN(flow->words[0]), count, s < 120 ? "s" : s < 7200 ? "min" : "h");
+                     PL_SHOWN(flow->words[0]), count,
+                     s < 120    ? "s"
+                     : s < 7200 ? "min"
+                                : "h");
 }
 
 static void told_to_leave(struct pl_flow *flow)
@@ -365,8 +370,8 @@ void pl_region_serve_remove(struct pl_flow *flow)
     else if (entry == NULL && index == PL_REGION_UNKNOWN)
         fail(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
     else if (entry == NULL)
-        pl_flow_fail(flow, PL_EINVALID, "%.*s was not found among the regions of %.*s", PL_SHOWN(flow->words[0]),
-                     PL_SHOWN(flow->name));
+        pl_flow_fail(flow, PL_EINVALID, "%.*s was not found among the regions of %.*s",
+                     PL_SHOWN(flow->words[0]), PL_SHOWN(flow->name));
     else if (index == PL_REGION_SELF)
         pl_region_leave(flow, command->is_forced, command->drops, answer_removal);
     else if (flow->table->global->state == PL_GLOBAL_DETACHED)
@@ -389,7 +394,8 @@ static void rejoin(struct pl_flow *flow)
     struct pl_region_view chosen = { 0 }, view;
 
     for (uint32_t i = 0; i < options->name_count; i++)
-        if (pl_region_view_of(flow, options->names[i], &view, NULL) == 0 && view.global.state == PL_GLOBAL_ACTIVE &&
+        if (pl_region_view_of(flow, options->names[i], &view, NULL) == 0 &&
+            view.global.state == PL_GLOBAL_ACTIVE &&
             (!chosen.exists || pl_region_is_related(flow->table->global, &view)))
             chosen = view;
     if (chosen.exists)

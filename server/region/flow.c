@@ -147,7 +147,8 @@ bool pl_flow_lacks_table(struct pl_flow *flow)
 {
     if (flow->table != NULL)
         return false;
-    pl_flow_fail(flow, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found", PL_SHOWN(flow->name));
+    pl_flow_fail(flow, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
+                 PL_SHOWN(flow->name));
     return true;
 }
 

@@ -26,7 +26,7 @@ struct pl_flow {
 
     /* What is asked, and by whom. */
     struct pl_bytes words[PL_FLOW_WORDS_MAX]; /* an operator's, after the table */
-    struct pl_message request;                /* another region's */
+    struct pl_region_message request;         /* another region's */
     struct pl_bytes region;                   /* that asks, or that a duty is about */
     bool is_from_node, has_client;
     void *client;
@@ -99,7 +99,8 @@ struct pl_buf *pl_flow_begin_reply(struct pl_flow *flow);
 void pl_flow_reply(struct pl_flow *flow);
 /** Reply with an empty object. */
 void pl_flow_end(struct pl_flow *flow);
-void pl_flow_fail(struct pl_flow *flow, int rc, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void pl_flow_fail(struct pl_flow *flow, int rc, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /** With the error of `call`, which was sent to `region` or is an operation. */
 void pl_flow_fail_with(struct pl_flow *flow, const struct pl_region_call *call, struct pl_bytes region);
 

@@ -44,26 +44,31 @@ static int check_newcomer(const struct pl_flow *flow, const struct pl_global *gl
     const struct pl_regions *regions = flow->regions;
     uint32_t count = 0;
 
-    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL; count++) {
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;
+         count++) {
         int index = pl_regions_index(regions, other->region);
 
         if (index == PL_REGION_SELF)
-            return pl_reason_set(why, PL_EINVALID,
-                                 "%.*s still has an earlier %.*s: remove that in another region, and add FORCE",
-                                 PL_SHOWN(flow->name), PL_SHOWN(other->region));
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "%.*s still has an earlier %.*s: remove that in another region, and add FORCE",
+                PL_SHOWN(flow->name), PL_SHOWN(other->region));
         if (index == PL_REGION_UNKNOWN)
             return pl_reason_set(why, PL_EINVALID, "%.*s is in %.*s, which is not in --regions of %.*s",
-                                 PL_SHOWN(flow->name), PL_SHOWN(other->region), PL_SHOWN(regions->options.name));
+                                 PL_SHOWN(flow->name), PL_SHOWN(other->region),
+                                 PL_SHOWN(regions->options.name));
     }
     if (count >= PL_REGIONS_MAX)
         return pl_reason_set(why, PL_EINVALID, "a global table has at most %d regions", PL_REGIONS_MAX);
     return 0;
 }
 
-int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_reason *why)
+int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view,
+                            struct pl_reason *why)
 {
     struct pl_global theirs = view->global;
-    int rc = flow->table != NULL ? pl_region_view_check_keys(flow, view, pl_global_own_region(&theirs), why) : 0;
+    int rc =
+        flow->table != NULL ? pl_region_view_check_keys(flow, view, pl_global_own_region(&theirs), why) : 0;
 
     theirs.own = 0;
     return rc != 0 ? rc : check_newcomer(flow, &theirs, why);
@@ -94,8 +99,8 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
 }
 
 /* 0: nothing in `region` keeps this one from founding the table. */
-static int check_founding(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_bytes region,
-                          struct pl_reason *why)
+static int check_founding(const struct pl_flow *flow, const struct pl_region_view *view,
+                          struct pl_bytes region, struct pl_reason *why)
 {
     int rc = view->exists ? pl_region_view_check_keys(flow, view, region, why) : 0;
 
@@ -176,7 +181,7 @@ static void begin_undecided(struct pl_flow *flow)
 }
 
 int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnation *other,
-                       const struct pl_region_view *view, struct pl_reason *why)
+                          const struct pl_region_view *view, struct pl_reason *why)
 {
     if (view->global.own == other->id && view->global.state != PL_GLOBAL_DETACHED &&
         pl_global_find(&view->global, flow->table->global->own) != NULL)
@@ -244,7 +249,8 @@ static void check_copy(struct pl_flow *flow)
 
         if (other->id != global.own && has_copy_of(flow, other))
             global.state = PL_GLOBAL_ACTIVE;
-        has_source = has_source || (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);
+        has_source =
+            has_source || (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);
     }
     if (global.state == PL_GLOBAL_ACTIVE || has_source)
         pl_flow_store(flow, &global, pl_flow_end);
@@ -262,8 +268,8 @@ void pl_region_leave(struct pl_flow *flow, bool is_forced, bool drops, pl_flow_s
 
     global.is_dropped = global.is_dropped || drops;
     if (drops && (flow->table->deletion_protection || flow->table->module.len > 0))
-        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s cannot be dropped, because %s", PL_SHOWN(flow->name),
-                           PL_SHOWN(flow->regions->options.name),
+        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s cannot be dropped, because %s",
+                           PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name),
                            flow->table->deletion_protection ? "it is protected against deletion"
                                                             : "a module defines it");
     else if (!is_forced && (global.state == PL_GLOBAL_ACTIVE || global.state == PL_GLOBAL_LEAVING))
@@ -323,7 +329,8 @@ bool pl_region_refuses_source(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table != NULL ? flow->table->global : NULL;
 
-    if (global == NULL || global->own == 0 || global->own != pl_message_number(&flow->request, "source", UINT64_MAX))
+    if (global == NULL || global->own == 0 ||
+        global->own != pl_message_number(&flow->request, "source", UINT64_MAX))
         pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s was dropped or replaced", PL_SHOWN(flow->name),
                      PL_SHOWN(flow->regions->options.name));
     else if (global->state == PL_GLOBAL_DETACHED)
@@ -434,8 +441,11 @@ static void note_peer(struct pl_flow *flow, const struct pl_region_view *view)
 
     peer->is_gone = !pl_region_is_related(table->global, view) || view->global.state == PL_GLOBAL_DETACHED;
     peer->knows_removal = !peer->is_gone && pl_region_is_removed(&view->global, table->global->own);
-    peer->modules_differ = view->exists && (view->has_module != has_module ||
-                                            (has_module && view->definition_hash != pl_region_module_hash(table)));
+    peer->modules_differ =
+        view->exists && (view->has_module != has_module ||
+                         (has_module && view->definition_hash != pl_region_module_hash(table)));
+    if (has_module && view->code_hash != 0 && table->code_hash != 0 && view->code_hash != table->code_hash)
+        peer->modules_differ = true;
     if (flow->partitions == NULL || peer->is_gone)
         return;
     peer->percent = percent_of(view->items, pl_flow_items(flow));
@@ -459,7 +469,8 @@ static int check_peer(const struct pl_flow *flow, const struct pl_region_view *v
     else if (!view->exists)
         problem = "does not exist";
     if (problem != NULL)
-        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s %s", PL_SHOWN(flow->name), PL_SHOWN(flow->region), problem);
+        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s %s", PL_SHOWN(flow->name), PL_SHOWN(flow->region),
+                             problem);
     return pl_region_view_check_keys(flow, view, flow->region, why);
 }
 
@@ -511,7 +522,8 @@ static void synchronize(struct pl_flow *flow)
     if (is_outdated(flow))
         return;
     other = pl_region_find_live(flow->table->global, flow->region);
-    if (other != NULL && (other->state == PL_GLOBAL_COPYING || flow->table->global->state == PL_GLOBAL_COPYING) &&
+    if (other != NULL &&
+        (other->state == PL_GLOBAL_COPYING || flow->table->global->state == PL_GLOBAL_COPYING) &&
         flow->duty->problem[0] == '\0')
         pl_flow_survey(flow, false, exchange);
     else

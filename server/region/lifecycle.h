@@ -20,7 +20,8 @@
 void pl_region_lifecycle_tick(struct pl_regions *regions, struct pl_region_watch *watch);
 
 /** 0 if the keys, the names of the regions and their number let this region join the table that `view` has. */
-int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_reason *why);
+int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view,
+                            struct pl_reason *why);
 
 /** 0 if `view` is that of `other`, which takes part in the table and knows this incarnation. */
 int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnation *other,

@@ -31,8 +31,8 @@ uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *tab
     const struct pl_incarnation *other = NULL;
     uint32_t count = 0;
 
-    while (table->global != NULL && table->global->state != PL_GLOBAL_DETACHED && count < PL_REGION_STATS_MAX &&
-           (other = pl_region_next_other(table->global, other)) != NULL) {
+    while (table->global != NULL && table->global->state != PL_GLOBAL_DETACHED &&
+           count < PL_REGION_STATS_MAX && (other = pl_region_next_other(table->global, other)) != NULL) {
         int index = pl_regions_index(regions, other->region);
         struct pl_region_channel_totals totals = { 0 };
 
@@ -42,20 +42,25 @@ uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *tab
             totals = pl_region_channels_sum(watch, other->id, first, end);
         if (watch != NULL && index < 0)
             totals.lag_ms = pl_regions_now_ms(regions) - watch->since_ms;
-        out[count++] = (struct pl_region_stats){ other->region,    pl_global_state_name(other->state),
-                                                 totals.lag_ms,    totals.received,
-                                                 totals.duplicates, totals.conflicts,
+        out[count++] = (struct pl_region_stats){ other->region,
+                                                 pl_global_state_name(other->state),
+                                                 totals.lag_ms,
+                                                 totals.received,
+                                                 totals.duplicates,
+                                                 totals.conflicts,
                                                  index >= 0 ? regions->links[index].clock_ahead_ms : 0 };
     }
     return count;
 }
 
-static void put_own_part(struct pl_flow *flow, const struct pl_region_watch *watch, uint32_t index, bool leads_meta)
+static void put_own_part(struct pl_flow *flow, const struct pl_region_watch *watch, uint32_t index,
+                         bool leads_meta)
 {
     const struct pl_regions *regions = flow->regions;
     const struct pl_region_peer *peer = &watch->peers[index];
     const struct pl_region_link *link = &regions->links[index];
-    const struct pl_incarnation *other = pl_region_find_live(watch->table->global, regions->options.names[index]);
+    const struct pl_incarnation *other =
+        pl_region_find_live(watch->table->global, regions->options.names[index]);
     struct pl_region_channel_totals totals =
         pl_region_channels_sum(watch, other != NULL ? other->id : 0, 0, regions->options.partition_count);
     struct pl_buf *out = &flow->out;
@@ -120,8 +125,8 @@ static struct sum add_up(struct pl_bytes parts, const struct pl_table *table, st
 {
     struct sum sum = { 0 };
 
-    for (struct pl_message node; pl_message_take_object(&parts, &node);) {
-        struct pl_message part = pl_message_object(&node, table->name);
+    for (struct pl_region_message node; pl_message_take_object(&parts, &node);) {
+        struct pl_region_message part = pl_message_object(&node, table->name);
 
         if (region.len > 0) {
             part = pl_message_object(&part, pl_str("regions"));
@@ -177,13 +182,15 @@ static void put_region(struct pl_flow *flow, struct pl_bytes parts, const struct
 }
 
 /* The first name after `previous` of another region that has joined, or that the definition names. Empty: there is none. */
-static struct pl_bytes next_region(const struct pl_flow *flow, const struct pl_table *table, struct pl_bytes previous)
+static struct pl_bytes next_region(const struct pl_flow *flow, const struct pl_table *table,
+                                   struct pl_bytes previous)
 {
     uint32_t listed = table->global != NULL ? table->global->incarnation_count : 0;
     struct pl_bytes next = pl_str("");
 
     for (uint32_t i = 0; i < listed + table->region_count; i++) {
-        struct pl_bytes name = i < listed ? table->global->incarnations[i].region : table->regions[i - listed];
+        struct pl_bytes name =
+            i < listed ? table->global->incarnations[i].region : table->regions[i - listed];
 
         if ((i >= listed || !table->global->incarnations[i].is_removed) &&
             !pl_bytes_equal(name, flow->regions->options.name) && pl_bytes_compare(name, previous) > 0 &&
@@ -216,7 +223,7 @@ static void put_table(struct pl_flow *flow, struct pl_bytes parts, const struct 
 static int read_parts(struct pl_flow *flow, struct pl_bytes *parts)
 {
     struct pl_bytes lines = pl_buf_view(&flow->calls->memory);
-    struct pl_message all;
+    struct pl_region_message all;
     int rc;
 
     while (lines.len > 0 && lines.data[lines.len - 1] == '\n')
@@ -226,7 +233,8 @@ static int read_parts(struct pl_flow *flow, struct pl_bytes *parts)
         pl_buf_append_byte(&flow->out, lines.data[i] == '\n' ? ',' : (uint8_t)lines.data[i]);
     pl_buf_append_bytes(&flow->out, pl_str("]}"));
     pl_buf_clear(&flow->calls->memory);
-    rc = flow->out.failed ? PL_ENOMEM : pl_message_read(pl_buf_view(&flow->out), &flow->calls->memory, &all, NULL);
+    rc = flow->out.failed ? PL_ENOMEM
+                          : pl_message_read(pl_buf_view(&flow->out), &flow->calls->memory, &all, NULL);
     if (rc == 0)
         *parts = pl_message_list(&all, "nodes");
     return rc;

@@ -3,7 +3,8 @@
 
 #include "model/json/json.h"
 
-int pl_message_read(struct pl_bytes text, struct pl_buf *memory, struct pl_message *out, struct pl_reason *why)
+int pl_message_read(struct pl_bytes text, struct pl_buf *memory, struct pl_region_message *out,
+                    struct pl_reason *why)
 {
     struct pl_arena arena = { 0 };
     struct pl_item item;
@@ -11,11 +12,12 @@ int pl_message_read(struct pl_bytes text, struct pl_buf *memory, struct pl_messa
 
     pl_arena_deinit(&arena);
     if (rc == 0)
-        *out = (struct pl_message){ .members = item.bytes };
+        *out = (struct pl_region_message){ .members = item.bytes };
     return rc;
 }
 
-static bool find(struct pl_message *message, struct pl_bytes name, enum pl_type type, struct pl_value *out)
+static bool find(struct pl_region_message *message, struct pl_bytes name, enum pl_type type,
+                 struct pl_value *out)
 {
     if (!pl_map_find(message->members, name, out))
         return false;
@@ -23,7 +25,7 @@ static bool find(struct pl_message *message, struct pl_bytes name, enum pl_type 
     return out->type == type;
 }
 
-static struct pl_bytes payload_of(struct pl_message *message, struct pl_bytes name, enum pl_type type)
+static struct pl_bytes payload_of(struct pl_region_message *message, struct pl_bytes name, enum pl_type type)
 {
     struct pl_value value;
 
@@ -41,21 +43,21 @@ static bool to_u64(struct pl_value value, uint64_t *out)
     return !number.negative && number.exponent == 0 && number.coefficient <= UINT64_MAX;
 }
 
-bool pl_message_has(const struct pl_message *message, const char *name)
+bool pl_message_has(const struct pl_region_message *message, const char *name)
 {
     struct pl_value value;
 
     return pl_map_find(message->members, pl_str(name), &value);
 }
 
-bool pl_message_flag(struct pl_message *message, const char *name)
+bool pl_message_flag(struct pl_region_message *message, const char *name)
 {
     struct pl_value value;
 
     return find(message, pl_str(name), PL_TYPE_BOOL, &value) && pl_value_bool(value);
 }
 
-uint64_t pl_message_number(struct pl_message *message, const char *name, uint64_t most)
+uint64_t pl_message_number(struct pl_region_message *message, const char *name, uint64_t most)
 {
     struct pl_value value;
     uint64_t number;
@@ -68,34 +70,34 @@ uint64_t pl_message_number(struct pl_message *message, const char *name, uint64_
     return 0;
 }
 
-struct pl_bytes pl_message_text(struct pl_message *message, const char *name)
+struct pl_bytes pl_message_text(struct pl_region_message *message, const char *name)
 {
     return payload_of(message, pl_str(name), PL_TYPE_S);
 }
 
-struct pl_bytes pl_message_binary(struct pl_message *message, const char *name)
+struct pl_bytes pl_message_binary(struct pl_region_message *message, const char *name)
 {
     return payload_of(message, pl_str(name), PL_TYPE_B);
 }
 
-struct pl_message pl_message_object(struct pl_message *message, struct pl_bytes name)
+struct pl_region_message pl_message_object(struct pl_region_message *message, struct pl_bytes name)
 {
-    return (struct pl_message){ .members = payload_of(message, name, PL_TYPE_M) };
+    return (struct pl_region_message){ .members = payload_of(message, name, PL_TYPE_M) };
 }
 
-struct pl_bytes pl_message_list(struct pl_message *message, const char *name)
+struct pl_bytes pl_message_list(struct pl_region_message *message, const char *name)
 {
     return payload_of(message, pl_str(name), PL_TYPE_L);
 }
 
-bool pl_message_take_object(struct pl_bytes *list, struct pl_message *out)
+bool pl_message_take_object(struct pl_bytes *list, struct pl_region_message *out)
 {
     struct pl_bytes rest = *list;
     struct pl_value value;
 
     if (!pl_value_take(&rest, &value) || value.type != PL_TYPE_M)
         return false;
-    *out = (struct pl_message){ .members = value.payload };
+    *out = (struct pl_region_message){ .members = value.payload };
     *list = rest;
     return true;
 }

@@ -64,8 +64,8 @@ int pl_regions_refuse_name(const struct pl_regions *regions, struct pl_bytes nam
     name = pl_bytes_shortened(name, PL_REGION_NAME_MAX);
     if (closest == NULL)
         return pl_reason_set(why, PL_EINVALID, "there is no region %.*s in --regions", PL_SHOWN(name));
-    return pl_reason_set(why, PL_EINVALID, "there is no region %.*s in --regions: did you mean %.*s?", PL_SHOWN(name),
-                         PL_SHOWN(*closest));
+    return pl_reason_set(why, PL_EINVALID, "there is no region %.*s in --regions: did you mean %.*s?",
+                         PL_SHOWN(name), PL_SHOWN(*closest));
 }
 
 /* True if that changes it. */
@@ -84,13 +84,15 @@ void pl_regions_note_problem(const struct pl_regions *regions, struct pl_bytes t
                              const char *text)
 {
     if (set_problem(problem, text) && problem[0] != '\0')
-        pl_log(regions->options.logger, PL_LOG_WARN, "a global table waits", "%.*s: %s", PL_SHOWN(table), problem);
+        pl_log(regions->options.logger, PL_LOG_WARN, "a global table waits", "%.*s: %s", PL_SHOWN(table),
+               problem);
 }
 
 /* ---- links -------------------------------------------------------------------------------------------- */
 
 /* The other clock was read at some time during the round trip, so half of that is allowed for. */
-static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, int64_t clock_ms, int64_t trip_ms)
+static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, int64_t clock_ms,
+                           int64_t trip_ms)
 {
     const struct pl_regions_options *options = &link->regions->options;
     bool differed = link->clocks_differ;
@@ -100,7 +102,8 @@ static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, in
     if (link->clocks_differ && !differed)
         pl_log(options->logger, PL_LOG_WARN, "the clocks differ",
                "the clock of %.*s is %lld s %s this one, so items of the tables that it shares do not expire",
-               PL_SHOWN(name), llabs(link->clock_ahead_ms) / 1000, link->clock_ahead_ms > 0 ? "ahead of" : "behind");
+               PL_SHOWN(name), llabs(link->clock_ahead_ms) / 1000,
+               link->clock_ahead_ms > 0 ? "ahead of" : "behind");
 }
 
 /* A HELLO waits behind the pages on its link. So on a slow link they are made smaller, until it gets through in time. */
@@ -133,7 +136,8 @@ static void greeted(struct pl_region_call *call)
         compare_clocks(link, name, clock_ms, (int64_t)(now_ms - call->begun_ms));
     } else {
         if (set_problem(link->problem, pl_region_call_error(call)) && !link->regions->is_stopped)
-            pl_log(options->logger, PL_LOG_WARN, "a region is missing", "%.*s: %s", PL_SHOWN(name), link->problem);
+            pl_log(options->logger, PL_LOG_WARN, "a region is missing", "%.*s: %s", PL_SHOWN(name),
+                   link->problem);
         link->clocks_differ = false;
         link->due_ms = pl_regions_after(link->regions, HELLO_RETRY);
     }
@@ -165,7 +169,8 @@ static void greet(struct pl_region_link *link, struct pl_bytes name)
 /* A local table and an undecided one differ, too. */
 static bool is_same_life(const struct pl_table *a, const struct pl_table *b)
 {
-    return a->id == b->id && (a->global == NULL ? b->global == NULL : b->global != NULL && a->global->own == b->global->own);
+    return a->id == b->id &&
+           (a->global == NULL ? b->global == NULL : b->global != NULL && a->global->own == b->global->own);
 }
 
 struct pl_region_watch *pl_regions_watch_of(const struct pl_regions *regions, const struct pl_table *table)
@@ -185,7 +190,8 @@ static bool needs_watch(const struct pl_regions *regions, const struct pl_table 
 static void log_state(const struct pl_regions *regions, const struct pl_table *table)
 {
     if (table->global != NULL)
-        pl_log(regions->options.logger, table->global->state == PL_GLOBAL_DETACHED ? PL_LOG_WARN : PL_LOG_INFO,
+        pl_log(regions->options.logger,
+               table->global->state == PL_GLOBAL_DETACHED ? PL_LOG_WARN : PL_LOG_INFO,
                "the state of a global table", "%.*s is %s", PL_SHOWN(table->name),
                pl_global_state_name(table->global->state));
 }
@@ -197,7 +203,8 @@ static void set_table(struct pl_regions *regions, struct pl_region_watch *watch,
         watch->advance.due_ms = 0;
         for (uint32_t i = 0; i < regions->options.name_count; i++)
             watch->peers[i].sync.due_ms = 0;
-        if (watch->table == NULL || (table->global != NULL && table->global->state != watch->table->global->state))
+        if (watch->table == NULL ||
+            (table->global != NULL && table->global->state != watch->table->global->state))
             log_state(regions, table);
     }
     if (table != NULL)
@@ -209,7 +216,8 @@ static void set_table(struct pl_regions *regions, struct pl_region_watch *watch,
 
 static bool add_watch(struct pl_regions *regions, struct pl_table *table)
 {
-    struct pl_region_watch *watch = calloc(1, sizeof *watch + regions->options.name_count * sizeof watch->peers[0]);
+    struct pl_region_watch *watch =
+        calloc(1, sizeof *watch + regions->options.name_count * sizeof watch->peers[0]);
 
     if (watch == NULL)
         return false;
@@ -233,10 +241,12 @@ void pl_regions_refresh(struct pl_regions *regions)
         struct pl_table *table = watch->table != NULL ? pl_tables_find_id(tables, watch->table->id) : NULL;
 
         set_table(regions, watch,
-                  table != NULL && is_same_life(watch->table, table) && needs_watch(regions, table) ? table : NULL);
+                  table != NULL && is_same_life(watch->table, table) && needs_watch(regions, table) ? table
+                                                                                                    : NULL);
     }
     for (uint32_t i = 0; i < tables->count; i++)
-        if (needs_watch(regions, tables->tables[i]) && pl_regions_watch_of(regions, tables->tables[i]) == NULL)
+        if (needs_watch(regions, tables->tables[i]) &&
+            pl_regions_watch_of(regions, tables->tables[i]) == NULL)
             is_complete = add_watch(regions, tables->tables[i]) && is_complete;
     pl_tables_unref(is_complete ? regions->tables : tables);
     if (is_complete)

@@ -19,7 +19,7 @@
  *     REJOIN table DISCARD                 {}  The detached table is empty now, and joins
  *     KEEP table                           {}  The detached table is local now, or founds a new global table if it has `regions`
  *     PAUSE region, RESUME region          {}
- *     WAIT table                           {"done":false,"regions":[{"region":"eu","done":false,"problem":".."}]}
+ *     WAIT table [seconds]                 {"done":false,"regions":[{"region":"eu","done":false,"problem":".."}]}
  *     VERIFY table [cursor]                {"regions":["eu","us"],"items":16384,"different":1,"next":"cursor",
  *                                           "differences":[{"key":{"Name":"Ada"},"problem":"missing in eu"}]}
  *     LIST [table]                         {"region":"us","tables":[{"table":"People","state":"copying","percent":41,"problem":"..",
@@ -37,6 +37,9 @@ struct pl_regions;
 
 /** A request to another region, or to the nodes of this one, that waits for pl_regions_replied(). */
 struct pl_region_call;
+
+/** A pointer that is the driver's until it replies, so that it can list a call without memory. */
+struct pl_region_call **pl_region_call_link(struct pl_region_call *call);
 
 /** No function may call back before it returns. Texts are good only during the call. */
 struct pl_regions_driver {
@@ -67,8 +70,8 @@ enum { PL_REGION_REPLY_BYTES_MAX = 8 << 20 };
 struct pl_regions_limits {
     uint32_t
         hello_ms; /* 1000: how often clocks and states are exchanged. The other waits are multiples of it */
-    uint32_t round_ms; /* 30,000: how often a channel acknowledges, so that tombstones can be purged */
-    uint32_t page_rows; /* 2,048 in one page. A reply has up to eight pages */
+    uint32_t round_ms;     /* 30,000: how often a channel acknowledges, so that tombstones can be purged */
+    uint32_t page_rows;    /* 2,048 in one page. A reply has up to eight pages */
     uint64_t memory_bytes; /* 64 MiB for all pages that wait to be applied */
 };
 

@@ -41,7 +41,7 @@ static const struct word {
     { "KEEP", pl_region_serve_keep, 1, 1, "table" },
     { "PAUSE", pl_region_serve_pause, 1, 1, "region" },
     { "RESUME", pl_region_serve_resume, 1, 1, "region" },
-    { "WAIT", pl_region_serve_wait, 1, 1, "table" },
+    { "WAIT", pl_region_serve_wait, 1, 2, "table [seconds]" },
     { "VERIFY", pl_region_serve_verify, 1, 2, "table [cursor]" },
     { "LIST", pl_region_serve_list, 0, 1, "[table]" },
 };
@@ -70,7 +70,8 @@ static const struct word *find_word(struct pl_bytes name)
     return NULL;
 }
 
-static int read_words(struct pl_flow *flow, const struct word *word, struct pl_bytes rest, struct pl_reason *why)
+static int read_words(struct pl_flow *flow, const struct word *word, struct pl_bytes rest,
+                      struct pl_reason *why)
 {
     uint32_t count = flow->name.len > 0;
 
@@ -98,11 +99,11 @@ static int read_object(struct pl_flow *flow, struct pl_bytes rest, struct pl_rea
     flow->region = pl_bytes_shortened(pl_message_text(&flow->request, "from"), WORD_SHOWN_MAX);
     index = pl_regions_index(flow->regions, flow->region);
     if (!pl_bytes_equal(to, options->name))
-        return pl_reason_set(why, PL_EINVALID, "the server at the address of %.*s is in the region %.*s", PL_SHOWN(to),
-                             PL_SHOWN(options->name));
+        return pl_reason_set(why, PL_EINVALID, "the server at the address of %.*s is in the region %.*s",
+                             PL_SHOWN(to), PL_SHOWN(options->name));
     if (index < 0 && flow->parent == NULL)
-        return pl_reason_set(why, PL_EINVALID, "there is no region %.*s in --regions of %.*s", PL_SHOWN(flow->region),
-                             PL_SHOWN(options->name));
+        return pl_reason_set(why, PL_EINVALID, "there is no region %.*s in --regions of %.*s",
+                             PL_SHOWN(flow->region), PL_SHOWN(options->name));
     if (index >= 0 && flow->regions->links[index].is_paused)
         return pl_reason_set(why, PL_EREGION, "%.*s has paused the link", PL_SHOWN(options->name));
     return 0;
@@ -113,8 +114,9 @@ static bool serve(struct pl_regions *regions, struct pl_bytes rest, const struct
 {
     struct pl_bytes name = take_word(&rest);
     const struct word *word = find_word(name);
-    struct pl_flow *flow = pl_flow_new(regions, word != NULL && word->most > 0 ? take_word(&rest) : pl_str(""),
-                                       word != NULL ? word->begin : NULL);
+    struct pl_flow *flow =
+        pl_flow_new(regions, word != NULL && word->most > 0 ? take_word(&rest) : pl_str(""),
+                    word != NULL ? word->begin : NULL);
     struct pl_reason why;
     int rc;
 
@@ -126,8 +128,9 @@ static bool serve(struct pl_regions *regions, struct pl_bytes rest, const struct
     flow->is_from_node = asker->is_from_node;
     why.text[0] = '\0';
     if (word == NULL)
-        rc = pl_reason_set(&why, PL_ESYNTAX,
-                           "expected ADD, LIST, WAIT, VERIFY, REMOVE, PAUSE, RESUME, REJOIN or KEEP after REGION");
+        rc = pl_reason_set(
+            &why, PL_ESYNTAX,
+            "expected ADD, LIST, WAIT, VERIFY, REMOVE, PAUSE, RESUME, REJOIN or KEEP after REGION");
     else
         rc = word->arguments != NULL ? read_words(flow, word, rest, &why) : read_object(flow, rest, &why);
     if (rc == 0)

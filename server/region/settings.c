@@ -167,7 +167,8 @@ static int make_patch(struct pl_flow *flow, struct pl_bytes settings, struct pl_
     int rc = from == NULL ? PL_ENOMEM : cJSON_IsObject(to) ? 0 : PL_EINVALID;
     char *text;
 
-    delete_members(rc == 0 ? to : NULL, (const char *const[]){ "table", "regions", "deletion_protection", NULL });
+    delete_members(rc == 0 ? to : NULL,
+                   (const char *const[]){ "table", "regions", "deletion_protection", NULL });
     if (rc == 0 && !(keep_objects(to, from) && add_removals(to, from)))
         rc = PL_ENOMEM;
     cJSON_Delete(from);
@@ -201,8 +202,9 @@ int pl_region_settings_take(struct pl_flow *flow, const struct pl_region_view *v
         rc = note_hash(flow, global, patched);
     pl_table_unref(patched);
     if (rc != 0)
-        return pl_reason_set(why, rc, "the settings of %.*s in %.*s cannot be used here: %s", PL_SHOWN(flow->name),
-                             PL_SHOWN(pl_global_own_region(&view->global)), pl_reason_text(&cause, rc));
+        return pl_reason_set(why, rc, "the settings of %.*s in %.*s cannot be used here: %s",
+                             PL_SHOWN(flow->name), PL_SHOWN(pl_global_own_region(&view->global)),
+                             pl_reason_text(&cause, rc));
     global->settings_at = view->global.settings_at;
     return 0;
 }

@@ -80,7 +80,8 @@ static void looked_up(struct pl_flow *flow)
 
 static uint16_t partition_of(const struct pl_flow *flow, struct pl_bytes order)
 {
-    return order.len == 0 ? 0 : pl_key_partition(pl_get_be64(order.data), flow->regions->options.partition_count);
+    return order.len == 0 ? 0
+                          : pl_key_partition(pl_get_be64(order.data), flow->regions->options.partition_count);
 }
 
 static bool are_digests(struct pl_bytes rows, uint32_t most)
@@ -167,7 +168,7 @@ static bool take_replies(struct pl_flow *flow)
     struct comparison *c = flow->state;
 
     for (struct side *side = c->sides; side < c->sides + c->count; side++) {
-        struct pl_message *reply = &side->call->reply;
+        struct pl_region_message *reply = &side->call->reply;
 
         if (side->call->rc != 0) {
             pl_flow_fail_with(flow, side->call, side->incarnation->region);
@@ -176,7 +177,8 @@ static bool take_replies(struct pl_flow *flow)
         side->digests = (struct pl_fields){ .rest = pl_message_binary(reply, "digests") };
         pl_message_require(reply, !pl_message_flag(reply, "more") || side->digests.rest.len > 0);
         if (reply->is_malformed || !are_digests(side->digests.rest, UINT32_MAX)) {
-            pl_flow_fail(flow, PL_EREGION, "the digests from %.*s are malformed", PL_SHOWN(side->incarnation->region));
+            pl_flow_fail(flow, PL_EREGION, "the digests from %.*s are malformed",
+                         PL_SHOWN(side->incarnation->region));
             return false;
         }
         step_on(side);
@@ -215,9 +217,10 @@ static void put_difference(struct pl_buf *out, const struct comparison *c)
         if (side->digest.hash == 0)
             pl_buf_append_format(&problem, "missing in %.*s", PL_SHOWN(side->incarnation->region));
         else
-            pl_buf_append_format(&problem, "%s in %.*s than in %.*s",
-                                 pl_timestamp_compare(side->digest.at, newest->digest.at) < 0 ? "older" : "other attributes",
-                                 PL_SHOWN(side->incarnation->region), PL_SHOWN(newest->incarnation->region));
+            pl_buf_append_format(
+                &problem, "%s in %.*s than in %.*s",
+                pl_timestamp_compare(side->digest.at, newest->digest.at) < 0 ? "older" : "other attributes",
+                PL_SHOWN(side->incarnation->region), PL_SHOWN(newest->incarnation->region));
     }
     pl_message_open(out, NULL, '{');
     pl_message_put_name(out, pl_str("key"));
@@ -287,7 +290,8 @@ static void waited(struct pl_flow *flow)
         return;
     for (struct side *side = c->sides; side < c->sides + c->count; side++)
         if (!pl_message_flag(&side->call->reply, "done")) {
-            pl_flow_fail(flow, PL_EREGION, "the regions cannot be compared while changes from %.*s have not arrived",
+            pl_flow_fail(flow, PL_EREGION,
+                         "the regions cannot be compared while changes from %.*s have not arrived",
                          PL_SHOWN(side->incarnation->region));
             return;
         }
@@ -320,7 +324,8 @@ static const struct side *find_lowest(struct comparison *c)
     for (struct side *side = c->sides; side < c->sides + c->count; side++)
         if (!side->has_digest && pl_message_flag(&side->call->reply, "more"))
             return NULL;
-        else if (side->has_digest && (lowest == NULL || pl_bytes_compare(side->digest.order, lowest->digest.order) < 0))
+        else if (side->has_digest &&
+                 (lowest == NULL || pl_bytes_compare(side->digest.order, lowest->digest.order) < 0))
             lowest = side;
     if (lowest == NULL)
         c->next = pl_str("");

@@ -131,13 +131,15 @@ int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct
 
 static void put_keys(struct pl_buf *out, const struct pl_key_schema *keys)
 {
-    pl_buf_append_format(out, "%.*s:%s", PL_SHOWN(keys->partition[0].name), pl_type_name(keys->partition[0].type));
+    pl_buf_append_format(out, "%.*s:%s", PL_SHOWN(keys->partition[0].name),
+                         pl_type_name(keys->partition[0].type));
     if (keys->sort_count > 0)
-        pl_buf_append_format(out, " and %.*s:%s", PL_SHOWN(keys->sort[0].name), pl_type_name(keys->sort[0].type));
+        pl_buf_append_format(out, " and %.*s:%s", PL_SHOWN(keys->sort[0].name),
+                             pl_type_name(keys->sort[0].type));
 }
 
-int pl_region_view_check_keys(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_bytes region,
-                              struct pl_reason *why)
+int pl_region_view_check_keys(const struct pl_flow *flow, const struct pl_region_view *view,
+                              struct pl_bytes region, struct pl_reason *why)
 {
     struct pl_buf keys = { 0 };
     int rc = 0;
@@ -169,7 +171,8 @@ static void write_global(struct pl_buf *out, const struct pl_global *global)
         pl_message_put_number(out, "id", entry->id);
         pl_message_put_text(out, "region", entry->region);
         pl_message_put_number(out, "partitions", entry->partition_count);
-        pl_message_put_text(out, "state", pl_str(pl_global_state_name(is_own ? global->state : entry->state)));
+        pl_message_put_text(out, "state",
+                            pl_str(pl_global_state_name(is_own ? global->state : entry->state)));
         if (entry->is_removed)
             pl_message_put_flag(out, "removed", true);
         pl_buf_append_byte(out, '}');
@@ -188,8 +191,10 @@ void pl_region_view_write(struct pl_flow *flow)
     pl_message_put_text(&flow->out, "keys", pl_buf_view(&keys));
     flow->out.failed |= keys.failed;
     pl_buf_deinit(&keys);
-    if (table->module.len > 0)
+    if (table->module.len > 0) {
         pl_message_put_number(&flow->out, "module", pl_region_module_hash(table));
+        pl_message_put_number(&flow->out, "code", table->code_hash);
+    }
     if (table->global != NULL && table->global->own != 0)
         write_global(&flow->out, table->global);
 }
@@ -203,7 +208,7 @@ void pl_region_view_exchange(struct pl_flow *flow, const char *word, struct pl_b
     pl_flow_send(flow, region);
 }
 
-static enum pl_global_state read_state(struct pl_message *message, enum pl_global_state last)
+static enum pl_global_state read_state(struct pl_region_message *message, enum pl_global_state last)
 {
     struct pl_bytes name = pl_message_text(message, "state");
 
@@ -215,11 +220,11 @@ static enum pl_global_state read_state(struct pl_message *message, enum pl_globa
 }
 
 /* Names are copied, because a merged list outlives the reply that it came with. */
-static int read_list(struct pl_flow *flow, struct pl_message *message, struct pl_global *global)
+static int read_list(struct pl_flow *flow, struct pl_region_message *message, struct pl_global *global)
 {
     struct pl_bytes rest = pl_message_list(message, "incarnations");
     struct pl_incarnation *list;
-    struct pl_message entry;
+    struct pl_region_message entry;
     uint32_t count = 0;
 
     for (struct pl_bytes all = rest; count < PL_INCARNATIONS_MAX && pl_message_take_object(&all, &entry);)
@@ -245,7 +250,7 @@ static int read_list(struct pl_flow *flow, struct pl_message *message, struct pl
     return 0;
 }
 
-int pl_region_view_read(struct pl_flow *flow, struct pl_message *message, struct pl_bytes region,
+int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message, struct pl_bytes region,
                         struct pl_region_view *out, struct pl_reason *why)
 {
     struct pl_global *global = &out->global;
@@ -255,6 +260,7 @@ int pl_region_view_read(struct pl_flow *flow, struct pl_message *message, struct
         .has_module = pl_message_has(message, "module"),
         .keys = pl_message_text(message, "keys"),
         .definition_hash = pl_message_number(message, "module", UINT64_MAX),
+        .code_hash = pl_message_number(message, "code", UINT64_MAX),
         .settings = pl_message_text(message, "settings"),
         .items = pl_message_number(message, "items", UINT64_MAX),
         .global.own = pl_message_number(message, "incarnation", UINT64_MAX),

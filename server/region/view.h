@@ -13,16 +13,16 @@ struct pl_region_view {
     bool has_module;
     struct pl_global global; /* `own` is 0 unless it has joined or founded a global table */
     struct pl_bytes keys;
-    uint64_t definition_hash;
-    struct pl_bytes settings; /* only in a reply to a region whose settings are older */
-    uint64_t items;           /* only if they were asked for */
+    uint64_t definition_hash, code_hash; /* the second is 0 if a spare has answered */
+    struct pl_bytes settings;            /* only in a reply to a region whose settings are older */
+    uint64_t items;                      /* only if they were asked for */
 };
 
 /** Append the members for the flow's table, which may be NULL. */
 void pl_region_view_write(struct pl_flow *flow);
 
 /** Read what `region` has said. PL_EINVALID; PL_ENOMEM. The result lives as long as the message and the flow. */
-int pl_region_view_read(struct pl_flow *flow, struct pl_message *message, struct pl_bytes region,
+int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message, struct pl_bytes region,
                         struct pl_region_view *out, struct pl_reason *why);
 
 /** The same for the reply to the newest call to `region`, which may have failed. */
@@ -33,13 +33,14 @@ int pl_region_view_of(struct pl_flow *flow, struct pl_bytes region, struct pl_re
 void pl_region_view_exchange(struct pl_flow *flow, const char *word, struct pl_bytes region, bool counts);
 
 /** PL_EINVALID unless the flow's table has the keys of the view. */
-int pl_region_view_check_keys(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_bytes region,
-                              struct pl_reason *why);
+int pl_region_view_check_keys(const struct pl_flow *flow, const struct pl_region_view *view,
+                              struct pl_bytes region, struct pl_reason *why);
 
 /** Both are incarnations of one global table. `global` may be NULL. */
 static inline bool pl_region_is_related(const struct pl_global *global, const struct pl_region_view *view)
 {
-    return global != NULL && global->own != 0 && view->global.own != 0 && global->founder == view->global.founder;
+    return global != NULL && global->own != 0 && view->global.own != 0 &&
+           global->founder == view->global.founder;
 }
 
 /** Add what `view` says to `global`, which is detached if that removes it. PL_ELIMIT; PL_ENOMEM. */

@@ -8,6 +8,8 @@
  *     {"active":true,"complete":[..]}        for each arc, `complete` of the channel from the region that asks
  */
 
+enum { SECONDS_MAX = 15 };
+
 static uint32_t arc_count(const struct pl_flow *flow, const struct pl_incarnation *other)
 {
     uint32_t partitions = flow->regions->options.partition_count;
@@ -98,7 +100,30 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
 
 static bool is_late(const struct pl_flow *flow)
 {
-    return pl_regions_after(flow->regions, 10) >= flow->deadline_ms;
+    return pl_regions_now_ms(flow->regions) >= *(const uint64_t *)flow->state ||
+           pl_regions_after(flow->regions, 10) >= flow->deadline_ms;
+}
+
+/* The flow's state is the time at which the client wants an answer. False: the flow has failed. */
+static bool read_seconds(struct pl_flow *flow)
+{
+    uint64_t *until_ms = pl_flow_state(flow, sizeof *until_ms),
+             seconds = flow->words[0].len > 0 ? 0 : SECONDS_MAX;
+
+    if (until_ms == NULL)
+        return false;
+    for (size_t i = 0; i < flow->words[0].len; i++) {
+        char digit = flow->words[0].data[i];
+
+        if (digit < '0' || digit > '9') {
+            pl_flow_fail(flow, PL_EINVALID, "expected a number of seconds after the table");
+            return false;
+        }
+        seconds = seconds < SECONDS_MAX ? seconds * 10 + (uint64_t)(digit - '0') : seconds;
+    }
+    if (*until_ms == 0)
+        *until_ms = pl_regions_now_ms(flow->regions) + seconds * 1000;
+    return true;
 }
 
 static void put_region(struct pl_buf *out, struct pl_bytes region, bool is_done, const char *problem)
@@ -191,9 +216,10 @@ static void answer_not_ready(struct pl_flow *flow)
 void pl_region_serve_wait(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table != NULL ? flow->table->global : NULL;
-    bool will_be_global = global == NULL && flow->table != NULL && pl_region_is_wanted(flow->regions, flow->table);
+    bool will_be_global =
+        global == NULL && flow->table != NULL && pl_region_is_wanted(flow->regions, flow->table);
 
-    if (!will_be_global && pl_flow_lacks_global(flow))
+    if (!read_seconds(flow) || (!will_be_global && pl_flow_lacks_global(flow)))
         return;
     if (global != NULL && global->state == PL_GLOBAL_DETACHED)
         pl_flow_fail_state(flow);
