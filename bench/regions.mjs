@@ -1,0 +1,127 @@
+// Two regions with a round trip of 150 ms between them: node bench/regions.mjs DIRECTORY [--quick] [copy] [lag] [away]
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, rmSync } from "node:fs";
+import { CONNECTIONS, generate, load, VALUE_BYTES } from "./contenders.mjs";
+import { client, memory, pause, PROGRAM, until } from "./nodes.mjs";
+import { measurePairs, untilIdle } from "./pairs.mjs";
+import { median, startServer } from "./server.mjs";
+
+const [place, ...words] = process.argv.slice(2);
+if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [lag] [away]");
+const directory = `${place}/regions`;
+const parts = words.filter((word) => word !== "--quick");
+const [COPIED, KEYS, RUNS, LAG_SECONDS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 1, 3, 0.1] : [500000, 100000, 3, 5, 7, 1];
+const [ROUND_TRIP_MS, PUTS_PER_SECOND, PROBE_MS] = [150, 5000, 10];
+
+const wan = spawn(process.execPath, ["tests/disturbed/wan.mjs"], { stdio: ["ignore", "pipe", "inherit"] });
+const control = client(Number((await once(wan.stdout, "data"))[0]));
+
+/** @param {number} number */
+const format = (number) => Math.round(number).toLocaleString("en-US");
+
+/**
+ * Two servers, of which the first has the table Bench with `keys` items.
+ * @param {string} name
+ * @param {number} keys
+ */
+async function startRegions(name, keys) {
+  const links = [await control.ask("OPEN"), await control.ask("OPEN")];
+  const [us, eu] = await Promise.all([["us", "eu"], ["eu", "us"]].map(async ([region, other], i) => {
+    const server = await startServer([PROGRAM], ["--data", `${directory}/${name}-${region}`, "--region", region,
+      "--regions", `${other}=127.0.0.1:${links[1 - i]}`, "--log-level", "error"]);
+    await control.ask(`TARGET ${links[i]} ${server.line}`);
+    await control.ask(`DELAY ${links[i]} ${ROUND_TRIP_MS / 2}`);
+    return { ...server, ...client(server.line), protocol: "line", port: server.line };
+  }));
+  /** @param {string} line */
+  const must = async (line) => {
+    const reply = await us.ask(line);
+    if (!reply.startsWith("OK")) throw new Error(`${line}: ${reply}`);
+  };
+  await must('CREATE Bench {"partition_key":"K:S"}');
+  await load(us, keys, "--load", "--operation", "put", "--pipeline", 64);
+  await untilIdle(us);
+  return {
+    us, eu,
+    async join() {
+      await must("REGION ADD Bench eu");
+      await until("eu serves the table", async () => (await eu.ask('GET Bench {"K":"none"}')).startsWith("OK"));
+    },
+    /** @param {string} state */
+    setLinks: (state) => Promise.all(links.map((link) => control.ask(`STATE ${link} ${state}`))),
+    async stop() {
+      for (const server of [us, eu]) server.close();
+      await Promise.all([us.stop(), eu.stop()]);
+      for (const region of ["us", "eu"]) rmSync(`${directory}/${name}-${region}`, { recursive: true });
+    },
+  };
+}
+
+async function measureCopy() {
+  const rates = [], peaks = [0, 0];
+  for (let run = 0; run < RUNS; run++) {
+    const { us, eu, join, stop } = await startRegions("copy", COPIED);
+    const timer = setInterval(() => [us, eu].forEach(({ pid }, i) => (peaks[i] = Math.max(peaks[i], memory(pid, "RssAnon")))), 50);
+    const begunMs = performance.now();
+    await join();
+    rates.push(COPIED / (performance.now() - begunMs) * 1000);
+    clearInterval(timer);
+    const count = (await eu.ask("COUNT Bench")).match(/"count":(\d+)/)?.[1];
+    if (Number(count) !== COPIED) throw new Error(`the copy has ${count} items`);
+    await stop();
+  }
+  console.log(`first copy of ${format(COPIED)} items, from REGION ADD until the table is served: ${format(median(rates))} items/s ` +
+    `(${rates.map(format).join(", ")}); at most ${peaks.map((bytes) => format(bytes / 1e6)).join(" and ")} MB of heap at source and receiver`);
+}
+
+/** Beside the load, probes are put in one region, and the other is asked for each until it has it. */
+async function measureLag() {
+  const { us, eu, join, stop } = await startRegions("lag", KEYS);
+  /** @param {string} key */
+  const probe = async (key) => {
+    const begunMs = performance.now();
+    await us.ask(`PUT Bench {"K":"${key}"}`);
+    await pause(ROUND_TRIP_MS / 2 - (performance.now() - begunMs));
+    while (!(await eu.ask(`GET Bench {"K":"${key}"}`)).includes(key)) await pause(5);
+    return performance.now() - begunMs;
+  };
+  const results = [];
+  await join();
+  for (let run = 0; run < RUNS; run++) {
+    await Promise.all([us, eu].map(untilIdle));
+    const puts = generate(us, KEYS, "--operation", "put", "--rate", PUTS_PER_SECOND, "--seconds", LAG_SECONDS, "--warmup", 0.5);
+    const probes = [];
+    await pause(500);
+    for (const endMs = performance.now() + 1000 * LAG_SECONDS; performance.now() < endMs; await pause(PROBE_MS))
+      probes.push(probe(`probe-${run}-${probes.length}`));
+    const lags = (await Promise.all(probes)).sort((a, b) => a - b);
+    results.push([(await puts).per_second, ...[0.5, 0.99].map((share) => lags[Math.floor(share * lags.length)])]);
+  }
+  const [rate, p50, p99] = [0, 1, 2].map((i) => format(median(results.map((result) => result[i]))));
+  console.log(`lag at ${rate} puts/s, from sending a put until the other region shows it: p50 ${p50} ms, p99 ${p99} ms ` +
+    `(${results.map((result) => format(result[2])).join(", ")})`);
+  await stop();
+}
+
+async function measureAway() {
+  const pairs = [await startRegions("away", KEYS), await startRegions("linked", KEYS)];
+  await Promise.all(pairs.map(({ join }) => join()));
+  await pairs[0].setLinks("mute");
+  const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+    await pairs[1].us.ask("REGION WAIT Bench");
+    await Promise.all(pairs.flatMap(({ us, eu }) => [us, eu]).map(untilIdle));
+    return load(pairs[which].us, KEYS, "--operation", "put", "--seconds", SECONDS, "--warmup", SECONDS / 10);
+  });
+  console.log(`puts with one in flight for each connection: ${format(medians[0])}/s while the other region is away, ${format(medians[1])}/s ` +
+    `while it is linked; median ratio ${ratio.toFixed(2)}, middle half ${low.toFixed(2)} to ${high.toFixed(2)}`);
+  await Promise.all(pairs.map(({ stop }) => stop()));
+}
+
+rmSync(directory, { recursive: true, force: true });
+mkdirSync(directory, { recursive: true });
+console.log(`a round trip of ${ROUND_TRIP_MS} ms; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections\n`);
+for (const [name, measure] of Object.entries({ copy: measureCopy, lag: measureLag, away: measureAway }))
+  if (parts.length === 0 || parts.includes(name)) await measure();
+control.close();
+rmSync(directory, { recursive: true });

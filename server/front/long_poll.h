@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_LONG_POLL_H
+#define PL_FRONT_LONG_POLL_H
+
+#include "front/loop.h"
+
+/**
+ * A request that has found nothing, and waits at a group's leader for a write. The wait also ends when its time is up, when the
+ * lead, the replica or the tables change, and when the loop stops. It costs nothing while the node's watchers are not notified
+ * (multiraft/watch.h). Loop's thread only.
+ */
+struct pl_long_poll {
+    /* The owner sets these. */
+    struct pl_port *port; /* with an attachment. It must stay open meanwhile */
+    uint64_t deadline_ms; /* by uv_now() */
+    /** Asked after each notification and ten times a second, so it must be cheap. */
+    bool (*has_news)(struct pl_long_poll *poll, const struct pl_replica *replica);
+    /** The wait is over, and may be begun again. */
+    void (*ended)(struct pl_long_poll *poll);
+
+    /* Private. */
+    struct pl_watch watch;
+    const struct pl_replica *replica;
+    struct pl_tables *tables;
+    uint64_t lead_term;
+    struct pl_long_poll *next, **at;
+};
+
+/** False: there is no reason to wait, and `ended` is not called. Otherwise it is called once, later, unless the poll is cancelled. */
+bool pl_long_poll_begin(struct pl_long_poll *poll);
+
+void pl_long_poll_cancel(struct pl_long_poll *poll);
+
+/** End all waits that are over. For the loop, when it begins to stop. */
+void pl_long_polls_check(struct pl_loop *loop);
+
+#endif
