@@ -13,6 +13,7 @@
 #include "front/http_shared.h"
 #include "front/keyring.h"
 #include "front/listener.h"
+#include "regions.h"
 #include "store/quarantine.h"
 
 #include <signal.h>
@@ -23,6 +24,7 @@
  *
  *     main thread    signals, accepting, one attachment of its own for RELOAD by SIGHUP
  *     loop threads   connections, each with an attachment
+ *     regions thread one more loop, without clients, for global tables
  *     admin thread   probes and metrics, from before the first start until after the last stop
  *
  * Everything opens in that order and closes in reverse. To rebuild a corrupt replica, the server closes everything,
@@ -41,6 +43,7 @@ struct server {
     struct pl_link_pool *link_pool; /* in a cluster */
     struct pl_loop **loops;
     uint32_t loop_count;
+    struct pl_server_regions regions;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
     struct pl_listener listener, http_listener;
     bool listening, http_listening;
@@ -105,6 +108,18 @@ static void reload_keys(struct server *server)
         pl_keyring_reload(server->keyring, server->config->server.keys_file,
                           &server->config->clients.access_keys, server->loops, server->loop_count,
                           &server->logger);
+    if (server->regions.loop != NULL)
+        uv_async_send(&server->regions.loop->wake);
+}
+
+static int read_regions(struct server *server)
+{
+    const struct pl_access_keys *keys =
+        server->keyring != NULL ? pl_key_set_keys(server->keyring->set) : &server->config->clients.access_keys;
+    struct pl_reason why = { { 0 } };
+    int rc = pl_server_regions_read(&server->regions, server->config, keys, &why);
+
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
 static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
@@ -169,7 +184,7 @@ static int open_node(struct server *server)
     struct pl_reason why = { { 0 } };
     struct pl_node_options options = {
         .settings = config->engine,
-        .reader_count = loop_count(config) + 4,
+        .reader_count = loop_count(config) + 5,
         .threads = true,
         .clock = pl_clock_system(),
         .random = pl_random_system(),
@@ -185,6 +200,8 @@ static int open_node(struct server *server)
     rc = pl_node_open(&options, &server->node, &why);
     if (rc == PL_ECORRUPT && server->cluster != NULL)
         server->rebuild = REBUILD_IF_OTHERS_ANSWER;
+    if (rc == 0)
+        rc = pl_server_regions_open(&server->regions, config, server->node, server->cluster, &server->logger);
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
@@ -250,23 +267,29 @@ static int open_request_metrics(struct server *server)
     return server->requests != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
 }
 
+static struct pl_loop_options loop_options(struct server *server)
+{
+    return (struct pl_loop_options){
+        .node = server->node,
+        .logger = &server->logger,
+        .settings = server->config->clients,
+        .keyring = server->keyring,
+        .unsent_bytes_max = 1 << 20,
+        .random = pl_random_system(),
+        .tls = server->tls->keys,
+        .link_pool = server->link_pool,
+        .regions = server->regions.driver,
+    };
+}
+
 static int start_loops(struct server *server)
 {
     const struct pl_config *config = server->config;
     uint32_t count = loop_count(config);
-    struct pl_loop_options options = {
-        .node = server->node,
-        .logger = &server->logger,
-        .settings = config->clients,
-        .keyring = server->keyring,
-        .unsent_bytes_max = 1 << 20,
-        .random = pl_random_system(),
-        .http = http_options(server),
-        .tls = server->tls->keys,
-        .link_pool = server->link_pool,
-    };
+    struct pl_loop_options options = loop_options(server);
     int rc = 0;
 
+    options.http = http_options(server);
     server->loops = calloc(count, sizeof *server->loops);
     if (server->loops == NULL)
         return failed(server, "cannot start", PL_ENOMEM, NULL);
@@ -286,7 +309,7 @@ static int start_loops(struct server *server)
  * be open), and files that RELOAD and CHECK open for a while. Connections that are refused with a sentence also
  * need one.
  */
-enum { DESCRIPTORS_RESERVED = 32, DESCRIPTORS_OF_CLUSTER = 32 };
+enum { DESCRIPTORS_RESERVED = 32, DESCRIPTORS_OF_CLUSTER = 32, DESCRIPTORS_OF_REGIONS = 64 };
 
 /* Each I/O thread of each member has a link to the leader. In a ring, the links between all nodes count too. */
 static uint64_t descriptors_of_cluster(const struct server *server)
@@ -312,6 +335,7 @@ static int limit_connections(struct server *server)
     uint64_t left = pl_descriptors_left(), reserved = DESCRIPTORS_RESERVED + descriptors_of_cluster(server);
     struct pl_reason why;
 
+    reserved += server->regions.driver == NULL ? 0 : DESCRIPTORS_OF_REGIONS;
     reserved += server->admin == NULL ? 0 : PL_ADMIN_CONNECTIONS_MAX;
     if (left <= reserved) {
         pl_reason_set(
@@ -375,6 +399,19 @@ static int connect_to_cluster(struct server *server)
                  : pl_cluster_connect(server->cluster, server->node, &server->listener.address, &why);
 
     return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
+}
+
+/* A node that joins knows the tables only now. */
+static int start_regions(struct server *server)
+{
+    struct pl_loop_options options = loop_options(server);
+    struct pl_reason why = { { 0 } };
+    int rc = pl_server_regions_check(server->node, server->config, &why);
+
+    options.runs_regions = true;
+    if (rc == 0 && options.regions != NULL)
+        rc = pl_loop_start(&options, &server->regions.loop);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
 
 /* --- signals and news --- */
@@ -635,6 +672,8 @@ static int start(struct server *server, FILE *out)
 
     rc = load_keys(server);
     if (rc == 0)
+        rc = read_regions(server);
+    if (rc == 0)
         rc = open_cluster(server, out);
     if (rc == 0)
         rc = open_node(server);
@@ -650,6 +689,8 @@ static int start(struct server *server, FILE *out)
         rc = listen_for_clients(server);
     if (rc == 0)
         rc = connect_to_cluster(server);
+    if (rc == 0)
+        rc = start_regions(server);
     /* Not earlier: until the loop runs, its attachment would keep a replica from being retired. */
     if (rc == 0)
         rc = pl_node_attach(server->node, wake, server, &server->attachment);
@@ -661,10 +702,14 @@ static void close_all(struct server *server)
     pl_cluster_leave(server->cluster); /* first: clients may need long to take their replies */
     for (uint32_t i = 0; i < server->loop_count; i++)
         pl_loop_stop(server->loops[i]);
+    if (server->regions.loop != NULL)
+        pl_loop_stop(server->regions.loop);
     /* The loops wait for every request that is under way. */
     if (server->node != NULL)
         pl_node_end_triggers(server->node);
+    pl_loop_join_all(&server->regions.loop, server->regions.loop != NULL);
     pl_loop_join_all(server->loops, server->loop_count);
+    pl_server_regions_close(&server->regions);
     free(server->loops);
     pl_request_metrics_free(server->requests);
     pl_cluster_close_inbox(server->cluster);

@@ -54,6 +54,15 @@ struct pl_line {
         uint16_t count;            /* of GROUPS; 0: AUTO */
     } ring;
     enum pl_line_order order; /* of ORDER */
+    /* Of REGION, as far as permissions depend on it. Its `word` is the table, the region, or empty. region/ reads the rest. */
+    enum pl_line_region {
+        PL_LINE_REGION_HELLO,
+        PL_LINE_REGION_LIST,
+        PL_LINE_REGION_INSPECT,   /* WAIT, VERIFY */
+        PL_LINE_REGION_CHANGE,    /* ADD, REMOVE, REJOIN, KEEP */
+        PL_LINE_REGION_SWITCH,    /* PAUSE, RESUME */
+        PL_LINE_REGION_REPLICATE, /* what regions ask each other about a table */
+    } region;
 };
 
 enum { PL_LINE_TAG_MAX = 64, PL_LINE_BATCH_GET_MAX = 100, PL_LINE_BATCH_WRITE_MAX = 25 };

@@ -8,6 +8,26 @@ static int require_server(struct pl_access *access)
     return pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
 }
 
+static int authorize_region(struct pl_access *access, const struct pl_line *line)
+{
+    switch (line->region) {
+    case PL_LINE_REGION_HELLO: /* it exchanges only names and clocks */
+        return 0;
+    case PL_LINE_REGION_LIST:
+        return line->word.len > 0 ? pl_access_require(access, PL_PERMISSION_DESCRIBE, line->word)
+                                  : require_server(access);
+    case PL_LINE_REGION_INSPECT:
+        return pl_access_require(access, PL_PERMISSION_READ, line->word);
+    case PL_LINE_REGION_CHANGE:
+        return pl_access_require(access, PL_PERMISSION_ADMIN, line->word);
+    case PL_LINE_REGION_REPLICATE:
+        return pl_access_require(access, PL_PERMISSION_REPLICATE, line->word);
+    case PL_LINE_REGION_SWITCH:
+        break;
+    }
+    return require_server(access);
+}
+
 static int authorize_other(struct pl_access *access, const struct pl_line *line,
                            const struct pl_operation *op)
 {
@@ -31,6 +51,8 @@ static int authorize_other(struct pl_access *access, const struct pl_line *line,
         return line->ring.action == PL_LINE_RING_WHERE
                    ? pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name)
                    : require_server(access);
+    case PL_VERB_REGION:
+        return authorize_region(access, line);
     case PL_VERB_NODE:
     case PL_VERB_RELOAD:
     case PL_VERB_CHECK:

@@ -469,6 +469,32 @@ static int take_ring(struct pl_line_parser *p)
     return 0;
 }
 
+static int take_region(struct pl_line_parser *p)
+{
+    static const struct {
+        const char *word;
+        enum pl_line_region kind;
+    } actions[] = {
+        { "PULL", PL_LINE_REGION_REPLICATE }, { "SYNC", PL_LINE_REGION_REPLICATE }, { "JOIN", PL_LINE_REGION_REPLICATE },
+        { "KNOW", PL_LINE_REGION_REPLICATE }, { "LEAVE", PL_LINE_REGION_REPLICATE }, { "POSITIONS", PL_LINE_REGION_REPLICATE },
+        { "FLUSH", PL_LINE_REGION_REPLICATE }, { "DIGESTS", PL_LINE_REGION_REPLICATE }, { "HELLO", PL_LINE_REGION_HELLO },
+        { "LIST", PL_LINE_REGION_LIST }, { "WAIT", PL_LINE_REGION_INSPECT }, { "VERIFY", PL_LINE_REGION_INSPECT },
+        { "ADD", PL_LINE_REGION_CHANGE }, { "REMOVE", PL_LINE_REGION_CHANGE }, { "REJOIN", PL_LINE_REGION_CHANGE },
+        { "KEEP", PL_LINE_REGION_CHANGE }, { "PAUSE", PL_LINE_REGION_SWITCH }, { "RESUME", PL_LINE_REGION_SWITCH },
+    };
+    size_t i = 0;
+
+    while (!take_this(p, actions[i].word))
+        if (++i == sizeof actions / sizeof actions[0])
+            return pl_line_expected(p, "what to do, such as LIST");
+    p->line->region = actions[i].kind;
+    p->line->word = pl_line_word_at(p->at, p->end);
+    if (p->line->word.len == 0 && actions[i].kind > PL_LINE_REGION_LIST)
+        return pl_line_expected(p, actions[i].kind == PL_LINE_REGION_SWITCH ? "a region's name" : "a table's name");
+    p->at = p->end;
+    return 0;
+}
+
 static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
 {
     p->at = pl_line_skip_space(p->at, p->end);
@@ -512,6 +538,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_order(p);
     case PL_ARGUMENT_RING:
         return take_ring(p);
+    case PL_ARGUMENT_REGION:
+        return take_region(p);
     case PL_ARGUMENT_NODE:
         return take_node(p);
     case PL_ARGUMENT_PROOF:

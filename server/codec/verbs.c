@@ -188,6 +188,13 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "make a node the leader, remove it permanently, or check that any one node may stop",
         .example = "NODE LEAD n2",
     },
+    [PL_VERB_REGION] = {
+        .word = "REGION", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_REGION },
+        .grammar = "REGION LIST [table] | ADD table region | REMOVE table region [FORCE] [DROP] | WAIT table | "
+                   "VERIFY table [cursor] | PAUSE region | RESUME region | REJOIN table DISCARD | KEEP table",
+        .summary = "show or change the regions of global tables; used by perilune region",
+        .example = "REGION LIST",
+    },
     [PL_VERB_STATS] = {
         .word = "STATS", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_WORD },
         .grammar = "STATS [table]",

@@ -6,11 +6,18 @@ add_library(pl_front STATIC
   backup.c
   balance.c
   barrier.c
+  broadcast.c
   client.c
   client_tls.c
   connection.c
   endpoint.c
   exchange.c
+  long_poll.c
+  region_driver.c
+  region_links.c
+  region_poll.c
+  region_route.c
+  region_settings.c
   relayed.c
   remote_backup.c
   remote_operation.c
@@ -35,4 +42,4 @@ add_library(pl_front STATIC
   request.c
   request_metrics.c
   tail.c)
-target_link_libraries(pl_front PUBLIC pl_codec pl_net pl_node)
+target_link_libraries(pl_front PUBLIC pl_codec pl_net pl_node pl_region)

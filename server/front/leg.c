@@ -149,6 +149,8 @@ static int locate(struct pl_leg *leg, struct pl_span *out)
         out->first = out->last = pl_key_partition(hash, count);
     else if (op->name == PL_OP_RECORDS)
         out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
+    else if (op->name == PL_OP_REGION_READ || op->name == PL_OP_REGION_WRITE)
+        out->first = out->last = op->asked.region.partition < count ? op->asked.region.partition : 0;
     else if (op->name == PL_OP_CALL)
         out->first = out->last = locate_call(leg);
     else if (pl_wire_needs_run(op))

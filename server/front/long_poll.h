@@ -5,9 +5,8 @@
 #include "front/loop.h"
 
 /**
- * A request that has found nothing, and waits at a group's leader for a write. The wait also ends when its time is up, when the
- * lead, the replica or the tables change, and when the loop stops. It costs nothing while the node's watchers are not notified
- * (multiraft/watch.h). Loop's thread only.
+ * A request that has found nothing, and waits at a group's leader for a write. The node's watchers wake it (multiraft/watch.h).
+ * The wait also ends when its time is up, when the lead or the replica is lost, and when the loop stops. Loop's thread only.
  */
 struct pl_long_poll {
     /* The owner sets these. */
@@ -20,18 +19,16 @@ struct pl_long_poll {
 
     /* Private. */
     struct pl_watch watch;
-    const struct pl_replica *replica;
-    struct pl_tables *tables;
     uint64_t lead_term;
     struct pl_long_poll *next, **at;
 };
 
-/** False: there is no reason to wait, and `ended` is not called. Otherwise it is called once, later, unless the poll is cancelled. */
+/** False: the time is up, or this node cannot wait. Otherwise `ended` is called once, later, unless the poll is cancelled. */
 bool pl_long_poll_begin(struct pl_long_poll *poll);
 
 void pl_long_poll_cancel(struct pl_long_poll *poll);
 
-/** End all waits that are over. For the loop, when it begins to stop. */
+/** End the waits that are over. The loop calls this when it begins to stop. */
 void pl_long_polls_check(struct pl_loop *loop);
 
 #endif

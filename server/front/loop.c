@@ -4,6 +4,8 @@
 #include "front/connection.h"
 #include "front/http_shared.h"
 #include "front/keyring.h"
+#include "front/long_poll.h"
+#include "front/region_driver.h"
 #include "front/relayed.h"
 #include "front/rpc_server.h"
 
@@ -48,6 +50,7 @@ static int open_loop(struct pl_loop *loop)
     uv_prepare_init(&loop->uv, &loop->prepare);
     uv_idle_init(&loop->uv, &loop->idle);
     uv_timer_init(&loop->uv, &loop->tick);
+    uv_timer_init(&loop->uv, &loop->poll_timer);
     return 0;
 }
 
@@ -58,6 +61,7 @@ static void close_handles(struct pl_loop *loop)
     uv_close((uv_handle_t *)&loop->prepare, NULL);
     uv_close((uv_handle_t *)&loop->idle, NULL);
     uv_close((uv_handle_t *)&loop->tick, NULL);
+    uv_close((uv_handle_t *)&loop->poll_timer, NULL);
 }
 
 static void free_memory(struct pl_loop *loop)
@@ -178,7 +182,7 @@ static void thread_main(void *arg)
 {
     struct pl_loop *loop = arg;
 
-    pthread_setname_np(pthread_self(), "pl-io");
+    pthread_setname_np(pthread_self(), loop->options.runs_regions ? "pl-regions" : "pl-io");
     loop->start_rc = pl_node_attach(loop->options.node, wake, loop, &loop->attachment);
     if (loop->start_rc != 0) {
         uv_sem_post(&loop->started);
@@ -188,6 +192,8 @@ static void thread_main(void *arg)
     loop->meta = (struct pl_port){ .loop = loop, .attachment = loop->attachment, .router = loop->router };
     if (loop->options.link_pool != NULL)
         join_cluster(loop);
+    if (loop->options.runs_regions)
+        pl_region_driver_begin(loop);
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
     uv_timer_start(&loop->tick, ticked, 1000, 1000);
@@ -330,6 +336,7 @@ static void begin_stop(struct pl_loop *loop)
         next = c->links.next;
         pl_client_drain(c);
     }
+    pl_long_polls_check(loop);
 }
 
 static void woken(uv_async_t *async)
@@ -364,6 +371,8 @@ static void woken(uv_async_t *async)
     pl_ports_deliver(loop);
     if (stop && !loop->stopping)
         begin_stop(loop);
+    if (loop->options.regions != NULL)
+        pl_region_driver_woken(loop);
 }
 
 /* A client that is not finished enters the list again, for the next turn. */
@@ -486,7 +495,7 @@ static void end_turn(struct pl_loop *loop)
         uv_idle_start(&loop->idle, stay_awake);
     else
         uv_idle_stop(&loop->idle);
-    if (loop->stopping && loop->clients == NULL && loop->tailing == NULL)
+    if (loop->stopping && loop->clients == NULL && loop->tailing == NULL && !loop->runs_regions)
         finish(loop);
 }
 

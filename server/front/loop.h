@@ -31,6 +31,9 @@ struct pl_http_shared;
 struct pl_loop;
 struct pl_client;
 struct pl_client_kind;
+struct pl_long_poll;
+struct pl_region_driver;
+struct pl_region_question;
 struct pl_request;
 struct pl_tail;
 
@@ -53,6 +56,8 @@ struct pl_loop_options {
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
     struct pl_tls_keys *tls;            /* NULL: clients speak plain text. Lent as long */
     struct pl_link_pool *link_pool;     /* NULL: the node is in no cluster. Lent as long */
+    struct pl_region_driver *regions; /* NULL: the node has no global tables. Lent as long */
+    bool runs_regions; /* this loop is the driver's own */
 };
 
 /** Start the thread. When this returns 0 it is attached and takes connections. */
@@ -133,7 +138,7 @@ struct pl_loop {
     uv_prepare_t prepare;
     uv_check_t check;
     uv_idle_t idle; /* running while there is deferred work, so that the loop does not sleep */
-    uv_timer_t tick;
+    uv_timer_t tick, poll_timer;
     struct pl_peer_scratch *scratch;
 
     struct pl_client *clients;              /* all of them */
@@ -141,6 +146,7 @@ struct pl_loop {
     struct pl_client *deferred;             /* have more to do next turn */
     struct pl_request *counting;            /* COUNTs with more pages to read */
     struct pl_tail *tailing, *tailing_last; /* TAILs that have more to read, or may have; they take turns */
+    struct pl_long_poll *polls; /* that wait */
     struct pl_request *spare;               /* empty requests, kept for reuse */
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */
@@ -165,12 +171,14 @@ struct pl_loop {
 
     bool touched; /* something happened since the last end_turn() */
     bool stopping;
+    bool runs_regions; /* until the driver has stopped */
     uint64_t stop_deadline_ms;
     bool gave_up_forwarded;
 
     uv_mutex_t mailbox_lock;
     struct pl_loop_arrival *mailbox;
     uint32_t mailbox_count, mailbox_capacity;
+    struct pl_region_question *region_answers;
     bool stop_wanted;
     struct pl_loop_migration migration_wanted;
     atomic_uint connection_count;

@@ -5,7 +5,7 @@
 #include "net/address.h"
 
 /** The other regions, as --regions lists them: NAME=HOST:PORT,... A name that is repeated has several addresses. */
-enum { PL_REGION_PEERS_MAX = 32, PL_REGION_PEER_NAME_MAX = 64 };
+enum { PL_REGION_PEERS_MAX = 32, PL_REGION_PEER_NAME_MAX = 63 };
 
 struct pl_region_peers {
     struct pl_region_peer {

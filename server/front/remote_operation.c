@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/remote_operation.h"
 
+#include "front/region_poll.h"
 #include "front/request.h"
 #include "model/wire.h"
 #include "partition/read_set.h"
@@ -165,6 +166,47 @@ static void run(struct pl_request *request)
     }
 }
 
+/* In the operation's arena. A poll may wait for long, so it does not count among the link's requests. */
+struct held_poll {
+    struct pl_rpc_session session;
+    struct pl_request *request;
+    struct pl_region_poll *poll;
+};
+
+static void poll_done(struct pl_operation *op)
+{
+    struct held_poll *held = op->owner;
+    struct pl_request *request = held->request;
+
+    pl_rpc_server_remove(request->owner, &held->session);
+    answer(request, pl_rpc_server_begin_reply(request->owner));
+}
+
+static void look_at_poll(struct pl_rpc_session *session, bool must_end)
+{
+    if (must_end)
+        pl_region_poll_end(pl_container_of(session, struct held_poll, session)->poll);
+}
+
+static void run_region_read(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+    struct held_poll *held = pl_arena_zalloc(&op->arena, 1, sizeof *held);
+
+    op->reply.rc = held == NULL ? PL_ENOMEM : pl_rpc_server_add(request->owner, &held->session);
+    if (held == NULL || op->reply.rc != 0) {
+        answer(request, pl_rpc_server_begin_reply(request->owner));
+        return;
+    }
+    op->owner = held;
+    op->done = poll_done;
+    held->session.look = look_at_poll;
+    held->request = request;
+    held->poll = pl_region_poll_run(pl_rpc_server_port(request->owner), op);
+    if (held->poll == NULL)
+        poll_done(op);
+}
+
 static int read_operation(struct pl_request *request, const struct pl_rpc_request *asked, bool only_eventual,
                           struct pl_reason *why)
 {
@@ -220,6 +262,10 @@ void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
     request->number = number;
     request->frame_bytes = asked->body.len;
     request->rows = pl_rpc_server_out(server);
+    if (request->op.name == PL_OP_REGION_READ) {
+        run_region_read(request);
+        return;
+    }
     request->op.resume = pl_operation_kind(request->op.name) == PL_OPERATION_READ ? resume : NULL;
     request->op.sequence = request->op.name == PL_OP_GET ? pl_rpc_server_sequence(server) : NULL;
     run(request);

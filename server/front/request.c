@@ -3,6 +3,7 @@
 
 #include "codec/line_authorize.h"
 #include "front/connection.h"
+#include "front/region_driver.h"
 #include "front/remote_operation.h"
 #include "front/ring_snapshot.h"
 #include "front/ring_walk.h"
@@ -513,8 +514,36 @@ static bool run_tables(struct pl_request *request)
                             "this node has not caught up with its cluster: try again, or ask another node"));
 }
 
+static void region_answered(struct pl_region_question *question)
+{
+    struct pl_request *request = question->owner;
+
+    pl_region_question_conclude(question, &request->op);
+    request->done(request);
+}
+
+static bool run_region(struct pl_request *request)
+{
+    struct pl_region_question *question = pl_arena_alloc(&request->op.arena, sizeof *question);
+    struct pl_reason why;
+    int rc;
+
+    if (question == NULL)
+        return end_with(request, PL_ENOMEM);
+    *question = (struct pl_region_question){ .loop = request->loop,
+                                             .text = pl_bytes_trim(request->line.rest),
+                                             .is_from_node = request->is_from_node,
+                                             .answer = &request->answer,
+                                             .done = region_answered,
+                                             .owner = request };
+    rc = pl_region_ask(question, &why);
+    return rc != 0 && end_with(request, pl_operation_fail(&request->op, rc, &why));
+}
+
 static bool run_about_node(struct pl_request *request)
 {
+    if (is_verb(request, PL_VERB_REGION))
+        return run_region(request);
     if (is_verb(request, PL_VERB_STATS))
         return run_stats(request);
     if (is_verb(request, PL_VERB_TABLES))

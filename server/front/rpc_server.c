@@ -332,6 +332,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     }
     request->line = *line;
     request->modules = modules;
+    request->is_from_node = true;
     request->link = &c->link.link;
     request->rows = &c->frames;
     request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */
@@ -493,6 +494,8 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
     }
     if (asked.protocol == PL_RPC_SNAPSHOT)
         pl_remote_part_serve(c, frame->request, &asked);
+    else if (asked.protocol == PL_RPC_LINE && c->open.term == PL_RPC_ANY_TERM && pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
+        rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
     else if (c->open.term != pl_role_lead_term(c->port->role))
         refuse(c, frame->request);
     else if (asked.protocol == PL_RPC_OPERATION)

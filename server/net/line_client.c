@@ -206,8 +206,6 @@ static void end_round(struct pl_line_client *c, bool was_ready)
     c->resume_ms = now_ms(c) + c->pause_ms;
     c->failures = 0;
     c->refusal.text[0] = '\0';
-    if (c->options.events->changed != NULL)
-        c->options.events->changed(c->options.state, PL_ECLOSED, &c->failure);
     fail_requests(c, &c->failure);
 }
 
@@ -264,20 +262,13 @@ static void become_ready(struct pl_line_client *c)
     for (const struct request *request = c->requests; request != NULL; request = request->next)
         write_request(c, request);
     pl_line_client_hold(c, c->is_held);
-    if (c->options.events->changed != NULL)
-        c->options.events->changed(c->options.state, 0, NULL);
 }
 
+/* The reply shows that the other side is a server which serves this client. */
 static void greet(struct pl_line_client *c)
 {
-    struct pl_buf *out = pl_link_out(&c->link);
-
     c->phase = GREETING;
-    if (c->options.events->greet != NULL)
-        c->options.events->greet(c->options.state, out);
-    else
-        pl_buf_append_bytes(out, pl_str("PING"));
-    pl_buf_append_byte(out, '\n');
+    pl_buf_append_bytes(pl_link_out(&c->link), pl_str("PING\n"));
 }
 
 static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
@@ -313,20 +304,8 @@ static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_
         return quote(line, "it answers AUTH with", why);
     c->phase = PROVING;
     pl_buf_append_format(out, "AUTH %s ", c->options.user);
-    rc = c->options.events->prove(c->options.state, pl_bytes(nonce, (size_t)(end - nonce)), out, why);
+    rc = c->options.prove(c->options.state, pl_bytes(nonce, (size_t)(end - nonce)), out, why);
     pl_buf_append_byte(out, '\n');
-    return rc;
-}
-
-static int hear_greeting(struct pl_line_client *c, struct pl_bytes line, struct pl_reason *why)
-{
-    int rc;
-
-    if (!begins_with(line, "OK"))
-        return quote(line, "it answers", why);
-    rc = c->options.events->greeted == NULL ? 0 : c->options.events->greeted(c->options.state, line, why);
-    if (rc == 0)
-        become_ready(c);
     return rc;
 }
 
@@ -379,7 +358,10 @@ static int hear_line(struct pl_line_client *c, struct pl_bytes line, struct pl_r
         greet(c);
         return 0;
     case GREETING:
-        return hear_greeting(c, line, why);
+        if (!begins_with(line, "OK"))
+            return quote(line, "it answers", why);
+        become_ready(c);
+        return 0;
     default:
         return hear_reply(c, line, why);
     }
@@ -544,7 +526,7 @@ static void timer_closed(uv_handle_t *timer)
     struct pl_line_client_options options = c->options;
 
     free(c);
-    options.events->closed(options.state);
+    options.closed(options.state);
 }
 
 static void go_on_closing(struct pl_line_client *c)
@@ -574,6 +556,12 @@ static void ticked(uv_timer_t *timer)
         if (c->phase > CONNECTING)
             flush(&c->link);
     }
+}
+
+void pl_line_client_move_on(struct pl_line_client *c)
+{
+    if (is_ready(c) && c->options.addresses->count > 1)
+        break_off(c, "it answers only with errors");
 }
 
 void pl_line_client_close(struct pl_line_client *c)

@@ -9,27 +9,15 @@
  * One connection of the line protocol to another database, on a libuv loop. Nothing in it blocks. Requests get tags, so
  * any number may be open, and each reply is handed over in one piece.
  *
- *     pause ─▸ resolve ─▸ connect ─▸ TLS, AUTH ─▸ greeting ─▸ ready
- *       ▴         │          │           │            │         │
- *       └─────────┴──────────┴───────────┴────────────┴─────────┘  after a failure, the next address
+ *     pause ─▸ resolve ─▸ connect ─▸ TLS, AUTH ─▸ PING ─▸ ready
+ *       ▴         │          │           │          │       │
+ *       └─────────┴──────────┴───────────┴──────────┴───────┘  after a failure, the next address
  *
  * A request that is made while the client is not ready waits until every address has been tried once. No request is ever
  * repeated. An idle connection sends PING, and one that stays silent is closed. Everything happens on the loop's thread.
  */
 struct pl_line_client;
 struct pl_tls_keys;
-
-struct pl_line_client_events {
-    /** Append the proof for a nonce (codec/access_key.h). Needed only with a `user`. */
-    int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
-    /** Append the first request of each connection, and judge its reply: an error ends the connection. Both may be NULL. */
-    void (*greet)(void *state, struct pl_buf *out);
-    int (*greeted)(void *state, struct pl_bytes reply, struct pl_reason *why);
-    /** The client is ready (0), or has lost its connection, or has tried every address in vain. May be NULL. */
-    void (*changed)(void *state, int rc, const struct pl_reason *why);
-    /** The last call after pl_line_client_close(). The client is freed already. */
-    void (*closed)(void *state);
-};
 
 /** All pointers are lent until `closed`. */
 struct pl_line_client_options {
@@ -41,7 +29,10 @@ struct pl_line_client_options {
     uint32_t silence_ms;     /* also the limit for each attempt to connect */
     uint32_t requests_max;   /* open at one time */
     size_t reply_bytes_max;  /* of all incomplete replies together; more ends the connection */
-    const struct pl_line_client_events *events;
+    /** Append the proof for a nonce (codec/access_key.h). Needed only with a `user`. */
+    int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
+    /** The last call after pl_line_client_close(). The client is freed already. */
+    void (*closed)(void *state);
     void *state;
 };
 
@@ -64,6 +55,9 @@ int pl_line_client_send(struct pl_line_client *client, struct pl_bytes line, uin
 
 /** Stop reading, or go on. Replies that were read already still arrive. Silence does not count meanwhile, but deadlines do. */
 void pl_line_client_hold(struct pl_line_client *client, bool is_held);
+
+/** If there is another address, give up this connection for it. */
+void pl_line_client_move_on(struct pl_line_client *client);
 
 /** Open requests fail with PL_ECLOSED, and then `closed` is called; both later. A running name lookup is waited for. */
 void pl_line_client_close(struct pl_line_client *client);

@@ -32,6 +32,7 @@ static void name_family(struct family *family, const struct pl_metric *metric)
         [PL_METRIC_OF_PROCEDURE] = "procedure_",   [PL_METRIC_OF_JOB] = "job_",
         [PL_METRIC_OF_TABLE] = "table_",           [PL_METRIC_OF_INDEX] = "index_",
         [PL_METRIC_OF_THROUGHPUT] = "throughput_", [PL_METRIC_OF_TRIGGER] = "trigger_",
+[PL_METRIC_OF_REGION] = "region_",
     };
     const char *prefix = prefixes[metric->scope];
     int len = (int)strlen(metric->field);
@@ -197,6 +198,20 @@ static void add_throughput(struct exposition *e, const struct owned *owned, stru
     cJSON_Delete(json);
 }
 
+static void add_regions(struct exposition *e, const struct owned *owned, struct pl_table *table)
+{
+    cJSON *json;
+
+    (void)owned;
+    if (table->global == NULL)
+        return;
+    json = cJSON_CreateObject();
+    if (json == NULL || e->node->add_regions(e->node->regions_state, table, json) != 0)
+        e->has_failed = true;
+    add_each(e, PL_METRIC_OF_REGION, "from", member(json, "regions")); /* `region` is often a label of the target */
+    cJSON_Delete(json);
+}
+
 static void visit_tables(struct exposition *e, const struct owned *owned,
                          void (*visit)(struct exposition *e, const struct owned *owned,
                                        struct pl_table *table))
@@ -271,6 +286,8 @@ static void add_all(struct exposition *e)
     add_procedures(e);
     if (count > 0) /* all replicas of a node share their allowances */
         visit_tables(e, &(struct owned){ .host = hosts[0] }, add_throughput);
+    if (count > 0 && e->node->add_regions != NULL)
+        visit_tables(e, &(struct owned){ .host = hosts[0] }, add_regions);
     for (uint32_t i = 0; i < count; i++) {
         add_group(e, hosts[i]);
         if (hosts[i]->group == PL_META_GROUP)

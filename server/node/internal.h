@@ -43,6 +43,8 @@ struct pl_node {
     uint32_t partition_count;
     struct pl_attachment_source attachments; /* what they work on */
     uint64_t opened_ns;
+    pl_node_regions_fn add_regions; /* NULL: none */
+    void *regions_state;
 
     struct pl_replica_set replicas;
     atomic_uint shard_count; /* of those that are open, and share the memory budget */

@@ -302,6 +302,11 @@ int pl_node_check_reload(struct pl_attachment *attachment, struct pl_bytes modul
 typedef void (*pl_node_report_fn)(void *state, int rc, struct pl_bytes report);
 int pl_node_check(struct pl_attachment *attachment, pl_node_report_fn done, void *state);
 
+/** `add` puts the member "regions" into the metrics of a global table, on any thread. Call this before any other thread attaches. */
+struct cJSON;
+typedef int (*pl_node_regions_fn)(void *state, const struct pl_table *table, struct cJSON *json);
+void pl_node_show_regions(struct pl_node *node, pl_node_regions_fn add, void *state);
+
 /** Figures about the node (or one table, when `table` is not empty) as a JSON object, appended to `out`. */
 void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes table, struct pl_buf *out);
 

@@ -111,6 +111,12 @@ static struct pl_snapshot *stream_snapshot(struct pl_attachment *attachment)
     return pl_attachment_feed_source(attachment, &source) == 0 ? source.snapshot : NULL;
 }
 
+void pl_node_show_regions(struct pl_node *node, pl_node_regions_fn add, void *state)
+{
+    node->add_regions = add;
+    node->regions_state = state;
+}
+
 static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct pl_host *host,
                            struct pl_bytes name, struct pl_span span)
 {
@@ -126,6 +132,8 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
         if (rc == 0)
             rc = pl_triggers_stats(host->triggers, table, replica->counters, span,
                                    stream_snapshot(attachment), json);
+        if (rc == 0 && table->global != NULL && node->add_regions != NULL)
+            rc = node->add_regions(node->regions_state, table, json);
         if (rc == 0)
             rc = add_errors(json, node, name);
     }

@@ -34,7 +34,7 @@ local SEES = {
   peers = { "base", "replica", "net" },
   cluster = { "base", "model", "replica", "node", "net", "peers" },
   codec = { "base", "model" },
-  front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec" },
+  front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec", "region" },
   admin = { "base", "node", "net", "codec", "front" },
   shell = { "base", "model", "net", "codec" },
 
