@@ -2,6 +2,7 @@
 #include "front/api_call.h"
 
 #include "front/audit.h"
+#include "front/region_driver.h"
 #include "front/remote_operation.h"
 #include "front/scatter.h"
 
@@ -98,14 +99,51 @@ static void resume(struct pl_operation *op)
         op->done(op);
 }
 
+static void commanded(struct pl_region_question *question)
+{
+    struct pl_api_call *call = question->owner;
+
+    pl_region_question_conclude(question, &call->dynamo.op);
+    pl_buf_deinit(question->answer);
+    pl_router_renew_tables(call->loop->router);
+    call->dynamo.op.done(&call->dynamo.op);
+}
+
+/* As a change of the schema, it runs where the meta group is led. True: it has failed at once. */
+static bool run_command(struct pl_api_call *call)
+{
+    struct pl_operation *op = &call->dynamo.op;
+    struct pl_bytes line = call->dynamo.command;
+    size_t verb_len = strlen("REGION ");
+    struct command {
+        struct pl_region_question question;
+        struct pl_buf answer;
+    } *command = pl_arena_zalloc(&call->dynamo.arena, 1, sizeof *command);
+    struct pl_reason why = { { 0 } };
+    int rc = command == NULL ? PL_ENOMEM : pl_rpc_client_takes(call->loop->role, op) ? PL_ENOTLEADER : 0;
+
+    if (rc == 0) {
+        command->question = (struct pl_region_question){ .loop = call->loop,
+                                                         .text = pl_bytes(line.data + verb_len, line.len - verb_len),
+                                                         .answer = &command->answer,
+                                                         .done = commanded,
+                                                         .owner = call };
+        rc = pl_region_ask(&command->question, &why);
+    }
+    return rc != 0 && pl_operation_fail(op, rc, &why) != 0;
+}
+
 /* Run the call's operations. Those that do not end at once continue in done(). */
 static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
 {
     struct pl_operation *op = &call->dynamo.op;
 
-    for (; step == PL_DYNAMO_RUN; step = advance(call)) {
+    for (; step != PL_DYNAMO_ANSWERED; step = advance(call)) {
         op->asked.deferrable = call->deferrable;
-        if (pl_scatter_takes(call->loop, op)) {
+        if (step == PL_DYNAMO_COMMAND) {
+            if (!run_command(call))
+                return;
+        } else if (pl_scatter_takes(call->loop, op)) {
             call->was_sent =
                 call->was_sent || op->name != PL_OP_DESCRIBE || is_named_as_read(call->asked.head);
             if (!pl_scatter_run(call->loop, op, call->client, true))

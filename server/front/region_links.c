@@ -54,7 +54,7 @@ static int open_link(struct pl_region_links *links, uint32_t region, struct pl_r
 {
     struct pl_region_link *link = malloc(sizeof *link);
     struct pl_line_client_options options = { .loop = &links->loop->uv,
-                                              .scratch = &links->loop->scratch->link,
+                                              .scratch = &links->loop->scratch->wire,
                                               .addresses = &links->peers->each[region].addresses,
                                               .tls = links->tls,
                                               .user = links->user,

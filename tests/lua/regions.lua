@@ -127,9 +127,11 @@ end
 ---@param state "up"|"cut"|"mute"
 ---@param a string
 ---@param b? string
-function regions.set_links(state, a, b)
+---@param one_way? boolean only of the connections that `a` makes, over which it pulls
+function regions.set_links(state, a, b, one_way)
   for _, link in ipairs(links) do
-    if link.from == a and link.to == (b or link.to) or link.to == a and link.from == (b or link.from) then
+    local is_inward = link.to == a and link.from == (b or link.from)
+    if link.from == a and link.to == (b or link.to) or is_inward and not one_way then
       tell_wan("STATE %s %s", link.port, state)
     end
   end

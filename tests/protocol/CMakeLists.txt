@@ -6,6 +6,11 @@ function(pl_protocol_test name)
   add_test(NAME protocol/${name} COMMAND ${name})
 endfunction()
 
+add_executable(line_client_test line_client_test.c)
+target_include_directories(line_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_link_libraries(line_client_test PRIVATE pl_net)
+add_test(NAME protocol/line_client_test COMMAND line_client_test)
+
 pl_protocol_test(connection_test)
 pl_protocol_test(auth_test)
 pl_protocol_test(http_connection_test)
