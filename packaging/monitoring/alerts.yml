@@ -148,3 +148,11 @@ groups:
         annotations:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has {{ $value }} dead letters"
           description: Fix the cause, then replay or purge them with DEADLETTERS.
+
+      - alert: PeriluneRegionLag
+        expr: max by (job, table, from) (perilune_region_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.table }} is {{ $value | humanizeDuration }} behind region {{ $labels.from }}"
+          description: Both regions still take writes, which may conflict. `perilune region list` shows the cause.

@@ -36,7 +36,7 @@ local function promtool(words)
 end
 
 describe("Prometheus #long #direct", function()
-  local scripts, folder, nodes, address
+  local scripts, folder, nodes, address, other_region
 
   local function query(expression)
     local encoded = expression:gsub("%W", function(byte) return ("%%%02X"):format(byte:byte()) end)
@@ -61,8 +61,12 @@ describe("Prometheus #long #direct", function()
     assert(io.open(PROGRAMS .. "prometheus"), "there is no Prometheus: run ./dev install"):close()
     scripts = server.new_folder()
     write(scripts .. "/things.lua", MODULE)
-    folder, nodes = ring.open("--admin", "127.0.0.1:0", "--partitions", "16", "--scripts", scripts)
+    local elsewhere = cluster.free_address()
+    folder, nodes = ring.open("--admin", "127.0.0.1:0", "--partitions", "16", "--scripts", scripts,
+      "--regions", "eu=" .. elsewhere)
     ring.start_in_zones(4)
+    other_region = assert(server.start(folder .. "/eu.log", "--data", folder .. "/eu", "--listen", elsewhere,
+      "--region", "eu", "--regions", "us-east-1=" .. nodes.n1.address))
     local targets = {}
     for _, node in pairs(nodes) do targets[#targets + 1] = admin.address(node) end
     write(folder .. "/prometheus.yml", CONFIGURATION:format(table.concat(targets, '", "')))
@@ -73,10 +77,13 @@ describe("Prometheus #long #direct", function()
     ring.wait_for_balance("n4", 4)
     for i = 1, ITEMS do ring.must("n" .. i % 4 + 1, ('PUT Things {"P":"%d","G":"%d"}'):format(i, i)) end
     ring.must("n2", "CALL nothing")
+    ring.must("n1", 'CREATE Shared {"partition_key":"P:S"}')
+    ring.must("n1", "REGION ADD Shared eu")
     wait_for_value("sum(perilune_ready)", 4)
   end)
 
   teardown(function()
+    other_region:stop()
     ring.close()
     server.remove(scripts)
   end)

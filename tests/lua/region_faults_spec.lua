@@ -71,7 +71,7 @@ describe("three regions #direct #threads", function()
   setup(function()
     math.randomseed(seed)
     folder, nodes = regions.open {
-      us = { nodes = QUICK and 3 or 4, "--ring", "--groups", "1", "--partitions", "8" },
+      us = { nodes = QUICK and 3 or 4, "--ring", "--groups", "0", "--partitions", "8" },
       eu = { "--partitions", "1" },
       ap = { nodes = not QUICK and 3 or nil, "--partitions", "16" },
     }
@@ -83,9 +83,10 @@ describe("three regions #direct #threads", function()
     regions.start("--scripts", folder .. "/tables", "--tombstone-round-ms", "500")
     for name in pairs(nodes) do names[#names + 1] = name end
     table.sort(names)
-    cluster.wait_until("us has several groups", function()
+    regions.wait_for("us", "RING GROUPS 3", "OK")
+    cluster.wait_until("us has three groups", function()
       local now = cluster.ask("us", "RING")
-      return now.balanced and #now.groups > 1, now.step
+      return now.balanced and #now.groups == 3, now.step
     end)
     for _, region in ipairs(REGIONS) do
       regions.wait_for(region, 'GET Things {"P":"1"} CONSISTENT', "OK")
