@@ -467,6 +467,33 @@ struct pl_tables *pl_node_copied_tables(struct pl_node *node)
     return pl_tables_new();
 }
 
+/* The stand-in has no global tables, so nothing asks for these. */
+struct pl_tables *pl_node_tables(struct pl_node *node)
+{
+    return pl_node_copied_tables(node);
+}
+
+void pl_node_show_regions(struct pl_node *node, pl_node_regions_fn add, void *state)
+{
+    (void)node, (void)add, (void)state;
+}
+
+struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment)
+{
+    (void)attachment;
+    return NULL;
+}
+
+void pl_attachment_watch(struct pl_attachment *attachment, struct pl_watch *watch)
+{
+    (void)attachment, (void)watch;
+}
+
+void pl_attachment_unwatch(struct pl_attachment *attachment, struct pl_watch *watch)
+{
+    (void)attachment, (void)watch;
+}
+
 uint64_t pl_node_catalog_version(const struct pl_node *node)
 {
     (void)node;
