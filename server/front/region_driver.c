@@ -383,7 +383,7 @@ int pl_region_driver_new(const struct pl_region_driver_options *options, struct 
         .clock = pl_clock_system(),
         .random = pl_random_system(),
         .logger = options->logger,
-        .limits.round_ms = (uint32_t)options->settings->tombstone_round_ms,
+        .limits.round_ms = (uint32_t)options->settings->tombstone_round_ms / 2,
         .driver = { newest_tables, leads, leads_meta, run, send_to_region, ask_nodes, answer, driver },
     };
 

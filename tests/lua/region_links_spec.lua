@@ -108,7 +108,7 @@ describe("linked regions #direct #threads", function()
     regions.redirect("eu", nodes.ap.address)
     regions.set_links("up", "eu")
     wait_for("us", CREATE, "OK")
-    wait_for("us", "REGION ADD Things eu", "is ap")
+    wait_for("us", "REGION ADD Things eu", "is in the region ap")
     says(ask("ap", "DESCRIBE Things"), "ResourceNotFoundException")
   end)
 
