@@ -9,11 +9,13 @@
 
 static int refuse_sync(struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_ECONFIG,
-                         "global tables need --sync always: a region must not lose a write that others have received");
+    return pl_reason_set(
+        why, PL_ECONFIG,
+        "global tables need --sync always: a region must not lose a write that others have received");
 }
 
-static int prepare_tls(struct pl_server_regions *regions, const struct pl_config *config, struct pl_reason *why)
+static int prepare_tls(struct pl_server_regions *regions, const struct pl_config *config,
+                       struct pl_reason *why)
 {
     const struct pl_address *remote = pl_region_peers_find_remote(regions->peers);
 
@@ -21,10 +23,11 @@ static int prepare_tls(struct pl_server_regions *regions, const struct pl_config
         return pl_tls_keys_new_client(config->server.region_ca, &regions->tls, why);
     if (remote == NULL)
         return 0;
-    return pl_reason_set(why, PL_ECONFIG,
-                         "regions: %s is another machine, so the link needs TLS: set --tls-cert and --tls-key in all "
-                         "regions, and --region-ca if their authority is private",
-                         remote->host);
+    return pl_reason_set(
+        why, PL_ECONFIG,
+        "regions: %s is another machine, so the link needs TLS: set --tls-cert and --tls-key in all "
+        "regions, and --region-ca if their authority is private",
+        remote->host);
 }
 
 int pl_server_regions_read(struct pl_server_regions *regions, const struct pl_config *config,
@@ -42,12 +45,15 @@ int pl_server_regions_read(struct pl_server_regions *regions, const struct pl_co
     if (rc != 0)
         return rc;
     if (!pl_region_name_is_valid(config->engine.region))
-        return pl_reason_set(why, PL_ECONFIG, "region: with --regions it has at most %d characters", PL_REGION_NAME_MAX);
+        return pl_reason_set(why, PL_ECONFIG, "region: with --regions it has at most %d characters",
+                             PL_REGION_NAME_MAX);
     if (config->engine.sync.mode != PL_SYNC_ALWAYS)
         return refuse_sync(why);
-    if (user != NULL && pl_access_key_find(keys, pl_str(user)) == NULL) /* it may be ID:SECRET, so it is not shown */
-        return pl_reason_set(why, PL_ECONFIG,
-                             "region-user: expected the ID of a key in this server's --keys-file or --access-keys");
+    if (user != NULL &&
+        pl_access_key_find(keys, pl_str(user)) == NULL) /* it may be ID:SECRET, so it is not shown */
+        return pl_reason_set(
+            why, PL_ECONFIG,
+            "region-user: expected the ID of a key in this server's --keys-file or --access-keys");
     return prepare_tls(regions, config, why);
 }
 
@@ -59,9 +65,10 @@ static int check_table(const struct pl_table *table, const struct pl_config *con
     if (table->global->state == PL_GLOBAL_DETACHED || own.len == 0)
         return 0;
     if (!pl_bytes_equal(own, config->engine.region))
-        return pl_reason_set(why, PL_ECONFIG,
-                             "this database is region %.*s of the global table %.*s: start it with --region %.*s",
-                             (int)own.len, own.data, (int)table->name.len, table->name.data, (int)own.len, own.data);
+        return pl_reason_set(
+            why, PL_ECONFIG,
+            "this database is region %.*s of the global table %.*s: start it with --region %.*s",
+            (int)own.len, own.data, (int)table->name.len, table->name.data, (int)own.len, own.data);
     return config->engine.sync.mode == PL_SYNC_ALWAYS ? 0 : refuse_sync(why);
 }
 
@@ -102,8 +109,8 @@ static uint32_t other_nodes(void *cluster, uint16_t out[PL_REGION_NODES_MAX])
 }
 
 /* Without --regions, the driver still lets an operator list, remove and keep global tables. */
-int pl_server_regions_open(struct pl_server_regions *regions, const struct pl_config *config, struct pl_node *node,
-                           struct pl_cluster *cluster, const struct pl_logger *logger)
+int pl_server_regions_open(struct pl_server_regions *regions, const struct pl_config *config,
+                           struct pl_node *node, struct pl_cluster *cluster, const struct pl_logger *logger)
 {
     struct pl_region_driver_options options = { .node = node,
                                                 .settings = &config->engine,

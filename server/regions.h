@@ -21,8 +21,8 @@ int pl_server_regions_read(struct pl_server_regions *regions, const struct pl_co
 int pl_server_regions_check(struct pl_node *node, const struct pl_config *config, struct pl_reason *why);
 
 /** Make the driver, if one is needed. `cluster` may be NULL. PL_ENOMEM. */
-int pl_server_regions_open(struct pl_server_regions *regions, const struct pl_config *config, struct pl_node *node,
-                           struct pl_cluster *cluster, const struct pl_logger *logger);
+int pl_server_regions_open(struct pl_server_regions *regions, const struct pl_config *config,
+                           struct pl_node *node, struct pl_cluster *cluster, const struct pl_logger *logger);
 
 /** After all loops were joined. */
 void pl_server_regions_close(struct pl_server_regions *regions);

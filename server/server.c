@@ -114,8 +114,8 @@ static void reload_keys(struct server *server)
 
 static int read_regions(struct server *server)
 {
-    const struct pl_access_keys *keys =
-        server->keyring != NULL ? pl_key_set_keys(server->keyring->set) : &server->config->clients.access_keys;
+    const struct pl_access_keys *keys = server->keyring != NULL ? pl_key_set_keys(server->keyring->set)
+                                                                : &server->config->clients.access_keys;
     struct pl_reason why = { { 0 } };
     int rc = pl_server_regions_read(&server->regions, server->config, keys, &why);
 

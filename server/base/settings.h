@@ -81,7 +81,8 @@
            "which of this server's access keys it uses at other regions")                                    \
     SERVER(region_ca, TEXT, "region-ca", "", 0, 0, "FILE",                                                   \
            "authority of other regions' certificates (default: the system's)")                               \
-    ENGINE(tombstone_round_ms, NUMBER, "tombstone-round-ms", "60000", 100, 86400000, "MS", "interval between purges of the deletions that all regions have received") \
+    ENGINE(tombstone_round_ms, NUMBER, "tombstone-round-ms", "60000", 100, 86400000, "MS",                   \
+           "interval between purges of the deletions that all regions have received")                        \
     HTTP(account, DIGITS, "account", "000000000000", 12, 12, "ID",                                           \
          "12-digit account ID used in ARNs; ARNs of other accounts are rejected")                            \
     HTTP(table_delay_ms, NUMBER, "table-delay-ms", "0", 0, 3600000, "MS",                                    \

@@ -475,12 +475,15 @@ static int take_region(struct pl_line_parser *p)
         const char *word;
         enum pl_line_region kind;
     } actions[] = {
-        { "PULL", PL_LINE_REGION_REPLICATE }, { "SYNC", PL_LINE_REGION_REPLICATE }, { "JOIN", PL_LINE_REGION_REPLICATE },
-        { "KNOW", PL_LINE_REGION_REPLICATE }, { "LEAVE", PL_LINE_REGION_REPLICATE }, { "POSITIONS", PL_LINE_REGION_REPLICATE },
-        { "FLUSH", PL_LINE_REGION_REPLICATE }, { "DIGESTS", PL_LINE_REGION_REPLICATE }, { "HELLO", PL_LINE_REGION_HELLO },
-        { "LIST", PL_LINE_REGION_LIST }, { "WAIT", PL_LINE_REGION_INSPECT }, { "VERIFY", PL_LINE_REGION_INSPECT },
-        { "ADD", PL_LINE_REGION_CHANGE }, { "REMOVE", PL_LINE_REGION_CHANGE }, { "REJOIN", PL_LINE_REGION_CHANGE },
-        { "KEEP", PL_LINE_REGION_CHANGE }, { "PAUSE", PL_LINE_REGION_SWITCH }, { "RESUME", PL_LINE_REGION_SWITCH },
+        { "PULL", PL_LINE_REGION_REPLICATE },  { "SYNC", PL_LINE_REGION_REPLICATE },
+        { "JOIN", PL_LINE_REGION_REPLICATE },  { "KNOW", PL_LINE_REGION_REPLICATE },
+        { "LEAVE", PL_LINE_REGION_REPLICATE }, { "POSITIONS", PL_LINE_REGION_REPLICATE },
+        { "FLUSH", PL_LINE_REGION_REPLICATE }, { "DIGESTS", PL_LINE_REGION_REPLICATE },
+        { "HELLO", PL_LINE_REGION_HELLO },     { "LIST", PL_LINE_REGION_LIST },
+        { "WAIT", PL_LINE_REGION_INSPECT },    { "VERIFY", PL_LINE_REGION_INSPECT },
+        { "ADD", PL_LINE_REGION_CHANGE },      { "REMOVE", PL_LINE_REGION_CHANGE },
+        { "REJOIN", PL_LINE_REGION_CHANGE },   { "KEEP", PL_LINE_REGION_CHANGE },
+        { "PAUSE", PL_LINE_REGION_SWITCH },    { "RESUME", PL_LINE_REGION_SWITCH },
     };
     size_t i = 0;
 
@@ -490,7 +493,8 @@ static int take_region(struct pl_line_parser *p)
     p->line->region = actions[i].kind;
     p->line->word = pl_line_word_at(p->at, p->end);
     if (p->line->word.len == 0 && actions[i].kind > PL_LINE_REGION_LIST)
-        return pl_line_expected(p, actions[i].kind == PL_LINE_REGION_SWITCH ? "a region's name" : "a table's name");
+        return pl_line_expected(p, actions[i].kind == PL_LINE_REGION_SWITCH ? "a region's name"
+                                                                            : "a table's name");
     p->at = p->end;
     return 0;
 }

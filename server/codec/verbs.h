@@ -64,7 +64,7 @@ enum pl_argument {
     PL_ARGUMENT_RELOAD,       /* CHECK; may be left out */
     PL_ARGUMENT_ORDER,        /* KEY or ALL */
     PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
-    PL_ARGUMENT_REGION, /* what REGION is to do, and the rest of the line */
+    PL_ARGUMENT_REGION,       /* what REGION is to do, and the rest of the line */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */
 };

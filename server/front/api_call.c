@@ -123,11 +123,12 @@ static bool run_command(struct pl_api_call *call)
     int rc = command == NULL ? PL_ENOMEM : pl_rpc_client_takes(call->loop->role, op) ? PL_ENOTLEADER : 0;
 
     if (rc == 0) {
-        command->question = (struct pl_region_question){ .loop = call->loop,
-                                                         .text = pl_bytes(line.data + verb_len, line.len - verb_len),
-                                                         .answer = &command->answer,
-                                                         .done = commanded,
-                                                         .owner = call };
+        command->question =
+            (struct pl_region_question){ .loop = call->loop,
+                                         .text = pl_bytes(line.data + verb_len, line.len - verb_len),
+                                         .answer = &command->answer,
+                                         .done = commanded,
+                                         .owner = call };
         rc = pl_region_ask(&command->question, &why);
     }
     return rc != 0 && pl_operation_fail(op, rc, &why) != 0;

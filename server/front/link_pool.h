@@ -22,7 +22,8 @@ struct pl_loop;
 struct pl_link_pool_options {
     struct pl_role *role; /* outlives the loops */
     uint16_t self;        /* this node's number */
-    uint32_t loop_count; /* that take the links of other nodes. One more may join after them, and only dials */
+    uint32_t
+        loop_count; /* that take the links of other nodes. One more may join after them, and only dials */
     /** Ask for a link to `node`, which comes by pl_link_pool_adopt() or not at all. Any thread; it must not wait. */
     void (*dial)(void *state, uint16_t node, uint32_t origin);
     void *state;

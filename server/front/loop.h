@@ -56,8 +56,8 @@ struct pl_loop_options {
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
     struct pl_tls_keys *tls;            /* NULL: clients speak plain text. Lent as long */
     struct pl_link_pool *link_pool;     /* NULL: the node is in no cluster. Lent as long */
-    struct pl_region_driver *regions; /* NULL: the node has no global tables. Lent as long */
-    bool runs_regions; /* this loop is the driver's own */
+    struct pl_region_driver *regions;   /* NULL: the node has no global tables. Lent as long */
+    bool runs_regions;                  /* this loop is the driver's own */
 };
 
 /** Start the thread. When this returns 0 it is attached and takes connections. */
@@ -146,7 +146,7 @@ struct pl_loop {
     struct pl_client *deferred;             /* have more to do next turn */
     struct pl_request *counting;            /* COUNTs with more pages to read */
     struct pl_tail *tailing, *tailing_last; /* TAILs that have more to read, or may have; they take turns */
-    struct pl_long_poll *polls; /* that wait */
+    struct pl_long_poll *polls;             /* that wait */
     struct pl_request *spare;               /* empty requests, kept for reuse */
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */

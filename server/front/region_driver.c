@@ -4,7 +4,7 @@
 #include "front/broadcast.h"
 #include "front/region_links.h"
 #include "front/region_route.h"
-#include "region/regions.h"
+#include "region/call.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -20,7 +20,8 @@ struct pl_region_driver {
     struct pl_region_driver_options options;
     struct pl_bytes names[PL_REGION_PEERS_MAX];
 
-    pthread_mutex_t machine_lock; /* held during each call into `machine`, because metrics are read on other threads */
+    pthread_mutex_t
+        machine_lock; /* held during each call into `machine`, because metrics are read on other threads */
     struct pl_regions *machine;
 
     pthread_mutex_t inbox_lock; /* of the next three */
@@ -34,8 +35,8 @@ struct pl_region_driver {
     struct pl_region_links links;
     struct pl_link client; /* has no socket. Once it is `closing`, no operation waits for a leader */
     struct pl_operation *queued, **queued_end;
-    struct pl_region_call *unsent; /* that have failed at once */
-    uint32_t pending;              /* operations and calls that are not back */
+    struct pl_operation *unsent; /* of calls that have failed at once; they need no memory to be listed */
+    uint32_t pending;            /* operations and calls that are not back */
 };
 
 static void wake(struct pl_region_driver *driver)
@@ -187,7 +188,8 @@ static void route_queued(struct pl_region_driver *driver)
 
 /* --- calls --- */
 
-static void end_call(struct pl_region_driver *driver, struct pl_region_call *call, int rc, struct pl_bytes text)
+static void end_call(struct pl_region_driver *driver, struct pl_region_call *call, int rc,
+                     struct pl_bytes text)
 {
     driver->pending--;
     enter(driver);
@@ -197,19 +199,20 @@ static void end_call(struct pl_region_driver *driver, struct pl_region_call *cal
 
 static void fail_later(struct pl_region_driver *driver, struct pl_region_call *call)
 {
-    call->next = driver->unsent;
-    driver->unsent = call;
+    call->op.next = driver->unsent;
+    driver->unsent = &call->op;
     wake(driver);
 }
 
 static void fail_unsent(struct pl_region_driver *driver)
 {
-    struct pl_region_call *call = driver->unsent, *next;
+    struct pl_operation *op = driver->unsent, *next;
 
     driver->unsent = NULL;
-    for (; call != NULL; call = next) {
-        next = call->next;
-        end_call(driver, call, PL_ECLOSED, pl_str("this server is stopping, overloaded or out of memory"));
+    for (; op != NULL; op = next) {
+        next = op->next;
+        end_call(driver, pl_container_of(op, struct pl_region_call, op), PL_ECLOSED,
+                 pl_str("this server is stopping, overloaded or out of memory"));
     }
 }
 
@@ -294,12 +297,13 @@ static void ask_nodes(void *state, struct pl_bytes request, struct pl_region_cal
     pl_buf_append_bytes(&round->line, pl_str(verb));
     pl_buf_append_bytes(&round->line, request);
     if (pl_buf_status(&round->line) == 0) {
-        round->own = (struct pl_region_question){ .loop = driver->loop,
-                                                  .text = pl_bytes(round->line.data + strlen(verb), request.len),
-                                                  .is_from_node = true,
-                                                  .answer = &round->replies,
-                                                  .done = ask_others,
-                                                  .owner = round };
+        round->own =
+            (struct pl_region_question){ .loop = driver->loop,
+                                         .text = pl_bytes(round->line.data + strlen(verb), request.len),
+                                         .is_from_node = true,
+                                         .answer = &round->replies,
+                                         .done = ask_others,
+                                         .owner = round };
         if (post(driver, &round->own, NULL) == 0)
             return;
     }
@@ -313,7 +317,8 @@ static struct pl_tables *newest_tables(void *state)
 {
     struct pl_node *node = ((struct pl_region_driver *)state)->options.node;
 
-    return atomic_load(&pl_node_routing(node)->is_spread) ? pl_node_copied_tables(node) : pl_node_tables(node);
+    return atomic_load(&pl_node_routing(node)->is_spread) ? pl_node_copied_tables(node)
+                                                          : pl_node_tables(node);
 }
 
 static bool leads_group(const struct pl_region_driver *driver, uint16_t group)
@@ -330,7 +335,8 @@ static bool leads(void *state, uint16_t partition)
 {
     struct pl_region_driver *driver = state;
 
-    return leads_group(driver, pl_routing_table_route(pl_node_routing(driver->options.node), partition, 0).group);
+    return leads_group(driver,
+                       pl_routing_table_route(pl_node_routing(driver->options.node), partition, 0).group);
 }
 
 static bool leads_meta(void *state)
@@ -422,12 +428,13 @@ void pl_region_driver_begin(struct pl_loop *loop)
     struct pl_region_driver *driver = loop->options.regions;
 
     driver->loop = loop;
-    driver->links = (struct pl_region_links){ .loop = loop,
-                                              .peers = driver->options.peers,
-                                              .tls = driver->options.tls,
-                                              .user = driver->options.user,
-                                              .reply_bytes_max = PL_REGION_REPLY_BYTES_MAX + LINE_OVERHEAD_BYTES,
-                                              .replied = replied };
+    driver->links =
+        (struct pl_region_links){ .loop = loop,
+                                  .peers = driver->options.peers,
+                                  .tls = driver->options.tls,
+                                  .user = driver->options.user,
+                                  .reply_bytes_max = PL_REGION_REPLY_BYTES_MAX + LINE_OVERHEAD_BYTES,
+                                  .replied = replied };
     loop->runs_regions = true;
     uv_timer_init(&loop->uv, &driver->timer);
     uv_timer_start(&driver->timer, ticked, 0, 0);

@@ -35,7 +35,8 @@ static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct 
     char proof[PL_ACCESS_PROOF_LEN];
 
     if (key == NULL)
-        return pl_reason_set(why, PL_EAUTH, "this server no longer has the key %s of --region-user", links->user);
+        return pl_reason_set(why, PL_EAUTH, "this server no longer has the key %s of --region-user",
+                             links->user);
     pl_access_proof_make(key->secret, nonce, proof);
     pl_buf_append(out, proof, sizeof proof);
     return 0;
@@ -133,7 +134,8 @@ static void done(void *state, int rc, const struct pl_reason *why, struct pl_byt
     links->replied(links, request.call, rc, reply);
 }
 
-static int send_line(struct pl_region_links *links, uint32_t region, uint32_t timeout_ms, struct request *request)
+static int send_line(struct pl_region_links *links, uint32_t region, uint32_t timeout_ms,
+                     struct request *request)
 {
     struct pl_region_link **at = &links->first;
     int rc = PL_EOVERLOAD;

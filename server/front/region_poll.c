@@ -57,7 +57,8 @@ static bool read_in_vain(struct pl_region_poll *read, struct pl_operation *op)
 
     read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
     read_now(read->poll.port, op);
-    if (pl_region_result_read(op, &result) != 0 || result.row_count > 0 || !result.is_at_end || result.is_ahead)
+    if (pl_region_result_read(op, &result) != 0 || result.row_count > 0 || !result.is_at_end ||
+        result.is_ahead)
         return false;
     is_same = op == read->op || result.is_caught_up == read->was_caught_up;
     read->was_caught_up = result.is_caught_up;

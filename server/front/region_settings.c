@@ -12,8 +12,9 @@ static int add_entry(struct pl_region_peers *peers, char *entry, struct pl_bytes
 
     if (len == 0 || len > PL_REGION_PEER_NAME_MAX || entry[len] != '=' ||
         pl_address_parse(entry + len + 1, &address, NULL) != 0 || address.port == 0)
-        return pl_reason_set(why, PL_ECONFIG,
-                             "regions: expected NAME=HOST:PORT, such as eu-west-1=eu.example:7890, found '%s'", entry);
+        return pl_reason_set(
+            why, PL_ECONFIG,
+            "regions: expected NAME=HOST:PORT, such as eu-west-1=eu.example:7890, found '%s'", entry);
     entry[len] = '\0';
     if (pl_bytes_equal(pl_str(entry), own))
         return 0;
@@ -22,14 +23,16 @@ static int add_entry(struct pl_region_peers *peers, char *entry, struct pl_bytes
     if (peer == peers->each + PL_REGION_PEERS_MAX)
         return pl_reason_set(why, PL_ECONFIG, "regions: there are more than %d names", PL_REGION_PEERS_MAX);
     if (peer->addresses.count == PL_ADDRESS_LIST_MAX)
-        return pl_reason_set(why, PL_ECONFIG, "regions: %s has more than %d addresses", entry, PL_ADDRESS_LIST_MAX);
+        return pl_reason_set(why, PL_ECONFIG, "regions: %s has more than %d addresses", entry,
+                             PL_ADDRESS_LIST_MAX);
     peers->count += peer->addresses.count == 0;
     memcpy(peer->name, entry, len + 1);
     peer->addresses.each[peer->addresses.count++] = address;
     return 0;
 }
 
-int pl_region_peers_read(const char *text, struct pl_bytes own, struct pl_region_peers *out, struct pl_reason *why)
+int pl_region_peers_read(const char *text, struct pl_bytes own, struct pl_region_peers *out,
+                         struct pl_reason *why)
 {
     do {
         size_t len = strcspn(text, ",");
@@ -43,7 +46,8 @@ int pl_region_peers_read(const char *text, struct pl_bytes own, struct pl_region
     } while (*text++ == ',');
     if (out->count == 0)
         return pl_reason_set(why, PL_ECONFIG,
-                             "regions: it names only %.*s, which is this server's own --region", (int)own.len, own.data);
+                             "regions: it names only %.*s, which is this server's own --region", (int)own.len,
+                             own.data);
     return 0;
 }
 

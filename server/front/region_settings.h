@@ -16,7 +16,8 @@ struct pl_region_peers {
 };
 
 /** Entries with the name `own` are skipped, so that all regions can share one list. `out` is zeroes. PL_ECONFIG. */
-int pl_region_peers_read(const char *text, struct pl_bytes own, struct pl_region_peers *out, struct pl_reason *why);
+int pl_region_peers_read(const char *text, struct pl_bytes own, struct pl_region_peers *out,
+                         struct pl_reason *why);
 
 /** The first address that may lead to another machine, or NULL. Host names other than `localhost` do, and are not looked up. */
 const struct pl_address *pl_region_peers_find_remote(const struct pl_region_peers *peers);

@@ -494,7 +494,8 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
     }
     if (asked.protocol == PL_RPC_SNAPSHOT)
         pl_remote_part_serve(c, frame->request, &asked);
-    else if (asked.protocol == PL_RPC_LINE && c->open.term == PL_RPC_ANY_TERM && pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
+    else if (asked.protocol == PL_RPC_LINE && c->open.term == PL_RPC_ANY_TERM &&
+             pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
         rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
     else if (c->open.term != pl_role_lead_term(c->port->role))
         refuse(c, frame->request);

@@ -32,7 +32,7 @@ static void name_family(struct family *family, const struct pl_metric *metric)
         [PL_METRIC_OF_PROCEDURE] = "procedure_",   [PL_METRIC_OF_JOB] = "job_",
         [PL_METRIC_OF_TABLE] = "table_",           [PL_METRIC_OF_INDEX] = "index_",
         [PL_METRIC_OF_THROUGHPUT] = "throughput_", [PL_METRIC_OF_TRIGGER] = "trigger_",
-[PL_METRIC_OF_REGION] = "region_",
+        [PL_METRIC_OF_REGION] = "region_",
     };
     const char *prefix = prefixes[metric->scope];
     int len = (int)strlen(metric->field);
@@ -208,7 +208,8 @@ static void add_regions(struct exposition *e, const struct owned *owned, struct 
     json = cJSON_CreateObject();
     if (json == NULL || e->node->add_regions(e->node->regions_state, table, json) != 0)
         e->has_failed = true;
-    add_each(e, PL_METRIC_OF_REGION, "from", member(json, "regions")); /* `region` is often a label of the target */
+    add_each(e, PL_METRIC_OF_REGION, "from",
+             member(json, "regions")); /* `region` is often a label of the target */
     cJSON_Delete(json);
 }
 

@@ -166,8 +166,9 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .checkpoint_interval_ms = node->options.checkpoint_interval_ms,
                                         .checkpoint_journal_bytes = node->options.checkpoint_journal_bytes,
                                         .shard_count = &node->shard_count,
-.has_regions = node->options.settings.regions != NULL,
-.purge_period_ms = (uint32_t)node->options.settings.tombstone_round_ms,
+                                        .has_regions = node->options.settings.regions != NULL,
+                                        .purge_period_ms =
+                                            (uint32_t)node->options.settings.tombstone_round_ms,
                                         .shrinks_journal = node->options.shrinks_journal,
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,

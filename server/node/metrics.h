@@ -95,12 +95,12 @@ struct pl_host;
     X(waiting, GAUGE, TRIGGER, ALWAYS, "Slots that wait to retry.")                                          \
     X(dead_letters, GAUGE, TRIGGER, ALWAYS, "Stored dead letters.")                                          \
     X(lag_records, GAUGE, TRIGGER, ALWAYS, "Unprocessed records.")                                           \
-    X(lag_ms, GAUGE, TRIGGER, ALWAYS, "Age of the oldest unprocessed record.") \
-    X(tombstones, GAUGE, TABLE, ALWAYS, "Deletions that a global table keeps until all regions have them.") \
-    X(lag_ms, GAUGE, REGION, ALWAYS, "Time since the node last had all writes of the other region.") \
-    X(received, COUNTER, REGION, ALWAYS, "Writes that the node has stored from the other region.") \
-    X(duplicates, COUNTER, REGION, ALWAYS, "Writes from the other region that were known or outdated.") \
-    X(conflicts, COUNTER, REGION, ALWAYS, "Local writes that lost to a write from the other region.") \
+    X(lag_ms, GAUGE, TRIGGER, ALWAYS, "Age of the oldest unprocessed record.")                               \
+    X(tombstones, GAUGE, TABLE, ALWAYS, "Deletions that a global table keeps until all regions have them.")  \
+    X(lag_ms, GAUGE, REGION, ALWAYS, "Time since the node last had all writes of the other region.")         \
+    X(received, COUNTER, REGION, ALWAYS, "Writes that the node has stored from the other region.")           \
+    X(duplicates, COUNTER, REGION, ALWAYS, "Writes from the other region that were known or outdated.")      \
+    X(conflicts, COUNTER, REGION, ALWAYS, "Local writes that lost to a write from the other region.")        \
     X(clock_ahead_ms, GAUGE, REGION, ALWAYS, "How far the other region's clock is ahead.")
 
 /** A flag is 0 or 1. A role or a chore is the index of one of pl_metric_words(). */

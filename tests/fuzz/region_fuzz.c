@@ -230,7 +230,8 @@ static void close_region(struct region *region)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const requests[TICKS][2] = {
-        [0][0] = "CREATE Things {\"partition_key\":\"P:S\",\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\"}}}",
+        [0][0] =
+            "CREATE Things {\"partition_key\":\"P:S\",\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\"}}}",
         [1][0] = "PUT Things {\"P\":\"old\",\"G\":1}",
         [2][0] = "REGION ADD Things eu",
         [20] = { "PUT Things {\"P\":\"both\",\"G\":2}", "PUT Things {\"P\":\"both\",\"L\":[{}]}" },
