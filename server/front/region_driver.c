@@ -4,7 +4,7 @@
 #include "front/broadcast.h"
 #include "front/region_links.h"
 #include "front/region_route.h"
-#include "region/call.h"
+#include "region/regions.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -35,8 +35,8 @@ struct pl_region_driver {
     struct pl_region_links links;
     struct pl_link client; /* has no socket. Once it is `closing`, no operation waits for a leader */
     struct pl_operation *queued, **queued_end;
-    struct pl_operation *unsent; /* of calls that have failed at once; they need no memory to be listed */
-    uint32_t pending;            /* operations and calls that are not back */
+    struct pl_region_call *unsent; /* that have failed at once */
+    uint32_t pending;              /* operations and calls that are not back */
 };
 
 static void wake(struct pl_region_driver *driver)
@@ -199,20 +199,19 @@ static void end_call(struct pl_region_driver *driver, struct pl_region_call *cal
 
 static void fail_later(struct pl_region_driver *driver, struct pl_region_call *call)
 {
-    call->op.next = driver->unsent;
-    driver->unsent = &call->op;
+    *pl_region_call_link(call) = driver->unsent;
+    driver->unsent = call;
     wake(driver);
 }
 
 static void fail_unsent(struct pl_region_driver *driver)
 {
-    struct pl_operation *op = driver->unsent, *next;
+    struct pl_region_call *call = driver->unsent, *next;
 
     driver->unsent = NULL;
-    for (; op != NULL; op = next) {
-        next = op->next;
-        end_call(driver, pl_container_of(op, struct pl_region_call, op), PL_ECLOSED,
-                 pl_str("this server is stopping, overloaded or out of memory"));
+    for (; call != NULL; call = next) {
+        next = *pl_region_call_link(call);
+        end_call(driver, call, PL_ECLOSED, pl_str("this server is stopping, overloaded or out of memory"));
     }
 }
 

@@ -7,7 +7,7 @@
 static int add_entry(struct pl_region_peers *peers, char *entry, struct pl_bytes own, struct pl_reason *why)
 {
     size_t len = strspn(entry, "abcdefghijklmnopqrstuvwxyz0123456789-");
-    struct pl_region_peer *peer = peers->each;
+    struct pl_region_address *peer = peers->each;
     struct pl_address address;
 
     if (len == 0 || len > PL_REGION_PEER_NAME_MAX || entry[len] != '=' ||
@@ -62,7 +62,7 @@ static bool is_local(const struct pl_address *address)
 
 const struct pl_address *pl_region_peers_find_remote(const struct pl_region_peers *peers)
 {
-    for (const struct pl_region_peer *peer = peers->each; peer < peers->each + peers->count; peer++)
+    for (const struct pl_region_address *peer = peers->each; peer < peers->each + peers->count; peer++)
         for (uint32_t i = 0; i < peer->addresses.count; i++)
             if (!is_local(&peer->addresses.each[i]))
                 return &peer->addresses.each[i];

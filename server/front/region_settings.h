@@ -8,7 +8,7 @@
 enum { PL_REGION_PEERS_MAX = 32, PL_REGION_PEER_NAME_MAX = 63 };
 
 struct pl_region_peers {
-    struct pl_region_peer {
+    struct pl_region_address {
         char name[PL_REGION_PEER_NAME_MAX + 1];
         struct pl_address_list addresses;
     } each[PL_REGION_PEERS_MAX];
