@@ -1,4 +1,4 @@
-// Two regions with a round trip of 150 ms between them: node bench/regions.mjs DIRECTORY [--quick] [copy] [lag] [away]
+// Two regions with a round trip of 150 ms between them: node bench/regions.mjs DIRECTORY [--quick] [copy] [large] [lag] [away]
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
@@ -8,10 +8,10 @@ import { measurePairs, untilIdle } from "./pairs.mjs";
 import { median, startServer } from "./server.mjs";
 
 const [place, ...words] = process.argv.slice(2);
-if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [lag] [away]");
+if (!place) throw new Error("usage: regions.mjs DIRECTORY [--quick] [copy] [large] [lag] [away]");
 const directory = `${place}/regions`;
 const parts = words.filter((word) => word !== "--quick");
-const [COPIED, KEYS, RUNS, LAG_SECONDS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 1, 3, 0.1] : [500000, 100000, 3, 5, 7, 1];
+const [COPIED, KEYS, RUNS, LAG_SECONDS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 1, 3, 0.1] : [500000, 100000, 3, 5, 9, 0.5];
 const [ROUND_TRIP_MS, PUTS_PER_SECOND, PROBE_MS] = [150, 5000, 10];
 
 const wan = spawn(process.execPath, ["tests/disturbed/wan.mjs"], { stdio: ["ignore", "pipe", "inherit"] });
@@ -24,12 +24,13 @@ const format = (number) => Math.round(number).toLocaleString("en-US");
  * Two servers, of which the first has the table Bench with `keys` items.
  * @param {string} name
  * @param {number} keys
+ * @param {...string} flags
  */
-async function startRegions(name, keys) {
+async function startRegions(name, keys, ...flags) {
   const links = [await control.ask("OPEN"), await control.ask("OPEN")];
   const [us, eu] = await Promise.all([["us", "eu"], ["eu", "us"]].map(async ([region, other], i) => {
     const server = await startServer([PROGRAM], ["--data", `${directory}/${name}-${region}`, "--region", region,
-      "--regions", `${other}=127.0.0.1:${links[1 - i]}`, "--log-level", "error"]);
+      "--regions", `${other}=127.0.0.1:${links[1 - i]}`, "--log-level", "error", ...flags]);
     await control.ask(`TARGET ${links[i]} ${server.line}`);
     await control.ask(`DELAY ${links[i]} ${ROUND_TRIP_MS / 2}`);
     return { ...server, ...client(server.line), protocol: "line", port: server.line };
@@ -58,20 +59,21 @@ async function startRegions(name, keys) {
   };
 }
 
-async function measureCopy() {
+/** @param {number} items @param {number} runs */
+async function measureCopy(items, runs) {
   const rates = [], peaks = [0, 0];
-  for (let run = 0; run < RUNS; run++) {
-    const { us, eu, join, stop } = await startRegions("copy", COPIED);
+  for (let run = 0; run < runs; run++) {
+    const { us, eu, join, stop } = await startRegions("copy", items, "--memory-mb", "64");
     const timer = setInterval(() => [us, eu].forEach(({ pid }, i) => (peaks[i] = Math.max(peaks[i], memory(pid, "RssAnon")))), 50);
     const begunMs = performance.now();
     await join();
-    rates.push(COPIED / (performance.now() - begunMs) * 1000);
+    rates.push(items / (performance.now() - begunMs) * 1000);
     clearInterval(timer);
     const count = (await eu.ask("COUNT Bench")).match(/"count":(\d+)/)?.[1];
-    if (Number(count) !== COPIED) throw new Error(`the copy has ${count} items`);
+    if (Number(count) !== items) throw new Error(`the copy has ${count} items`);
     await stop();
   }
-  console.log(`first copy of ${format(COPIED)} items, from REGION ADD until the table is served: ${format(median(rates))} items/s ` +
+  console.log(`first copy of ${format(items)} items, from REGION ADD until the table is served: ${format(median(rates))} items/s ` +
     `(${rates.map(format).join(", ")}); at most ${peaks.map((bytes) => format(bytes / 1e6)).join(" and ")} MB of heap at source and receiver`);
 }
 
@@ -105,23 +107,26 @@ async function measureLag() {
 }
 
 async function measureAway() {
-  const pairs = [await startRegions("away", KEYS), await startRegions("linked", KEYS)];
-  await Promise.all(pairs.map(({ join }) => join()));
-  await pairs[0].setLinks("mute");
-  const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
-    await pairs[1].us.ask("REGION WAIT Bench");
-    await Promise.all(pairs.flatMap(({ us, eu }) => [us, eu]).map(untilIdle));
-    return load(pairs[which].us, KEYS, "--operation", "put", "--seconds", SECONDS, "--warmup", SECONDS / 10);
-  });
-  console.log(`puts with one in flight for each connection: ${format(medians[0])}/s while the other region is away, ${format(medians[1])}/s ` +
-    `while it is linked; median ratio ${ratio.toFixed(2)}, middle half ${low.toFixed(2)} to ${high.toFixed(2)}`);
-  await Promise.all(pairs.map(({ stop }) => stop()));
+  const [away, linked, local] = [await startRegions("away", KEYS), await startRegions("linked", KEYS), await startRegions("local", KEYS)];
+  await Promise.all([away.join(), linked.join()]);
+  await away.setLinks("mute");
+  for (const [name, other] of Object.entries({ "while it is linked": linked, "into a local table": local })) {
+    const { medians, ratio, low, high } = await measurePairs(PAIRS, async (which) => {
+      await linked.us.ask("REGION WAIT Bench");
+      await Promise.all([away.us, other.us, other.eu].map(untilIdle));
+      return load([away, other][which].us, KEYS, "--operation", "put", "--seconds", SECONDS, "--warmup", SECONDS / 10);
+    });
+    console.log(`puts: ${format(medians[0])}/s while the other region is away, ${format(medians[1])}/s ${name}; ` +
+      `median ratio ${ratio.toFixed(2)}, middle half ${low.toFixed(2)} to ${high.toFixed(2)}`);
+  }
+  await Promise.all([away, linked, local].map(({ stop }) => stop()));
 }
 
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 console.log(`a round trip of ${ROUND_TRIP_MS} ms; values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections\n`);
-for (const [name, measure] of Object.entries({ copy: measureCopy, lag: measureLag, away: measureAway }))
+const measures = { copy: () => measureCopy(COPIED, RUNS), large: () => measureCopy(4 * COPIED, 1), lag: measureLag, away: measureAway };
+for (const [name, measure] of Object.entries(measures))
   if (parts.length === 0 || parts.includes(name)) await measure();
 control.close();
 rmSync(directory, { recursive: true });
