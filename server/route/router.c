@@ -195,14 +195,13 @@ static int read_for_region(struct pl_router *router, struct pl_operation *op)
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
     struct pl_region_source source = { router->read_context.snapshot, pl_router_tables(router),
                                        router->replica.sequences, router->replica.counters };
-    int rc = pl_region_read(&source, op);
+    int rc = pl_region_read(&source, op), table_rc;
     struct pl_tables *newest = callbacks->tables(callbacks->state);
     const struct pl_table *table;
 
-    if (rc == 0)
-        rc = pl_region_find_table(op, newest, &table);
+    table_rc = pl_region_find_table(op, newest, &table);
     pl_tables_unref(newest);
-    return rc;
+    return table_rc != 0 ? table_rc : rc;
 }
 
 static int read_span(struct pl_router *router, struct pl_operation *op)
