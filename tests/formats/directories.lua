@@ -3,6 +3,8 @@
 -- `say(question)`, `say.at(ms)` for a server at that time, `say.await(question, pattern)` for work in the background;
 -- questions return the answer's lines. What `make` returns is given to `ask`. `format` is 2 unless it is given, and
 -- `scripts` names another folder of modules. With `is_cluster`, the stage has three nodes, and a backup is kept too.
+local cluster = require "cluster"
+local regions = require "regions"
 local server = require "server"
 
 local BEGIN_MS = 1767225600000 -- 2026-01-01
@@ -651,6 +653,37 @@ return {
       say.at(BEGIN_MS + MINUTE_MS)
       say.await("DESCRIBE Marks", '"ByMark":{"items":10,[^}]*"active"')
       all(say, "SCAN Marks/ByMark SELECT Mark\nRELOAD CHECK\ncheck")
+    end,
+  },
+  {
+    name = "global", format = 4, scripts = "global", -- versions, a tombstone, positions and a conflict's record
+    make = function(stage)
+      local folder = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "4" } }
+      regions.start("--scripts", stage.folder .. "/scripts")
+      for _, name in ipairs { "us", "eu" } do regions.wait_for(name, "DESCRIBE People", '"global":{"state":"active"') end
+      regions.set_links("cut", "us")
+      for _, name in ipairs { "us", "eu" } do
+        regions.ask(name, 'PUT People {"Name":"Ada","In":"%s"}', name)
+        regions.ask(name, 'PUT People {"Name":"from %s"}', name)
+      end
+      regions.ask("eu", 'DEL People {"Name":"from eu"}')
+      regions.set_links("up", "us")
+      regions.wait_for("eu", 'GET People {"Name":"lost to eu"}', "Was")
+      regions.wait_for("us", "STATS People", '"tombstones":1')
+      cluster.kill "us"
+      server.execute(("cp -r %s/us %s/data"):format(folder, stage.folder))
+      regions.close()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS, "--region", "us")
+      all(say, [[
+        DESCRIBE People
+        SCAN People
+        TAIL People FROM oldest
+        DEL People {"Name":"Ada"}
+        PUT People {"Name":"from eu"}
+        check
+      ]])
     end,
   },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
