@@ -389,7 +389,7 @@ static int read_arguments(struct command *command, int count, char **args, struc
 /* The server names the request's word, and the user needs the flag. */
 static void print_failure(const char *message)
 {
-    const char *word = strstr(message, "FORCE");
+    const char *word = strstr(message, "add FORCE");
 
     fputs("perilune region: ", stderr);
     if (word == NULL) {
@@ -397,7 +397,7 @@ static void print_failure(const char *message)
         return;
     }
     pl_grid_print_text(pl_bytes(message, (size_t)(word - message)), stderr);
-    print_line(stderr, pl_str("--force"), word + strlen("FORCE"));
+    print_line(stderr, pl_str("add --force"), word + strlen("add FORCE"));
 }
 
 static int run(struct command *command, pl_shell_secret_fn configured)
