@@ -383,6 +383,24 @@ static void records_of_others_are_passed_over(void)
     pl_lane_deinit(&rig.lane);
 }
 
+static void a_write_of_another_region_is_wanted_only_on_request(void)
+{
+    struct pl_trigger rules = { .on_modify = true, .region = pl_str("us") }, elsewhere;
+    struct pl_stream_record record = { .event = PL_STREAM_MODIFY, .origin.is_remote = true };
+
+    CHECK(!pl_lane_wants(&rules, &record));
+    rules.from_all = true;
+    CHECK(pl_lane_wants(&rules, &record));
+    elsewhere = pl_lane_rules(&rules, pl_str("eu"));
+    CHECK(!pl_lane_wants(&elsewhere, &record));
+    CHECK(pl_lane_rules(&rules, pl_str("us")).on_modify && pl_lane_rules(&rules, pl_str("")).on_modify);
+
+    record.actor = PL_ACTOR_RAW;
+    record.origin.is_conflict = true;
+    CHECK(!pl_lane_wants(&rules, &record));
+    CHECK(pl_lane_wants(&(struct pl_trigger){ .on_conflict = true }, &record));
+}
+
 static void a_batch_is_bounded_in_bytes(void)
 {
     static char bytes[PL_LANE_BYTES_MAX / 2];
@@ -502,6 +520,7 @@ int main(void)
     RUN(the_record_that_was_named_is_cut_out);
     RUN(what_left_no_trace_moves_the_checkpoint_only_now_and_then);
     RUN(records_of_others_are_passed_over);
+    RUN(a_write_of_another_region_is_wanted_only_on_request);
     RUN(a_batch_is_bounded_in_bytes);
     RUN(random_failures_end_with_every_record_done);
     return test_summary();
