@@ -146,6 +146,12 @@ static int prepare_write(struct pl_runner *runner, struct pl_operation *request)
     return pl_prepare_transaction(request, tables, partition_count);
 }
 
+/* Such an update would be buffered as a delete, which in a global table would also delete another region's insert. */
+static bool creates_nothing(const struct pl_operation *write, struct pl_item image)
+{
+    return write->name == PL_OP_UPDATE && image.bytes.data == NULL && write->plan.table->global != NULL;
+}
+
 static int run_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_item images[PL_TRANSACTION_CHILDREN_MAX];
@@ -161,7 +167,7 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
         return cause_of(request, rc);
     }
     for (uint32_t i = 0; i < count && rc == 0; i++)
-        if (parts[i].name != PL_OP_CONDITION_CHECK)
+        if (parts[i].name != PL_OP_CONDITION_CHECK && (is_blind || !creates_nothing(&parts[i], images[i])))
             rc = buffer_write(runner, request, &parts[i], is_blind ? NULL : &images[i], site);
     return rc;
 }
