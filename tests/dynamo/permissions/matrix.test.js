@@ -15,7 +15,7 @@ for (const permission of ["read", "write", "call", "replicate", "admin"])
   for (const [scope, pattern] of [["mine", "Mine*"], ["other", "Other*,*Nothing"], ["all", "*"]])
     KEYS[`${permission}-${scope}`] = `${permission}=${pattern}`;
 
-const INCLUDES = { read: ["read", "see"], write: ["write", "see"], call: ["call"], replicate: ["see"], admin: ["admin", "read", "write", "see"] };
+const INCLUDES = { read: ["read", "see"], write: ["write", "see"], call: ["call"], replicate: ["replicate", "see"], admin: ["admin", "replicate", "read", "write", "see"] };
 
 /** `need` is such as "read Mine". */
 function has(id, need) {
@@ -35,6 +35,7 @@ const KEY = '{"p":"a"}';
 const FAILED = { fails: "ConditionalCheckFailedException" };
 const CANCELLED = { fails: "TransactionCanceledException" };
 const NO_CLUSTER = { fails: "ValidationException" };
+const NO_REGIONS = { fails: "ValidationException" };
 const NEW = '{"partition_key":"p:S"}';
 const STAGED = "Mine.incomplete-restore-1";
 const transact = (...actions) => `TRANSACT ${JSON.stringify(actions)}`;
@@ -92,6 +93,13 @@ const LINES = [
   ...["PAUSE", "RESUME", "MOVE 9999 g9"].map((order) => [`RING ${order}`, [SERVER], NO_CLUSTER]),
   ["NODES", []],
   ...["LEAD nobody", "REMOVE nobody", "CHECK"].map((order) => [`NODE ${order}`, [SERVER], NO_CLUSTER]),
+  ["REGION LIST", [SERVER]],
+  ["REGION LIST Mine", [SEE], NO_REGIONS],
+  ...["WAIT", "VERIFY"].map((order) => [`REGION ${order} Mine`, [R], NO_REGIONS]),
+  ...["ADD Mine eu", "REMOVE Mine eu FORCE DROP", "REJOIN Mine DISCARD", "KEEP Mine"].map((order) => [`REGION ${order}`, [A], NO_REGIONS]),
+  ...["PAUSE", "RESUME"].map((order) => [`REGION ${order} eu`, [SERVER], NO_REGIONS]),
+  ...["SYNC", "JOIN", "KNOW", "LEAVE", "PULL", "POSITIONS", "FLUSH", "DIGESTS"].map((word) => [`REGION ${word} Mine {}`, ["replicate Mine"], NO_REGIONS]),
+  ["REGION HELLO {}", [], NO_REGIONS],
   ["STATS", [SERVER]],
   ["STATS Mine", [R]],
   ["RELOAD", [SERVER]],
@@ -179,6 +187,9 @@ const CALLS = [
     AttributeDefinitions: [{ AttributeName: "p", AttributeType: "S" }] }, ["admin MineNew"], { undo: "DROP MineNew" }],
   ["UpdateTable", { TableName: "MineOld", StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } },
     ["admin MineOld"], { undo: ["DROP MineOld", `CREATE MineOld ${NEW}`] }],
+  ["UpdateTable", { TableName, ReplicaUpdates: [{ Create: { RegionName: "eu" } }] }, [A], NO_REGIONS],
+  ...["CreateGlobalTable", "UpdateGlobalTable", "DescribeGlobalTable", "UpdateGlobalTableSettings", "DescribeGlobalTableSettings"]
+    .map((name) => [name, { GlobalTableName: TableName }, [], NO_REGIONS]),
   ["UpdateTimeToLive", { TableName: "MineOld", TimeToLiveSpecification: { Enabled: true, AttributeName: "t" } },
     ["admin MineOld"], { undo: ["DROP MineOld", `CREATE MineOld ${NEW}`] }],
   ["DeleteTable", { TableName: arn("MineOld") }, ["admin MineOld"], { undo: `CREATE MineOld ${NEW}` }],

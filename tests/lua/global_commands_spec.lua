@@ -1,0 +1,154 @@
+--- `perilune region`, and the bad input that it meets, with two real regions.
+local cluster = require "cluster"
+local regions = require "regions"
+local server = require "server"
+
+local ask, says = regions.ask, cluster.says
+local KEY = '{"partition_key":"P:S"}'
+
+local function must(name, request, ...)
+  local line, rows = ask(name, request, ...)
+  assert(line and not line:find "^ERR", request .. ": " .. tostring(line))
+  return line, rows
+end
+
+local function expect(code, text, name, ...)
+  local said, got = regions.command(name, ...)
+  assert.are.equal(code, got, said)
+  says(said, text)
+  return said
+end
+
+local function wait_for_list(name, pattern, ...)
+  local words = { ... }
+  cluster.wait_until("the list matches " .. pattern, function()
+    local said = regions.command(name, "list", table.unpack(words))
+    return said:find(pattern), said
+  end)
+end
+
+describe("perilune region", function()
+  it("refuses wrong arguments before it connects", function()
+    for sentence, words in pairs {
+      ["expected: perilune region add | list"] = {},
+      ["expected: perilune region add TABLE REGION"] = { "add", "Things" },
+      ["expected: perilune region keep TABLE"] = { "keep", "Things", "eu" },
+      ["expected a table's name, found a\\nb\\u001b"] = { "wait", "a\nb\27" },
+      ["expected a region's name, found eu FORCE"] = { "remove", "Things", "eu FORCE" },
+      ["add has no flag --force"] = { "add", "Things", "eu", "--force" },
+      ["a value is missing after --user"] = { "list", "--user" },
+      ["expected a number of seconds"] = { "wait", "Things", "--timeout=soon" },
+      ["export what you need, then add --discard"] = { "rejoin", "Things" },
+    } do
+      local said, code = server.run("region", table.unpack(words))
+      assert.are.equal(2, code, said)
+      says(said, sentence)
+    end
+  end)
+end)
+
+describe("perilune region with two regions", function()
+  local folder
+  setup(function()
+    folder = regions.open { ["us-east-1"] = { "--partitions", "4" }, ["eu-west-1"] = { "--partitions", "2" } }
+    regions.start("--ttl-sweep-ms", "50")
+  end)
+  teardown(regions.close)
+  local US, EU = "us-east-1", "eu-west-1"
+
+  it("adds a region to a table with items, and verifies it", function()
+    expect(0, "  no global tables\n", US, "list")
+    must(US, [[CREATE Things {"partition_key":"P:S","ttl":"Until","indexes":{"ByG":{"partition_key":"G:S"}}}]])
+    for i = 1, 20 do must(US, 'PUT Things {"P":"%d","G":"g%d"}', i, i % 2) end
+    assert.are.equal("OK\n", expect(0, "", US, "add", "Things", EU))
+    assert.are.equal("eu-west-1 has all that was written here\n", expect(0, "", US, "wait", "Things"))
+    wait_for_list(US, "^  Things  eu%-west%-1  active   %d+ ms behind\n$")
+    expect(0, '{"region":"eu-west-1","tables":[{"table":"Things"', EU, "list", "Things", "--json")
+    assert.are.equal("Things: 20 items, the same in eu-west-1 and us-east-1\n", expect(0, "", EU, "verify", "Things"))
+    assert.are.equal(10, #select(2, must(EU, 'QUERY Things/ByG WHERE G = "g1"')))
+  end)
+
+  it("says what is wrong with a request, and changes nothing", function()
+    assert.are.equal("perilune region: there is no region eu-wset-1 in --regions: did you mean eu-west-1?\n",
+      expect(1, "", US, "add", "Things", "eu-wset-1"))
+    expect(1, "there is no region mars", US, "pause", "mars")
+    expect(1, "this region", US, "add", "Things", US)
+    expect(1, "already", US, "add", "Things", EU)
+    expect(1, "Nothing", US, "verify", "Nothing")
+    expect(1, "not detached", US, "keep", "Things")
+    expect(1, "not detached", US, "rejoin", "Things", "--discard")
+
+    for _, name in ipairs { US, EU } do
+      must(name, "CREATE Both " .. KEY)
+      must(name, 'PUT Both {"P":"%s"}', name)
+    end
+    expect(1, "Both in eu-west-1 has items of its own", US, "add", "Both", EU)
+    expect(1, "Both", US, "remove", "Both", EU)
+    for _, name in ipairs { US, EU } do
+      assert.are.same({ ('{"P":"%s"}'):format(name) }, (select(2, must(name, "SCAN Both"))))
+      must(name, 'PUT Both {"P":"still writable"}')
+    end
+
+    must(US, "CREATE Keys " .. KEY)
+    must(EU, 'CREATE Keys {"partition_key":"P:N"}')
+    expect(1, "Keys in eu-west-1 has other keys", US, "add", "Keys", EU)
+    says(ask(US, 'CREATE Nine {"partition_key":"P:S","regions":["a","b","c","d","e","f","g","h","i"]}'), "1 to 8")
+  end)
+
+  it("shares a new index, and deletes expired items in both regions", function()
+    must(EU, 'ALTER Things {"indexes":{"ByH":{"partition_key":"H:S"}}}')
+    must(US, 'PUT Things {"P":"h","H":"x"}')
+    for _, name in ipairs { US, EU } do regions.wait_for(name, 'QUERY Things/ByH WHERE H = "x"', '"count":1') end
+    must(US, 'UPDATE Things {"P":"h"} SET Until = %d', os.time() - 1)
+    for _, name in ipairs { US, EU } do regions.wait_for(name, 'QUERY Things/ByH WHERE H = "x"', '"count":0') end
+  end)
+
+  it("pauses a link, and keeps an item that was extended in one region while it expired in the other", function()
+    must(US, 'PUT Things {"P":"session","Until":%d}', os.time() + 1000)
+    expect(0, "has all", US, "wait", "Things")
+    expect(0, "OK\n", US, "pause", EU)
+    expect(0, "  paused", US, "list")
+    must(US, 'UPDATE Things {"P":"session"} SET Until = %d', os.time() - 1)
+    must(EU, 'UPDATE Things {"P":"session"} SET Until = 4102444800')
+    regions.wait_for(US, 'COUNT Things WHERE P = "session"', '"count":0')
+    expect(0, "OK\n", US, "resume", EU)
+    regions.wait_for(US, 'GET Things {"P":"session"}', "4102444800")
+    expect(0, "Things: 21 items, the same", US, "verify", "Things")
+  end)
+
+  it("keeps writing while a region is away, which then catches up", function()
+    cluster.stop(EU)
+    must(US, 'DEL Things {"P":"1"}')
+    must(US, 'PUT Things {"P":"meanwhile"}')
+    wait_for_list(US, "missing for %d+ m?s", "Things")
+    expect(1, "timed out after 0 s: eu-west-1", US, "wait", "Things", "--timeout", "0")
+    expect(1, "what only it has would be lost: add --force", US, "remove", "Things", EU)
+    says(ask(US, "REGION ADD Both " .. EU), "ERR ServiceUnavailable")
+    assert(regions.start_node(EU))
+    expect(0, "has all", US, "wait", "Things")
+    expect(0, "Things: 21 items, the same", US, "verify", "Things")
+    says(must(EU, 'COUNT Things WHERE P = "1"'), '"count":0')
+  end)
+
+  it("removes a region, whose table is detached until it is kept", function()
+    must(EU, 'PUT Things {"P":"last"}')
+    expect(0, "OK\n", US, "remove", "Things", EU)
+    says(must(US, 'GET Things {"P":"last"}'), "last")
+    wait_for_list(EU, "Things  eu%-west%-1 %(here%)  detached", "Things")
+    says(must(EU, 'GET Things {"P":"last"}'), "last")
+    assert.matches("^ERR ServiceUnavailable .*detached", (ask(EU, 'PUT Things {"P":"late"}')))
+    expect(0, "OK\n", EU, "keep", "Things")
+    must(EU, 'PUT Things {"P":"late"}')
+    expect(1, "has items of its own", US, "add", "Things", EU)
+  end)
+
+  it("does not start under another name, or without syncing", function()
+    cluster.stop(US)
+    for sentence, flags in pairs { [US] = { "--region", "ap" }, ["--sync"] = { "--region", US, "--sync", "never" } } do
+      local said, code =
+        server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", folder .. "/" .. US, table.unpack(flags))
+      assert.are.equal(78, code, said)
+      says(said, sentence)
+    end
+  end)
+end)
