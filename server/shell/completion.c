@@ -141,6 +141,15 @@ static void offer_first_argument(const struct search *s)
         offer_words(s->out, pl_syntax_words(&s->syntax));
 }
 
+/* After REGION and its first word, all but PAUSE and RESUME take a table. */
+static bool wants_global_table(const struct pl_syntax *syntax)
+{
+    struct pl_bytes word = syntax->source;
+
+    return syntax->verb == &pl_verbs[PL_VERB_REGION] && syntax->word_count == 2 &&
+           strncasecmp(word.data, "PAUSE", word.len) != 0 && strncasecmp(word.data, "RESUME", word.len) != 0;
+}
+
 /* The JSON object that an argument is. It comes before all clauses. */
 static bool wants_object(const struct pl_syntax *syntax)
 {
@@ -219,6 +228,8 @@ static void search(const struct search *s)
         offer_first_argument(s);
     } else if (syntax->clause != PL_CLAUSE_TOTAL && syntax->wants_operand) {
         offer_operands(s);
+    } else if (wants_global_table(syntax)) {
+        offer_sources(s);
     } else if (wants_object(syntax)) {
         offer_object(s->out);
     } else {

@@ -172,18 +172,24 @@ static int list(struct command *command, struct pl_reason *why)
 
 static int check_caught_up(struct command *command, struct pl_reason *why)
 {
-    int rc = ask(command, "WAIT", "", why);
-    const cJSON *row = first_of(command->reply, "regions");
+    uint64_t now_ms = pl_admin_now_ms();
+    char seconds[24];
+    const cJSON *row;
+    int rc;
 
+    snprintf(seconds, sizeof seconds, "%llu",
+             now_ms < command->deadline_ms ? (unsigned long long)(command->deadline_ms - now_ms + 999) / 1000
+                                           : 0);
+    rc = ask(command, "WAIT", seconds, why);
+    row = first_of(command->reply, "regions");
     if (rc != 0 || cJSON_IsTrue(cJSON_GetObjectItem(command->reply, "done")))
         return rc;
     while (row != NULL && cJSON_IsTrue(cJSON_GetObjectItem(row, "done")))
         row = row->next;
-    if (row == NULL)
-        return pl_reason_set(why, PL_EINUSE, "%s", pl_admin_text(command->reply, "problem"));
-    return pl_reason_set(why, PL_EINUSE, "%s does not have all that was written here%s%s",
-                         pl_admin_text(row, "region"), cJSON_HasObjectItem(row, "problem") ? ": " : "",
-                         pl_admin_text(row, "problem"));
+    if (cJSON_HasObjectItem(row, "problem"))
+        return pl_reason_set(why, PL_EINUSE, "%s", pl_admin_text(row, "problem"));
+    return pl_reason_set(why, PL_EINUSE, "%s does not have all that was written here",
+                         pl_admin_text(row, "region"));
 }
 
 static int wait_for_others(struct command *command, struct pl_reason *why)

@@ -15,10 +15,15 @@ static const struct {
     uint32_t word_count;
     const char *words;
 } arguments[] = {
-    { PL_ARGUMENT_BATCH, 1, "GET WRITE" },        { PL_ARGUMENT_FROM, 2, "FROM" },
-    { PL_ARGUMENT_FROM, 3, "oldest latest" },     { PL_ARGUMENT_DEAD_LETTERS, 2, "FROM REPLAY PURGE" },
-    { PL_ARGUMENT_NODE, 1, "LEAD REMOVE CHECK" }, { PL_ARGUMENT_RING, 1, "ON" },
-    { PL_ARGUMENT_ORDER, 1, "ALL KEY ITEM" },     { PL_ARGUMENT_RELOAD, 1, "CHECK" },
+    { PL_ARGUMENT_BATCH, 1, "GET WRITE" },
+    { PL_ARGUMENT_FROM, 2, "FROM" },
+    { PL_ARGUMENT_FROM, 3, "oldest latest" },
+    { PL_ARGUMENT_DEAD_LETTERS, 2, "FROM REPLAY PURGE" },
+    { PL_ARGUMENT_NODE, 1, "LEAD REMOVE CHECK" },
+    { PL_ARGUMENT_RING, 1, "ON" },
+    { PL_ARGUMENT_ORDER, 1, "ALL KEY ITEM" },
+    { PL_ARGUMENT_RELOAD, 1, "CHECK" },
+    { PL_ARGUMENT_REGION, 1, "LIST ADD REMOVE WAIT VERIFY PAUSE RESUME REJOIN KEEP" },
 };
 
 static const char *clause_words(const struct pl_clause *clause)

@@ -45,7 +45,8 @@ static void a_statement_begins_with_a_verb(void)
 {
     check("", "", "",
           "PUT GET UPDATE DEL QUERY SCAN COUNT BATCH TRANSACT CALL TABLES DESCRIBE CREATE ALTER DROP "
-          "TAIL DEADLETTERS JOB RING NODES NODE STATS RELOAD CHECK BACKUP PING HELLO AUTH HELP ORDER QUIT");
+          "TAIL DEADLETTERS JOB RING NODES NODE REGION STATS RELOAD CHECK BACKUP PING HELLO AUTH HELP ORDER "
+          "QUIT");
     check("qu", "qu", "QU", "QUERY QUIT");
     check("  UPD", "UPD", "UPDATE", "UPDATE");
     check("HELP D", "D", "D", "DEL DESCRIBE DROP DEADLETTERS");
@@ -65,6 +66,9 @@ static void a_verb_is_followed_by_what_it_takes(void)
     check("TAIL Messages ", "", "FROM", "FROM");
     check("TAIL Messages FROM ", "", "", "oldest latest");
     check("DEADLETTERS Messages/welcome R", "R", "REPLAY", "REPLAY");
+    check("REGION RE", "RE", "RE", "REMOVE RESUME REJOIN");
+    check("REGION wait ", "", "", "Messages Users");
+    check("REGION PAUSE ", "", "", "");
     check("PING ", "", "", "");
 }
 
