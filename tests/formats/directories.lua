@@ -660,7 +660,9 @@ return {
     make = function(stage)
       local folder = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "4" } }
       regions.start("--scripts", stage.folder .. "/scripts")
-      for _, name in ipairs { "us", "eu" } do regions.wait_for(name, "DESCRIBE People", '"global":{"state":"active"') end
+      for _, name in ipairs { "us", "eu" } do
+        regions.wait_for(name, "DESCRIBE People", '"global":{"state":"active"')
+      end
       regions.set_links("cut", "us")
       for _, name in ipairs { "us", "eu" } do
         regions.ask(name, 'PUT People {"Name":"Ada","In":"%s"}', name)

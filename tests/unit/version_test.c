@@ -134,10 +134,11 @@ static struct pl_region_result carry_to(struct rig *to)
 {
     struct pl_region_result sum = { 0 }, page, applied;
 
-    for (uint16_t p = 0; p < PARTITIONS; p += page.is_at_end) {
-        struct pl_region_request acknowledge = on_channel(other(to), PL_REGION_ACKNOWLEDGE, p);
+    for (int p = 0; p < PARTITIONS; p += page.is_at_end) {
+        struct pl_region_request acknowledge = on_channel(other(to), PL_REGION_ACKNOWLEDGE, (uint16_t)p);
 
-        CHECK_MSG(ask(to, fetch(to, p, &page), &applied) == 0, "%s", pl_reply_sentence(&asked.reply));
+        CHECK_MSG(ask(to, fetch(to, (uint16_t)p, &page), &applied) == 0, "%s",
+                  pl_reply_sentence(&asked.reply));
         acknowledge.after = page.to;
         CHECK(ask(other(to), acknowledge, NULL) == 0);
         sum.received += applied.received;
@@ -474,11 +475,12 @@ static uint32_t scan_all(struct rig *r, struct pl_buf *digests)
     struct pl_buf start = { 0 };
     uint32_t count = 0;
 
-    for (uint16_t p = 0; p < PARTITIONS; p += page.next.len == 0) {
+    for (int p = 0; p < PARTITIONS; p += page.next.len == 0) {
         pl_buf_clear(&start);
         pl_buf_append_bytes(&start, page.next);
         CHECK(ask(r,
-                  (struct pl_region_request){ PL_REGION_SCAN, .partition = p, .start = pl_buf_view(&start) },
+                  (struct pl_region_request){ PL_REGION_SCAN, .partition = (uint16_t)p,
+                                              .start = pl_buf_view(&start) },
                   &page) == 0);
         pl_buf_append_bytes(digests, page.rows);
         count += page.row_count;
