@@ -93,7 +93,7 @@ const LINES = [
   ...["PAUSE", "RESUME", "MOVE 9999 g9"].map((order) => [`RING ${order}`, [SERVER], NO_CLUSTER]),
   ["NODES", []],
   ...["LEAD nobody", "REMOVE nobody", "CHECK"].map((order) => [`NODE ${order}`, [SERVER], NO_CLUSTER]),
-  ["REGION LIST", [SERVER]],
+  ["REGION LIST", [SERVER], NO_REGIONS],
   ["REGION LIST Mine", [SEE], NO_REGIONS],
   ...["WAIT", "VERIFY"].map((order) => [`REGION ${order} Mine`, [R], NO_REGIONS]),
   ...["ADD Mine eu", "REMOVE Mine eu FORCE DROP", "REJOIN Mine DISCARD", "KEEP Mine"].map((order) => [`REGION ${order}`, [A], NO_REGIONS]),
