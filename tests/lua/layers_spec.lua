@@ -28,7 +28,7 @@ local SEES = {
   node = { "base", "model", "script", "store", "ring", "partition", "maintenance", "shard", "multiraft", "route",
     "procedure", "task", "stream" },
   embed = { "base", "model", "script", "store", "partition", "procedure", "node" },
-  region = { "base", "model" },
+  region = { "base", "model", "catalog" },
 
   -- The wire. `front` hands requests to the engine, through a node's attachment and its router.
   net = { "base" },

@@ -101,6 +101,27 @@ describe("linked regions #direct #threads", function()
     wait_for("eu", 'GET Things {"P":"from us"}', "from us")
   end)
 
+  it("are reached through a spare, and a node with open pulls stops cleanly #long", function()
+    folder, nodes = regions.open { us = { nodes = 4, "--ring", "--groups", "0" }, eu = {} }
+    regions.start()
+    local spare
+    cluster.wait_until("one node has no replica", function()
+      local now = cluster.ask("us", "RING")
+      for _, name in ipairs { "us2", "us3", "us4" } do
+        if #now.holders == 3 and not table.concat(now.holders, " "):find(name) then spare = name end
+      end
+      return spare and #now.nodes == 4 and not now.step, now.step
+    end)
+    for _, name in ipairs { "us", "us2", "us3", "us4" } do regions.redirect(name, nodes[spare].address) end
+    regions.set_links("cut", "us")
+    regions.set_links("up", "us")
+    share_things(spare)
+    assert.are.equal("OK", ask(spare, 'PUT Things {"P":"second"}'))
+    wait_for("eu", "REGION VERIFY Things", '"items":2,"different":0')
+    wait_for(spare, "REGION WAIT Things", '{"done":true')
+    cluster.stop(spare)
+  end)
+
   it("store nothing from a server with another name", function()
     folder, nodes = regions.open { us = {}, eu = {}, ap = {} }
     regions.start()
