@@ -522,17 +522,31 @@ static void region_answered(struct pl_region_question *question)
     request->done(request);
 }
 
+/* An operator's request must find a table that was created a moment ago. LIST should also work without a leader. */
+static bool needs_newest_tables(const struct pl_request *request)
+{
+    const struct pl_line *line = &request->line;
+
+    if (line->region == PL_LINE_REGION_LIST && line->word.len > 0 && !request->is_broadcast)
+        return pl_tables_find(pl_loop_tables(request->loop), line->word) == NULL;
+    return line->region == PL_LINE_REGION_CHANGE || line->region == PL_LINE_REGION_INSPECT;
+}
+
 static bool run_region(struct pl_request *request)
 {
-    struct pl_region_question *question = pl_arena_alloc(&request->op.arena, sizeof *question);
+    const struct pl_role *role = request->loop->role;
+    struct pl_region_question *question;
     struct pl_reason why;
     int rc;
 
+    if (role != NULL && pl_role_lead_term(role) == 0 && needs_newest_tables(request))
+        return end_with(request, PL_ENOTLEADER);
+    question = pl_arena_alloc(&request->op.arena, sizeof *question);
     if (question == NULL)
         return end_with(request, PL_ENOMEM);
     *question = (struct pl_region_question){ .loop = request->loop,
                                              .text = pl_bytes_trim(request->line.rest),
-                                             .is_from_node = request->is_from_node,
+                                             .is_from_node = request->is_broadcast,
                                              .answer = &request->answer,
                                              .done = region_answered,
                                              .owner = request };
@@ -645,6 +659,7 @@ bool pl_request_may_travel(const struct pl_request *request)
 static bool changes_cluster(const struct pl_request *request)
 {
     return (is_verb(request, PL_VERB_RELOAD) && !request->line.only_checks) ||
+           (is_verb(request, PL_VERB_REGION) && request->line.region == PL_LINE_REGION_CHANGE) ||
            is_verb(request, PL_VERB_NODE) || (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
 }
 

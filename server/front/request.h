@@ -21,7 +21,7 @@ struct pl_request {
     const struct pl_link *link; /* once it is closing, nobody waits for the reply */
     struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
     struct pl_connection *authenticated;    /* whose key must allow the request; NULL: nothing is checked */
-    bool is_from_node;                      /* and not from a client */
+    bool is_broadcast;                      /* another node has sent it to all (broadcast.h) */
     bool deferrable;                        /* a GET may wait for the end of the turn */
     bool may_park;                          /* it may wait for the disk elsewhere (route/parking.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */

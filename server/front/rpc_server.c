@@ -332,7 +332,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     }
     request->line = *line;
     request->modules = modules;
-    request->is_from_node = true;
+    request->is_broadcast = c->open.term == PL_RPC_ANY_TERM;
     request->link = &c->link.link;
     request->rows = &c->frames;
     request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */

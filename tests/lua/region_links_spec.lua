@@ -49,7 +49,11 @@ describe("linked regions #direct #threads", function()
   local function share_things(at)
     wait_for(at, CREATE, "OK")
     assert.are.equal("OK", ask(at, 'PUT Things {"P":"first"}'))
-    wait_for(at, "REGION ADD Things eu", "OK")
+    cluster.wait_until("eu is added", function()
+      local line = ask(at, "REGION ADD Things eu")
+      assert.is_nil(line:find "^ERR ResourceNotFound", line)
+      return line == "OK {}" or line:find "already exists", line
+    end)
     wait_for("eu", 'GET Things {"P":"first"}', 'OK {"P":"first"}')
   end
 
@@ -85,7 +89,7 @@ describe("linked regions #direct #threads", function()
     end
   end)
 
-  it("take requests at a follower, pause on all nodes, and go on after the leader is killed", function()
+  it("take requests at a follower, pause on all nodes, and go on after the leader is killed #long", function()
     folder, nodes = regions.open { us = { nodes = 3, "--partitions", "4" }, eu = { "--partitions", "1024" } }
     regions.start()
     cluster.wait_until_safe "us"
@@ -118,7 +122,7 @@ describe("linked regions #direct #threads", function()
     share_things(spare)
     assert.are.equal("OK", ask(spare, 'PUT Things {"P":"second"}'))
     wait_for("eu", "REGION VERIFY Things", '"items":2,"different":0')
-    wait_for(spare, "REGION WAIT Things", '{"done":true')
+    wait_for(spare, "REGION WAIT Things", '],"done":true')
     cluster.stop(spare)
   end)
 
@@ -169,6 +173,7 @@ describe("linked regions #direct #threads", function()
     insist("us", "REGION ADD Things eu", "{}")
     insist("eu", 'GET Things {"P":"first"}', '{"P":"first"}')
     says(nodes.us:read_log(), "ADD Things eu")
+    if os.getenv "PL_QUICK" then return end -- wrong proofs are answered with a growing delay
 
     write_keys("us", "c", "replicate=Things")
     insist("eu", "REGION LIST", "it refuses the access key sync")
