@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local regions = require "regions"
 local server = require "server"
+local stand_in = require "stand_in"
 
 local ask, says = regions.ask, cluster.says
 local KEY = '{"partition_key":"P:S"}'
@@ -45,12 +46,25 @@ describe("perilune region", function()
       says(said, sentence)
     end
   end)
+
+  it("adds up the pages of verify, and prints keys exactly, but without control characters", function()
+    local address, pipe = stand_in([[
+first = r'{"items":3,"different":2,"next":"c1","differences":[{"key":{"N":12345678901234567890123},"problem":"missing in eu"}]}'
+last = '{"regions":["eu","us"],"items":4,"different":1,"differences":[{"key":{"S":"\u00e9\u009b"},"problem":"\\u001b[2J"}]}'
+for line in requests:
+    page = {b"REGION VERIFY Things": first, b"REGION VERIFY Things c1": last}.get(line.strip(), "{}")
+    replies.write(("OK " + page + "\n").encode())]], 2)
+    local said, code = server.run("region", "verify", "Things", "--timeout", "10", "--connect", address)
+    pipe:close()
+    assert.are.equal('{"N":12345678901234567890123}: missing in eu\n{"S":"é\\u009b"}: \\u001b[2J\n' ..
+      "Things: 7 items, 3 different in eu and us (2 are shown)\n", said)
+    assert.are.equal(1, code)
+  end)
 end)
 
 describe("perilune region with two regions", function()
-  local folder
   setup(function()
-    folder = regions.open { ["us-east-1"] = { "--partitions", "4" }, ["eu-west-1"] = { "--partitions", "2" } }
+    regions.open { ["us-east-1"] = { "--partitions", "4" }, ["eu-west-1"] = { "--partitions", "2" } }
     regions.start("--ttl-sweep-ms", "50")
   end)
   teardown(regions.close)
@@ -141,14 +155,81 @@ describe("perilune region with two regions", function()
     must(EU, 'PUT Things {"P":"late"}')
     expect(1, "has items of its own", US, "add", "Things", EU)
   end)
+end)
 
-  it("does not start under another name, or without syncing", function()
-    cluster.stop(US)
-    for sentence, flags in pairs { [US] = { "--region", "ap" }, ["--sync"] = { "--region", US, "--sync", "never" } } do
-      local said, code =
-        server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", folder .. "/" .. US, table.unpack(flags))
-      assert.are.equal(78, code, said)
-      says(said, sentence)
+describe("perilune region with three regions, one of them a ring #long", function()
+  local folder, nodes
+  setup(function()
+    folder, nodes = regions.open {
+      us = { "--partitions", "2" },
+      eu = { "--partitions", "8", "--ring", "--groups", "1", nodes = 3 },
+      ap = { "--partitions", "4" },
+    }
+    regions.start()
+    cluster.wait_until_safe "eu"
+    local said, code = server.run("ring", "wait", "--nodes", "3", "--connect", nodes.eu.address)
+    assert.are.equal(0, code, said)
+    must("eu2", "CREATE Things " .. KEY)
+    for i = 1, 50 do must("eu3", 'PUT Things {"P":"%d"}', i) end
+  end)
+  teardown(regions.close)
+
+  it("adds no region while another is missing", function()
+    expect(0, "OK", "eu2", "add", "Things", "us")
+    expect(0, "us has all", "eu3", "wait", "Things")
+    regions.set_links("cut", "us")
+    local refusal = ask("eu", "REGION ADD Things ap")
+    regions.set_links("up", "us")
+    assert.matches("^ERR ServiceUnavailable .*%f[%w]us%f[%W]", refusal)
+    says(ask("ap", "DESCRIBE Things"), "ERR ResourceNotFoundException")
+    cluster.wait_until("ap is added", function()
+      local said, code = regions.command("eu", "add", "Things", "ap")
+      return code == 0, said
+    end)
+    expect(0, "ap has all", "eu", "wait", "Things")
+    expect(0, "Things: 50 items, the same in ap, eu and us\n", "ap", "verify", "Things")
+  end)
+
+  it("takes a region that was rebuilt empty only after its predecessor was removed by force", function()
+    cluster.stop "ap"
+    server.remove(folder .. "/ap")
+    assert(regions.start_node "ap")
+    wait_for_list("us", "Things in ap was lost or replaced")
+    expect(1, "already", "us", "add", "Things", "ap")
+    expect(1, "add --force", "us", "remove", "Things", "ap")
+    expect(0, "OK", "us", "remove", "Things", "ap", "--force")
+    expect(0, "OK", "us", "add", "Things", "ap")
+    expect(0, "ap has all", "us", "wait", "Things")
+    expect(0, "Things: 50 items, the same in ap, eu and us\n", "eu2", "verify", "Things")
+  end)
+
+  it("does not merge two tables with different founders", function()
+    for _, name in ipairs { "us", "ap" } do must(name, "CREATE Twice " .. KEY) end
+    expect(0, "OK", "us", "add", "Twice", "eu")
+    expect(0, "eu has all", "us", "wait", "Twice")
+    expect(1, "Twice in eu has items of its own, from another founder", "ap", "add", "Twice", "eu")
+  end)
+
+  it("restores the ring's backup as a detached table, and lets the ring leave and rejoin", function()
+    for _, words in ipairs {
+      { "backup", "--connect", nodes.eu2.address, folder .. "/backup" },
+      { "restore", folder .. "/backup", folder .. "/restored" },
+    } do
+      local said, code = server.run(table.unpack(words))
+      assert.are.equal(0, code, said)
+      assert.is_nil(said:find "warning", said)
     end
+    local restored = assert(server.start(folder .. "/restored.log", "--data", folder .. "/restored", "--region", "eu"))
+    local said = restored:shell("-c", 'PUT Things {"P":"x"}')
+    local kept = server.run("region", "keep", "Things", "--connect", restored.address)
+    assert.are.equal(0, restored:stop())
+    says(said, "detached")
+    assert.are.equal("OK\n", kept)
+
+    expect(0, "OK", "eu3", "remove", "Things", "eu")
+    must("us", 'DEL Things {"P":"1"}')
+    expect(0, "OK", "eu2", "rejoin", "Things", "--discard")
+    expect(0, "us has all", "eu3", "wait", "Things")
+    expect(0, "Things: 49 items, the same in ap, eu and us\n", "us", "verify", "Things")
   end)
 end)

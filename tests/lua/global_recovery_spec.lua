@@ -94,7 +94,7 @@ describe("a global table", function()
     says(region("us", "verify", "Things"), "Things: 29 items, the same in eu and us")
   end)
 
-  it("detaches itself when an old copy of its directory is started", function()
+  it("detaches itself when an old copy of its directory is started #long", function()
     cluster.stop "eu"
     succeeds(server.execute(("cp -a %s/eu %s/old"):format(folder, folder)))
     assert(regions.start_node "eu")

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { DescribeStreamCommand, GetRecordsCommand, GetShardIteratorCommand } from "@aws-sdk/client-dynamodb-streams";
 import { ask, makeTable, refuses } from "../lib/check.js";
 import { until } from "../lib/keys.js";
-import { startFollower, startNode } from "../lib/server.js";
+import { startFollower, startGroups, startNode } from "../lib/server.js";
 import { attribute, index } from "../lib/suite.js";
 
 const [US, EU] = ["us-east-1", "eu-west-1"];
@@ -28,14 +28,14 @@ async function openForwarder(target) {
   return forwarder;
 }
 
-const SERVERS = { "a single server": (flags) => startNode(...flags) };
-if (!process.env.PL_QUICK) SERVERS["a follower"] = startFollower;
+const SERVERS = { "a single server": (flags) => startNode("--partitions", "2", ...flags) };
+if (!process.env.PL_QUICK) Object.assign(SERVERS, { "a follower": startFollower, "a ring of several groups": startGroups });
 
 for (const [what, start] of Object.entries(SERVERS)) describe(`replicas of ${what}`, () => {
   let us, eu, forwarder;
   before(async () => {
     forwarder = await openForwarder(() => eu);
-    us = await start(["--partitions", "2", "--region", US, "--regions", `${EU}=127.0.0.1:${forwarder.address().port}`]);
+    us = await start(["--region", US, "--regions", `${EU}=127.0.0.1:${forwarder.address().port}`]);
     eu = await startNode("--partitions", "2", "--region", EU, "--regions", `${US}=${us.line}`);
   });
   after(async () => {
