@@ -166,6 +166,11 @@ static void loaded(struct pl_region_call *call)
         fail(channel, call->rc != 0 ? pl_region_call_error(call) : "the table was replaced");
         return;
     }
+    /* A newer catalog may have removed the source, and then the partition no longer shows its position. */
+    if (stored.position < channel->acknowledged && call->result.table_version != table->version) {
+        fail(channel, "the table is being changed");
+        return;
+    }
     if (stored.position < channel->acknowledged) {
         pl_region_detach(call->regions, table, region_of(channel->source));
         fail(channel, "this region has lost changes that it had acknowledged");
