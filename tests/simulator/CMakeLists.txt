@@ -99,3 +99,9 @@ pl_shard_simulator_mutant(lease_without_epoch)
 
 pl_wrapping_program(shards_late_counts shard_simulator mutant.c PL_MUTANT_LATE_COUNTS pl_shard_complete_copy pl_shard_take_copy)
 pl_must_fail(shards_late_counts shards_late_counts 1000 1)
+
+# Several such databases, which share a global table.
+add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c machines.c lossy_disk.c)
+target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
+target_link_libraries(region_simulator PRIVATE pl_region pl_cluster pl_front)
+add_test(NAME simulator/regions COMMAND region_simulator)

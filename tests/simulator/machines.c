@@ -202,6 +202,7 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
                       .store = { .map_bytes_max = 64 << 20, .disk_reserve_bytes = 1 } },
         .settings = machines->settings,
         .checkpoint_interval_ms = machines->checkpoint_ms != 0 ? machines->checkpoint_ms : CHECKPOINT_MS,
+        .purge_period_ms = machines->purge_period_ms,
         .checkpoint_journal_bytes = 128 << 10,
         .clock = machine->clock,
         .dir = machine->dir,

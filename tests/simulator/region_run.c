@@ -1,0 +1,480 @@
+/* SPDX-License-Identifier: MIT */
+#include "region.h"
+
+#include "unit/scratch_tree.h"
+#include "unit/test.h"
+
+enum { RUN_MS = 2500, SETTLE_MS = 60000, IDLE_MS = 600, PURGE_MS = 40 };
+enum kind { PUT, DELETE, TRANSACTION, EXPIRING, KINDS };
+enum fault {
+    CRASH,
+    CUT,
+    CUT_INSIDE,
+    HAND_OVER,
+    JUMP,
+    PAUSE,
+    LEAVE,
+    FORCE,
+    RESTORE,
+    ALTER,
+    MOVE,
+    INSPECT,
+    FAULTS
+};
+
+#define NEW_YEAR_2026_MS INT64_C(1767225600000)
+
+struct run {
+    struct region_world world;
+    uint32_t density[FAULTS]; /* in 100,000 milliseconds */
+    uint32_t think_ms;
+    uint64_t global_ms; /* from then on the table is to be global */
+    bool names_regions; /* its definition does, so no ADD is needed */
+    bool is_healed;
+};
+
+uint64_t region_chance(struct region_world *world, uint64_t n)
+{
+    return test_random(&world->random) % n;
+}
+
+static uint64_t chance(struct run *run, uint64_t n)
+{
+    return region_chance(&run->world, n);
+}
+
+static bool strikes(struct run *run, enum fault fault)
+{
+    return run->density[fault] > 0 && chance(run, 100000) < run->density[fault];
+}
+
+static bool failed(struct run *run)
+{
+    for (uint32_t i = 0; i < run->world.count; i++)
+        if (machines_failed(&run->world.regions[i].ring.machines))
+            MACHINES_FAIL(&run->world, "in %c, %.480s", 'a' + i, run->world.regions[i].ring.machines.failure);
+    return run->world.failure[0] != '\0';
+}
+
+/* ---- clients ------------------------------------------------------------------------------------------ */
+
+static uint16_t build_item(struct region *region, struct pl_operation *op, uint32_t id)
+{
+    const struct region_write *write = &region->world->writes[id];
+    const struct machines *machines = &region->ring.machines;
+    char attributes[96] = "";
+
+    op->name = write->kind == DELETE ? PL_OP_DELETE : PL_OP_PUT;
+    if (write->kind != DELETE)
+        snprintf(attributes, sizeof attributes, ",\"Id\":%u,\"G\":%u,\"%s\":%lld", id, id % 5,
+                 write->kind == EXPIRING ? "E" : "F",
+                 (long long)(machines->wall_ms + (int64_t)machines->now_ms) / 1000);
+    return region_read_item(region, op, write->key, attributes);
+}
+
+static uint16_t build_update(struct region *region, struct pl_operation *op, uint32_t id)
+{
+    char text[64];
+
+    snprintf(text, sizeof text, "SET Id = %u ADD Seen {\"$set\":[%u]}", id, id);
+    op->name = PL_OP_UPDATE;
+    op->asked.update_text = pl_arena_copy(&op->arena, pl_str(text));
+    op->asked.params.literals = true;
+    return region_read_item(region, op, region->world->writes[id].key, "");
+}
+
+/* A transaction also makes the next write. */
+static uint16_t build_write(struct region_trip *trip)
+{
+    const struct region_write *write = &trip->region->world->writes[trip->number];
+    struct pl_operation *op = &trip->op;
+
+    if (write->key < REGION_MERGED_KEYS)
+        return build_update(trip->region, op, trip->number);
+    if (write->kind != TRANSACTION)
+        return build_item(trip->region, op, trip->number);
+    op->name = PL_OP_TRANSACT_WRITE;
+    op->children = pl_arena_zalloc(&op->arena, 2, sizeof *op->children);
+    op->child_count = 2;
+    op->children[0].parent = op->children[1].parent = op;
+    build_item(trip->region, &op->children[1], trip->number + 1);
+    return build_item(trip->region, &op->children[0], trip->number);
+}
+
+static void written(struct region_trip *trip, int rc)
+{
+    struct region_world *world = trip->region->world;
+    struct region_write *write = &world->writes[trip->number];
+
+    write->is_acknowledged = rc == 0 && trip->op.name != PL_OP_DELETE;
+    world->events[trip->op.name == PL_OP_TRANSACT_WRITE ? REGION_TRANSACTIONS : REGION_WRITES] += rc == 0;
+    if (rc == PL_EINVALID)
+        REGION_FAIL(world, "a write is refused: %.400s", pl_reply_sentence(&trip->op.reply));
+}
+
+static void write_key(struct region *region, uint8_t key, enum kind kind)
+{
+    struct region_world *world = region->world;
+
+    if (world->write_count + 2 > REGION_WRITES_MAX)
+        return;
+    region_submit(region, build_write, world->write_count)->done = written;
+    world->writes[world->write_count++] = (struct region_write){ key, kind };
+    if (kind == TRANSACTION)
+        world->writes[world->write_count++] =
+            (struct region_write){ key == REGION_KEYS - 1 ? REGION_MERGED_KEYS : key + 1, PUT };
+}
+
+/* ---- operators ---------------------------------------------------------------------------------------- */
+
+#define DEFINITION                                                                                           \
+    "{\"table\":\"Global\",\"partition_key\":\"P:N\",\"sort_key\":\"S:S\",\"stream\":\"new_and_old_"         \
+    "images\"}"
+
+static const char *const schemas[] = {
+    DEFINITION,
+    "{\"regions\":[\"b\",\"a\"]}",
+    "{\"regions\":[\"c\",\"b\",\"a\"]}",
+    "{\"regions\":[\"c\",\"d\",\"b\",\"a\"]}",
+    "{\"ttl\":\"E\"}",
+    "{\"ttl\":null}",
+    "{\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\",\"project\":\"all\"}}}",
+    "{\"indexes\":{\"ByG\":null}}",
+};
+
+enum { FIRST_PATCH = 4, PATCHES = 4 };
+
+static uint16_t build_schema(struct region_trip *trip)
+{
+    trip->op.name = trip->number == 0 ? PL_OP_CREATE : PL_OP_ALTER;
+    trip->op.asked.table_name = pl_str(REGION_TABLE);
+    trip->op.asked.definition = pl_str(schemas[trip->number]);
+    return UINT16_MAX;
+}
+
+/* What `perilune restore` does to the catalog. */
+static uint16_t build_restore(struct region_trip *trip)
+{
+    const struct pl_table *table = region_table(trip->region);
+    struct pl_global global = *table->global;
+
+    global.state = PL_GLOBAL_DETACHED;
+    pl_region_request_write(&(struct pl_region_request){ PL_REGION_SET, table->name, .table_id = table->id,
+                                                         .table_version = table->version, .global = &global },
+                            &trip->op);
+    return UINT16_MAX;
+}
+
+/* Whatever has happened, the operator wants the table in all regions. */
+static void repair(struct run *run, struct region *region)
+{
+    const struct pl_table *table = region_table(region);
+    struct region *first = run->world.regions;
+
+    if (table == NULL && (region == first || run->names_regions))
+        region_submit(region, build_schema, 0);
+    else if (run->world.now_ms < run->global_ms)
+        return;
+    else if (run->names_regions && table->region_count == 0)
+        region_submit(region, build_schema, run->world.count - 1);
+    else if (table == NULL)
+        region_command(first, "ADD Global %s", region->name.data);
+    else if (table->global != NULL && table->global->state == PL_GLOBAL_DETACHED && !region->is_unwatched &&
+             !region->has_changed)
+        region_command(region, "REJOIN Global DISCARD");
+}
+
+static void give_orders(struct run *run, struct region *region, struct region *other)
+{
+    struct region_world *world = &run->world;
+    const struct pl_table *table = region_table(other);
+
+    if (strikes(run, PAUSE))
+        region_command(region, chance(run, 3) == 0 ? "PAUSE %s" : "RESUME %s", other->name.data);
+    if (strikes(run, LEAVE))
+        region_command(region, "REMOVE Global %s", other->name.data);
+    if (strikes(run, FORCE)) {
+        region_command(world->regions, "REMOVE Global %s FORCE", other->name.data);
+        world->may_lose_writes = true;
+        world->events[REGION_FORCED]++;
+    }
+    if (strikes(run, RESTORE) && table != NULL && table->global != NULL && table->global->own != 0) {
+        region_submit(other, build_restore, 0);
+        world->may_lose_writes = true;
+        world->events[REGION_RESTORES]++;
+    }
+    if (strikes(run, ALTER)) {
+        region_submit(region, build_schema, FIRST_PATCH + (uint32_t)chance(run, PATCHES));
+        world->events[REGION_SCHEMA_CHANGES]++;
+    }
+    if (strikes(run, INSPECT))
+        region_command(region, chance(run, 3) == 0 ? "LIST" : "VERIFY Global");
+}
+
+/* ---- faults ------------------------------------------------------------------------------------------- */
+
+static void strike(struct run *run)
+{
+    struct region_world *world = &run->world;
+    struct region *region = &world->regions[chance(run, world->count)];
+    struct ring *ring = &region->ring;
+    struct ring_node *node = ring_any_node(ring);
+    const struct pl_table *table = region_table(region);
+    const struct pl_ring *metadata = &node->machine->local.ring;
+    uint16_t partition = (uint16_t)chance(run, ring->machines.partition_count);
+
+    if (chance(run, run->think_ms) == 0 && table != NULL &&
+        (table->global != NULL || region == world->regions))
+        write_key(region, (uint8_t)chance(run, REGION_KEYS), (enum kind)chance(run, KINDS));
+    if (strikes(run, CRASH) && node->machine->dir != NULL) {
+        ring_node_crash(node);
+        world->events[REGION_CRASHES]++;
+    }
+    if (strikes(run, CUT))
+        region->cut_until_ms = world->now_ms + chance(run, 1000);
+    if (strikes(run, CUT_INSIDE) && ring->machines.count > 1)
+        machines_cut_links(&ring->machines, node->machine->place);
+    if (strikes(run, HAND_OVER) && region_find_owner(region, partition) != NULL)
+        (void)pl_shard_leave(region_find_owner(region, partition)->shard);
+    if (strikes(run, JUMP)) {
+        ring->machines.wall_ms = NEW_YEAR_2026_MS + (int64_t)chance(run, chance(run, 2) == 0 ? 3000 : 60000);
+        world->events[REGION_JUMPS]++;
+    }
+    if (metadata->group_count > 1 && strikes(run, MOVE))
+        ring_order(ring, (struct pl_planner_order){
+                             PL_PLANNER_MOVE, .partition = partition,
+                             .group = metadata->groups[chance(run, metadata->group_count)].id });
+    give_orders(run, region, &world->regions[1 + chance(run, world->count - 1)]);
+}
+
+static void pass_ms(struct run *run)
+{
+    struct region_world *world = &run->world;
+
+    world->now_ms++;
+    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+        machines_pass_ms(&region->ring.machines);
+        for (uint16_t i = 1; i <= region->ring.machines.count; i++) {
+            struct ring_node *node = &region->ring.nodes[i];
+
+            if (node->machine->dir == NULL && chance(run, 100) == 0) {
+                machine_start(node->machine);
+                region_node_begin(&region->nodes[i]);
+            } else if (machine_runs(node->machine) && region->ring.machines.count > 1) {
+                ring_node_pass_ms(node);
+            }
+        }
+        if (world->now_ms % 16 == 0)
+            region_look(region);
+        if (chance(run, 100) == 0)
+            repair(run, region);
+    }
+    region_nodes_pass_ms(world);
+    if (!run->is_healed)
+        strike(run);
+}
+
+/* ---- the end ------------------------------------------------------------------------------------------ */
+
+/* The clocks pass all the times that they have shown, so that no tombstone is from the future. */
+static void heal(struct run *run)
+{
+    struct region_world *world = &run->world;
+
+    run->is_healed = true;
+    world->loss = world->doubled = world->late = 0;
+    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+        region->ring.machines.healed = true;
+        region->ring.machines.wall_ms = NEW_YEAR_2026_MS + 100000;
+        memset(region->ring.machines.cut_until_ms, 0, sizeof region->ring.machines.cut_until_ms);
+    }
+}
+
+/* Only a ring writes by itself. */
+static uint64_t count_changes(struct region_world *world)
+{
+    uint64_t changes = 0;
+
+    for (struct region *region = world->regions; region < world->regions + world->count; region++)
+        if (region->ring.found_ms != 0)
+            changes += region->tables_entry;
+    return changes;
+}
+
+/* The regions must agree, and then write nothing for longer than a pull or a round takes. */
+static void settle(struct run *run)
+{
+    struct region_world *world = &run->world;
+    uint64_t until_ms = world->now_ms + SETTLE_MS, changes = 0, calm_ms = 0;
+
+    while (calm_ms < IDLE_MS && !failed(run)) {
+        const char *unrest = region_find_unrest(world);
+
+        if (unrest == NULL && changes != count_changes(world))
+            unrest = "an idle table is written to";
+        changes = count_changes(world);
+        calm_ms = unrest == NULL ? calm_ms + 20 : 0;
+        for (uint32_t i = 0; i < world->count * world->count && unrest != NULL && world->now_ms % 200 < 20;
+             i++)
+            region_command(&world->regions[i / world->count],
+                           getenv("PL_VERBOSE") != NULL && i % (world->count + 1) == 0 ? "LIST" : "RESUME %c",
+                           'a' + i % world->count);
+        if (unrest != NULL && world->now_ms >= until_ms)
+            REGION_FAIL(world, "and %d ms after healing, %s", SETTLE_MS, unrest);
+        for (int i = 0; i < 20; i++)
+            pass_ms(run);
+    }
+}
+
+static void copy_disk(struct run *run, struct region *region, const char *from, const char *to)
+{
+    struct machine *machine = &region->ring.machines.at[1];
+    char command[3 * PATH_MAX];
+
+    if (machine->dir != NULL)
+        ring_node_crash(&region->ring.nodes[1]);
+    lossy_disk_revive(&machine->disk, &run->world.random);
+    snprintf(command, sizeof command,
+             "cd '%s' && mkdir -p ../%s && rm -rf ../%s/journal && cp -r ../%s/journal ../%s/data ../%s",
+             machine->path, to, to, from, from, to);
+    if (system(command) != 0) /* NOLINT(cert-env33-c) */
+        REGION_FAIL(&run->world, "a disk cannot be copied");
+}
+
+/* Its items were deleted meanwhile, and their tombstones purged. It must notice that, and bring none back. */
+static void put_disk_back(struct run *run, struct region *region)
+{
+    struct region_world *world = &run->world;
+    uint64_t until_ms;
+
+    copy_disk(run, region, "1", "old");
+    for (int key = REGION_MERGED_KEYS; key < REGION_KEYS; key++)
+        write_key(world->regions, (uint8_t)key, DELETE);
+    settle(run);
+    copy_disk(run, region, "old", "1");
+    region->is_unwatched = true;
+    region->tables_entry = 0;
+    for (until_ms = world->now_ms + SETTLE_MS / 10; !failed(run); pass_ms(run)) {
+        if (region_table(region) != NULL && region_table(region)->global->state == PL_GLOBAL_DETACHED)
+            break;
+        if (world->now_ms > until_ms)
+            REGION_FAIL(world, "a disk that was put back goes on");
+    }
+    world->events[REGION_PUT_BACK]++;
+}
+
+/* ---- the run ------------------------------------------------------------------------------------------ */
+
+static void open_region(struct run *run, uint32_t index, uint16_t nodes, const char *folder)
+{
+    static const char *const names[REGION_COUNT] = { "a", "b", "c", "d" };
+    struct region *region = &run->world.regions[index];
+    struct machines *machines = &region->ring.machines;
+    char path[PATH_MAX];
+
+    region->world = &run->world;
+    region->name = pl_str(names[index]);
+    for (uint32_t i = 0; i + 1 < run->world.count; i++)
+        region->others[i] = pl_str(names[i + (i >= index)]);
+    machines->random = chance(run, UINT64_MAX) | 1;
+    machines->wall_ms = NEW_YEAR_2026_MS;
+    machines->count = nodes;
+    machines->founders =
+        (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = nodes == 1 ? 1 : RING_VOTERS };
+    machines->partition_count = nodes > RING_VOTERS ? REGION_PARTITIONS_MAX : 1U << chance(run, 3);
+    machines->is_lazy = true;
+    machines->segment_bytes = 64 << 10;
+    machines->checkpoint_ms = 3000;
+    machines->purge_period_ms = PURGE_MS;
+    machines->settings.ttl_sweep_ms = 100;
+    region->ring.found_ms = nodes > RING_VOTERS ? 0 : UINT64_MAX;
+    region->ring.replace_after_ms = 10 * (uint64_t)SETTLE_MS;
+    snprintf(path, sizeof path, "%s/%s", folder, names[index]);
+    mkdir(path, 0700);
+    region_prepare(region);
+    machines_open(machines, path, 0);
+    for (uint16_t i = 1; i <= nodes; i++) {
+        region->ring.nodes[i].groups = nodes > RING_VOTERS && i <= 2;
+        region_node_begin(&region->nodes[i]);
+    }
+}
+
+static void begin(struct run *run, uint64_t seed, const char *folder)
+{
+    static const uint32_t most[FAULTS] = {
+        [CRASH] = 120, [CUT] = 150,  [CUT_INSIDE] = 150, [HAND_OVER] = 300, [JUMP] = 300,  [PAUSE] = 200,
+        [LEAVE] = 250, [FORCE] = 60, [RESTORE] = 40,     [ALTER] = 400,     [MOVE] = 6000, [INSPECT] = 200
+    };
+    struct region_world *world = &run->world;
+    uint64_t large, size;
+
+    world->random = seed * UINT64_C(0x9E3779B97F4A7C15) + 1;
+    world->write_count = 1;
+    world->count = 2 + (uint32_t)chance(run, chance(run, 4) == 0 ? 3 : 2);
+#define DRAW(most) (chance(run, 2) == 0 ? 0 : (uint32_t)chance(run, most))
+    for (int i = 0; i < FAULTS; i++)
+        run->density[i] = DRAW(most[i]);
+    world->loss = DRAW(30);
+    world->doubled = DRAW(60);
+    world->late = DRAW(120);
+    world->delay_ms = DRAW(40);
+    world->limits = (struct pl_regions_limits){ REGION_HELLO_MS, 1 + DRAW(60), 1 + DRAW(6), DRAW(3000) };
+    run->global_ms = DRAW(600);
+#undef DRAW
+    run->density[MOVE] += 2000;
+    run->think_ms = 8 + (uint32_t)chance(run, 60);
+    run->names_regions = chance(run, 2) == 0;
+    large = chance(run, world->count);
+    size = chance(run, 40);
+    for (uint32_t i = 0; i < world->count; i++)
+        open_region(run, i, i != large || size >= 6 ? 1 : size < 2 ? RING_VOTERS + 1 : RING_VOTERS, folder);
+}
+
+static void end(struct run *run)
+{
+    struct region_world *world = &run->world;
+
+    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+        world->events[REGION_LEADS] += region->ring.machines.leads;
+        for (uint32_t p = 0;
+             p < region->ring.machines.partition_count && region->ring.machines.at[1].local.ring.version != 0;
+             p++)
+            world->events[REGION_MOVES] +=
+                region->ring.machines.at[1].local.ring.owners[p].epoch > PL_FIRST_EPOCH;
+        for (uint16_t i = 1; i <= region->ring.machines.count; i++)
+            if (region->ring.machines.at[i].dir != NULL)
+                ring_node_crash(&region->ring.nodes[i]);
+    }
+    world->events[REGION_MS] = world->now_ms;
+    region_nodes_end(world);
+    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+        machines_close(&region->ring.machines);
+        pl_tables_unref(region->tables);
+        for (int i = 0; i < RING_OLD_RPCS; i++)
+            pl_buf_deinit(&region->ring.old_rpcs[i]);
+    }
+}
+
+void region_run(uint64_t seed, const char *folder, uint64_t events[REGION_EVENTS], char failure[512])
+{
+    struct run *run = calloc(1, sizeof *run);
+    struct region *last;
+
+    if (run == NULL)
+        abort();
+    begin(run, seed, folder);
+    last = &run->world.regions[run->world.count - 1];
+    while (run->world.now_ms < RUN_MS * (uint64_t)(last->world->regions[0].ring.machines.count > 1 ? 2 : 1) &&
+           !failed(run))
+        pass_ms(run);
+    heal(run);
+    settle(run);
+    region_check_end(&run->world);
+    if (!failed(run) && last->ring.machines.count == 1 && chance(run, 24) == 0)
+        put_disk_back(run, last);
+    memcpy(failure, run->world.failure, sizeof run->world.failure);
+    end(run);
+    for (int i = 0; i < REGION_EVENTS; i++)
+        events[i] += run->world.events[i];
+    free(run);
+}

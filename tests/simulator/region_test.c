@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+#include "region.h"
+
+#include "unit/scratch_tree.h"
+#include "unit/test.h"
+
+#include <malloc.h>
+
+/*
+ * A global table in simulated disasters:
+ *
+ *     region_simulator [COUNT [FIRST_SEED]]
+ *
+ * PL_REGION_SEEDS in the environment is the default of COUNT.
+ */
+enum { COUNT = 1000, ALL_EVENTS_COUNT = 500 };
+
+static const char *const descriptions[] = {
+#define REGION_EVENT_DESCRIPTION(name, description) description,
+    REGION_EVENT_MAP(REGION_EVENT_DESCRIPTION)
+#undef REGION_EVENT_DESCRIPTION
+};
+
+int main(int argc, char **argv)
+{
+    const char *asked = argc > 1 ? argv[1] : getenv("PL_REGION_SEEDS");
+    uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(30, COUNT);
+    uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
+    uint64_t events[REGION_EVENTS] = { 0 };
+    char failure[512] = "";
+    bool well;
+
+#ifdef M_MMAP_THRESHOLD
+    /* Each store allocates megabytes of zeroes that it never touches. Mapped, they cost nothing. */
+    mallopt(M_MMAP_THRESHOLD, 512 << 10);
+    mallopt(M_TRIM_THRESHOLD, 256 << 20);
+#endif
+    while (seed - first < count && failure[0] == '\0')
+        region_run(seed++, scratch(), events, failure);
+    well = failure[0] == '\0';
+    if (!well)
+        fprintf(stderr, "seed %llu: %s\n", (unsigned long long)seed - 1, failure);
+    printf("%llu seeds from %llu:\n", (unsigned long long)(seed - first), (unsigned long long)first);
+    /* A long run that lacks one of them tests less than it says. */
+    for (int i = 0; i < REGION_EVENTS; i++) {
+        printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
+        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && failure[0] == '\0') {
+            fprintf(stderr, "there were no %s\n", descriptions[i]);
+            well = false;
+        }
+    }
+    printf("%d passed, %d failed\n", well, !well);
+    return !well;
+}

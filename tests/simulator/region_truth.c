@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: MIT */
+#include "region.h"
+
+#include "maintenance/verify.h"
+#include "model/json/json.h"
+#include "partition/ownership.h"
+#include "stream/lane.h"
+
+enum { LONG_KEY_BYTES = 600 };
+
+const struct pl_table *region_table(const struct region *region)
+{
+    return region->tables != NULL ? pl_tables_find(region->tables, pl_str(REGION_TABLE)) : NULL;
+}
+
+/* The last two keys are so long that they share a record. */
+uint16_t region_read_item(const struct region *region, struct pl_operation *op, uint32_t key,
+                          const char *attributes)
+{
+    bool is_long = key >= REGION_KEYS - 2;
+    struct pl_buf json = { 0 };
+    struct pl_value value;
+    uint16_t partition;
+
+    pl_buf_append_format(&json, "{\"P\":%u,\"S\":\"", is_long ? REGION_KEYS : key);
+    for (int i = 0; is_long && i < LONG_KEY_BYTES; i += 20)
+        pl_buf_append_bytes(&json, pl_str("a rather long prefix"));
+    pl_buf_append_format(&json, "%u\"%s}", key, attributes);
+    if (pl_json_read_item(pl_buf_view(&json), PL_JSON_PLAIN, &op->arena, &op->bytes, &op->asked.item, NULL) !=
+            0 ||
+        !pl_item_find(op->asked.item, pl_str("P"), &value))
+        abort();
+    op->asked.table_name = pl_str(REGION_TABLE);
+    pl_buf_clear(&json);
+    pl_key_append_component(&json, value);
+    partition = pl_key_partition(pl_key_hash(pl_buf_view(&json)), region->ring.machines.partition_count);
+    pl_buf_deinit(&json);
+    return partition;
+}
+
+static void keep_newer(struct region_key *to, const struct region_key *other)
+{
+    if (pl_timestamp_compare(other->at, to->at) > 0)
+        *to = *other;
+}
+
+/* ---- streams ------------------------------------------------------------------------------------------ */
+
+static void check_record(struct region *region, const struct pl_stream_record *record)
+{
+    static const struct pl_trigger by_default = { .on_insert = true, .on_modify = true, .on_remove = true };
+    struct region_world *world = region->world;
+    struct pl_value new, old, seen;
+    int64_t id, old_id;
+
+    world->events[REGION_CONFLICTS] += record->origin.is_conflict;
+    world->events[REGION_EXPIRIES] += record->actor == PL_ACTOR_EXPIRY;
+    if (record->actor == PL_ACTOR_EXPIRY && record->has_old && !record->origin.is_remote &&
+        !pl_item_find(record->old, pl_str("E"), &old) && pl_item_find(record->old, pl_str("Seen"), &seen))
+        REGION_FAIL(world, "an item without a TTL has expired in %s", region->name.data);
+    if (!record->has_new || !pl_item_find(record->new, pl_str("Id"), &new) ||
+        !pl_number_decode_natural(new.payload, &id))
+        return;
+    if (pl_lane_wants(&by_default, record) && ++world->writes[id].runs > 1)
+        REGION_FAIL(world, "a trigger runs twice for write %lld", (long long)id);
+    if (!record->has_old || !pl_item_find(record->new, pl_str("Seen"), &seen) ||
+        !pl_item_find(record->old, pl_str("Id"), &old) || !pl_number_decode_natural(old.payload, &old_id))
+        return;
+    if (record->origin.is_conflict != (world->writes[old_id].incarnation == region->incarnation &&
+                                       !pl_set_contains(seen.payload, old.payload)))
+        REGION_FAIL(world, "%s %s a conflict of write %lld with write %lld", region->name.data,
+                    record->origin.is_conflict ? "invents" : "misses", (long long)old_id, (long long)id);
+}
+
+/* The replica owns the partition. A write belongs to the incarnation in whose stream it is local. */
+static void follow_stream(struct region *region, struct replica *replica, uint32_t stream_id,
+                          uint16_t partition)
+{
+    struct pl_stream_walk walk = { replica->snapshot, stream_id, partition };
+    struct pl_stream_record record;
+    struct pl_value value;
+    int rc = pl_snapshot_renew(walk.snapshot);
+    int64_t id;
+
+    for (rc = rc != 0 ? rc : pl_stream_seek(&walk, region->streamed[partition] + 1, &record); rc == 0;
+         rc = pl_stream_next(&walk, &record)) {
+        if (!record.origin.is_remote && record.has_new && pl_item_find(record.new, pl_str("Id"), &value) &&
+            pl_number_decode_natural(value.payload, &id))
+            region->world->writes[id].incarnation = region->incarnation;
+        check_record(region, &record);
+        region->streamed[partition] = record.sequence;
+    }
+    pl_snapshot_reset(walk.snapshot);
+}
+
+/* ---- versions ----------------------------------------------------------------------------------------- */
+
+static void note_digest(struct region *region, uint32_t key, const struct pl_region_digest *digest)
+{
+    struct region_key *had = &region->keys[key], has = { digest->at, digest->hash, digest->at.time_us != 0 };
+    int order = pl_timestamp_compare(has.at, had->at);
+
+    if (has.hash != 0 && (order < 0 || (order == 0 && has.hash != had->hash)))
+        REGION_FAIL(region->world, "%s shows an older version of key %u than it has had", region->name.data,
+                    key);
+    region->world->events[REGION_PURGES] += had->is_stored && !has.is_stored;
+    keep_newer(had, &has);
+    had->is_stored = has.is_stored;
+}
+
+/* False: its partition does not answer now. */
+static bool look_at_key(struct region *region, uint32_t key)
+{
+    struct pl_region_request request = { PL_REGION_LOOKUP, pl_str(REGION_TABLE), .own = region->incarnation };
+    struct pl_operation item, op;
+    struct pl_region_result result;
+    struct pl_region_digest digest;
+    struct replica *owner;
+    bool is_answered;
+
+    pl_operation_init(&item, PL_OP_GET);
+    pl_operation_init(&op, PL_OP_GET);
+    request.partition = region_read_item(region, &item, key, "");
+    request.key = item.asked.item;
+    owner = region_find_owner(region, request.partition);
+    is_answered = owner != NULL && pl_region_request_write(&request, &op) == 0 && region_run_at(owner, &op) &&
+                  pl_region_result_read(&op, &result) == 0 &&
+                  pl_region_digest_take(&(struct pl_fields){ result.rows }, &digest);
+    if (is_answered) {
+        note_digest(region, key, &digest);
+        follow_stream(region, owner, region_table(region)->stream_id, request.partition);
+    }
+    pl_operation_deinit(&item);
+    pl_operation_deinit(&op);
+    return is_answered;
+}
+
+void region_look(struct region *region)
+{
+    const struct pl_table *table = region_table(region);
+    struct region_world *world = region->world;
+
+    if (!region->has_changed || region->is_unwatched || table == NULL || table->global == NULL ||
+        table->global->own == 0)
+        return;
+    if (table->global->own != region->incarnation) {
+        region->incarnation = table->global->own;
+        region->state = PL_GLOBAL_JOINING;
+        memset(region->keys, 0, sizeof region->keys);
+        memset(region->streamed, 0, sizeof region->streamed);
+    }
+    region->has_changed = false;
+    for (uint32_t key = 0; key < REGION_KEYS; key++)
+        region->has_changed = !look_at_key(region, key) || region->has_changed;
+    world->events[REGION_JOINS] +=
+        table->global->state == PL_GLOBAL_ACTIVE && region->state != PL_GLOBAL_ACTIVE;
+    if (table->global->state == PL_GLOBAL_DETACHED && region->state == PL_GLOBAL_LEAVING) {
+        world->events[REGION_LEAVES]++;
+        for (uint32_t key = 0; key < REGION_KEYS; key++)
+            keep_newer(&world->handed_over[key], &region->keys[key]);
+    }
+    if (table->global->state == PL_GLOBAL_DETACHED &&
+        !pl_global_find(table->global, region->incarnation)->is_removed && !world->may_lose_writes)
+        REGION_FAIL(world, "%s has detached itself, although its disk is sound", region->name.data);
+    region->state = table->global->state;
+}
+
+void region_answered(struct region *region, const char *request, int rc, const char *reply)
+{
+    if (getenv("PL_VERBOSE") != NULL)
+        printf("%llu ms %s: %s: %s\n", (unsigned long long)region->world->now_ms, region->name.data, request,
+               reply);
+    if (rc != 0 || strncmp(request, "VERIFY", 6) != 0)
+        return;
+    region->world->events[REGION_VERIFIED]++;
+    if (strstr(reply, "\"different\":0") == NULL && !region->world->may_lose_writes)
+        REGION_FAIL(region->world, "VERIFY answers %.400s", reply);
+}
+
+/* ---- the end ------------------------------------------------------------------------------------------ */
+
+static const char *find_unrest_in(const struct region *region, const struct region_key *greatest)
+{
+    const struct pl_table *table = region_table(region), *first = region_table(region->world->regions);
+
+    if (table == NULL || table->global == NULL || table->global->state != PL_GLOBAL_ACTIVE ||
+        region->has_changed)
+        return "a region is not active";
+    if (table->index_count != first->index_count ||
+        !pl_bytes_equal(table->ttl_attribute, first->ttl_attribute) ||
+        pl_timestamp_compare(table->global->settings_at, first->global->settings_at) != 0)
+        return "the definitions differ";
+    if (table->global->incarnation_count != first->global->incarnation_count)
+        return "the lists of incarnations differ";
+    for (uint32_t key = 0; key < REGION_KEYS; key++) {
+        const struct region_key *has = &region->keys[key];
+
+        if (has->hash != greatest[key].hash ||
+            (has->hash != 0 && (!has->is_stored || pl_timestamp_compare(has->at, greatest[key].at) != 0)))
+            return "a region lacks the greatest version";
+        if (has->hash == 0 && has->is_stored)
+            return "a tombstone is left";
+    }
+    return NULL;
+}
+
+const char *region_find_unrest(struct region_world *world)
+{
+    struct region_key greatest[REGION_KEYS] = { 0 };
+    const char *unrest = NULL;
+
+    for (uint32_t key = 0; key < REGION_KEYS; key++) {
+        if (!world->may_lose_writes)
+            greatest[key] = world->handed_over[key];
+        for (uint32_t i = 0; i < world->count; i++)
+            keep_newer(&greatest[key], &world->regions[i].keys[key]);
+    }
+    for (uint32_t i = 0; i < world->count && unrest == NULL; i++)
+        unrest = find_unrest_in(&world->regions[i], greatest);
+    return unrest;
+}
+
+/* As CHECK does: each item has one version, each version one entry in the list, and the indexes fit. */
+static void check_records(struct region *region, struct replica *replica)
+{
+    struct pl_buf sentences = { 0 };
+    struct pl_ownership ownership;
+    struct pl_verify verify = { .ownership = region->ring.found_ms == 0 ? &ownership : NULL,
+                                .snapshot = replica->snapshot,
+                                .tables = replica->tables,
+                                .counters = pl_shard_counters(replica->shard),
+                                .partition_count = region->ring.machines.partition_count,
+                                .sentences = &sentences };
+
+    if (pl_snapshot_renew(replica->snapshot) != 0 ||
+        pl_ownership_read(replica->snapshot, replica->group, &ownership) != 0 || pl_verify(&verify) != 0 ||
+        verify.faults > 0)
+        REGION_FAIL(region->world, "%s has faults: %.*s", region->name.data,
+                    sentences.len < 300 ? (int)sentences.len : 300, sentences.len > 0 ? sentences.data : "");
+    pl_snapshot_reset(replica->snapshot);
+    pl_buf_deinit(&sentences);
+}
+
+void region_check_end(struct region_world *world)
+{
+    for (struct region *region = world->regions; region < world->regions + world->count; region++)
+        for (uint16_t p = 0; p < region->ring.machines.partition_count; p++)
+            if (region_find_owner(region, p) != NULL &&
+                region->ring.machines.at[1].local.ring.move_count == 0)
+                check_records(region, region_find_owner(region, p));
+    for (uint32_t id = 0; id < world->write_count && !world->may_lose_writes; id++)
+        if (world->writes[id].is_acknowledged && world->writes[id].runs != 1)
+            REGION_FAIL(world, "no trigger runs for write %u", id);
+}
