@@ -1,2 +1,15 @@
-add_library(pl_region STATIC call.c channel.c commands.c flow.c lifecycle.c list.c message.c regions.c serve
-                .c settings.c verify.c view.c wait.c) target_link_libraries(pl_region PUBLIC pl_catalog)
+add_library(pl_region STATIC
+  call.c
+  channel.c
+  commands.c
+  flow.c
+  lifecycle.c
+  list.c
+  message.c
+  regions.c
+  serve.c
+  settings.c
+  verify.c
+  view.c
+  wait.c)
+target_link_libraries(pl_region PUBLIC pl_catalog)
