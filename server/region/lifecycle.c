@@ -83,8 +83,13 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
     struct pl_reason why;
     int rc = 0;
 
-    if (kind == PL_REGION_EMPTY && pl_global_find(&theirs.global, flow->table->global->own) != NULL)
-        rc = pl_region_remove(flow, &theirs.global, flow->table->global->own, &why);
+    /* The others may hear of the former incarnation only later, so it is listed even if they lack it. */
+    if (kind == PL_REGION_EMPTY && pl_region_is_related(flow->table->global, view)) {
+        struct pl_incarnation former = *pl_global_find(flow->table->global, flow->table->global->own);
+
+        former.is_removed = true;
+        rc = pl_region_merge_entry(flow, &theirs.global, former, &why);
+    }
     if (rc == 0)
         rc = pl_region_check_joining(flow, &theirs, &why);
     global = (struct pl_global){ PL_GLOBAL_JOINING, 0, theirs.global.founder, theirs.global.incarnations,
