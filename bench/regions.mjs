@@ -88,6 +88,7 @@ async function measureLag() {
     while (!(await eu.ask(`GET Bench {"K":"${key}"}`)).includes(key)) await pause(5);
     return performance.now() - begunMs;
   };
+  /** @type {number[][]} */
   const results = [];
   await join();
   for (let run = 0; run < RUNS; run++) {

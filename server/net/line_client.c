@@ -155,7 +155,7 @@ static void finish(struct pl_line_client *c, struct request **at, int rc, const 
 /* Requests that the callbacks make wait for the next connection. */
 static void fail_requests(struct pl_line_client *c, const struct pl_reason *why)
 {
-    for (uint32_t left = c->request_count; left > 0; left--)
+    for (uint32_t left = c->request_count; left > 0 && c->requests != NULL; left--)
         finish(c, &c->requests, PL_ECLOSED, why);
 }
 

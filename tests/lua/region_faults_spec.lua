@@ -1,4 +1,4 @@
---- Three real regions, one of them a ring, under random writes while links are cut, nodes are killed and clocks are wrong.
+--- Three real regions, one of them a ring, under random writes with cut links, killed nodes and wrong clocks.
 local cluster = require "cluster"
 local regions = require "regions"
 local server = require "server"
@@ -77,7 +77,9 @@ describe("three regions #direct #threads", function()
     }
     names, writers = {}, {}
     server.execute(("mkdir %s/tables"):format(folder))
-    for name, text in pairs(MODULES) do assert(io.open(("%s/tables/%s.lua"):format(folder, name), "w")):write(text):close() end
+    for name, text in pairs(MODULES) do
+      assert(io.open(("%s/tables/%s.lua"):format(folder, name), "w")):write(text):close()
+    end
     regions.set_clock("eu", 0)
     regions.set_clock("ap", 0)
     regions.start("--scripts", folder .. "/tables", "--tombstone-round-ms", "500")

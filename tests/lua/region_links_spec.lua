@@ -146,14 +146,15 @@ describe("linked regions #direct #threads", function()
       if nodes[name] then server.execute("kill -HUP " .. nodes[name].pid) end
     end
     local function start(name, certificate)
-      assert(regions.start_node(name, "--keys-file", ("%s/%s.keys"):format(folder, name), "--access-keys", "root:secret",
+      local path = folder .. "/" .. certificate
+      assert(regions.start_node(name, "--keys-file", ("%s/%s.keys"):format(folder, name), "--access-keys", "root:pw",
         "--region-user", "sync", "--region-ca", folder .. "/ca.pem",
-        "--tls-cert", ("%s/%s.pem"):format(folder, certificate), "--tls-key", ("%s/%s.key"):format(folder, certificate)))
+        "--tls-cert", path .. ".pem", "--tls-key", path .. ".key"))
     end
     local function insist(name, request, text)
+      local shell = "PERILUNE_ACCESS_KEYS=root:pw %s shell --connect %s --user root --tls-ca %s/ca.pem -c %s"
       cluster.wait_until(("%s answers %s with %s"):format(name, request, text), function()
-        local said = server.execute(("PERILUNE_ACCESS_KEYS=root:secret %s shell --connect %s --user root --tls-ca %s/ca.pem -c %s")
-          :format(server.program, nodes[name].address, folder, server.quote(request)))
+        local said = server.execute(shell:format(server.program, nodes[name].address, folder, server.quote(request)))
         return said:find(text, 1, true), said
       end)
     end

@@ -1,5 +1,5 @@
---- A client in a process of its own: region_writer.lua ADDRESS NAME FLAG. While the file FLAG exists it adds users, and changes
--- items of Things that all writers share. It prints each user that was acknowledged, and ends when its server does.
+--- A client in a process of its own: region_writer.lua ADDRESS NAME FLAG. While the file FLAG exists it adds users,
+-- and changes items of Things that all writers share. It prints each user that was acknowledged.
 local line_client = require "line_client"
 
 local address, name, flag = table.unpack(arg)
@@ -12,7 +12,9 @@ local changes = {
   function() return ('PUT Things {"P":"%d","G":"%d","By":"%s"}'):format(math.random(KEYS), math.random(5), name) end,
   function() return ("UPDATE Things %s ADD N 1"):format(key()) end,
   function() return "DEL Things " .. key() end,
-  function() return ('TRANSACT [{"update":"Things","key":%s,"set":"ADD N 1"},{"delete":"Things","key":%s}]'):format(key(), key()) end,
+  function()
+    return ('TRANSACT [{"update":"Things","key":%s,"set":"ADD N 1"},{"delete":"Things","key":%s}]'):format(key(), key())
+  end,
 }
 
 io.stdout:setvbuf "line"
