@@ -83,6 +83,16 @@ static const char *message_of(int rc, const struct pl_reason *why)
     return rc == PL_EINVALID && has_code && text[len] == ' ' ? text + len + 1 : text;
 }
 
+/* ServiceUnavailable passes by itself, unless the table is detached: only an operator can end that. */
+static bool is_final(int rc, const struct pl_reason *why)
+{
+    if (rc != PL_EINVALID)
+        return rc == 0 || rc == PL_EAUTH;
+    if (pl_admin_has_code(why, PL_ECLOSED))
+        return strstr(why->text, " is detached") != NULL;
+    return !pl_admin_has_code(why, PL_ENOTLEADER) && !pl_admin_has_code(why, PL_EUNSURE);
+}
+
 /* Repeat `attempt` while it is not done (PL_EINUSE), and through failovers and restarts. */
 static int repeat(struct command *command, int (*attempt)(struct command *command, struct pl_reason *why),
                   struct pl_reason *why)
@@ -90,10 +100,8 @@ static int repeat(struct command *command, int (*attempt)(struct command *comman
     for (;;) {
         struct pl_reason last = { { 0 } };
         int rc = attempt(command, &last);
-        bool is_refusal = rc == PL_EINVALID && !pl_admin_has_code(&last, PL_ECLOSED) &&
-                          !pl_admin_has_code(&last, PL_ENOTLEADER) && !pl_admin_has_code(&last, PL_EUNSURE);
 
-        if (rc == 0 || rc == PL_EAUTH || is_refusal)
+        if (is_final(rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);
         if (pl_admin_now_ms() >= command->deadline_ms)
             return pl_reason_set(why, PL_ECLOSED, "timed out after %lu s: %s", command->timeout_s,
