@@ -49,8 +49,10 @@ describe("perilune region", function()
 
   it("adds up the pages of verify, and prints keys exactly, but without control characters", function()
     local address, pipe = stand_in([[
-first = r'{"items":3,"different":2,"next":"c1","differences":[{"key":{"N":12345678901234567890123},"problem":"missing in eu"}]}'
-last = '{"regions":["eu","us"],"items":4,"different":1,"differences":[{"key":{"S":"\u00e9\u009b"},"problem":"\\u001b[2J"}]}'
+first = r'{"items":3,"different":2,"next":"c1",' \
+    '"differences":[{"key":{"N":12345678901234567890123},"problem":"missing in eu"}]}'
+last = '{"regions":["eu","us"],"items":4,"different":1,' \
+    '"differences":[{"key":{"S":"\u00e9\u009b"},"problem":"\\u001b[2J"}]}'
 for line in requests:
     page = {b"REGION VERIFY Things": first, b"REGION VERIFY Things c1": last}.get(line.strip(), "{}")
     replies.write(("OK " + page + "\n").encode())]], 2)
@@ -130,7 +132,7 @@ describe("perilune region with two regions", function()
     expect(0, "Things: 21 items, the same", US, "verify", "Things")
   end)
 
-  it("keeps writing while a region is away, which then catches up", function()
+  it("keeps writing while a region is away, which then catches up #long", function()
     cluster.stop(EU)
     must(US, 'DEL Things {"P":"1"}')
     must(US, 'PUT Things {"P":"meanwhile"}')
@@ -151,6 +153,9 @@ describe("perilune region with two regions", function()
     wait_for_list(EU, "Things  eu%-west%-1 %(here%)  detached", "Things")
     says(must(EU, 'GET Things {"P":"last"}'), "last")
     assert.matches("^ERR ServiceUnavailable .*detached", (ask(EU, 'PUT Things {"P":"late"}')))
+    for _, action in ipairs { "wait", "verify" } do
+      expect(1, "perilune region: Things in eu-west-1 is detached", EU, action, "Things")
+    end
     expect(0, "OK\n", EU, "keep", "Things")
     must(EU, 'PUT Things {"P":"late"}')
     expect(1, "has items of its own", US, "add", "Things", EU)

@@ -21,7 +21,8 @@ local function noting(name, trigger)
   return trigger
 end
 local function job(name, region)
-  return { cron = "* * * * * *", region = region, run = function(db) db:put("Seen", { Trigger = name, What = "ran" }) end }
+  local function run(db) db:put("Seen", { Trigger = name, What = "ran" }) end
+  return { cron = "* * * * * *", region = region, run = run }
 end
 return {
   table = "People", partition_key = "Name:S", stream = "new_and_old_images", ttl = "Until", regions = { "us", "eu" },
@@ -82,9 +83,10 @@ describe("the triggers of a global table", function()
     local folder
     folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "4" } }
     scripts = write_modules(folder .. "/tables", MODULES)
-    -- In us the table begins on a laptop.
-    local alone = assert(server.start(folder .. "/us.log", "--data", folder .. "/us", "--partitions", "2", "--region", "us",
-      "--scripts", write_modules(folder .. "/first", { people = [[return { table = "People", partition_key = "Name:S" }]] })))
+    -- In us the table has an item before it becomes global.
+    local first = write_modules(folder .. "/first", { m = [[return { table = "People", partition_key = "Name:S" }]] })
+    local alone =
+      assert(server.start(folder .. "/us.log", "--data", folder .. "/us", "--partitions", "2", "--scripts", first))
     assert.are.equal("OK\n", (alone:shell("-c", 'PUT People {"Name":"first"}')))
     assert.are.equal(0, alone:stop())
   end)
