@@ -241,11 +241,13 @@ static void arrive(struct pl_operation *op)
     bool is_refused = op->reply.rc == PL_ENOTLEADER || op->reply.rc == PL_EMOVED;
     bool repeats = is_refused ? world->now_ms < trip->begun_ms + GIVE_UP_MS : must_hold(trip);
 
+    if (op->name == PL_OP_REGION_READ && op->reply.rc == 0 && !replica_has_lease(trip->replica))
+        REGION_FAIL(world, "a node of %s answers without a lease", trip->region->name.data);
     trip->state = repeats ? REGION_TO_SEND : REGION_TO_RETURN;
     trip->due_ms = world->now_ms + (repeats ? POLL_MS : region_chance(world, 3));
 }
 
-/* A stale route may lead to any replica. */
+/* A stale route may lead to any replica, also to that of another partition. */
 static void send_trip(struct region_trip *trip)
 {
     struct ring_node *any = ring_any_node(&trip->region->ring);
@@ -257,7 +259,12 @@ static void send_trip(struct region_trip *trip)
     trip->op.done = arrive;
     trip->state = REGION_RUNNING;
     if (region_chance(trip->region->world, 4) == 0 && machine_runs(any->machine))
-        trip->replica = machine_replica(any->machine, group_of(any, partition));
+        trip->replica = machine_replica(
+            any->machine,
+            group_of(any, trip->origin != NULL && partition != UINT16_MAX
+                              ? (uint16_t)ring_chance(&trip->region->ring,
+                                                      trip->region->ring.machines.partition_count)
+                              : partition));
     else
         trip->replica = region_find_owner(trip->region, partition);
     if (trip->replica == NULL || trip->replica->tables == NULL)

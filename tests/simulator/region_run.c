@@ -8,6 +8,7 @@ enum { RUN_MS = 2500, SETTLE_MS = 60000, IDLE_MS = 600, PURGE_MS = 40 };
 enum kind { PUT, DELETE, TRANSACTION, EXPIRING, KINDS };
 enum fault {
     CRASH,
+    FULL_DISK,
     CUT,
     CUT_INSIDE,
     HAND_OVER,
@@ -230,6 +231,8 @@ static void strike(struct run *run)
         ring_node_crash(node);
         world->events[REGION_CRASHES]++;
     }
+    if (strikes(run, FULL_DISK))
+        node->machine->full_until_ms = ring->machines.now_ms + chance(run, 500);
     if (strikes(run, CUT))
         region->cut_until_ms = world->now_ms + chance(run, 1000);
     if (strikes(run, CUT_INSIDE) && ring->machines.count > 1)
@@ -354,6 +357,7 @@ static void put_disk_back(struct run *run, struct region *region)
     copy_disk(run, region, "old", "1");
     region->is_unwatched = true;
     region->tables_entry = 0;
+    memset(region->ring.machines.digests, 0, MACHINES_DIGESTS * sizeof *region->ring.machines.digests);
     for (until_ms = world->now_ms + SETTLE_MS / 10; !failed(run); pass_ms(run)) {
         if (region_table(region) != NULL && region_table(region)->global->state == PL_GLOBAL_DETACHED)
             break;
@@ -402,8 +406,9 @@ static void open_region(struct run *run, uint32_t index, uint16_t nodes, const c
 static void begin(struct run *run, uint64_t seed, const char *folder)
 {
     static const uint32_t most[FAULTS] = {
-        [CRASH] = 120, [CUT] = 150,  [CUT_INSIDE] = 150, [HAND_OVER] = 300, [JUMP] = 300,  [PAUSE] = 200,
-        [LEAVE] = 250, [FORCE] = 60, [RESTORE] = 40,     [ALTER] = 400,     [MOVE] = 6000, [INSPECT] = 200
+        [CRASH] = 120, [FULL_DISK] = 100, [CUT] = 150,    [CUT_INSIDE] = 150, [HAND_OVER] = 300,
+        [JUMP] = 300,  [PAUSE] = 200,     [LEAVE] = 250,  [FORCE] = 60,       [RESTORE] = 40,
+        [ALTER] = 400, [MOVE] = 6000,     [INSPECT] = 200
     };
     struct region_world *world = &run->world;
     uint64_t large, size;

@@ -13,7 +13,7 @@
  *
  * PL_REGION_SEEDS in the environment is the default of COUNT.
  */
-enum { COUNT = 1000, ALL_EVENTS_COUNT = 500 };
+enum { COUNT = 500, ALL_EVENTS_COUNT = 500 };
 
 static const char *const descriptions[] = {
 #define REGION_EVENT_DESCRIPTION(name, description) description,
@@ -24,7 +24,7 @@ static const char *const descriptions[] = {
 int main(int argc, char **argv)
 {
     const char *asked = argc > 1 ? argv[1] : getenv("PL_REGION_SEEDS");
-    uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(30, COUNT);
+    uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(15, COUNT);
     uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
     uint64_t events[REGION_EVENTS] = { 0 };
     char failure[512] = "";

@@ -135,6 +135,41 @@ static bool look_at_key(struct region *region, uint32_t key)
     return is_answered;
 }
 
+/* Otherwise one of them could purge a tombstone whose item the newcomer is about to copy from another. */
+static void check_known(struct region *region, const struct pl_global *global)
+{
+    for (const struct region *other = region->world->regions;
+         other < region->world->regions + region->world->count; other++) {
+        const struct pl_global *theirs = region_table(other) != NULL ? region_table(other)->global : NULL;
+        const struct pl_incarnation *listed = theirs != NULL ? pl_global_find(global, theirs->own) : NULL;
+
+        if (listed != NULL && !listed->is_removed && theirs->state == PL_GLOBAL_ACTIVE &&
+            !other->is_unwatched && pl_global_find(theirs, global->own) == NULL)
+            REGION_FAIL(region->world, "%s copies before %s knows it", region->name.data, other->name.data);
+    }
+}
+
+/* An item that was written here must not exist only here. */
+static void check_handed_over(struct region *region, uint32_t key)
+{
+    struct region_world *world = region->world;
+    const struct region_key *own = &region->keys[key];
+    struct region_key elsewhere = world->handed_over[key];
+
+    if (own->hash == 0 || own->at.incarnation != region->incarnation || world->may_lose_writes)
+        return;
+    for (struct region *other = world->regions; other < world->regions + world->count; other++) {
+        if (other == region || other->incarnation == 0)
+            continue;
+        if (!look_at_key(other, key))
+            return;
+        keep_newer(&elsewhere, &other->keys[key]);
+    }
+    if (pl_timestamp_compare(elsewhere.at, own->at) < 0)
+        REGION_FAIL(world, "%s has left, and no other region has its write of key %u", region->name.data,
+                    key);
+}
+
 void region_look(struct region *region)
 {
     const struct pl_table *table = region_table(region);
@@ -149,6 +184,8 @@ void region_look(struct region *region)
         memset(region->keys, 0, sizeof region->keys);
         memset(region->streamed, 0, sizeof region->streamed);
     }
+    if (table->global->state == PL_GLOBAL_COPYING && region->state == PL_GLOBAL_JOINING)
+        check_known(region, table->global);
     region->has_changed = false;
     for (uint32_t key = 0; key < REGION_KEYS; key++)
         region->has_changed = !look_at_key(region, key) || region->has_changed;
@@ -156,8 +193,10 @@ void region_look(struct region *region)
         table->global->state == PL_GLOBAL_ACTIVE && region->state != PL_GLOBAL_ACTIVE;
     if (table->global->state == PL_GLOBAL_DETACHED && region->state == PL_GLOBAL_LEAVING) {
         world->events[REGION_LEAVES]++;
-        for (uint32_t key = 0; key < REGION_KEYS; key++)
+        for (uint32_t key = 0; key < REGION_KEYS; key++) {
+            check_handed_over(region, key);
             keep_newer(&world->handed_over[key], &region->keys[key]);
+        }
     }
     if (table->global->state == PL_GLOBAL_DETACHED &&
         !pl_global_find(table->global, region->incarnation)->is_removed && !world->may_lose_writes)
