@@ -197,8 +197,10 @@ static void refuse(struct pl_line_client *c, const char *sentence)
 /* A server that drops each connection at once must not be dialled in a tight loop. */
 static void end_round(struct pl_line_client *c, bool was_ready)
 {
-    if (!was_ready && c->refusal.text[0] != '\0')
+    if (!was_ready && c->refusal.text[0] != '\0') {
         c->failure = c->refusal;
+        c->pause_ms = PAUSE_MS_MAX; /* each wrong proof delays the other clients from this address */
+    }
     if (c->pause_ms == 0 || (was_ready && now_ms(c) - c->ready_ms > PAUSE_MS_MAX))
         c->pause_ms = PAUSE_MS_MIN;
     else

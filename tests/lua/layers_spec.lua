@@ -209,7 +209,7 @@ describe("the folders of server/", function()
       end
     end
     table.sort(loose)
-    assert.are.equal("banner banner check check config config main project project server server",
+    assert.are.equal("banner banner check check config config main project project regions regions server server",
       table.concat(loose, " "))
   end)
 

@@ -159,13 +159,15 @@ describe("linked regions #direct #threads", function()
       end)
     end
     write_keys("us", "a", "replicate=Things")
-    write_keys("eu", "b", "replicate=Other")
+    write_keys("eu", "a", "replicate=Other")
     start("us", "server")
     start("eu", "elsewhere")
     insist("us", CREATE, "OK")
     insist("us", 'PUT Things {"P":"first"}', "OK")
     insist("us", "REGION ADD Things eu", "its certificate is not trusted")
     cluster.stop "eu"
+    nodes.eu = nil
+    write_keys("eu", "b", "replicate=Other")
     start("eu", "server")
     insist("us", "REGION ADD Things eu", "it refuses the access key sync")
     write_keys("eu", "a", "replicate=Other")
