@@ -136,6 +136,7 @@ describe("perilune region with two regions", function()
     expect(0, "OK\n", US, "pause", EU)
     expect(0, "  paused", US, "list")
     must(US, 'UPDATE Things {"P":"session"} SET Until = %d', os.time() - 1)
+    server.execute "sleep 0.01" -- within one millisecond, either write may win
     must(EU, 'UPDATE Things {"P":"session"} SET Until = 4102444800')
     regions.wait_for(US, 'COUNT Things WHERE P = "session"', '"count":0')
     expect(0, "OK\n", US, "resume", EU)
