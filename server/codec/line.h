@@ -35,7 +35,7 @@ struct pl_line {
     const struct pl_verb *verb;
     struct pl_bytes rest; /* what follows the verb */
     struct pl_bytes
-        word; /* of STATS, HELLO, HELP, AUTH: the word after the verb; of TAIL: after FROM; or empty */
+        word; /* of STATS, HELLO, HELP, AUTH, INVALIDATE: the word after the verb; of TAIL: after FROM; of WATCH: its JSON; or empty */
     struct pl_bytes proof; /* of AUTH; or empty */
     bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
     bool only_checks;      /* of RELOAD: CHECK */

@@ -322,6 +322,7 @@ static void tell_children(struct pl_operation *op)
         struct pl_operation *child = &op->children[i];
 
         child->asked.consistent = op->asked.consistent;
+        child->asked.is_fill = op->asked.is_fill;
         child->asked.projection_text = op->asked.projection_text;
         child->asked.params = op->asked.params;
         child->asked.params.arena = &child->arena;
@@ -544,6 +545,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_ring(p);
     case PL_ARGUMENT_REGION:
         return take_region(p);
+    case PL_ARGUMENT_WATCH:
+        return take_object_text(p, "request", &p->line->word);
     case PL_ARGUMENT_NODE:
         return take_node(p);
     case PL_ARGUMENT_PROOF:
@@ -608,6 +611,13 @@ static void choose_count(struct pl_line_parser *p)
         p->op->name = has(p, PL_CLAUSE_WHERE) ? PL_OP_QUERY : PL_OP_SCAN;
 }
 
+/* FILL comes before the other clauses. So it ends no expression, and remains usable as an attribute's name. */
+static void take_fill(struct pl_line_parser *p)
+{
+    if (*p->at == 'F' && (p->verb->clauses >> PL_CLAUSE_CONSISTENT & 1) != 0 && !p->batch_write)
+        p->op->asked.is_fill = take_this(p, "FILL");
+}
+
 int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reason *why)
 {
     struct pl_line_parser p = {
@@ -627,6 +637,8 @@ int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reaso
             return rc;
     }
     p.at = pl_line_skip_space(p.at, p.end);
+    if (p.at < p.end)
+        take_fill(&p);
     while (p.at < p.end) {
         rc = pl_line_take_clause(&p);
         if (rc != 0)

@@ -259,6 +259,18 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "finish pending requests, then close the connection",
         .example = "QUIT",
     },
+    [PL_VERB_WATCH] = {
+        .word = "WATCH", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_WATCH },
+        .grammar = "WATCH {\"group\":n,\"after\":\"position\",\"tables\":[id, ...],\"wait\":false}",
+        .summary = "wait for changes that make cached entries invalid; used by perilune cache",
+        .example = "WATCH {\"group\":0,\"tables\":[],\"wait\":false}",
+    },
+    [PL_VERB_INVALIDATE] = {
+        .word = "INVALIDATE", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_WORD },
+        .grammar = "INVALIDATE [table]",
+        .summary = "make a cache forget the entries of one table, or all; a server has none, and answers OK",
+        .example = "INVALIDATE Messages",
+    },
 };
 
 const struct pl_verb *pl_verb_find(struct pl_bytes word)

@@ -41,6 +41,8 @@ enum pl_verb_name {
     PL_VERB_HELP,
     PL_VERB_ORDER,
     PL_VERB_QUIT,
+    PL_VERB_WATCH,
+    PL_VERB_INVALIDATE,
     PL_VERB_TOTAL
 };
 
@@ -65,6 +67,7 @@ enum pl_argument {
     PL_ARGUMENT_ORDER,        /* KEY or ALL */
     PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
     PL_ARGUMENT_REGION,       /* what REGION is to do, and the rest of the line */
+    PL_ARGUMENT_WATCH,        /* a JSON object, which front/watch.h reads */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */
 };

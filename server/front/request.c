@@ -556,8 +556,12 @@ static bool run_region(struct pl_request *request)
 
 static bool run_about_node(struct pl_request *request)
 {
+    if (is_verb(request, PL_VERB_INVALIDATE)) /* so that a program runs with and without a cache */
+        return true;
     if (is_verb(request, PL_VERB_REGION))
         return run_region(request);
+    if (is_verb(request, PL_VERB_WATCH))
+        return end_with(request, PL_EUNKNOWN);
     if (is_verb(request, PL_VERB_STATS))
         return run_stats(request);
     if (is_verb(request, PL_VERB_TABLES))
@@ -650,9 +654,11 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
 
 /* --- in a cluster --- */
 
-/* CHECK is about this node's disk, unless a ring has put the data elsewhere. */
+/* CHECK is about this node's disk, unless a ring has put the data elsewhere. WATCH is about this node's buffer. */
 bool pl_request_may_travel(const struct pl_request *request)
 {
+    if (is_verb(request, PL_VERB_WATCH))
+        return false;
     return !is_verb(request, PL_VERB_CHECK) || pl_role_is_ring(request->loop->role);
 }
 

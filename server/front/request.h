@@ -72,7 +72,7 @@ static inline bool pl_request_takes(const struct pl_verb *verb)
 {
     return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN ||
            verb == &pl_verbs[PL_VERB_STATS] || verb == &pl_verbs[PL_VERB_TABLES] ||
-           verb == &pl_verbs[PL_VERB_RING];
+           verb == &pl_verbs[PL_VERB_RING] || verb == &pl_verbs[PL_VERB_INVALIDATE];
 }
 
 /** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */

@@ -231,7 +231,8 @@ void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_r
     enum outcome outcome = outcome_of_request(request);
 
     count(meter, operation, outcome, duration_ns);
-    if (duration_ns >= meter->slow_ns && operation != PL_VERB_REGION) /* pulls are long polls */
+    if (duration_ns >= meter->slow_ns && operation != PL_VERB_REGION &&
+        operation != PL_VERB_WATCH) /* these are long polls */
         log_slow(meter, operation, outcome, duration_ns, name_in_request(request), request->link);
 }
 

@@ -129,6 +129,8 @@ struct pl_asked {
 
     /* Reads. A deferrable GET may wait for others like it up to the end of the turn: see pl_router_run(). */
     bool consistent;
+    bool
+        is_fill; /* for a cache: it reads the newest state, global indexes too, at the price of an eventual read */
     bool deferrable;
     bool unvalidated; /* in a function transaction: the read does not join the read set */
     /* Reads that are sent to another group. The first two apply to consistent reads in any case. */

@@ -128,7 +128,7 @@ static void offer_sources(const struct search *s)
 static bool takes_table(const struct pl_verb *verb)
 {
     return verb->arguments[0] == PL_ARGUMENT_TABLE || verb->arguments[0] == PL_ARGUMENT_SOURCE ||
-           verb == &pl_verbs[PL_VERB_STATS];
+           verb == &pl_verbs[PL_VERB_STATS] || verb == &pl_verbs[PL_VERB_INVALIDATE];
 }
 
 static void offer_first_argument(const struct search *s)
