@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_WATCHER_H
-#define PL_PROXY_WATCHER_H
+#ifndef PL_PROXY_ORIGIN_WATCHER_H
+#define PL_PROXY_ORIGIN_WATCHER_H
 
+#include "base/logger.h"
 #include "cache/cache.h"
 #include "net/line_client.h"
 
@@ -9,10 +10,10 @@
  * The thread that keeps a cache fresh in front of Perilune. It finds the leader of each group, keeps a WATCH open there, and
  * hands the replies to cache/watch.h. The cache itself reports which tables are in use.
  */
-struct pl_watcher;
+struct pl_origin_watcher;
 
-/** All pointers are lent until pl_watcher_close() returns. The callbacks run on the watcher's thread. */
-struct pl_watcher_options {
+/** All pointers are lent until pl_origin_watcher_close() returns. The callbacks run on the watcher's thread. */
+struct pl_origin_watcher_options {
     struct pl_cache *cache;                  /* with a `max_stale_ms` */
     const struct pl_address_list *addresses; /* --origin-line */
     struct pl_tls_keys *tls;                 /* these three as in net/line_client.h */
@@ -23,12 +24,14 @@ struct pl_watcher_options {
     /** The origin's id, as in STATS: when it is first known, and when it changes. */
     void (*database_found)(void *state, struct pl_bytes id);
     void *state;
+    const struct pl_logger *logger;
 };
 
 /** Start the thread. An origin that cannot be reached is logged and tried again. */
-int pl_watcher_open(const struct pl_watcher_options *options, struct pl_watcher **out, struct pl_reason *why);
+int pl_origin_watcher_open(const struct pl_origin_watcher_options *options, struct pl_origin_watcher **out,
+                           struct pl_reason *why);
 
 /** End all cache leases, answer the waiters of pl_cache_sync(), and join the thread. Other threads may go on. NULL is allowed. */
-void pl_watcher_close(struct pl_watcher *watcher);
+void pl_origin_watcher_close(struct pl_origin_watcher *watcher);
 
 #endif
