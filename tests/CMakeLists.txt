@@ -49,6 +49,10 @@ file(GLOB sdk_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} dynam
 foreach(file ${sdk_tests})
   string(REPLACE ".test.js" "" name ${file})
   pl_script_test(${name} dynamo/run tests/${file})
+  file(STRINGS ${file} uses_threads REGEX "#threads")
+  if(uses_threads)
+    set_tests_properties(${name} PROPERTIES LABELS threads)
+  endif()
 endforeach()
 
 get_directory_property(spec_helpers DIRECTORY lua BUILDSYSTEM_TARGETS)

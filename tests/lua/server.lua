@@ -196,11 +196,62 @@ local function start_moving_ring(log_path, ...)
   return self, code
 end
 
+--- Start `perilune cache WORD...` in front of a server, and wait until it has reached that origin.
+-- It uses the first key of its own `--access-keys` at the origin.
+---@param log_path string
+---@param origin table as server.start() returns it
+---@param ... string
+---@return table? cache
+---@return integer? code if it ended instead
+function server.start_cache(log_path, origin, ...)
+  local at = index_of({ ... }, "--access-keys")
+  local id, secret = (at and select(at + 1, ...) or "any:any"):match "^([^:]*):([^,]*)"
+  local words = command_line { "env", "AWS_ACCESS_KEY_ID=" .. id, "AWS_SECRET_ACCESS_KEY=" .. secret, program, "cache",
+    "--origin", origin.http, "--origin-line", origin.address, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ... }
+  local pipe = assert(io.popen(("echo $$; exec %s 2>>%s"):format(words, server.quote(log_path))))
+  local self = setmetatable({ pipe = pipe, pid = tonumber(pipe:read "l"), log_path = log_path }, server)
+  self.lines = { pipe:read("l", "l") }
+  if not self.lines[2] then return nil, select(3, pipe:close()) end
+  self.address = assert(self.lines[2]:match "line protocol at ([^%s,]+)")
+  self.http = self.lines[2]:match "API at ([^%s,]+)"
+  if self.http and not self.http:find "://" then self.http = "http://" .. self.http end
+  for _ in polling() do
+    if not ask(self, { ... }, "TABLES"):find "ServiceUnavailable" then return self end
+  end
+  error("the cache does not reach its origin: " .. self:read_log())
+end
+
+local FOR_CLIENTS = { "--access-keys", "--keys-file", "--line-access", "--region", "--io-threads", "--idle-timeout",
+  "--max-line-bytes", "--max-in-flight", "--max-connections" }
+
+--- Start a server and its cache, and return the cache. Its only holder is the server.
+---@param log_path string
+---@param ... string words for the server. The cache also gets those that concern clients, and only it gets `--listen`
+---@return table? cache
+---@return integer? code
+local function start_cached(log_path, ...)
+  local words = { ... }
+  local own = { "--listen", take_flag(words, "--listen") or "127.0.0.1:0" }
+  for _, flag in ipairs(FOR_CLIENTS) do
+    local at = index_of(words, flag)
+    if at then table.move(words, at, at + 1, #own + 1, own) end
+  end
+  take_flag(words, "--max-connections") -- the cache needs several
+  take_flag(words, "--http")
+  local origin, code = start("exec", log_path, table.unpack(words))
+  if not origin then return nil, code end
+  local cache = assert(server.start_cache(take_flag(words, "--data") .. ".cache.log", origin, table.unpack(own)))
+  cache.holders = setmetatable({ origin }, { __gc = stop_all })
+  return cache
+end
+
 --- Start `perilune serve WORD...` on a free port. Its log goes to `log_path`.
--- With PL_SPARE, a server that would be alone is the spare of a ring, and with PL_RING one of six nodes.
+-- With PL_SPARE, a server that would be alone is the spare of a ring, with PL_RING one of six nodes, and with PL_CACHE
+-- a cache.
 function server.start(log_path, ...)
   local is_alone = index_of({ ... }, "--data") and not index_of({ ... }, "--peer")
   if is_alone and os.getenv "PL_RING" then return start_moving_ring(log_path, ...) end
+  if is_alone and os.getenv "PL_CACHE" then return start_cached(log_path, ...) end
   if is_alone and os.getenv "PL_SPARE" then
     return server.start_spare(log_path, "a", ...) -- specs expect to read at once what triggers and expiry have done
   end
@@ -245,7 +296,7 @@ end
 function server:wait_for_triggers(table_name)
   local text, code
   for _ in polling() do
-    text, code = self:shell("-c", "STATS " .. table_name)
+    text, code = (os.getenv "PL_CACHE" and self:leader() or self):shell("-c", "STATS " .. table_name)
     assert(code == 0, text)
     if not lags(text) then return end
   end

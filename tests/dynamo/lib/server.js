@@ -13,6 +13,10 @@ export const BINARY = process.env.PL_SERVER ?? join(process.env.PL_BUILD ?? "bui
 const MOVING_RING = fileURLToPath(new URL("../../moving-ring", import.meta.url));
 
 const CREDENTIALS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" };
+const ANY_PORTS = ["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+const SERVER_STARTED = /line protocol +(?<line>\S+)[^]*DynamoDB API +(?<http>https?:\S+)[^]*\n {2}tables /;
+const CACHE_STARTED = /DynamoDB's API at (?<http>[^\s,]+), line protocol at (?<line>[^\s,]+)[\s,]/;
+const FOR_CLIENTS = /^--(access-keys|keys-file|line-access|region|io-threads|idle-timeout|max-(line-bytes|in-flight|connections))$/;
 const TABLES_SPREAD_MS = 300;
 // Each thread of a spare dials the leader for its first request. That waits for about two election timeouts, and then fails with
 // "X leads: send it there". A busy machine can take longer than the default, and a spare has no other use for this setting.
@@ -25,12 +29,13 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 
 /**
  * Start it; resolves when it serves. `stop()` ends it and removes its data. With PL_FOLLOWER it is a follower in a cluster,
- * with PL_SPARE a node of a ring that holds no data, and with PL_RING one of six nodes whose partitions move.
+ * with PL_SPARE a node of a ring that holds no data, with PL_RING one of six nodes whose partitions move, and with PL_CACHE a cache.
  * @param {...string} flags
  */
 export function startServer(...flags) {
   if (process.env.PL_RING) return launch(MOVING_RING, [BINARY, "6"], flags);
   if (process.env.PL_SPARE) return startSpare(flags);
+  if (process.env.PL_CACHE) return startCached(flags);
   return process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags);
 }
 
@@ -109,32 +114,67 @@ export async function startSpare(flags) {
 /** @param {...string} flags */
 export const startNode = (...flags) => launch(BINARY, ["serve"], flags);
 
+/**
+ * A cache in front of a server or of several nodes. It resolves when the cache has reached its origin.
+ * It uses the first key of its own `--access-keys` at the origin.
+ * @param {{ endpoint: string, line?: string } | { endpoint: string, line?: string }[]} origin without `line`, the cache works by TTL
+ * @param {...string} flags
+ */
+export async function startCache(origin, ...flags) {
+  const nodes = [origin].flat(), lines = nodes.flatMap((node) => node.line ?? []);
+  const keys = flags.includes("--access-keys") ? flags[flags.indexOf("--access-keys") + 1] : "AKIDEXAMPLE:secret";
+  const [, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY] = /^([^:]*):([^,]*)/.exec(keys);
+  const words = ["cache", "--origin", nodes.map((node) => node.endpoint).join(), ...(lines.length > 0 ? ["--origin-line", lines.join()] : [])];
+  const cache = await run(BINARY, [...words, ...ANY_PORTS, ...flags], CACHE_STARTED, { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
+  for (const deadline = Date.now() + 120_000; !(await fetch(cache.endpoint, { method: "HEAD" })).ok; await setTimeout(20))
+    if (Date.now() > deadline) throw new Error(`the cache does not reach its origin:\n${cache.said.join("")}`);
+  return cache;
+}
+
+/** @param {string[]} flags of the origin. The cache also gets those that concern clients */
+async function startCached(flags) {
+  const origin = await startNode(...flags);
+  const cache = await startCache(origin, ...flags.filter((_, i) => FOR_CLIENTS.test(flags[i]) || FOR_CLIENTS.test(flags[i - 1])));
+  return { ...cache, stop: () => cache.stop().finally(() => origin.stop()) };
+}
+
 /** @param {string} program @param {string[]} words @param {string[]} flags */
 export async function launch(program, words, flags) {
   const folder = mkdtempSync(join(tmpdir(), "perilune-dynamo-"));
-  const child = spawn(
-    program,
-    [...words, "--data", join(folder, "data"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...flags],
-    { stdio: ["ignore", "pipe", "pipe"] },
-  );
+  const node = await run(program, [...words, "--data", join(folder, "data"), ...ANY_PORTS, ...flags], SERVER_STARTED);
+  return { ...node, stop: () => node.stop().finally(() => rmSync(folder, { recursive: true, force: true })) };
+}
+
+/**
+ * Start a process, and wait for its start lines.
+ * @param {string} program
+ * @param {string[]} words
+ * @param {RegExp} [started] finds the addresses `line` and `http` in them
+ * @param {Record<string, string>} [environment] besides this program's own
+ */
+export async function run(program, words, started = SERVER_STARTED, environment = {}) {
+  const child = spawn(program, words, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...environment } });
+  const ended = new Promise((resolve) => child.once("exit", resolve));
   running.add(child);
   child.once("exit", () => running.delete(child));
   const said = [];
-  const [line, endpoint] = await new Promise((resolve, reject) => {
+  const { line, http } = await new Promise((resolve, reject) => {
     const take = (chunk) => {
       said.push(chunk);
-      const match = /line protocol +(\S+)[^]*DynamoDB API +(https?:\S+)[^]*\n {2}tables /.exec(said.join(""));
-      if (match) resolve(match.slice(1));
+      const match = started.exec(said.join(""));
+      if (match) resolve(match.groups);
     };
     child.stdout.setEncoding("utf8").on("data", take);
     child.stderr.setEncoding("utf8").on("data", take);
     child.once("error", reject);
     child.once("exit", (code) => reject(new Error(`the server ended with ${code}:\n${said.join("")}`)));
   });
+  const endpoint = http.includes("://") ? http : `http://${http}`;
   const options = { endpoint, region: "us-east-1", credentials: CREDENTIALS, maxAttempts: 1 };
   return {
     endpoint,
     said,
+    ended,
     pid: child.pid,
     line, // the line protocol's HOST:PORT
     peer: /other nodes +(\S+)/.exec(said.join(""))?.[1],
@@ -143,10 +183,8 @@ export async function launch(program, words, flags) {
     async stop() {
       this.client.destroy();
       this.streams.destroy();
-      const ended = new Promise((resolve) => child.once("exit", resolve));
       child.kill("SIGTERM");
       const code = await ended;
-      rmSync(folder, { recursive: true, force: true });
       if (code !== 0) throw new Error(`the server ended with ${code}:\n${said.join("")}`);
     },
   };
