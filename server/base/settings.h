@@ -32,6 +32,10 @@
            "address for the line protocol; port 0 picks a free port")                                        \
     SERVER(http, ADDRESS_OR_OFF, "http", "127.0.0.1:8000", 0, 0, "HOST:PORT|off",                            \
            "address for the DynamoDB API; port 0 picks a free port")                                         \
+    SERVER(dax, ADDRESS_OR_OFF, "dax", "off", 0, 0, "HOST:PORT|off",                                         \
+           "address for the protocol of DAX clients; port 0 picks a free port")                              \
+    SERVER(advertise_dax, ADDRESS_OR_OFF, "advertise-dax", "off", 0, 0, "HOST:PORT|off",                     \
+           "address announced to DAX clients; off uses the one that each has reached")                       \
     SERVER(tls_cert, TEXT, "tls-cert", "", 0, 0, "FILE",                                                     \
            "certificate chain in PEM format; both client ports then require TLS")                            \
     SERVER(tls_key, TEXT, "tls-key", "", 0, 0, "FILE", "private key of that certificate, in PEM format")     \
@@ -142,6 +146,42 @@
     ENGINE(stream_retention_ms, NUMBER, "stream-retention-ms", "86400000", 100, UINT32_MAX, "MS",            \
            "how long stream records are kept", UINT32_MAX)
 
+/**
+ * The settings that only `perilune cache` has, in the same form. CACHE rows are the fields of struct pl_proxy_settings
+ * (proxy/proxy.h). SERVER rows give a field of the list above another default. config.c names the rows that both commands share.
+ */
+#define PL_CACHE_SETTINGS(CACHE, SERVER)                                                                     \
+    CACHE(origin, TEXT, "origin", "", 0, 0, "URL,...",                                                       \
+          "the database's DynamoDB API; the first URL that answers is used")                                 \
+    CACHE(origin_line, ADDRESS_LIST, "origin-line", "off", 0, 0, "HOST:PORT,...|off",                        \
+          "line protocol addresses of a Perilune origin, for invalidations and for line clients")            \
+    CACHE(origin_ca, TEXT, "origin-ca", "", 0, 0, "FILE",                                                    \
+          "authority of the origin's certificate (default: the system's)")                                   \
+    CACHE(origin_user, TEXT, "origin-user", "", 0, 0, "ID",                                                  \
+          "which of the cache's access keys, or which profile of the credentials, it uses at the origin")    \
+    CACHE(origin_credentials, TEXT, "origin-credentials", "", 0, 0, "FILE",                                  \
+          "credentials for the origin in AWS's format (default: AWS_ACCESS_KEY_ID and its kin)")             \
+    CACHE(origin_connections, NUMBER, "origin-connections", "64", 1, 10000, "N",                             \
+          "maximum number of HTTP connections to the origin")                                                \
+    CACHE(origin_timeout_ms, SECONDS, "origin-timeout", "10", 1, 3600, "S",                                  \
+          "seconds to wait for the origin's reply")                                                          \
+    CACHE(memory_bytes, MEGABYTES, "memory-mb", "256", 16, 1048576, "MB",                                    \
+          "memory for cached items and queries")                                                             \
+    CACHE(item_ttl_ms, SECONDS, "item-ttl", "300", 0, 31536000, "S",                                         \
+          "seconds for which an item is cached; 0 caches no items")                                          \
+    CACHE(query_ttl_ms, SECONDS, "query-ttl", "300", 0, 31536000, "S",                                       \
+          "seconds for which a query or scan is cached; 0 caches none")                                      \
+    CACHE(max_stale_ms, NUMBER, "max-stale-ms", "1000", 300, 86400000, "MS",                                 \
+          "with --origin-line, the longest time for which a write at the origin may be unseen")              \
+    CACHE(write, CHOICE, "write", "through", 0, 0, "through|around",                                         \
+          "whether an item is loaded at once after it was written")                                          \
+    CACHE(dax_names, TEXT, "dax-names", "", 0, 0, "FILE",                                                    \
+          "file that keeps the attribute names that DAX clients have defined; --dax needs it")               \
+    SERVER(listen, ADDRESS, "listen", "127.0.0.1:7892", 0, 0, "HOST:PORT",                                   \
+           "address for the line protocol; port 0 picks a free port")                                        \
+    SERVER(http, ADDRESS_OR_OFF, "http", "127.0.0.1:8001", 0, 0, "HOST:PORT|off",                            \
+           "address for the DynamoDB API; port 0 picks a free port")
+
 #define PL_ENGINE_SETTINGS(ROW)                                                                              \
     PL_SETTINGS(ROW, PL_SETTING_SKIP, PL_SETTING_SKIP, PL_SETTING_SKIP, PL_SETTING_SKIP)
 #define PL_CLIENT_SETTINGS(ROW)                                                                              \
@@ -161,6 +201,8 @@ struct pl_sync {
 
 /* Of `provisioned_throughput`. */
 enum { PL_THROUGHPUT_DESCRIBED, PL_THROUGHPUT_ENFORCED };
+
+enum pl_write_policy { PL_WRITE_THROUGH, PL_WRITE_AROUND };
 
 enum pl_line_access { PL_LINE_ACCESS_KEYS, PL_LINE_ACCESS_OPEN };
 

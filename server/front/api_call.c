@@ -187,7 +187,7 @@ static void done(struct pl_operation *op)
         go_on(call, advance(call));
 }
 
-static void audit(const struct pl_api_call *call)
+void pl_api_call_audit(const struct pl_api_call *call)
 {
     const struct pl_dynamo_request *dynamo = &call->dynamo;
 
@@ -198,7 +198,7 @@ static void audit(const struct pl_api_call *call)
                         dynamo->access.name);
 }
 
-void pl_api_call_run(struct pl_api_call *call)
+static void run_in_engine(struct pl_api_call *call)
 {
     struct pl_dynamo_context context = context_of(call, call->asked.host);
     enum pl_dynamo_step step;
@@ -209,6 +209,14 @@ void pl_api_call_run(struct pl_api_call *call)
     call->dynamo.op.owner = call;
     step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
     if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
-        audit(call);
+        pl_api_call_audit(call);
     go_on(call, step);
+}
+
+void pl_api_call_run(struct pl_api_call *call)
+{
+    if (call->loop->options.backend != NULL)
+        call->loop->options.backend->run_call(call);
+    else
+        run_in_engine(call);
 }

@@ -18,7 +18,8 @@ struct pl_api_call {
     /** Run `dynamo.op` at another node, and then call pl_api_call_resume(). NULL: such a call is refused whole. */
     void (*send)(struct pl_api_call *call);
 
-    bool was_sent; /* one of its operations */
+    const char *cache_result; /* set by a cache: "hit", "miss" or "pass" */
+    bool was_sent;            /* one of its operations */
     enum pl_outcome outcome;
     struct pl_dynamo_request dynamo; /* fresh, or reset */
 };
@@ -28,6 +29,9 @@ void pl_api_call_run(struct pl_api_call *call);
 
 /** The operation that was sent has its reply. */
 void pl_api_call_resume(struct pl_api_call *call);
+
+/** Log a refusal or an administrative action. Only for a call whose verdict is decided. */
+void pl_api_call_audit(const struct pl_api_call *call);
 
 /** Of one that was refused. */
 enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call);

@@ -168,6 +168,8 @@ static void join_cluster(struct pl_loop *loop)
 
 const struct pl_tables *pl_loop_tables(struct pl_loop *loop)
 {
+    if (loop->options.backend != NULL)
+        return loop->options.backend->tables(loop);
     if (!loop->is_spread)
         return pl_router_tables(loop->router);
     if (loop->tables == NULL || loop->tables->catalog_version == 0 ||
@@ -178,22 +180,32 @@ const struct pl_tables *pl_loop_tables(struct pl_loop *loop)
     return loop->tables;
 }
 
-static void thread_main(void *arg)
+static int attach_to_node(struct pl_loop *loop)
 {
-    struct pl_loop *loop = arg;
+    int rc = pl_node_attach(loop->options.node, wake, loop, &loop->attachment);
 
-    pthread_setname_np(pthread_self(), loop->options.runs_regions ? "pl-regions" : "pl-io");
-    loop->start_rc = pl_node_attach(loop->options.node, wake, loop, &loop->attachment);
-    if (loop->start_rc != 0) {
-        uv_sem_post(&loop->started);
-        return;
-    }
+    if (rc != 0)
+        return rc;
     loop->router = pl_attachment_router(loop->attachment);
     loop->meta = (struct pl_port){ .loop = loop, .attachment = loop->attachment, .router = loop->router };
     if (loop->options.link_pool != NULL)
         join_cluster(loop);
     if (loop->options.runs_regions)
         pl_region_driver_begin(loop);
+    return 0;
+}
+
+static void thread_main(void *arg)
+{
+    struct pl_loop *loop = arg;
+    struct pl_backend *backend = loop->options.backend;
+
+    pthread_setname_np(pthread_self(), loop->options.runs_regions ? "pl-regions" : "pl-io");
+    loop->start_rc = backend != NULL ? backend->attach(backend, loop) : attach_to_node(loop);
+    if (loop->start_rc != 0) {
+        uv_sem_post(&loop->started);
+        return;
+    }
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
     uv_timer_start(&loop->tick, ticked, 1000, 1000);
@@ -367,8 +379,12 @@ static void woken(uv_async_t *async)
     }
     if (loop->role != NULL)
         adopt_links(loop);
-    pl_attachment_deliver(loop->attachment);
-    pl_ports_deliver(loop);
+    if (loop->options.backend != NULL) {
+        loop->options.backend->deliver(loop);
+    } else {
+        pl_attachment_deliver(loop->attachment);
+        pl_ports_deliver(loop);
+    }
     if (stop && !loop->stopping)
         begin_stop(loop);
     if (loop->options.regions != NULL)
@@ -472,6 +488,20 @@ static void finish(struct pl_loop *loop)
     close_handles(loop);
 }
 
+static void end_turn_of_backend(struct pl_loop *loop)
+{
+    loop->touched = false;
+    go_on_reading(loop);
+    loop->options.backend->flush(loop);
+    send_replies(loop);
+    if (loop->deferred != NULL)
+        uv_idle_start(&loop->idle, stay_awake);
+    else
+        uv_idle_stop(&loop->idle);
+    if (loop->stopping && loop->clients == NULL && loop->options.backend->detach(loop))
+        close_handles(loop);
+}
+
 /* Complete what this turn of the loop has begun. */
 static void end_turn(struct pl_loop *loop)
 {
@@ -479,8 +509,13 @@ static void end_turn(struct pl_loop *loop)
                 loop->dirty != NULL;
     bool peers_wait;
 
-    if (!work || loop->attachment == NULL)
+    if (!work)
         return;
+    if (loop->attachment == NULL) {
+        if (loop->backend_state != NULL)
+            end_turn_of_backend(loop);
+        return;
+    }
     loop->touched = false;
     go_on_reading(loop);
     pl_rpc_servers_resume(loop);

@@ -7,6 +7,7 @@
 #include "base/settings.h"
 #include "codec/access_key.h"
 #include "front/auth_delay.h"
+#include "front/backend.h"
 #include "front/port.h"
 #include "front/request_metrics.h"
 #include "net/link.h"
@@ -45,7 +46,8 @@ struct pl_client_settings {
 };
 
 struct pl_loop_options {
-    struct pl_node *node; /* outlives the loop */
+    struct pl_node *node;       /* outlives the loop. NULL in a cache */
+    struct pl_backend *backend; /* in a cache, else NULL. It outlives the loop */
     const struct pl_logger *logger;
     struct pl_request_meter *meter; /* NULL: requests are not counted. Lent until pl_loop_join() */
     struct pl_client_settings settings;
@@ -132,6 +134,7 @@ struct pl_loop {
     struct pl_loop_options options;
     struct pl_attachment *attachment; /* the way into the engine */
     struct pl_router *router;         /* the attachment's */
+    void *backend_state;              /* in a cache, instead of both; NULL once it is detached */
     uv_loop_t uv;
     uv_thread_t thread;
     uv_async_t wake;

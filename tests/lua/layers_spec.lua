@@ -36,6 +36,8 @@ local SEES = {
   cluster = { "base", "model", "replica", "node", "net", "peers" },
   codec = { "base", "model" },
   front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec", "region" },
+  cache = { "base", "model" },
+  proxy = { "base", "model", "partition", "net", "codec", "front", "cache" },
   admin = { "base", "node", "net", "codec", "front" },
   shell = { "base", "model", "net", "codec" },
 

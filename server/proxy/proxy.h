@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROXY_PROXY_H
+#define PL_PROXY_PROXY_H
+
+#include "front/loop.h"
+#include "net/line_client.h"
+
+/**
+ * What stands behind the loops of `perilune cache`. It decides what happens to a request, and talks to the origin.
+ *
+ *     call.c         a call of DynamoDB's API: a hit, a fill, or passed through
+ *     origin.c       the HTTP connections of one thread
+ *     tables.c       the origin's tables, as far as they were used
+ *     writes.c       what a write invalidates
+ *     credentials.c  the cache's own access key
+ *
+ * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
+ */
+struct pl_cache;
+struct pl_credentials;
+struct pl_origin;
+struct pl_origin_urls;
+struct pl_proxy_lines;
+struct pl_proxy_tables;
+struct pl_watcher;
+
+struct pl_proxy_settings {
+    PL_CACHE_SETTINGS(PL_SETTING_FIELD, PL_SETTING_SKIP)
+};
+
+/** Pointers are lent until pl_proxy_close(). */
+struct pl_proxy_options {
+    struct pl_proxy_settings settings;
+    struct pl_bytes region; /* for signatures */
+    const struct pl_access_keys
+        *keys;                /* in which --origin-user is looked up; lent only for pl_proxy_open() */
+    char *const *environment; /* as long */
+    uint32_t loop_count;
+    const struct pl_logger *logger;
+    /** Called on any thread after pl_proxy_give_up(). */
+    void (*wake)(void *state);
+    void *state;
+};
+
+/** One for the process. Its fields do not change while loops run. */
+struct pl_proxy {
+    struct pl_backend backend; /* for the options of its loops */
+    struct pl_proxy_options options;
+    struct pl_cache *cache;
+    struct pl_watcher *watcher; /* NULL: there is no --origin-line, and only the TTL bounds entries */
+    struct pl_origin_urls *urls;
+    struct pl_tls_keys *origin_tls; /* NULL: the origin's URLs are http://, and its line port is plain too */
+    struct pl_credentials *credentials; /* NULL: there are none */
+    struct pl_proxy_tables *tables;
+
+    /* For STATS. The cache counts the rest. */
+    _Atomic uint64_t passed, origin_errors;
+
+    pthread_mutex_t lock; /* of what follows */
+    char database_id[64]; /* empty: no reply has named it yet */
+    int failure;
+    struct pl_reason failure_reason;
+};
+
+/** PL_ECONFIG, with the flag at fault; PL_ENOMEM. It does not wait for the origin. */
+int pl_proxy_open(const struct pl_proxy_options *options, struct pl_proxy **out, struct pl_reason *why);
+
+/** After the loops have ended. NULL is allowed. */
+void pl_proxy_close(struct pl_proxy *proxy);
+
+/** 0, or the reason why the process must end. */
+int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why);
+
+/* --- for the proxy's parts, on any thread --- */
+
+/** The settings turn out to be wrong: the process ends with status 78. */
+void pl_proxy_give_up(struct pl_proxy *proxy, const struct pl_reason *why);
+
+/** A reply of the origin has named its database. False: another reply has named another one, and the proxy gives up. */
+bool pl_proxy_check_database(struct pl_proxy *proxy, struct pl_bytes id);
+
+/**
+ * The options of a connection to --origin-line: addresses, TLS, key and limits. The result points to `dialer`, which
+ * must live until its `closed` is called.
+ */
+struct pl_proxy_dialer {
+    struct pl_proxy *proxy;
+    void (*closed)(struct pl_proxy_dialer *dialer);
+};
+struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dialer, uv_loop_t *uv,
+                                                    struct pl_link_scratch *scratch);
+
+/* --- threads --- */
+
+/** Work for the thread of a loop. */
+struct pl_proxy_task {
+    void (*run)(struct pl_proxy_task *task);
+    struct pl_proxy_task *next;
+};
+
+/**
+ * The proxy's state for one loop. Only that loop's thread uses it, except the mailbox. A callback of libuv that has answered
+ * a client, or has left something to flush, sets `loop->touched`.
+ */
+struct pl_proxy_thread {
+    struct pl_proxy *proxy;
+    struct pl_loop *loop;
+    struct pl_origin *origin;
+    struct pl_proxy_lines *lines;
+    struct pl_proxy_thread_tables *tables;
+    struct pl_proxy_repeats *repeats;
+    uint32_t
+        holds; /* the loop does not end before this is 0: work without a client, and handles that are closing */
+    bool is_closing;
+
+    pthread_mutex_t mailbox_lock;
+    struct pl_proxy_task *mailbox, *mailbox_last;
+};
+
+static inline struct pl_proxy_thread *pl_proxy_thread_of(const struct pl_loop *loop)
+{
+    return loop->backend_state;
+}
+
+static inline void pl_proxy_release(struct pl_proxy_thread *thread)
+{
+    thread->holds--;
+    thread->loop->touched = true;
+}
+
+/** From any thread: run `task` on `thread`, in a later turn. The task's owner must keep that loop alive, by a client or a hold. */
+void pl_proxy_post(struct pl_proxy_thread *thread, struct pl_proxy_task *task);
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROXY_TABLES_H
+#define PL_PROXY_TABLES_H
+
+#include "proxy/proxy.h"
+
+/**
+ * The origin's tables, as far as reads have used them. With --origin-line they come from DESCRIBE and have the origin's ids.
+ * Otherwise they come from DescribeTable, and have only names, keys, indexes and ids of the cache's own.
+ *
+ * A table is *current* until the origin's catalog changes or, without --origin-line, for a minute. Only a current table is
+ * used for reads. One that is not stays known, so that writes find the entries to invalidate.
+ */
+
+/** All known tables, newest version. Good until the next call of this or the next function on that thread. */
+const struct pl_tables *pl_proxy_tables(struct pl_proxy_thread *thread);
+
+/** NULL: the table is unknown, or not current. It is one of pl_proxy_tables(). */
+struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes name);
+
+/**
+ * Ask the origin for a table, and then run `task` on this thread, whatever the result. Concurrent requests share one question.
+ * False: `task` will not run, because the origin has denied this table within the last second, or there is no memory. The
+ * request is then passed through.
+ */
+bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, struct pl_proxy_task *task);
+
+/** From any thread: the origin's catalog has or may have changed. When this returns, no table is current. */
+void pl_proxy_tables_expire(struct pl_proxy *proxy);
+
+/** From any thread: a reference to all known tables. */
+struct pl_tables *pl_proxy_tables_ref(struct pl_proxy *proxy);
+
+/* --- for proxy.c --- */
+
+struct pl_proxy_tables *pl_proxy_tables_new(void); /* NULL: no memory */
+void pl_proxy_tables_free(struct pl_proxy_tables *tables);
+
+int pl_proxy_tables_attach(struct pl_proxy_thread *thread); /* PL_ENOMEM */
+void pl_proxy_tables_close(struct pl_proxy_thread *thread); /* holds the thread while it closes */
+void pl_proxy_tables_detach(struct pl_proxy_thread *thread);
+
+#endif
