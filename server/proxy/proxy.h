@@ -2,6 +2,7 @@
 #ifndef PL_PROXY_PROXY_H
 #define PL_PROXY_PROXY_H
 
+#include "cache/cache.h"
 #include "front/loop.h"
 #include "net/line_client.h"
 
@@ -9,6 +10,7 @@
  * What stands behind the loops of `perilune cache`. It decides what happens to a request, and talks to the origin.
  *
  *     call.c         a call of DynamoDB's API: a hit, a fill, or passed through
+ *     reads.c        reads of items, and their fills, for all protocols
  *     origin.c       the HTTP connections of one thread
  *     tables.c       the origin's tables, as far as they were used
  *     writes.c       what a write invalidates
@@ -16,13 +18,14 @@
  *
  * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
  */
-struct pl_cache;
 struct pl_credentials;
 struct pl_origin;
 struct pl_origin_urls;
 struct pl_proxy_lines;
 struct pl_proxy_tables;
-struct pl_watcher;
+struct pl_origin_watcher;
+
+enum { PL_PROXY_DATABASE_ID_MAX = 64 };
 
 struct pl_proxy_settings {
     PL_CACHE_SETTINGS(PL_SETTING_FIELD, PL_SETTING_SKIP)
@@ -47,17 +50,14 @@ struct pl_proxy {
     struct pl_backend backend; /* for the options of its loops */
     struct pl_proxy_options options;
     struct pl_cache *cache;
-    struct pl_watcher *watcher; /* NULL: there is no --origin-line, and only the TTL bounds entries */
+    struct pl_origin_watcher *watcher; /* NULL: there is no --origin-line, and only the TTL bounds entries */
     struct pl_origin_urls *urls;
     struct pl_tls_keys *origin_tls; /* NULL: the origin's URLs are http://, and its line port is plain too */
     struct pl_credentials *credentials; /* NULL: there are none */
     struct pl_proxy_tables *tables;
 
-    /* For STATS. The cache counts the rest. */
-    _Atomic uint64_t passed, origin_errors;
-
-    pthread_mutex_t lock; /* of what follows */
-    char database_id[64]; /* empty: no reply has named it yet */
+    pthread_mutex_t lock;                       /* of what follows */
+    char database_id[PL_PROXY_DATABASE_ID_MAX]; /* empty: no reply has named it yet */
     int failure;
     struct pl_reason failure_reason;
 };
@@ -76,6 +76,9 @@ int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why);
 /** The settings turn out to be wrong: the process ends with status 78. */
 void pl_proxy_give_up(struct pl_proxy *proxy, const struct pl_reason *why);
 
+/** The origin's id, as in its reply to HELLO. Empty: no reply has named it yet. */
+void pl_proxy_database_id(struct pl_proxy *proxy, char id[PL_PROXY_DATABASE_ID_MAX]);
+
 /** A reply of the origin has named its database. False: another reply has named another one, and the proxy gives up. */
 bool pl_proxy_check_database(struct pl_proxy *proxy, struct pl_bytes id);
 
@@ -89,6 +92,9 @@ struct pl_proxy_dialer {
 };
 struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dialer, uv_loop_t *uv,
                                                     struct pl_link_scratch *scratch);
+
+/** The `now_ns` of cache/cache.h. */
+uint64_t pl_proxy_now_ns(void);
 
 /* --- threads --- */
 
@@ -105,10 +111,11 @@ struct pl_proxy_task {
 struct pl_proxy_thread {
     struct pl_proxy *proxy;
     struct pl_loop *loop;
+    struct pl_cache_thread *cache;
     struct pl_origin *origin;
     struct pl_proxy_lines *lines;
     struct pl_proxy_thread_tables *tables;
-    struct pl_proxy_repeats *repeats;
+    uint32_t write_throughs; /* under way */
     uint32_t
         holds; /* the loop does not end before this is 0: work without a client, and handles that are closing */
     bool is_closing;

@@ -25,11 +25,8 @@ struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes 
  */
 bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, struct pl_proxy_task *task);
 
-/** From any thread: the origin's catalog has or may have changed. When this returns, no table is current. */
-void pl_proxy_tables_expire(struct pl_proxy *proxy);
-
-/** From any thread: a reference to all known tables. */
-struct pl_tables *pl_proxy_tables_ref(struct pl_proxy *proxy);
+/** From any thread: the table has or may have changed, so it is current no longer. An empty name stands for all. */
+void pl_proxy_tables_expire(struct pl_proxy *proxy, struct pl_bytes name);
 
 /* --- for proxy.c --- */
 

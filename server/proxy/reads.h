@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROXY_READS_H
+#define PL_PROXY_READS_H
+
+#include "proxy/proxy.h"
+
+/** Reads that may be cached, whichever protocol they came by. Their permissions are checked already. */
+enum pl_read_step {
+    PL_READ_DONE,
+    PL_READ_LATER,
+    PL_READ_PASS, /* send the client's own request to the origin, and keep nothing */
+};
+
+/**
+ * Make the plan of an operation as a codec has read it. All but an eventually consistent GET, BATCH_GET, QUERY or SCAN that is
+ * valid for its table are passed. PL_READ_LATER: a table is being loaded. `task` then runs, and calls this again with NULL.
+ */
+enum pl_read_step pl_proxy_prepare(struct pl_proxy_thread *thread, struct pl_operation *op,
+                                   struct pl_proxy_task *task);
+
+/**
+ * Answer a prepared GET or BATCH_GET as a router does, by `op->reply` and `op->row`: at once for hits, or later, followed by
+ * `op->done`. If the origin has refused a fill, `op->reply.text` has its error as DynamoDB's JSON.
+ */
+enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_operation *op);
+
+/** The key of a prepared QUERY or SCAN. `request` has all bytes that determine the reply. */
+enum pl_proxy_protocol { PL_PROXY_HTTP, PL_PROXY_LINE };
+struct pl_cache_key pl_proxy_walk_key(const struct pl_operation *op, enum pl_proxy_protocol protocol,
+                                      struct pl_bytes request);
+
+/** Fill the entry of an item for which nobody waits, unless it is there. The arguments are lent for the call. */
+void pl_proxy_load_item(struct pl_proxy_thread *thread, struct pl_table *table, struct pl_item key);
+
+#endif
