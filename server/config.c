@@ -15,22 +15,50 @@
 #define HTTP(...)             ROW(http, __VA_ARGS__)
 #define CLUSTER(...)          ROW(cluster, __VA_ARGS__)
 #define SERVER(...)           ROW(server, __VA_ARGS__)
+#define CACHE(...)            ROW(cache, __VA_ARGS__)
 
-static const struct pl_setting settings[PL_CONFIG_COUNT] = { PL_SETTINGS(ENGINE, CLIENTS, HTTP, CLUSTER,
-                                                                         SERVER) };
+static const struct pl_setting settings[PL_CONFIG_COUNT] = { PL_SETTINGS(
+    ENGINE, CLIENTS, HTTP, CLUSTER, SERVER) PL_CACHE_SETTINGS(CACHE, SERVER) };
+
+/* The settings of a server that a cache has too. */
+static const char *const shared[] = {
+    "dax",           "advertise-dax", "tls-cert",        "tls-key",        "access-keys",   "line-access",
+    "keys-file",     "region",        "account",         "io-threads",     "log-format",    "log-level",
+    "slow-ms",       "admin",         "max-connections", "max-line-bytes", "max-in-flight", "idle-timeout",
+    "stall-timeout", "drain-timeout",
+};
 
 static const char PREFIX[] = "PERILUNE_"; /* of variables */
 
 /* --- finding and storing texts --- */
 
-/* The place of the setting in the list; PL_CONFIG_COUNT: there is none of that name. */
-static int find(struct pl_bytes name)
+static bool applies(bool is_cache, int key)
+{
+    if (is_cache && key < PL_CONFIG_SERVE_COUNT)
+        for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
+            if (strcmp(settings[key].name, shared[i]) == 0)
+                return true;
+    return is_cache == (key >= PL_CONFIG_SERVE_COUNT);
+}
+
+/* The place of the command's setting in the list; PL_CONFIG_COUNT: it has none of that name. */
+static int find(bool is_cache, struct pl_bytes name)
 {
     int i = 0;
 
-    while (i < PL_CONFIG_COUNT && !pl_bytes_equal(name, pl_str(settings[i].name)))
+    while (i < PL_CONFIG_COUNT && !(pl_bytes_equal(name, pl_str(settings[i].name)) && applies(is_cache, i)))
         i++;
     return i;
+}
+
+static const char *see_help(bool is_cache)
+{
+    return is_cache ? "see perilune help cache" : "see perilune help serve";
+}
+
+static const char *default_file(bool is_cache)
+{
+    return is_cache ? "perilune-cache.conf" : "perilune.conf";
 }
 
 static int store(struct pl_config *config, int key, struct pl_bytes text, enum pl_config_origin origin)
@@ -69,7 +97,7 @@ static struct pl_bytes plain_name(struct pl_bytes name, char plain[NAME_BYTES_MA
 }
 
 /* The most similar of the names that are allowed there; NULL: none is similar enough. */
-static const char *find_nearest(struct pl_bytes name, enum pl_config_origin origin)
+static const char *find_nearest(bool is_cache, struct pl_bytes name, enum pl_config_origin origin)
 {
     static const char *const others[] = { "config", "print-config" };
     int other_count = origin == PL_CONFIG_FLAG ? 2 : origin == PL_CONFIG_ENVIRONMENT ? 1 : 0;
@@ -84,7 +112,8 @@ static const char *find_nearest(struct pl_bytes name, enum pl_config_origin orig
         const char *known = i < PL_CONFIG_COUNT ? settings[i].name : others[i - PL_CONFIG_COUNT];
         uint32_t distance = pl_text_distance(name, pl_str(known));
 
-        if (distance < nearest && distance * 3 <= name.len) {
+        if (distance < nearest && distance * 3 <= name.len &&
+            (i >= PL_CONFIG_COUNT || applies(is_cache, i))) {
             nearest = distance;
             found = known;
         }
@@ -95,13 +124,14 @@ static const char *find_nearest(struct pl_bytes name, enum pl_config_origin orig
 enum { ADVICE_MAX = 96 };
 
 /* The advice for an unknown name: "did you mean --data?", spelled as it must be there. */
-static const char *advise(struct pl_bytes name, enum pl_config_origin origin, char advice[ADVICE_MAX])
+static const char *advise(bool is_cache, struct pl_bytes name, enum pl_config_origin origin,
+                          char advice[ADVICE_MAX])
 {
-    const char *meant = find_nearest(name, origin);
+    const char *meant = find_nearest(is_cache, name, origin);
     int len;
 
     if (meant == NULL)
-        return "see perilune help serve";
+        return see_help(is_cache);
     len = snprintf(advice, ADVICE_MAX, "did you mean %s",
                    origin == PL_CONFIG_FLAG          ? "--"
                    : origin == PL_CONFIG_ENVIRONMENT ? PREFIX
@@ -115,9 +145,9 @@ static const char *advise(struct pl_bytes name, enum pl_config_origin origin, ch
 }
 
 /* A name that is close to a setting's is a typing error, and not a secret. */
-static bool may_quote_name(struct pl_bytes name, enum pl_config_origin origin)
+static bool may_quote_name(bool is_cache, struct pl_bytes name, enum pl_config_origin origin)
 {
-    return pl_config_may_quote(name) || find_nearest(name, origin) != NULL;
+    return pl_config_may_quote(name) || find_nearest(is_cache, name, origin) != NULL;
 }
 
 /* --- flags --- */
@@ -130,7 +160,7 @@ struct flag {
 /* `--found` alone says yes. */
 static bool may_stand_alone(struct pl_bytes key)
 {
-    int found = find(key);
+    int found = find(false, key);
 
     return found != PL_CONFIG_COUNT && strcmp(settings[found].argument, "no|yes") == 0;
 }
@@ -151,15 +181,15 @@ static int refuse_argument(char *const *args, int at, struct pl_reason *why)
     return pl_reason_set(why, PL_EINVALID, "expected a flag such as --data DIR, found '%s'", args[at]);
 }
 
-static int refuse_flag(struct pl_bytes name, struct pl_reason *why)
+static int refuse_flag(bool is_cache, struct pl_bytes name, struct pl_reason *why)
 {
     char advice[ADVICE_MAX];
 
-    if (!may_quote_name(name, PL_CONFIG_FLAG))
-        return pl_reason_set(why, PL_EINVALID,
-                             "a flag is unknown " PL_CONFIG_NOT_SHOWN ": see perilune help serve");
+    if (!may_quote_name(is_cache, name, PL_CONFIG_FLAG))
+        return pl_reason_set(why, PL_EINVALID, "a flag is unknown " PL_CONFIG_NOT_SHOWN ": %s",
+                             see_help(is_cache));
     return pl_reason_set(why, PL_EINVALID, "there is no flag --%.*s: %s", (int)name.len, name.data,
-                         advise(name, PL_CONFIG_FLAG, advice));
+                         advise(is_cache, name, PL_CONFIG_FLAG, advice));
 }
 
 /* `--key value` or `--key=value`. `*at` becomes the last argument that belongs to it. */
@@ -185,14 +215,14 @@ static int read_flag(int count, char *const *args, int *at, struct flag *out, st
 /* `config` and `print-config` are flags for reading the settings, and no settings themselves. */
 static int take_flag(struct pl_config *config, const struct flag *flag, bool early, struct pl_reason *why)
 {
-    int key = find(flag->key);
+    int key = find(config->is_cache, flag->key);
 
     if (pl_bytes_equal(flag->key, pl_str("print-config"))) {
         config->print = true;
         return 0;
     }
     if (key == PL_CONFIG_COUNT && !pl_bytes_equal(flag->key, pl_str("config")))
-        return refuse_flag(flag->key, why);
+        return refuse_flag(config->is_cache, flag->key, why);
     if (flag->value == NULL)
         return pl_reason_set(why, PL_EINVALID, "--%.*s expects a value", (int)flag->key.len, flag->key.data);
     if (key != PL_CONFIG_COUNT)
@@ -261,11 +291,14 @@ static int read_variable(struct pl_config *config, const char *variable, struct 
     if (is_address_of_service(name)) /* PERILUNE_NAME is a setting too, but no node has a slash in its name */
         return 0;
     written = pl_bytes(name, (size_t)(equals - name));
-    key = find(plain_name(written, plain));
+    key = find(config->is_cache, plain_name(written, plain));
     if (key != PL_CONFIG_COUNT)
         return store(config, key, pl_str(equals + 1), PL_CONFIG_ENVIRONMENT);
+    if (find(!config->is_cache, plain_name(written, plain)) != PL_CONFIG_COUNT)
+        return 0;
     return pl_reason_set(why, PL_ECONFIG, "the environment has %.*s, and there is no such setting: %s",
-                         (int)(equals - variable), variable, advise(written, PL_CONFIG_ENVIRONMENT, advice));
+                         (int)(equals - variable), variable,
+                         advise(config->is_cache, written, PL_CONFIG_ENVIRONMENT, advice));
 }
 
 static int read_environment(struct pl_config *config, char *const *environment, struct pl_reason *why)
@@ -284,16 +317,17 @@ static int read_environment(struct pl_config *config, char *const *environment, 
 static int store_line(struct pl_config *config, const struct pl_config_line *line, unsigned number,
                       struct pl_reason *why)
 {
-    int key = find(line->key), rc;
+    int key = find(config->is_cache, line->key), rc;
     char advice[ADVICE_MAX];
 
-    if (key == PL_CONFIG_COUNT && !may_quote_name(line->key, PL_CONFIG_FILE))
+    if (key == PL_CONFIG_COUNT && !may_quote_name(config->is_cache, line->key, PL_CONFIG_FILE))
         return pl_reason_set(why, PL_ECONFIG,
                              "%s:%u: the text before = is not the name of a setting " PL_CONFIG_NOT_SHOWN,
                              config->file, number);
     if (key == PL_CONFIG_COUNT)
         return pl_reason_set(why, PL_ECONFIG, "%s:%u: there is no setting '%.*s': %s", config->file, number,
-                             (int)line->key.len, line->key.data, advise(line->key, PL_CONFIG_FILE, advice));
+                             (int)line->key.len, line->key.data,
+                             advise(config->is_cache, line->key, PL_CONFIG_FILE, advice));
     rc = store(config, key, line->value, PL_CONFIG_FILE);
     config->lines[key] = number;
     return rc;
@@ -349,14 +383,15 @@ static int read_file(struct pl_config *config, struct pl_reason *why)
     FILE *file;
     int rc;
 
-    file = fopen(asked_for ? config->file : "perilune.conf", "re");
+    file = fopen(asked_for ? config->file : default_file(config->is_cache), "re");
     if (file == NULL)
         return !asked_for && errno == ENOENT
                    ? 0
                    : pl_reason_set(why, PL_ECONFIG, "cannot open %s: %s",
-                                   asked_for ? config->file : "perilune.conf", strerror(errno));
+                                   asked_for ? config->file : default_file(config->is_cache),
+                                   strerror(errno));
     if (!asked_for)
-        config->file = strdup("perilune.conf");
+        config->file = strdup(default_file(config->is_cache));
     rc = config->file == NULL ? PL_ENOMEM : read_text(config, file, why);
     fclose(file);
     return rc;
@@ -370,8 +405,11 @@ static int read_address(const struct pl_setting *setting, const char *text, void
     bool may_be_off = setting->kind != PL_SETTING_ADDRESS;
     int rc;
 
-    if (may_be_off && strcmp(text, "off") == 0)
+    if (may_be_off && strcmp(text, "off") == 0) {
+        if (setting->kind == PL_SETTING_ADDRESS_OR_OFF) /* a row before it may have the same field */
+            *(struct pl_address *)out = (struct pl_address){ 0 };
         return 0;
+    }
     rc = setting->kind == PL_SETTING_ADDRESS_LIST ? pl_address_parse_list(text, out, &said)
                                                   : pl_address_parse(text, out, &said);
     return rc == 0
@@ -422,7 +460,7 @@ static int understand_all(struct pl_config *config, struct pl_reason *why)
 {
     int rc = 0;
 
-    for (int i = 0; i < PL_CONFIG_COUNT && rc == 0; i++) {
+    for (int i = 0; i < (config->is_cache ? PL_CONFIG_COUNT : PL_CONFIG_SERVE_COUNT) && rc == 0; i++) {
         enum pl_config_origin origin = config->origins[i];
         struct pl_reason said = { { 0 } }, line = { { 0 } };
 
@@ -436,12 +474,11 @@ static int understand_all(struct pl_config *config, struct pl_reason *why)
     return rc;
 }
 
-int pl_config_read(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
-                   struct pl_reason *why)
+static int read_all(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                    struct pl_reason *why)
 {
     int rc;
 
-    *config = (struct pl_config){ 0 };
     rc = store_defaults(config);
     if (rc == 0)
         rc = read_flags(config, arg_count, args, true, why);
@@ -457,6 +494,20 @@ int pl_config_read(struct pl_config *config, int arg_count, char *const *args, c
     return rc == 0 ? understand_all(config, why) : rc;
 }
 
+int pl_config_read(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                   struct pl_reason *why)
+{
+    *config = (struct pl_config){ 0 };
+    return read_all(config, arg_count, args, environment, why);
+}
+
+int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                         struct pl_reason *why)
+{
+    *config = (struct pl_config){ .is_cache = true };
+    return read_all(config, arg_count, args, environment, why);
+}
+
 /* Keys are shown by their ids only: the printed text may be copied to places where no secret should be. */
 static void print_keys(const struct pl_config *config, const char *name, FILE *out)
 {
@@ -470,6 +521,8 @@ static void print_keys(const struct pl_config *config, const char *name, FILE *o
 void pl_config_print(const struct pl_config *config, FILE *out)
 {
     for (int i = 0; i < PL_CONFIG_COUNT; i++) {
+        if (!applies(config->is_cache, i))
+            continue;
         if (settings[i].kind == PL_SETTING_ACCESS_KEYS)
             print_keys(config, settings[i].name, out);
         else
@@ -481,20 +534,34 @@ void pl_config_print(const struct pl_config *config, FILE *out)
     }
 }
 
-void pl_config_print_flags(FILE *out)
+static void print_flags(bool is_cache, FILE *out)
 {
     char flag[64];
 
-    for (int i = 0; i < PL_CONFIG_COUNT; i++) {
+    for (int n = 0; n < PL_CONFIG_COUNT; n++) {
+        int i = is_cache ? (n + PL_CONFIG_SERVE_COUNT) % PL_CONFIG_COUNT : n; /* its own come first */
+
+        if (!applies(is_cache, i))
+            continue;
         snprintf(flag, sizeof flag, "--%s %s", settings[i].name, settings[i].argument);
         fprintf(out, "  %-44s %s", flag, settings[i].help);
         if (*settings[i].fallback != '\0')
             fprintf(out, " [%s]", settings[i].fallback);
         fputc('\n', out);
     }
-    fprintf(out, "  %-44s %s\n", "--config FILE",
-            "configuration file with key = value lines [perilune.conf]");
+    fprintf(out, "  %-44s configuration file with key = value lines [%s]\n", "--config FILE",
+            default_file(is_cache));
     fprintf(out, "  %-44s %s\n", "--print-config", "print every setting and its source, then exit");
+}
+
+void pl_config_print_flags(FILE *out)
+{
+    print_flags(false, out);
+}
+
+void pl_config_print_cache_flags(FILE *out)
+{
+    print_flags(true, out);
 }
 
 void pl_config_deinit(struct pl_config *config)

@@ -7,11 +7,12 @@
 #include "front/http_shared.h"
 #include "front/loop.h"
 #include "net/address.h"
+#include "proxy/proxy.h"
 
 #include <stdio.h>
 
 /**
- * Settings of `perilune serve`. One list (base/settings.h) names them all. The value of each setting is taken
+ * Settings of `perilune serve` and `perilune cache`. base/settings.h lists them all. The value of each setting is taken
  * from the first of these that has it:
  *
  *     flag          --max-connections 100     or --max-connections=100
@@ -20,7 +21,8 @@
  *     default
  *
  * An unknown name is refused everywhere: a setting that is ignored because of a typing error is worse than a
- * server that does not start.
+ * server that does not start. Only the environment may also have the settings of the other command. A cache's
+ * default file is ./perilune-cache.conf.
  */
 enum pl_config_origin { PL_CONFIG_DEFAULT, PL_CONFIG_FILE, PL_CONFIG_ENVIRONMENT, PL_CONFIG_FLAG };
 
@@ -30,11 +32,14 @@ struct pl_server_settings {
 
 #define PL_CONFIG_ONE(...) +1
 enum {
-    PL_CONFIG_COUNT = PL_SETTINGS(PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE)
+    PL_CONFIG_SERVE_COUNT =
+        PL_SETTINGS(PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE, PL_CONFIG_ONE),
+    PL_CONFIG_COUNT = PL_CONFIG_SERVE_COUNT PL_CACHE_SETTINGS(PL_CONFIG_ONE, PL_CONFIG_ONE)
 };
 
 struct pl_config {
-    char *texts[PL_CONFIG_COUNT]; /* as written, in the order of PL_SETTINGS; owned */
+    bool is_cache;
+    char *texts[PL_CONFIG_COUNT]; /* as written, in the order of the lists; owned */
     enum pl_config_origin origins[PL_CONFIG_COUNT];
     unsigned lines[PL_CONFIG_COUNT]; /* of the file, for the settings that it has */
     char *file;                      /* the file that was read, or NULL; owned */
@@ -46,6 +51,7 @@ struct pl_config {
     struct pl_http_settings http;
     struct pl_cluster_settings cluster;
     struct pl_server_settings server;
+    struct pl_proxy_settings cache;
 };
 
 /**
@@ -56,14 +62,19 @@ struct pl_config {
 int pl_config_read(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
                    struct pl_reason *why);
 
+/** The same for `perilune cache`. Settings that it lacks have their defaults. */
+int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                         struct pl_reason *why);
+
 /**
  * Print every setting, its value and its source, as a file that can be read back. For access keys only the
  * ids are printed, as a comment.
  */
 void pl_config_print(const struct pl_config *config, FILE *out);
 
-/** The flags, for `perilune help serve`. */
+/** The flags, for `perilune help serve` and `perilune help cache`. */
 void pl_config_print_flags(FILE *out);
+void pl_config_print_cache_flags(FILE *out);
 
 void pl_config_deinit(struct pl_config *config);
 

@@ -6,13 +6,7 @@
 #include "base/descriptors.h"
 #include "cluster/cluster.h"
 #include "cluster/rebuild.h"
-#include "front/balance.h"
-#include "front/client_tls.h"
-#include "front/connection.h"
-#include "front/http_connection.h"
-#include "front/http_shared.h"
-#include "front/keyring.h"
-#include "front/listener.h"
+#include "frontend.h"
 #include "regions.h"
 #include "store/quarantine.h"
 
@@ -34,28 +28,18 @@ struct server {
     const struct pl_config *config;
     struct pl_logger logger;
     struct pl_log_quota log_quota;
-    struct pl_client_tls *tls;           /* survives a rebuild */
-    struct pl_keyring *keyring;          /* survives it too. NULL: there is no keys file */
-    struct pl_admin_port *admin;         /* NULL: --admin is off */
-    struct pl_request_metrics *requests; /* NULL: --slow-ms is off too */
-    struct pl_cluster *cluster;          /* NULL: this node is in none */
+    struct pl_frontend front;    /* its certificate and its keys survive a rebuild */
+    struct pl_admin_port *admin; /* NULL: --admin is off */
+    struct pl_cluster *cluster;  /* NULL: this node is in none */
     struct pl_node *node;
     struct pl_link_pool *link_pool; /* in a cluster */
-    struct pl_loop **loops;
-    uint32_t loop_count;
     struct pl_server_regions regions;
-    struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
-    struct pl_listener listener, http_listener;
-    bool listening, http_listening;
-    uint32_t connections_max;
-    struct pl_http_options http;
 
     uv_loop_t uv;
     uv_async_t wake;
     atomic_bool has_cluster_news;
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
-    uv_timer_t balance_soon; /* while it runs, `watch` leaves the balance to it */
     struct pl_attachment *attachment;
     uint32_t reloads; /* under way: the attachment must wait for them */
     bool stopping;
@@ -75,49 +59,17 @@ static int failed(struct server *server, const char *what, int rc, const struct 
     return rc;
 }
 
-/* By default one for each core. The last of them is the reserve of front/balance.h. */
-static uint32_t loop_count(const struct pl_config *config)
-{
-    return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : uv_available_parallelism();
-}
-
-static bool speaks_http(const struct pl_config *config)
-{
-    return config->server.http.host[0] != '\0';
-}
-
-static bool has_keys(const struct server *server)
-{
-    return server->config->clients.access_keys.count > 0 || server->keyring != NULL;
-}
-
-static int load_keys(struct server *server)
-{
-    const struct pl_config *config = server->config;
-    struct pl_reason why = { { 0 } };
-    int rc = 0;
-
-    if (server->keyring != NULL && server->keyring->set == NULL)
-        rc = pl_keyring_load(server->keyring, config->server.keys_file, &config->clients.access_keys, &why);
-    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
-}
-
 static void reload_keys(struct server *server)
 {
-    if (server->keyring != NULL)
-        pl_keyring_reload(server->keyring, server->config->server.keys_file,
-                          &server->config->clients.access_keys, server->loops, server->loop_count,
-                          &server->logger);
+    pl_frontend_reload_keys(&server->front);
     if (server->regions.loop != NULL)
         uv_async_send(&server->regions.loop->wake);
 }
 
 static int read_regions(struct server *server)
 {
-    const struct pl_access_keys *keys = server->keyring != NULL ? pl_key_set_keys(server->keyring->set)
-                                                                : &server->config->clients.access_keys;
     struct pl_reason why = { { 0 } };
-    int rc = pl_server_regions_read(&server->regions, server->config, keys, &why);
+    int rc = pl_server_regions_read(&server->regions, server->config, pl_frontend_keys(&server->front), &why);
 
     return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
 }
@@ -134,9 +86,9 @@ static void refuse_clients(void *state)
     };
     struct server *server = state;
 
-    pl_listener_refuse_waiting(&server->listener, &why);
-    if (server->http_listening)
-        pl_listener_refuse_waiting(&server->http_listener, &why);
+    pl_listener_refuse_waiting(&server->front.listener, &why);
+    if (server->front.http_listening)
+        pl_listener_refuse_waiting(&server->front.http_listener, &why);
 }
 
 static void wake_for_cluster(void *state)
@@ -152,7 +104,7 @@ static struct pl_cluster_options cluster_options(struct server *server, FILE *ou
     return (struct pl_cluster_options){
         .settings = server->config->cluster,
         .engine = server->config->engine,
-        .has_access_keys = has_keys(server),
+        .has_access_keys = pl_frontend_has_keys(&server->front),
         .logger = &server->logger,
         .out = out,
         .linked = linked,
@@ -184,7 +136,7 @@ static int open_node(struct server *server)
     struct pl_reason why = { { 0 } };
     struct pl_node_options options = {
         .settings = config->engine,
-        .reader_count = loop_count(config) + 5,
+        .reader_count = pl_frontend_loop_count(config) + 5,
         .threads = true,
         .clock = pl_clock_system(),
         .random = pl_random_system(),
@@ -221,7 +173,7 @@ static int open_forwarding(struct server *server)
     struct pl_link_pool_options options = {
         .role = pl_node_role(server->node),
         .self = pl_node_facts(server->node)->node,
-        .loop_count = loop_count(server->config),
+        .loop_count = pl_frontend_loop_count(server->config),
         .dial = dial,
         .state = server->cluster,
         .wait_ms = 2 * (uint32_t)server->config->engine.election_timeout_ms + ELECTION_WAIT_MS,
@@ -233,83 +185,17 @@ static int open_forwarding(struct server *server)
     return server->link_pool != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
 }
 
-enum {
-    HTTP_BODY_BYTES_MAX = 16 << 20, /* DynamoDB's own limit */
-    HTTP_GATHERED_BYTES_MAX = 256 << 20,
-    HTTP_HEAD_TIMEOUT_MS = 10000,
-    HTTP_BODY_RATE_MIN = 4096,
-};
-
-static const struct pl_http_options *http_options(struct server *server)
-{
-    const struct pl_config *config = server->config;
-
-    server->http = (struct pl_http_options){
-        .body_bytes_max = HTTP_BODY_BYTES_MAX,
-        .gathered_bytes_max = HTTP_GATHERED_BYTES_MAX,
-        .head_timeout_ms = HTTP_HEAD_TIMEOUT_MS,
-        .body_rate_min = HTTP_BODY_RATE_MIN,
-        .settings = config->http,
-        .region = config->engine.region,
-        .clock = pl_clock_system(),
-        .random = pl_random_system(),
-    };
-    return speaks_http(config) ? &server->http : NULL;
-}
-
-static int open_request_metrics(struct server *server)
-{
-    const struct pl_config *config = server->config;
-
-    if (server->admin == NULL && config->server.slow_ms == 0)
-        return 0;
-    server->requests = pl_request_metrics_new(loop_count(config), config->server.slow_ms, &server->logger);
-    return server->requests != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
-}
-
 static struct pl_loop_options loop_options(struct server *server)
 {
-    return (struct pl_loop_options){
-        .node = server->node,
-        .logger = &server->logger,
-        .settings = server->config->clients,
-        .keyring = server->keyring,
-        .unsent_bytes_max = 1 << 20,
-        .random = pl_random_system(),
-        .tls = server->tls->keys,
-        .link_pool = server->link_pool,
-        .regions = server->regions.driver,
-    };
+    struct pl_loop_options options = pl_frontend_loop_options(&server->front);
+
+    options.node = server->node;
+    options.link_pool = server->link_pool;
+    options.regions = server->regions.driver;
+    return options;
 }
 
-static int start_loops(struct server *server)
-{
-    const struct pl_config *config = server->config;
-    uint32_t count = loop_count(config);
-    struct pl_loop_options options = loop_options(server);
-    int rc = 0;
-
-    options.http = http_options(server);
-    server->loops = calloc(count, sizeof *server->loops);
-    if (server->loops == NULL)
-        return failed(server, "cannot start", PL_ENOMEM, NULL);
-    while (server->loop_count < count && rc == 0) {
-        options.meter = pl_request_metrics_meter(server->requests, server->loop_count);
-        rc = pl_loop_start(&options, &server->loops[server->loop_count]);
-        if (rc == 0)
-            server->loop_count++;
-    }
-    if (config->server.io_threads == 0)
-        server->balance = (struct pl_balance){ .loops = server->loops, .count = server->loop_count };
-    return rc == 0 ? 0 : failed(server, "cannot start an I/O thread", rc, NULL);
-}
-
-/*
- * Descriptors that clients do not get. They are for listening sockets, journal segments (up to 8 spares may
- * be open), and files that RELOAD and CHECK open for a while. Connections that are refused with a sentence also
- * need one.
- */
-enum { DESCRIPTORS_RESERVED = 32, DESCRIPTORS_OF_CLUSTER = 32, DESCRIPTORS_OF_REGIONS = 64 };
+enum { DESCRIPTORS_OF_CLUSTER = 32, DESCRIPTORS_OF_REGIONS = 64 };
 
 /* Each I/O thread of each member has a link to the leader. In a ring, the links between all nodes count too. */
 static uint64_t descriptors_of_cluster(const struct server *server)
@@ -321,73 +207,8 @@ static uint64_t descriptors_of_cluster(const struct server *server)
     pl_node_ring_metadata(server->node, &ring);
     if (ring.version == 0 && server->config->cluster.bootstrap_expect > PL_MEMBERS_MAX)
         ring.node_count = server->config->cluster.bootstrap_expect;
-    return DESCRIPTORS_OF_CLUSTER + (PL_MEMBERS_MAX + 1) * server->loop_count +
-           (uint64_t)ring.node_count * (2 + server->loop_count);
-}
-
-/*
- * Call this when everything else is open: the remaining descriptors are for connections. A server that uses
- * them all up cannot write its files either.
- */
-static int limit_connections(struct server *server)
-{
-    uint32_t wanted = server->config->clients.connections_max;
-    uint64_t left = pl_descriptors_left(), reserved = DESCRIPTORS_RESERVED + descriptors_of_cluster(server);
-    struct pl_reason why;
-
-    reserved += server->regions.driver == NULL ? 0 : DESCRIPTORS_OF_REGIONS;
-    reserved += server->admin == NULL ? 0 : PL_ADMIN_CONNECTIONS_MAX;
-    if (left <= reserved) {
-        pl_reason_set(
-            &why, PL_ECONFIG,
-            "the limit of open files leaves %llu for connections and new files, and %llu are needed: "
-            "raise it (ulimit -n, or LimitNOFILE= of the service)",
-            (unsigned long long)left, (unsigned long long)reserved + 1);
-        return failed(server, "cannot start", PL_ECONFIG, &why);
-    }
-    left -= reserved;
-    server->connections_max = left < wanted ? (uint32_t)left : wanted;
-    if (left < wanted)
-        pl_log(&server->logger, PL_LOG_WARN, "fewer connections than --max-connections",
-               "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the "
-               "service)",
-               server->connections_max, wanted);
-    return 0;
-}
-
-static int listen_at(struct server *server, struct pl_address address, const struct pl_client_kind *kind,
-                     struct pl_listener *listener, bool *listening)
-{
-    struct pl_listener_options options = {
-        .uv = &server->uv,
-        .address = address,
-        .kind = kind,
-        .loops = server->loops,
-        .loop_count = server->loop_count,
-        .open_loop_count = server->loop_count - (server->balance.count > 1),
-        .connections_max = server->connections_max,
-        .logger = &server->logger,
-    };
-    struct pl_reason why = { { 0 } };
-    int rc;
-
-    rc = pl_listener_open(listener, &options, &why);
-    if (rc != 0)
-        return failed(server, "cannot listen", rc, &why);
-    *listening = true;
-    return 0;
-}
-
-static int listen_for_clients(struct server *server)
-{
-    const struct pl_config *config = server->config;
-    int rc;
-
-    rc = listen_at(server, config->server.listen, &pl_connection_kind, &server->listener, &server->listening);
-    if (rc == 0 && speaks_http(config))
-        rc = listen_at(server, config->server.http, &pl_http_connection_kind, &server->http_listener,
-                       &server->http_listening);
-    return rc;
+    return DESCRIPTORS_OF_CLUSTER + (PL_MEMBERS_MAX + 1) * server->front.loop_count +
+           (uint64_t)ring.node_count * (2 + server->front.loop_count);
 }
 
 /* The others are told where clients reach this server, so it listens for them already. */
@@ -396,7 +217,7 @@ static int connect_to_cluster(struct server *server)
     struct pl_reason why = { { 0 } };
     int rc = server->cluster == NULL
                  ? 0
-                 : pl_cluster_connect(server->cluster, server->node, &server->listener.address, &why);
+                 : pl_cluster_connect(server->cluster, server->node, &server->front.listener.address, &why);
 
     return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
 }
@@ -416,15 +237,6 @@ static int start_regions(struct server *server)
 
 /* --- signals and news --- */
 
-static void close_listeners(struct server *server)
-{
-    if (server->listening)
-        pl_listener_close(&server->listener, NULL);
-    if (server->http_listening)
-        pl_listener_close(&server->http_listener, NULL);
-    server->listening = server->http_listening = false;
-}
-
 static void close_own_handles(struct server *server)
 {
     pl_cluster_stop_waking(server->cluster);
@@ -432,7 +244,7 @@ static void close_own_handles(struct server *server)
     uv_close((uv_handle_t *)&server->interrupt, NULL);
     uv_close((uv_handle_t *)&server->hangup, NULL);
     uv_close((uv_handle_t *)&server->watch, NULL);
-    uv_close((uv_handle_t *)&server->balance_soon, NULL);
+    pl_frontend_close_handles(&server->front);
     uv_close((uv_handle_t *)&server->wake, NULL);
 }
 
@@ -443,7 +255,7 @@ static void stop(struct server *server)
     pl_admin_port_show(server->admin, NULL);
     if (server->attachment == NULL)
         return;
-    close_listeners(server);
+    pl_frontend_close_listeners(&server->front);
     if (server->reloads > 0)
         return;
     pl_attachment_close(server->attachment);
@@ -476,10 +288,11 @@ static void show_at_admin_port(struct server *server)
 {
     struct pl_admin_subject subject = {
         .node = server->node,
-        .loops = server->loops,
-        .loop_count = server->loop_count,
-        .requests = server->requests,
-        .certificate_expiry = server->tls->keys != NULL ? pl_tls_keys_expiry(server->tls->keys) : 0,
+        .loops = server->front.loops,
+        .loop_count = server->front.loop_count,
+        .requests = server->front.requests,
+        .certificate_expiry =
+            server->front.tls->keys != NULL ? pl_tls_keys_expiry(server->front.tls->keys) : 0,
     };
 
     if (!server->stopping)
@@ -492,7 +305,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
     int rc;
 
     (void)number;
-    pl_client_tls_reload(server->tls, &server->logger);
+    pl_client_tls_reload(server->front.tls, &server->logger);
     show_at_admin_port(server);
     reload_keys(server);
     if (server->cluster != NULL) {
@@ -603,21 +416,12 @@ static void look_after_replica(struct server *server)
         consider_rebuild(server);
 }
 
-static void tick_balance(uv_timer_t *timer)
-{
-    struct server *server = timer->data;
-
-    if (pl_balance_tick(&server->balance))
-        uv_timer_start(timer, tick_balance, PL_BALANCE_SOON_MS, 0);
-}
-
 static void watched(uv_timer_t *timer)
 {
     struct server *server = timer->data;
 
     pl_node_tick_log(server->node);
-    if (!uv_is_active((uv_handle_t *)&server->balance_soon))
-        tick_balance(&server->balance_soon);
+    pl_frontend_tick(&server->front);
     look_after_cluster(server);
     look_after_replica(server);
     look_after_node(server);
@@ -629,8 +433,6 @@ static void wake(void *state)
 
     uv_async_send(&server->wake);
 }
-
-enum { WATCH_MS = 250 };
 
 static int open_handles(struct server *server)
 {
@@ -648,9 +450,9 @@ static int open_handles(struct server *server)
     uv_signal_init(&server->uv, &server->interrupt);
     uv_signal_init(&server->uv, &server->hangup);
     uv_timer_init(&server->uv, &server->watch);
-    uv_timer_init(&server->uv, &server->balance_soon);
+    pl_frontend_open_handles(&server->front, &server->uv);
     server->wake.data = server->terminate.data = server->interrupt.data = server->hangup.data = server;
-    server->watch.data = server->balance_soon.data = server;
+    server->watch.data = server;
     return 0;
 }
 
@@ -659,7 +461,7 @@ static int watch_signals(struct server *server)
     if (uv_signal_start(&server->terminate, told_to_stop, SIGTERM) != 0 ||
         uv_signal_start(&server->interrupt, told_to_stop, SIGINT) != 0 ||
         uv_signal_start(&server->hangup, told_to_reload, SIGHUP) != 0 ||
-        uv_timer_start(&server->watch, watched, WATCH_MS, WATCH_MS) != 0)
+        uv_timer_start(&server->watch, watched, PL_FRONTEND_TICK_MS, PL_FRONTEND_TICK_MS) != 0)
         return failed(server, "cannot watch signals", PL_EIO, NULL);
     return 0;
 }
@@ -670,7 +472,7 @@ static int start(struct server *server, FILE *out)
 {
     int rc;
 
-    rc = load_keys(server);
+    rc = pl_frontend_load_keys(&server->front);
     if (rc == 0)
         rc = read_regions(server);
     if (rc == 0)
@@ -680,13 +482,11 @@ static int start(struct server *server, FILE *out)
     if (rc == 0 && server->cluster != NULL)
         rc = open_forwarding(server);
     if (rc == 0)
-        rc = open_request_metrics(server);
+        rc = pl_frontend_start_loops(&server->front, loop_options(server));
     if (rc == 0)
-        rc = start_loops(server);
-    if (rc == 0)
-        rc = limit_connections(server);
-    if (rc == 0)
-        rc = listen_for_clients(server);
+        rc = pl_frontend_listen(&server->front,
+                                descriptors_of_cluster(server) +
+                                    (server->regions.driver == NULL ? 0 : DESCRIPTORS_OF_REGIONS));
     if (rc == 0)
         rc = connect_to_cluster(server);
     if (rc == 0)
@@ -700,18 +500,15 @@ static int start(struct server *server, FILE *out)
 static void close_all(struct server *server)
 {
     pl_cluster_leave(server->cluster); /* first: clients may need long to take their replies */
-    for (uint32_t i = 0; i < server->loop_count; i++)
-        pl_loop_stop(server->loops[i]);
+    pl_frontend_stop_loops(&server->front);
     if (server->regions.loop != NULL)
         pl_loop_stop(server->regions.loop);
     /* The loops wait for every request that is under way. */
     if (server->node != NULL)
         pl_node_end_triggers(server->node);
     pl_loop_join_all(&server->regions.loop, server->regions.loop != NULL);
-    pl_loop_join_all(server->loops, server->loop_count);
+    pl_frontend_join_loops(&server->front);
     pl_server_regions_close(&server->regions);
-    free(server->loops);
-    pl_request_metrics_free(server->requests);
     pl_cluster_close_inbox(server->cluster);
     pl_link_pool_free(server->link_pool);
     if (server->node != NULL)
@@ -725,7 +522,7 @@ static void close_handles(struct server *server)
     if (server->attachment != NULL) {
         stop(server);
     } else if (!uv_is_closing((uv_handle_t *)&server->wake)) {
-        close_listeners(server);
+        pl_frontend_close_listeners(&server->front);
         close_own_handles(server);
     }
     uv_run(&server->uv, UV_RUN_DEFAULT);
@@ -741,11 +538,11 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .node = server->node,
         .attachment = server->attachment,
         .cluster = server->cluster,
-        .line = &server->listener.address,
-        .http = server->http_listening ? &server->http_listener.address : NULL,
+        .line = &server->front.listener.address,
+        .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,
-        .has_keys = has_keys(server),
-        .has_tls = server->tls->keys != NULL,
+        .has_keys = pl_frontend_has_keys(&server->front),
+        .has_tls = server->front.tls->keys != NULL,
         .ready_ms = (uv_hrtime() - start_ns) / 1000000,
     };
 
@@ -759,12 +556,12 @@ static int serve(struct server *server, FILE *out)
 
     if (rc != 0)
         return PL_EXIT_FAILURE;
-    rc = pl_client_tls_open(server->tls, &server->logger);
+    rc = pl_client_tls_open(server->front.tls, &server->logger);
     if (rc == 0)
         rc = start(server, out);
     if (rc == 0) {
         /* SIGHUP was ignored until now, and a node may have waited long. */
-        pl_client_tls_reload_if_changed(server->tls, &server->logger);
+        pl_client_tls_reload_if_changed(server->front.tls, &server->logger);
         reload_keys(server);
         show_at_admin_port(server);
         print_start(server, start_ns, out);
@@ -808,22 +605,18 @@ static void keep_port(struct pl_address *setting, const struct pl_listener *list
         setting->port = listener->address.port;
 }
 
-static struct pl_logger logger_of(const struct pl_config *config)
-{
-    return (struct pl_logger){ .out = stderr,
-                               .least = config->server.log_level,
-                               .format = config->server.log_format };
-}
-
 static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls, struct pl_keyring *keyring,
                              struct pl_admin_port *admin, FILE *out)
 {
     for (;;) {
         struct server server = {
             .config = current,
-            .logger = logger_of(current),
-            .tls = tls,
-            .keyring = current->server.keys_file != NULL ? keyring : NULL,
+            .logger = pl_frontend_logger(current),
+            .front = { .config = current,
+                       .logger = &server.logger,
+                       .tls = tls,
+                       .keyring = current->server.keys_file != NULL ? keyring : NULL,
+                       .has_admin = admin != NULL },
             .admin = admin,
             .log_quota = { .lock = PTHREAD_MUTEX_INITIALIZER },
         };
@@ -838,15 +631,15 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
         }
         if (begin_rebuild(&server, out) != 0)
             return PL_EXIT_FAILURE;
-        keep_port(&current->server.listen, &server.listener);
-        keep_port(&current->server.http, &server.http_listener);
+        keep_port(&current->server.listen, &server.front.listener);
+        keep_port(&current->server.http, &server.front.http_listener);
     }
 }
 
 int pl_server_run(const struct pl_config *config, FILE *out)
 {
     struct pl_config current = *config;
-    struct pl_logger logger = logger_of(config);
+    struct pl_logger logger = pl_frontend_logger(config);
     struct pl_client_tls tls = { .chain_path = config->server.tls_cert, .key_path = config->server.tls_key };
     struct pl_keyring keyring = { .lock = PTHREAD_MUTEX_INITIALIZER };
     struct pl_admin_port *admin = NULL;
