@@ -19,12 +19,15 @@ enum {
     QUOTED_BYTES_MAX = 400,
 };
 
+#define NO_TAG UINT64_MAX
+
 /* In the order in which a connection passes them. From CONNECTING on, `link` is open. */
 enum phase { PAUSING, RESOLVING, CONNECTING, ASKING_NONCE, PROVING, GREETING, READY };
 
 struct request {
     struct request *next;
     uint64_t tag, deadline_ms;
+    bool is_write, is_sent;
     pl_line_client_done_fn done;
     void *state;
     struct pl_buf reply;
@@ -59,6 +62,7 @@ struct pl_line_client {
 
 static void ticked(uv_timer_t *timer);
 static void connect_to_next(struct pl_line_client *c);
+static void break_off(struct pl_line_client *c, const char *sentence);
 
 static struct pl_line_client *of_link(struct pl_link *link)
 {
@@ -101,17 +105,25 @@ int pl_line_client_open(const struct pl_line_client_options *options, struct pl_
 
 /* --- requests --- */
 
-static void write_request(struct pl_line_client *c, const struct request *request)
+static void write_request(struct pl_line_client *c, struct request *request)
 {
     struct pl_buf *out = pl_link_out(&c->link);
 
-    pl_buf_append_format(out, "#%" PRIu64 " ", request->tag);
+    request->is_sent = true;
+    if (request->tag != NO_TAG)
+        pl_buf_append_format(out, "#%" PRIu64 " ", request->tag);
     pl_buf_append(out, request->line, request->len);
     pl_buf_append_byte(out, '\n');
 }
 
 int pl_line_client_send(struct pl_line_client *c, struct pl_bytes line, uint32_t timeout_ms,
                         pl_line_client_done_fn done, void *state)
+{
+    return pl_line_client_send_as(c, line, 0, timeout_ms, done, state);
+}
+
+int pl_line_client_send_as(struct pl_line_client *c, struct pl_bytes line, unsigned flags,
+                           uint32_t timeout_ms, pl_line_client_done_fn done, void *state)
 {
     struct request *request;
 
@@ -122,7 +134,8 @@ int pl_line_client_send(struct pl_line_client *c, struct pl_bytes line, uint32_t
     request = malloc(sizeof *request + line.len);
     if (request == NULL)
         return PL_ENOMEM;
-    *request = (struct request){ .tag = ++c->last_tag,
+    *request = (struct request){ .tag = (flags & PL_LINE_CLIENT_IN_ORDER) != 0 ? NO_TAG : ++c->last_tag,
+                                 .is_write = (flags & PL_LINE_CLIENT_WRITE) != 0,
                                  .deadline_ms = now_ms(c) + timeout_ms,
                                  .done = done,
                                  .state = state,
@@ -147,6 +160,8 @@ static void finish(struct pl_line_client *c, struct request **at, int rc, const 
         c->requests_end = at;
     c->request_count--;
     c->reply_bytes -= request->reply.len;
+    if (rc != 0 && request->is_write && request->is_sent)
+        rc = PL_EUNSURE;
     request->done(request->state, rc, why, rc == 0 ? pl_buf_view(&request->reply) : pl_str(""));
     pl_buf_deinit(&request->reply);
     free(request);
@@ -163,11 +178,15 @@ static void fail_overdue(struct pl_line_client *c)
 {
     static const struct pl_reason late = { "there was no reply in time" };
 
-    for (struct request **at = &c->requests; *at != NULL;)
-        if (now_ms(c) >= (*at)->deadline_ms)
-            finish(c, at, PL_ECLOSED, c->phase == READY || c->failure.text[0] == '\0' ? &late : &c->failure);
-        else
+    for (struct request **at = &c->requests; *at != NULL;) {
+        if (now_ms(c) < (*at)->deadline_ms) {
             at = &(*at)->next;
+            continue;
+        }
+        if ((*at)->tag == NO_TAG && (*at)->is_sent) /* its reply would be taken for that of the next one */
+            break_off(c, late.text);
+        finish(c, at, PL_ECLOSED, c->phase == READY || c->failure.text[0] == '\0' ? &late : &c->failure);
+    }
 }
 
 /* --- failing --- */
@@ -261,7 +280,7 @@ static void become_ready(struct pl_line_client *c)
 {
     c->phase = READY;
     c->ready_ms = c->heard_ms = now_ms(c);
-    for (const struct request *request = c->requests; request != NULL; request = request->next)
+    for (struct request *request = c->requests; request != NULL; request = request->next)
         write_request(c, request);
     pl_line_client_hold(c, c->is_held);
 }
@@ -334,11 +353,11 @@ static int hear_reply(struct pl_line_client *c, struct pl_bytes line, struct pl_
     uint64_t tag;
 
     if (!take_tag(&line, &tag))
-        return quote(line, "it sends a line that answers no request", why);
+        tag = NO_TAG;
     while (*at != NULL && (*at)->tag != tag)
         at = &(*at)->next;
     if (*at == NULL)
-        return 0;
+        return tag == NO_TAG ? quote(line, "it sends a line that answers no request", why) : 0;
     pl_buf_append_bytes(&(*at)->reply, line);
     if (pl_buf_status(&(*at)->reply) != 0)
         return PL_ENOMEM;
@@ -398,7 +417,7 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
     why.text[0] = '\0';
     if (c->phase == READY)
         c->heard_ms = now_ms(c);
-    while (rc == 0 && bytes.len > 0 && !c->is_closing) {
+    while (rc == 0 && bytes.len > 0 && !c->is_closing && !link->closing) {
         const char *end = memchr(bytes.data, '\n', bytes.len);
         size_t len = end == NULL ? bytes.len : (size_t)(end + 1 - bytes.data);
 

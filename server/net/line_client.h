@@ -53,6 +53,18 @@ int pl_line_client_open(const struct pl_line_client_options *options, struct pl_
 int pl_line_client_send(struct pl_line_client *client, struct pl_bytes line, uint32_t timeout_ms,
                         pl_line_client_done_fn done, void *state);
 
+/** How pl_line_client_send_as() treats a request. */
+enum {
+    /* It gets no tag, so the server keeps it in order with others like it. If its reply is late, the connection is closed. */
+    PL_LINE_CLIENT_IN_ORDER = 1 << 0,
+    /* Once it may have reached the server, its failure is PL_EUNSURE. Any other failure means that it was not executed. */
+    PL_LINE_CLIENT_WRITE = 1 << 1,
+};
+
+/** As pl_line_client_send(), with a sum of these flags. */
+int pl_line_client_send_as(struct pl_line_client *client, struct pl_bytes line, unsigned flags,
+                           uint32_t timeout_ms, pl_line_client_done_fn done, void *state);
+
 /** Stop reading, or go on. Replies that were read already still arrive. Silence does not count meanwhile, but deadlines do. */
 void pl_line_client_hold(struct pl_line_client *client, bool is_held);
 
