@@ -4,9 +4,12 @@
 
 #include "front/loop.h"
 
+struct pl_cache;
+
 /** What the admin port reports on. Zeroes: the server is starting or stopping. */
 struct pl_admin_subject {
     struct pl_node *node;
+    struct pl_cache *cache;       /* of `perilune cache`, which has no node */
     struct pl_loop *const *loops; /* at least one */
     uint32_t loop_count;
     const struct pl_request_metrics *requests;

@@ -36,9 +36,10 @@ struct pl_line {
     struct pl_bytes rest; /* what follows the verb */
     struct pl_bytes
         word; /* of STATS, HELLO, HELP, AUTH, INVALIDATE: the word after the verb; of TAIL: after FROM; of WATCH: its JSON; or empty */
-    struct pl_bytes proof; /* of AUTH; or empty */
-    bool removes;          /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
-    bool only_checks;      /* of RELOAD: CHECK */
+    struct pl_bytes proof;  /* of AUTH; or empty */
+    uint32_t arguments_len; /* of `rest`, up to the clauses */
+    bool removes;           /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
+    bool only_checks;       /* of RELOAD: CHECK */
     struct pl_line_ring {
         /* WHERE fills in the operation as a GET does. */
         enum {

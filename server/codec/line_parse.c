@@ -636,6 +636,7 @@ int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reaso
         if (rc != 0)
             return rc;
     }
+    line->arguments_len = (uint32_t)(p.at - line->rest.data);
     p.at = pl_line_skip_space(p.at, p.end);
     if (p.at < p.end)
         take_fill(&p);

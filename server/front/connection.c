@@ -19,6 +19,11 @@ static struct pl_loop *loop_of(const struct pl_connection *c)
     return c->client.loop;
 }
 
+static bool is_in_cache(const struct pl_connection *c)
+{
+    return loop_of(c)->options.backend != NULL;
+}
+
 static void mark_dirty(struct pl_connection *c)
 {
     pl_client_mark_dirty(&c->client);
@@ -137,8 +142,9 @@ enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
 
 static size_t weight_of(const struct pl_request *request)
 {
-    bool is_read = request->is_scattered ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
-                                         : request->forward.kind == PL_FORWARD_READ;
+    bool is_read = request->is_scattered || is_in_cache(request->owner)
+                       ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
+                       : request->forward.kind == PL_FORWARD_READ;
     bool has_rows = is_read && request->op.name != PL_OP_GET;
 
     return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
@@ -256,6 +262,8 @@ static void done(struct pl_request *request)
         return;
     }
     c->running -= request->in_order;
+    if (is_in_cache(c))
+        c->forwarded_bytes -= weight_of(request);
     if (request->in_order && loop_of(c)->role != NULL)
         came_back_in_order(c, request);
     else if (is_refused(request))
@@ -344,7 +352,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         wait_for_reply(c, request);
         c->running += request->in_order && !request->is_scattered;
         c->scattered += request->is_scattered;
-        c->forwarded_bytes += request->is_scattered ? weight_of(request) : 0;
+        c->forwarded_bytes += request->is_scattered || is_in_cache(c) ? weight_of(request) : 0;
     } else if (is_refused(request)) {
         wait_for_reply(c, request);
         forward_in_turn(c, request);
@@ -490,6 +498,8 @@ static bool may_follow(struct pl_connection *c, const struct pl_line *line)
     next = line->verb == NULL ? PL_PIPELINE_NONE : pipeline_of(line->verb, operation_of(line));
     if (next == PL_PIPELINE_NONE || c->pipeline == PL_PIPELINE_NONE)
         return false;
+    if (is_in_cache(c)) /* a fill must not see a later write */
+        return next == c->pipeline;
     return loop_of(c)->role == NULL ? next >= c->pipeline : may_follow_in_cluster(c, next);
 }
 
@@ -499,11 +509,18 @@ static bool must_wait(struct pl_connection *c, const struct pl_line *line)
     return c->client.in_order;
 }
 
+/* These need the node, which a cache does not have. */
+static bool is_for_backend(const struct pl_connection *c, const struct pl_verb *verb)
+{
+    return is_in_cache(c) && (verb->kind == PL_VERB_LASTING || verb == &pl_verbs[PL_VERB_HELLO] ||
+                              verb == &pl_verbs[PL_VERB_NODES]);
+}
+
 static void serve(struct pl_connection *c, struct pl_line *line)
 {
     if (pl_auth_is_due(c) && !line->verb->open)
         refuse_line(c, line, PL_ENEEDAUTH, NULL);
-    else if (pl_request_takes(line->verb))
+    else if (pl_request_takes(line->verb) || is_for_backend(c, line->verb))
         run(c, line);
     else if (line->verb->kind == PL_VERB_LASTING)
         follow(c, line);

@@ -19,6 +19,7 @@ enum pl_pipeline { PL_PIPELINE_NONE, PL_PIPELINE_GETS, PL_PIPELINE_WRITES };
  *     waits until they are back. What waits stays unread in the input.
  *   - A request with a tag waits for none before it, and may be answered out of turn.
  *   - In a cluster, what this node cannot do is forwarded to the leader (front/link_pool.h), under the same rules.
+ *   - In a cache, a backend runs the requests (front/backend.h), under the same rules.
  *   - A wrong request gets an ERR and costs nothing else.
  *   - On a server with access keys nothing reaches the engine before an AUTH was right, and what follows an AUTH waits for
  *     its verdict. Permissions are checked here, before a request runs or is forwarded (front/auth.h).
@@ -43,6 +44,10 @@ struct pl_connection {
         *held; /* the last request without a tag, while it may not leave. No other begins meanwhile */
     uint32_t scattered; /* requests under way */
     struct pl_order order;
+
+    struct {
+        uint32_t lane, count;
+    } at_origin; /* in a cache: where its requests without tags are under way (proxy/line_origin.h) */
 
     struct pl_tail *tail;            /* under way; NULL: none */
     enum pl_pipeline pipeline;       /* of the last of them */

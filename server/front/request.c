@@ -122,6 +122,8 @@ static bool ends_at_once(const struct pl_request *request)
         return false;
     if (is_verb(request, PL_VERB_GET))
         return !request->deferrable && !request->may_park;
+    if (request->loop->options.backend != NULL)
+        return false;
     if (is_verb(request, PL_VERB_QUERY) && request->may_park)
         return false;
     if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
@@ -600,6 +602,8 @@ static bool run(struct pl_request *request)
         !pl_auth_was_allowed(&request->authenticated->auth, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
+    if (request->loop->options.backend != NULL)
+        return request->loop->options.backend->lines->run(request);
     if (request->line.verb->kind == PL_VERB_OPERATION)
         return run_operation(request);
     return run_about_node(request);

@@ -58,6 +58,12 @@ struct pl_request {
     } pages; /* COUNT: the sums of the pages so far */
 };
 
+/** In a cache (backend.h), this takes every request once it is parsed and allowed. Its `owner` is its connection. */
+struct pl_line_backend {
+    /** As pl_request_run(). It appends no rows: a reply that has any is `written`. */
+    bool (*run)(struct pl_request *request);
+};
+
 /** An empty request, or NULL: no memory. */
 struct pl_request *pl_request_take(struct pl_loop *loop);
 

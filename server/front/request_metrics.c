@@ -14,6 +14,8 @@ enum {
     UNKNOWN_VERB = PL_VERB_TOTAL,
     FIRST_CALL,
     UNKNOWN_CALL = FIRST_CALL + PL_DYNAMO_CALL_TOTAL,
+    FIRST_DAX_CALL,
+    UNKNOWN_DAX_CALL = FIRST_DAX_CALL + PL_DYNAMO_CALL_TOTAL,
     OPERATION_TOTAL
 };
 
@@ -75,13 +77,15 @@ struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *met
 
 static const char *protocol_name(uint32_t operation)
 {
-    return operation < FIRST_CALL ? "line" : "http";
+    return operation < FIRST_CALL ? "line" : operation < FIRST_DAX_CALL ? "http" : "dax";
 }
 
 static const char *operation_name(uint32_t operation)
 {
-    if (operation == UNKNOWN_VERB || operation == UNKNOWN_CALL)
+    if (operation == UNKNOWN_VERB || operation == UNKNOWN_CALL || operation == UNKNOWN_DAX_CALL)
         return "unknown";
+    if (operation >= FIRST_DAX_CALL)
+        return pl_dynamo_calls[operation - FIRST_DAX_CALL]->name;
     return operation < FIRST_CALL ? pl_verbs[operation].word : pl_dynamo_calls[operation - FIRST_CALL]->name;
 }
 
@@ -261,6 +265,18 @@ void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchang
     if (duration_ns >= meter->slow_ns)
         log_slow(meter, operation, outcome, duration_ns, table_of_operation(&call->op),
                  &exchange->connection->client.link);
+}
+
+void pl_request_meter_end_dax(struct pl_request_meter *meter, struct pl_bytes target, struct pl_bytes code,
+                              uint64_t began_ns, struct pl_bytes table, const struct pl_link *link)
+{
+    uint64_t duration_ns = uv_hrtime() - began_ns;
+    uint32_t operation = FIRST_DAX_CALL + pl_dynamo_call_index(target);
+    enum outcome outcome = code.len == 0 ? OK : outcome_of_code(code);
+
+    count(meter, operation, outcome, duration_ns);
+    if (duration_ns >= meter->slow_ns)
+        log_slow(meter, operation, outcome, duration_ns, table, link);
 }
 
 /* --- for Prometheus --- */

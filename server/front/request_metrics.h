@@ -15,6 +15,7 @@ struct pl_request_metrics;
 struct pl_request_meter;
 
 struct pl_exchange;
+struct pl_link;
 struct pl_request;
 struct pl_verb;
 
@@ -41,5 +42,9 @@ void pl_request_meter_refuse_line(struct pl_request_meter *meter, const struct p
 /** A call of DynamoDB's API has arrived, with this X-Amz-Target. The second function takes it once it has its answer. */
 void pl_request_meter_begin_call(struct pl_exchange *exchange, struct pl_bytes target);
 void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchange *exchange);
+
+/** A DAX request, which stands for the call `target`, has its reply. `code` is its error's type, or empty. */
+void pl_request_meter_end_dax(struct pl_request_meter *meter, struct pl_bytes target, struct pl_bytes code,
+                              uint64_t began_ns, struct pl_bytes table, const struct pl_link *link);
 
 #endif
