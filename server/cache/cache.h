@@ -107,7 +107,7 @@ struct pl_cache_waiter {
 enum pl_cache_outcome {
     PL_CACHE_PASS,   /* no cache lease, a TTL of 0, or no memory. The waiter is not used */
     PL_CACHE_JOINED, /* the waiter gets the answer of another fill, or an entry that has just arrived */
-    PL_CACHE_FILL,   /* the caller must ask for the newest state, and finish `*fill`. The waiter gets that answer */
+    PL_CACHE_FILL, /* the caller must ask for the newest state, and finish `*fill`. The waiter gets that answer */
 };
 
 /** After pl_cache_get() has found nothing. Without a waiter, as for write-through, no miss is counted. */
@@ -128,7 +128,8 @@ bool pl_cache_finish(struct pl_cache_fill *fill, const struct pl_cache_value *va
  * indexes, and the queries that are filled during the next second expire at its end, because the origin's replicas lag. So does
  * the item with `is_unsure`, which says that the write may still happen.
  */
-void pl_cache_written(struct pl_cache *cache, const struct pl_cache_key *item, bool is_unsure, uint64_t now_ns);
+void pl_cache_written(struct pl_cache *cache, const struct pl_cache_key *item, bool is_unsure,
+                      uint64_t now_ns);
 
 /** Invalidate all entries of a table and its indexes; with NULL, of all tables. The same second applies. */
 void pl_cache_invalidate_table(struct pl_cache *cache, const struct pl_table *table, uint64_t now_ns);

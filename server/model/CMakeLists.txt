@@ -19,6 +19,7 @@ add_library(pl_model STATIC
   record.c
   region_request.c
   rows.c
+  scope.c
   table.c
   table_describe.c
   table_json.c

@@ -19,4 +19,7 @@ _Static_assert(sizeof(struct pl_scope) == 16, "scopes are sent as they are");
 /** Of a store key of kind PL_KIND_ITEM or PL_KIND_GLOBAL_INDEX. The number of partitions makes no difference. */
 struct pl_scope pl_scope_of_store_key(struct pl_bytes key);
 
+/** `pk` and `tail` are encoded. */
+struct pl_scope pl_scope_of_item(uint32_t table_id, struct pl_bytes pk, struct pl_bytes tail);
+
 #endif

@@ -27,7 +27,8 @@ static bool add_index(cJSON *to, const struct pl_description *d, uint32_t i)
     memcpy(name, index->name.data, index->name.len);
     name[index->name.len] = '\0';
     at = cJSON_AddObjectToObject(to, name);
-    if (at == NULL || !add_counts(at, d->sizes[1 + i]))
+    if (at == NULL || cJSON_AddNumberToObject(at, "id", index->id) == NULL ||
+        !add_counts(at, d->sizes[1 + i]))
         return false;
     if (pl_index_fill_id(index) == 0)
         return cJSON_AddStringToObject(at, "state", "active") != NULL;
