@@ -1,2 +1,2 @@
 add_library(pl_admin STATIC pages.c port.c)
-target_link_libraries(pl_admin PUBLIC pl_front)
+target_link_libraries(pl_admin PUBLIC pl_front pl_cache)

@@ -3,13 +3,23 @@
 
 #include "base/machine.h"
 #include "base/prometheus.h"
+#include "cache/cache.h"
 #include "front/endpoint.h"
 #include "node/exposition.h"
 
 #include <time.h>
 
+static int check_cache(const struct pl_admin_subject *subject, struct pl_reason *why)
+{
+    return subject->loops[0]->options.backend->check_health(subject->loops[0], why);
+}
+
 static bool is_ready(const struct pl_admin_subject *subject)
 {
+    struct pl_reason why;
+
+    if (subject->cache != NULL)
+        return check_cache(subject, &why) == 0;
     return subject->node != NULL && pl_node_failed(subject->node) == 0 &&
            pl_endpoint_is_healthy(subject->loops[0]);
 }
@@ -22,7 +32,9 @@ static unsigned write_readiness(const struct pl_admin_subject *subject, struct p
         pl_buf_append_bytes(out, pl_str("ready\n"));
         return 200;
     }
-    if (subject->node != NULL && pl_node_failed(subject->node) == 0)
+    if (subject->cache != NULL)
+        (void)check_cache(subject, &why);
+    else if (subject->node != NULL && pl_node_failed(subject->node) == 0)
         pl_node_tell_leader(subject->node, &why);
     pl_buf_append_format(out, "not ready: %s\n", why.text);
     return 503;
@@ -64,6 +76,19 @@ static void write_info(const struct pl_admin_subject *subject, struct pl_buf *ou
     pl_buf_deinit(&labels);
 }
 
+static void write_cache(struct pl_cache *cache, struct pl_buf *out)
+{
+    struct pl_clock clock = pl_clock_system();
+    struct pl_cache_metrics metrics;
+
+    pl_cache_measure(cache, pl_clock_monotonic_ns(&clock), &metrics);
+#define PL_CACHE_SERIES(name, grows, description)                                                            \
+    write_single(out, (grows) ? "perilune_cache_" #name "_total" : "perilune_cache_" #name,                  \
+                 (grows) ? "counter" : "gauge", description ".", (double)metrics.name);
+    PL_CACHE_METRIC_MAP(PL_CACHE_SERIES)
+#undef PL_CACHE_SERIES
+}
+
 static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)
 {
     uint64_t connections = 0;
@@ -71,7 +96,7 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
     write_info(subject, out);
     write_single(out, "perilune_ready", "gauge", "1 if /readyz answers with 200.", is_ready(subject));
     write_process(out);
-    if (subject->node == NULL)
+    if (subject->node == NULL && subject->cache == NULL)
         return;
     for (uint32_t i = 0; i < subject->loop_count; i++)
         connections += pl_loop_connection_count(subject->loops[i]);
@@ -81,7 +106,10 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
                      "When the certificate of the client ports expires.",
                      (double)subject->certificate_expiry);
     pl_request_metrics_write(subject->requests, out);
-    pl_exposition_write(subject->node, out);
+    if (subject->cache != NULL)
+        write_cache(subject->cache, out);
+    else
+        pl_exposition_write(subject->node, out);
 }
 
 unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path, struct pl_buf *out)

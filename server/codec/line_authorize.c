@@ -39,7 +39,7 @@ static int authorize_other(struct pl_access *access, const struct pl_line *line,
     case PL_VERB_ORDER:
     case PL_VERB_NODES:  /* clients need it to find the leader */
     case PL_VERB_TABLES: /* its reply is filtered */
-    case PL_VERB_WATCH:  /* it names tables by id, so front/watch.c requires `read` for each */
+    case PL_VERB_WATCH:  /* front/watch.c reads its JSON, and requires `read` on each table */
         return 0;
     case PL_VERB_INVALIDATE: /* without a word, of everything */
         return pl_access_require(access, PL_PERMISSION_WRITE, line->word);

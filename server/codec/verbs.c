@@ -261,7 +261,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_WATCH] = {
         .word = "WATCH", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_WATCH },
-        .grammar = "WATCH {\"group\":n,\"after\":\"position\",\"tables\":[id, ...],\"wait\":false}",
+        .grammar = "WATCH {\"group\":n,\"after\":\"position\",\"tables\":[\"table\", ...],\"wait\":false}",
         .summary = "wait for changes that make cached entries invalid; used by perilune cache",
         .example = "WATCH {\"group\":0,\"tables\":[],\"wait\":false}",
     },

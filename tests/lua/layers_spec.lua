@@ -38,7 +38,7 @@ local SEES = {
   front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec", "region" },
   cache = { "base", "model" },
   proxy = { "base", "model", "partition", "net", "codec", "front", "cache" },
-  admin = { "base", "node", "net", "codec", "front" },
+  admin = { "base", "node", "net", "codec", "front", "cache" },
   shell = { "base", "model", "net", "codec" },
 
   -- Files. `transfer` is a client, which also serves a directory at rest to itself and makes one from a backup.

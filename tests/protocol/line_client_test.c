@@ -232,6 +232,34 @@ static void a_silent_server_is_left(void)
     close_client();
 }
 
+static void write_in_order(const char *line, uint32_t timeout_ms, struct result *result)
+{
+    *result = (struct result){ 0 };
+    CHECK(pl_line_client_send_as(client, pl_str(line), PL_LINE_CLIENT_IN_ORDER | PL_LINE_CLIENT_WRITE,
+                                 timeout_ms, done, result) == 0);
+}
+
+static void a_late_reply_without_a_tag_answers_no_other_request(void)
+{
+    struct result a, b;
+
+    open_client(NULL, PATIENCE_MS);
+    write_in_order("A", PATIENCE_MS, &a);
+    write_in_order("B", PATIENCE_MS, &b);
+    welcome_at(0);
+    expect("A\nB\n");
+    say("ROW 1\n#0 OK\nEND\nOK 2\n");
+    expect_result(&a, 0, "ROW 1\nEND\n");
+    expect_result(&b, 0, "OK 2\n");
+    write_in_order("A", 1, &a);
+    write_in_order("B", PATIENCE_MS, &b);
+    expect_result(&a, PL_EUNSURE, "no reply in time");
+    expect_result(&b, PL_EUNSURE, "no reply in time");
+    write_in_order("never sent", 1, &a);
+    expect_result(&a, PL_ECLOSED, "");
+    close_client();
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -240,6 +268,7 @@ int main(void)
     RUN(a_request_waits_for_all_addresses_and_gets_the_clearest_failure);
     RUN(a_wrong_reply_ends_the_connection_and_the_next_address_is_used);
     RUN(a_held_client_reads_nothing_but_keeps_its_deadlines);
+    RUN(a_late_reply_without_a_tag_answers_no_other_request);
     RUN(a_silent_server_is_left);
     uv_loop_close(&loop);
     return test_summary();

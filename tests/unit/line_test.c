@@ -117,6 +117,31 @@ static void every_other_clause_ends_an_update(void)
     }
 }
 
+static void fill_comes_before_the_clauses_of_a_read(void)
+{
+    static const struct {
+        const char *line;
+        int rc;
+        bool is_fill;
+    } cases[] = {
+        { "GET T {\"a\":1} FILL SELECT FILL", 0, true },
+        { "QUERY T/i FILL WHERE FILL = 1", 0, true },
+        { "BATCH GET {\"T\":[{\"a\":1}]} FILL", 0, true },
+        { "SCAN T FILTER a = FILL", 0, false },
+        { "SCAN T LIMIT 1 FILL", PL_ESYNTAX, false },
+        { "PUT T {\"a\":1} FILL", PL_ESYNTAX, false },
+        { "BATCH WRITE {\"T\":{\"put\":[{\"a\":1}]}} FILL", PL_ESYNTAX, false },
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct request r = read_line(cases[i].line);
+
+        CHECK_MSG(r.rc == cases[i].rc && r.op.asked.is_fill == cases[i].is_fill, "%s", cases[i].line);
+        CHECK(r.op.child_count == 0 || r.op.children[0].asked.is_fill == cases[i].is_fill);
+        pl_operation_deinit(&r.op);
+    }
+}
+
 static void literals_stand_beside_placeholders(void)
 {
     struct request r = read_line(
@@ -591,6 +616,7 @@ int main(void)
     RUN(a_query_has_every_part_in_its_place);
     RUN(an_update_keeps_its_words_together);
     RUN(every_other_clause_ends_an_update);
+    RUN(fill_comes_before_the_clauses_of_a_read);
     RUN(literals_stand_beside_placeholders);
     RUN(earlier_values_survive_later_ones);
     RUN(a_batch_is_its_children);
