@@ -26,7 +26,8 @@ enum phase { PAUSING, RESOLVING, CONNECTING, ASKING_NONCE, PROVING, GREETING, RE
 
 struct request {
     struct request *next;
-    uint64_t tag, deadline_ms;
+    uint64_t tag, began_ms;
+    uint32_t timeout_ms;
     bool is_write, is_sent;
     pl_line_client_done_fn done;
     void *state;
@@ -56,8 +57,9 @@ struct pl_line_client {
         **requests_end; /* oldest first. All are sent if it is READY, and otherwise none */
     uint32_t request_count;
     uint64_t last_tag;
-    struct pl_buf input; /* an incomplete line */
-    size_t reply_bytes;  /* of the incomplete replies */
+    uint64_t advanced_ms; /* when a request without a tag was last answered */
+    struct pl_buf input;  /* an incomplete line */
+    size_t reply_bytes;   /* of the incomplete replies */
 };
 
 static void ticked(uv_timer_t *timer);
@@ -136,7 +138,8 @@ int pl_line_client_send_as(struct pl_line_client *c, struct pl_bytes line, unsig
         return PL_ENOMEM;
     *request = (struct request){ .tag = (flags & PL_LINE_CLIENT_IN_ORDER) != 0 ? NO_TAG : ++c->last_tag,
                                  .is_write = (flags & PL_LINE_CLIENT_WRITE) != 0,
-                                 .deadline_ms = now_ms(c) + timeout_ms,
+                                 .began_ms = now_ms(c),
+                                 .timeout_ms = timeout_ms,
                                  .done = done,
                                  .state = state,
                                  .len = line.len };
@@ -174,12 +177,19 @@ static void fail_requests(struct pl_line_client *c, const struct pl_reason *why)
         finish(c, &c->requests, PL_ECLOSED, why);
 }
 
+static bool is_overdue(const struct pl_line_client *c, const struct request *request)
+{
+    bool has_queued = request->tag == NO_TAG && c->advanced_ms > request->began_ms;
+
+    return now_ms(c) >= (has_queued ? c->advanced_ms : request->began_ms) + request->timeout_ms;
+}
+
 static void fail_overdue(struct pl_line_client *c)
 {
     static const struct pl_reason late = { "there was no reply in time" };
 
     for (struct request **at = &c->requests; *at != NULL;) {
-        if (now_ms(c) < (*at)->deadline_ms) {
+        if (!is_overdue(c, *at)) {
             at = &(*at)->next;
             continue;
         }
@@ -362,6 +372,8 @@ static int hear_reply(struct pl_line_client *c, struct pl_bytes line, struct pl_
     if (pl_buf_status(&(*at)->reply) != 0)
         return PL_ENOMEM;
     c->reply_bytes += line.len;
+    if (tag == NO_TAG)
+        c->advanced_ms = now_ms(c);
     if (!begins_with(line, "ROW "))
         finish(c, at, 0, NULL);
     return 0;

@@ -55,7 +55,10 @@ int pl_line_client_send(struct pl_line_client *client, struct pl_bytes line, uin
 
 /** How pl_line_client_send_as() treats a request. */
 enum {
-    /* It gets no tag, so the server keeps it in order with others like it. If its reply is late, the connection is closed. */
+    /*
+     * It gets no tag, so the server keeps it in order with others like it. Its time counts from the reply to the one before it. If
+     * its own is late, the connection is closed.
+     */
     PL_LINE_CLIENT_IN_ORDER = 1 << 0,
     /* Once it may have reached the server, its failure is PL_EUNSURE. Any other failure means that it was not executed. */
     PL_LINE_CLIENT_WRITE = 1 << 1,

@@ -176,7 +176,7 @@ static void passed(struct pl_origin_request *sent, const struct pl_origin_reply 
         request->done(request);
 }
 
-/* The connection lets only GETs, or only writes, travel together. Anything else is alone, and may be slow. */
+/* The connection lets only GETs, or only writes and transactions, travel together. Anything else is alone, and may be slow. */
 static bool needs_lane(const struct pl_request *request)
 {
     enum pl_operation_name name = request->op.name;
@@ -185,7 +185,8 @@ static bool needs_lane(const struct pl_request *request)
         return false;
     if (name == PL_OP_GET)
         return request->op.asked.consistent;
-    return pl_operation_kind(name) == PL_OPERATION_WRITE && name != PL_OP_CALL;
+    return name == PL_OP_TRANSACT_GET ||
+           (pl_operation_kind(name) == PL_OPERATION_WRITE && name != PL_OP_CALL);
 }
 
 bool pl_line_request_pass(struct pl_request *request)

@@ -46,7 +46,7 @@ static void a_statement_begins_with_a_verb(void)
     check("", "", "",
           "PUT GET UPDATE DEL QUERY SCAN COUNT BATCH TRANSACT CALL TABLES DESCRIBE CREATE ALTER DROP "
           "TAIL DEADLETTERS JOB RING NODES NODE REGION STATS RELOAD CHECK BACKUP PING HELLO AUTH HELP ORDER "
-          "QUIT");
+          "QUIT WATCH INVALIDATE");
     check("qu", "qu", "QU", "QUERY QUIT");
     check("  UPD", "UPD", "UPDATE", "UPDATE");
     check("HELP D", "D", "D", "DEL DESCRIBE DROP DEADLETTERS");

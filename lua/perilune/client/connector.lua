@@ -62,6 +62,10 @@ end
 function Connector:greet(connection)
   local identity, problem = handshake.hello(connection)
   if not identity then return problem end
+  if identity == "" then
+    return failure.new("ServiceUnavailable", "%s is a cache that has not reached a Perilune origin",
+      connection.address.text)
+  end
   if identity ~= (self.identity or identity) then
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
       connection.address.text, identity, self.identity)
