@@ -88,8 +88,13 @@ static const char *open_ports(const struct pl_banner *banner)
     bool line =
         !pl_address_is_loopback(banner->line) && (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
     bool http = banner->http != NULL && !keys && !pl_address_is_loopback(banner->http);
+    bool dax = banner->dax != NULL && !keys && !pl_address_is_loopback(banner->dax);
+    static const char *const flags[] = {
+        NULL,    "--listen",           "--http",           "--listen and --http",
+        "--dax", "--listen and --dax", "--http and --dax", "--listen, --http and --dax",
+    };
 
-    return line && http ? "--listen and --http" : line ? "--listen" : http ? "--http" : NULL;
+    return flags[line + 2 * http + 4 * dax];
 }
 
 static void warn_of_open_ports(const struct pl_banner *banner, FILE *out)
@@ -127,6 +132,10 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     if (banner->http != NULL) {
         pl_address_format(banner->http, address);
         fprintf(out, "  DynamoDB API   %s://%s\n", banner->has_tls ? "https" : "http", address);
+    }
+    if (banner->dax != NULL) {
+        pl_address_format(banner->dax, address);
+        fprintf(out, "  DAX            %s://%s\n", banner->has_tls ? "daxs" : "dax", address);
     }
     if (banner->admin != NULL) {
         pl_address_format(banner->admin, address);

@@ -3,7 +3,10 @@
 
 #include "admin/port.h"
 #include "base/descriptors.h"
+#include "base/folder.h"
 #include "front/connection.h"
+#include "front/dax_connection.h"
+#include "front/dax_shared.h"
 #include "front/http_connection.h"
 
 #include <stdlib.h>
@@ -85,7 +88,25 @@ static const struct pl_http_options *http_options(struct pl_frontend *f)
         .clock = pl_clock_system(),
         .random = pl_random_system(),
     };
-    return speaks_http(config) ? &f->http : NULL;
+    return speaks_http(config) || f->dax != NULL ? &f->http : NULL;
+}
+
+static int open_dax(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+    struct pl_reason why = { { 0 } };
+    char path[PATH_MAX];
+    int rc;
+
+    if (config->server.dax.host[0] == '\0')
+        return 0;
+    if (config->cache.dax_names != NULL && config->cache.dax_names[0] != '\0')
+        rc = pl_path_format(path, &why, "%s", config->cache.dax_names);
+    else
+        rc = pl_path_format(path, &why, "%s/dax.names", config->engine.path);
+    if (rc == 0)
+        rc = pl_dax_shared_open(path, &config->server.advertise_dax, &f->dax, &why);
+    return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);
 }
 
 static int open_request_metrics(struct pl_frontend *f)
@@ -116,9 +137,12 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
     uint32_t count = pl_frontend_loop_count(config);
     int rc = open_request_metrics(f);
 
+    if (rc == 0)
+        rc = open_dax(f);
     if (rc != 0)
         return rc;
     options.http = http_options(f);
+    options.dax = f->dax;
     f->loops = calloc(count, sizeof *f->loops);
     if (f->loops == NULL)
         return failed(f, "cannot start", PL_ENOMEM, NULL);
@@ -200,6 +224,8 @@ int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors)
     if (rc == 0 && speaks_http(config))
         rc = listen_at(f, config->server.http, &pl_http_connection_kind, &f->http_listener,
                        &f->http_listening);
+    if (rc == 0 && f->dax != NULL)
+        rc = listen_at(f, config->server.dax, &pl_dax_connection_kind, &f->dax_listener, &f->dax_listening);
     return rc;
 }
 
@@ -209,7 +235,9 @@ void pl_frontend_close_listeners(struct pl_frontend *f)
         pl_listener_close(&f->listener, NULL);
     if (f->http_listening)
         pl_listener_close(&f->http_listener, NULL);
-    f->listening = f->http_listening = false;
+    if (f->dax_listening)
+        pl_listener_close(&f->dax_listener, NULL);
+    f->listening = f->http_listening = f->dax_listening = false;
 }
 
 static void tick_balance(uv_timer_t *timer)
@@ -243,5 +271,6 @@ void pl_frontend_join_loops(struct pl_frontend *f)
 {
     pl_loop_join_all(f->loops, f->loop_count);
     free(f->loops);
+    pl_dax_shared_close(f->dax);
     pl_request_metrics_free(f->requests);
 }

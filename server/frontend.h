@@ -26,8 +26,9 @@ struct pl_frontend {
     uint32_t loop_count;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
     uv_timer_t balance_soon;   /* while it runs, pl_frontend_tick() leaves the balance to it */
-    struct pl_listener listener, http_listener;
-    bool listening, http_listening;
+    struct pl_listener listener, http_listener, dax_listener;
+    bool listening, http_listening, dax_listening;
+    struct pl_dax_shared *dax; /* NULL: --dax is off */
     uint32_t connections_max;
     struct pl_http_options http;
 };

@@ -540,6 +540,7 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .cluster = server->cluster,
         .line = &server->front.listener.address,
         .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
+        .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,
         .has_keys = pl_frontend_has_keys(&server->front),
         .has_tls = server->front.tls->keys != NULL,
@@ -633,6 +634,7 @@ static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tl
             return PL_EXIT_FAILURE;
         keep_port(&current->server.listen, &server.front.listener);
         keep_port(&current->server.http, &server.front.http_listener);
+        keep_port(&current->server.dax, &server.front.dax_listener);
     }
 }
 

@@ -45,3 +45,4 @@ add_library(pl_codec STATIC
   dynamo/wording.c
   dynamo/wrong_value.c)
 target_link_libraries(pl_codec PUBLIC pl_model m llhttp PkgConfig::DEFLATE PkgConfig::NETTLE)
+add_subdirectory(dax)

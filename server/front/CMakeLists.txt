@@ -10,6 +10,9 @@ add_library(pl_front STATIC
   client.c
   client_tls.c
   connection.c
+  dax_access.c
+  dax_connection.c
+  dax_shared.c
   endpoint.c
   exchange.c
   long_poll.c
@@ -42,4 +45,4 @@ add_library(pl_front STATIC
   request.c
   request_metrics.c
   tail.c)
-target_link_libraries(pl_front PUBLIC pl_codec pl_net pl_node pl_region)
+target_link_libraries(pl_front PUBLIC pl_codec pl_dax pl_net pl_node pl_region)

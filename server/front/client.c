@@ -481,7 +481,7 @@ void pl_client_tick(struct pl_client *c, uint64_t now)
         pl_log(options->logger, PL_LOG_WARN, "closed a connection", "the client stalled for %llu ms",
                (unsigned long long)silent_ms);
         pl_client_cut(c);
-    } else if (options->settings.idle_timeout_ms > 0 && !busy &&
+    } else if (options->settings.idle_timeout_ms > 0 && !busy && !c->kind->is_never_idle &&
                silent_ms > options->settings.idle_timeout_ms) {
         pl_log(options->logger, PL_LOG_INFO, "closed a connection", "idle for %llu ms",
                (unsigned long long)silent_ms);

@@ -44,7 +44,8 @@ struct pl_client {
 
 /** A protocol. */
 struct pl_client_kind {
-    size_t size_bytes; /* of the struct that begins with a struct pl_client; it starts zeroed */
+    size_t size_bytes;  /* of the struct that begins with a struct pl_client; it starts zeroed */
+    bool is_never_idle; /* --idle-timeout does not apply */
     /**
      * Handle the whole requests in `in`, and return how many bytes that was. Sets `blocked` when the next one
      * must wait, and defers the client when it will continue in the next turn.

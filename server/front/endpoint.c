@@ -3,12 +3,12 @@
 
 #include "codec/dynamo/listing.h"
 #include "front/audit.h"
-#include "front/http_connection.h"
+#include "front/client.h"
 #include "front/remote_operation.h"
 
 static struct pl_loop *loop_of(const struct pl_exchange *x)
 {
-    return x->connection->client.loop;
+    return x->client->loop;
 }
 
 static struct pl_http_shared *shared(const struct pl_exchange *x)
@@ -23,7 +23,7 @@ static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes conte
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
-    pl_http_connection_answer(x);
+    x->answered(x);
 }
 
 /* --- browsers --- */
@@ -201,7 +201,7 @@ static void done(struct pl_api_call *call)
     }
     x->forward = (struct pl_forward){ .request = call->asked,
                                       .kind = pl_api_call_kind(call),
-                                      .client = &x->connection->client.link,
+                                      .client = &x->client->link,
                                       .reply = &call->dynamo.body,
                                       .done = forwarded };
     pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
@@ -230,9 +230,8 @@ static void send_operation(struct pl_api_call *call)
     struct pl_exchange *x = pl_container_of(call, struct pl_exchange, call);
     struct pl_tables *tables = (struct pl_tables *)pl_router_tables(call->loop->router);
 
-    x->forward = (struct pl_forward){ .client = &x->connection->client.link,
-                                      .reply = &x->rpc_reply,
-                                      .done = operation_returned };
+    x->forward =
+        (struct pl_forward){ .client = &x->client->link, .reply = &x->rpc_reply, .done = operation_returned };
     if (pl_remote_operation_prepare(&x->forward, call->loop->role, &call->dynamo.op, tables,
                                     &x->rpc_request) != 0) {
         fail(x, PL_ENOMEM, NULL);
@@ -267,7 +266,7 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
     call->deferrable = true;
     call->done = done;
     call->send = send_operation;
-    call->client = &x->connection->client.link;
+    call->client = &x->client->link;
     if (call->loop->role == NULL || keep_head(call))
         pl_api_call_run(call);
     else
@@ -290,7 +289,7 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
         return;
     }
     if (refusal.key_id.len > 0)
-        pl_audit_wrong_key(loop_of(x), &x->connection->client.link, refusal.key_id);
+        pl_audit_wrong_key(loop_of(x), &x->client->link, refusal.key_id);
     pl_dynamo_refuse(&x->call.dynamo, target, body, refusal.type, refusal.sentence);
     conclude(x);
 }
@@ -313,6 +312,13 @@ void pl_endpoint_serve(struct pl_exchange *x, struct pl_bytes body)
         else
             answer_not_found(x);
     }
+}
+
+void pl_endpoint_run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes body)
+{
+    memset(x->head.known, 0, sizeof x->head.known);
+    x->head.text = pl_str("");
+    run(x, target, body);
 }
 
 void pl_endpoint_refuse(struct pl_exchange *x, unsigned status)

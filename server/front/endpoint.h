@@ -9,10 +9,13 @@
  * check (GET /), a browser's CORS request, 404 for other paths, the signature, the call itself
  * (codec/dynamo).
  *
- * Ends with pl_http_connection_answer(), now or when the call's operations are back. Views of the head are
+ * Ends with the exchange's `answered`, now or when the call's operations are back. Views of the head are
  * used before this returns; `body` must live until the answer.
  */
 void pl_endpoint_serve(struct pl_exchange *exchange, struct pl_bytes body);
+
+/** Run a call that has no HTTP head, with the key in `call.dynamo.access`. `target` and `body` live until `answered`. */
+void pl_endpoint_run(struct pl_exchange *exchange, struct pl_bytes target, struct pl_bytes body);
 
 /** Answer with a status alone, because the body cannot be read. The connection stays open. */
 void pl_endpoint_refuse(struct pl_exchange *exchange, unsigned status);

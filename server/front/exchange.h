@@ -12,8 +12,9 @@
  * keeps finished ones with their memory for the next requests. So a request normally needs no allocation.
  */
 struct pl_exchange {
-    struct pl_http_connection *connection;
-    struct pl_exchange *next; /* among the spares */
+    struct pl_client *client;
+    void (*answered)(struct pl_exchange *exchange); /* `reply` and `answer` are set. It takes the exchange */
+    struct pl_exchange *next;                       /* among the spares */
 
     struct pl_http_head head; /* good only until it is served: see pl_endpoint_serve() */
     struct pl_buf head_text;  /* a copy, when the head must wait for its body */

@@ -96,7 +96,7 @@ enum { KEPT_BYTES_MAX = 64 * 1024 };
 
 void pl_http_connection_answer(struct pl_exchange *x)
 {
-    struct pl_http_connection *c = x->connection;
+    struct pl_http_connection *c = of_client(x->client);
     struct pl_http_shared *http_shared = shared(c);
 
     pl_client_heard(&c->client);
@@ -177,7 +177,8 @@ static unsigned begin(struct pl_http_connection *c, struct pl_bytes in, size_t h
     if (x == NULL)
         return 503;
     c->exchange = x;
-    x->connection = c;
+    x->client = &c->client;
+    x->answered = pl_http_connection_answer;
     status = pl_http_head_read(&x->head, pl_bytes(in.data, head_len));
     if (status != 0)
         return status;

@@ -32,6 +32,7 @@ struct pl_http_shared;
 struct pl_loop;
 struct pl_client;
 struct pl_client_kind;
+struct pl_dax_shared;
 struct pl_long_poll;
 struct pl_region_driver;
 struct pl_region_question;
@@ -56,6 +57,7 @@ struct pl_loop_options {
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
     struct pl_random random; /* of nonces; asked only where there are access keys */
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
+    struct pl_dax_shared *dax;          /* NULL: nobody speaks DAX here. Lent as long */
     struct pl_tls_keys *tls;            /* NULL: clients speak plain text. Lent as long */
     struct pl_link_pool *link_pool;     /* NULL: the node is in no cluster. Lent as long */
     struct pl_region_driver *regions;   /* NULL: the node has no global tables. Lent as long */

@@ -264,7 +264,7 @@ void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchang
     count(meter, operation, outcome, duration_ns);
     if (duration_ns >= meter->slow_ns)
         log_slow(meter, operation, outcome, duration_ns, table_of_operation(&call->op),
-                 &exchange->connection->client.link);
+                 &exchange->client->link);
 }
 
 void pl_request_meter_end_dax(struct pl_request_meter *meter, struct pl_bytes target, struct pl_bytes code,
