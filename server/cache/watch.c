@@ -95,9 +95,10 @@ static uint32_t partition_count_of(const struct pl_cache_watch *watch)
     return atomic_load(&watch->leases->partition_count);
 }
 
-bool pl_cache_watch_is_complete(const struct pl_cache_watch *watch, uint64_t time_ns)
+bool pl_cache_watch_is_complete(const struct pl_cache_watch *watch, uint64_t now_ns, uint32_t age_ms)
 {
-    return time_ns < atomic_load(&watch->leases->all.until_ns);
+    return now_ns + watch->lease_ns <=
+           atomic_load(&watch->leases->all.until_ns) + (uint64_t)age_ms * PL_CACHE_NS_PER_MS;
 }
 
 /* ---- tables ---- */
@@ -232,12 +233,19 @@ bool pl_cache_watch_next(struct pl_cache_watch *watch, struct pl_watch_group *gr
     return is_due;
 }
 
-void pl_cache_watch_fail(struct pl_watch_group *group, const struct pl_watch_request *request)
+bool pl_cache_watch_fail(struct pl_watch_group *group, const struct pl_watch_request *request)
 {
-    if (group->poll == request->number)
-        group->poll = 0;
-    if (group->prompt == request->number)
-        group->prompt = 0;
+    uint64_t *open = group->poll == request->number ? &group->poll : &group->prompt;
+
+    if (*open != request->number)
+        return false;
+    *open = 0;
+    return true;
+}
+
+void pl_cache_watch_abandon(struct pl_watch_group *group)
+{
+    group->poll = group->prompt = 0;
 }
 
 /* ---- leases ---- */

@@ -52,7 +52,7 @@ struct pl_watch_request {
 
 /**
  * If the group should be asked now, append the line, without tag and line feed, and return true. The request must then end in
- * pl_cache_watch_reply() or pl_cache_watch_fail(). Call it until it returns false, after each of those and each `wake`.
+ * pl_cache_watch_reply() or pl_cache_watch_fail(). Call it after each reply and each `wake`.
  */
 bool pl_cache_watch_next(struct pl_cache_watch *watch, struct pl_watch_group *group, uint64_t now_ns,
                          struct pl_watch_request *request, struct pl_buf *line);
@@ -61,12 +61,16 @@ bool pl_cache_watch_next(struct pl_cache_watch *watch, struct pl_watch_group *gr
 int pl_cache_watch_reply(struct pl_cache_watch *watch, struct pl_watch_group *group,
                          const struct pl_watch_request *request, struct pl_bytes json, uint64_t now_ns);
 
-void pl_cache_watch_fail(struct pl_watch_group *group, const struct pl_watch_request *request);
+/** False: the request had been abandoned. */
+bool pl_cache_watch_fail(struct pl_watch_group *group, const struct pl_watch_request *request);
+
+/** The group has another leader, so do not wait for its open requests. They must still end as usual. */
+void pl_cache_watch_abandon(struct pl_watch_group *group);
 
 /** Answer the waiters of pl_cache_sync() that are due. Call it after replies and `wake`, and every few milliseconds. */
 void pl_cache_watch_tick(struct pl_cache_watch *watch, uint64_t now_ns);
 
-/** True if every partition has a cache lease at that time. */
-bool pl_cache_watch_is_complete(const struct pl_cache_watch *watch, uint64_t time_ns);
+/** True if every partition has a cache lease from a request that was sent at most `age_ms` ago. */
+bool pl_cache_watch_is_complete(const struct pl_cache_watch *watch, uint64_t now_ns, uint32_t age_ms);
 
 #endif

@@ -46,6 +46,7 @@ enum {
     X(X_AMZ_CONTENT_SHA256, "x-amz-content-sha256")                                                          \
     X(ORIGIN, "origin")                                                                                      \
     X(ACCESS_CONTROL_REQUEST_METHOD, "access-control-request-method")                                        \
+    X(X_PERILUNE_FILL, "x-perilune-fill")                                                                    \
     /* Lists, which may be spread over several lines: the first one is known. */                             \
     X(ACCEPT_ENCODING, "accept-encoding")                                                                    \
     X(ACCESS_CONTROL_REQUEST_HEADERS, "access-control-request-headers")

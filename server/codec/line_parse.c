@@ -322,7 +322,7 @@ static void tell_children(struct pl_operation *op)
         struct pl_operation *child = &op->children[i];
 
         child->asked.consistent = op->asked.consistent;
-        child->asked.is_fill = op->asked.is_fill;
+        child->asked.is_fill = child->asked.waits_for_locks = op->asked.is_fill;
         child->asked.projection_text = op->asked.projection_text;
         child->asked.params = op->asked.params;
         child->asked.params.arena = &child->arena;
@@ -615,7 +615,7 @@ static void choose_count(struct pl_line_parser *p)
 static void take_fill(struct pl_line_parser *p)
 {
     if (*p->at == 'F' && (p->verb->clauses >> PL_CLAUSE_CONSISTENT & 1) != 0 && !p->batch_write)
-        p->op->asked.is_fill = take_this(p, "FILL");
+        p->op->asked.is_fill = p->op->asked.waits_for_locks = take_this(p, "FILL");
 }
 
 int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reason *why)

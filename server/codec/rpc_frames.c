@@ -44,6 +44,10 @@ int pl_rpc_read_open(struct pl_bytes payload, struct pl_rpc_open *out, struct pl
 
 /* --- requests --- */
 
+/* No header can contain a line feed. */
+static const char fill_suffix[] = "\nfill";
+enum { FILL_SUFFIX_LEN = sizeof fill_suffix - 1 };
+
 static struct pl_bytes after(struct pl_bytes bytes, size_t len)
 {
     return pl_bytes(bytes.data + len, bytes.len - len);
@@ -69,10 +73,13 @@ static bool take_field(struct pl_bytes *in, struct pl_bytes *out)
 void pl_rpc_write_request(struct pl_buf *out, const struct pl_rpc_request *request)
 {
     char head[REQUEST_HEAD_BYTES] = { (char)request->protocol }, route[ROUTE_BYTES];
+    struct pl_bytes suffix = pl_bytes(fill_suffix, request->is_fill ? FILL_SUFFIX_LEN : 0);
 
     pl_put_le32(head + 1, request->table_delay_ms);
     pl_buf_append(out, head, sizeof head);
-    write_field(out, request->head);
+    pl_buf_append_varint(out, (uint32_t)(request->head.len + suffix.len));
+    pl_buf_append_bytes(out, request->head);
+    pl_buf_append_bytes(out, suffix);
     write_field(out, request->body);
     write_field(out, request->host);
     write_field(out, request->region);
@@ -105,6 +112,10 @@ int pl_rpc_read_request(struct pl_bytes payload, struct pl_rpc_request *out, str
         request.tables_digest = pl_get_le64(rest.data + 8);
     }
     request.protocol = (enum pl_rpc_protocol)payload.data[0];
+    request.is_fill =
+        request.protocol == PL_RPC_HTTP && request.head.len >= FILL_SUFFIX_LEN &&
+        pl_bytes_equal(after(request.head, request.head.len - FILL_SUFFIX_LEN), pl_str(fill_suffix));
+    request.head.len -= request.is_fill ? FILL_SUFFIX_LEN : 0;
     request.table_delay_ms = pl_get_le32(payload.data + 1);
     *out = request;
     return 0;

@@ -52,6 +52,8 @@ struct pl_rpc_request {
     /* HTTP: the answer is that of the node which the client has asked, so these are that node's. */
     struct pl_bytes host, region, account;
     uint32_t table_delay_ms;
+    bool
+        is_fill; /* it has X-Perilune-Fill. That travels as a suffix of `head`, so an older node refuses the call */
     /* Of an operation. */
     uint64_t watermark;     /* a replica that has not applied this entry must refuse it */
     uint64_t tables_digest; /* of the tables with which it was parsed; 0: it does not depend on them */

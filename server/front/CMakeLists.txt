@@ -44,5 +44,6 @@ add_library(pl_front STATIC
   rpc_server.c
   request.c
   request_metrics.c
-  tail.c)
+  tail.c
+  watch.c)
 target_link_libraries(pl_front PUBLIC pl_codec pl_dax pl_net pl_node pl_region)

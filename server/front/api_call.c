@@ -134,6 +134,17 @@ static bool run_command(struct pl_api_call *call)
     return rc != 0 && pl_operation_fail(op, rc, &why) != 0;
 }
 
+/* Waiting for locks implies the leader's lease. Unlike a consistent read it costs no more, and suits a global index. */
+static void mark_fill(struct pl_operation *op)
+{
+    if (op->name != PL_OP_GET && op->name != PL_OP_BATCH_GET && op->name != PL_OP_QUERY &&
+        op->name != PL_OP_SCAN)
+        return;
+    op->asked.is_fill = op->asked.waits_for_locks = true;
+    for (uint32_t i = 0; i < op->child_count; i++)
+        mark_fill(&op->children[i]);
+}
+
 /* Run the call's operations. Those that do not end at once continue in done(). */
 static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
 {
@@ -141,6 +152,8 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
 
     for (; step != PL_DYNAMO_ANSWERED; step = advance(call)) {
         op->asked.deferrable = call->deferrable;
+        if (call->asked.is_fill)
+            mark_fill(op);
         if (step == PL_DYNAMO_COMMAND) {
             if (!run_command(call))
                 return;

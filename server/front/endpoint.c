@@ -249,6 +249,15 @@ static bool keep_head(struct pl_api_call *call)
     return call->asked.head.data != NULL && call->asked.host.data != NULL;
 }
 
+/* This tells a cache which database has answered, and that the node knows what a fill is. */
+static void write_database(struct pl_exchange *x)
+{
+    char id[PL_NODE_DATABASE_ID_LEN + 1];
+
+    pl_node_database_id(loop_of(x)->options.node, id);
+    pl_buf_append_format(&x->more, "X-Perilune-Database: %s\r\n", id);
+}
+
 static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes body)
 {
     const struct pl_http_options *options = shared(x)->options;
@@ -261,7 +270,10 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
                                            .host = pl_http_value(&x->head, PL_HTTP_HOST),
                                            .region = options->region,
                                            .account = options->settings.account,
+                                           .is_fill = pl_http_has(&x->head, PL_HTTP_X_PERILUNE_FILL),
                                            .table_delay_ms = (uint32_t)options->settings.table_delay_ms };
+    if (call->asked.is_fill && call->loop->options.node != NULL)
+        write_database(x);
     call->clock = options->clock;
     call->deferrable = true;
     call->done = done;

@@ -8,6 +8,7 @@
 #include "front/ring_snapshot.h"
 #include "front/ring_walk.h"
 #include "front/scatter.h"
+#include "front/watch.h"
 #include "partition/prepare.h"
 
 #include <stdlib.h>
@@ -563,7 +564,7 @@ static bool run_about_node(struct pl_request *request)
     if (is_verb(request, PL_VERB_REGION))
         return run_region(request);
     if (is_verb(request, PL_VERB_WATCH))
-        return end_with(request, PL_EUNKNOWN);
+        return pl_watch_run(request);
     if (is_verb(request, PL_VERB_STATS))
         return run_stats(request);
     if (is_verb(request, PL_VERB_TABLES))

@@ -207,6 +207,16 @@ void pl_node_ring(struct pl_node *node, struct pl_buf *out)
 
 /* ---- what is kept ----------------------------------------------------------------------------------- */
 
+void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_ID_LEN + 1])
+{
+    const struct pl_datadir_facts *facts = pl_node_facts(node);
+    const uint8_t *id = facts->node != 0 ? facts->cluster : facts->id;
+
+    for (size_t i = 0; i < PL_NODE_DATABASE_ID_LEN; i++)
+        out[i] = "0123456789abcdef"[id[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15];
+    out[PL_NODE_DATABASE_ID_LEN] = '\0';
+}
+
 const struct pl_datadir_facts *pl_node_facts(const struct pl_node *node)
 {
     return pl_datadir_facts(node->dir);

@@ -247,6 +247,10 @@ void pl_node_show_missing(struct pl_node *node, struct pl_buf *missing);
 void pl_node_nodes(struct pl_node *node, struct pl_buf *out);
 void pl_node_ring(struct pl_node *node, struct pl_buf *out);
 
+/** The id in the reply to HELLO, in hexadecimal. It is the same on all nodes of a cluster. */
+enum { PL_NODE_DATABASE_ID_LEN = 2 * PL_DATADIR_ID_BYTES };
+void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_ID_LEN + 1]);
+
 /** What the directory says of itself: as long as the node is open. */
 const struct pl_datadir_facts *pl_node_facts(const struct pl_node *node);
 

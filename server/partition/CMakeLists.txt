@@ -8,6 +8,7 @@ add_library(pl_partition STATIC
   expiry.c
   index.c
   inflight.c
+  invalidations.c
   dead_letter.c
   job_record.c
   left_out.c

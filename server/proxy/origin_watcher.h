@@ -21,7 +21,7 @@ struct pl_origin_watcher_options {
     int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
     /** The table was dropped or altered, so its definition must be read again. Until then, its reads are passed through. */
     void (*table_changed)(void *state, struct pl_bytes name);
-    /** The origin's id, as in STATS: when it is first known, and when it changes. */
+    /** The origin's id, as in the reply to HELLO: when it is first known, and when it changes. */
     void (*database_found)(void *state, struct pl_bytes id);
     void *state;
     const struct pl_logger *logger;

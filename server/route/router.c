@@ -516,6 +516,20 @@ static bool read_or_wait(struct pl_router *router, struct pl_operation *op)
     return false;
 }
 
+int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
+{
+    int rc;
+
+    *out = (struct pl_ownership){ .default_epoch = router->replica.group == 0 };
+    if (router->replica.state == NULL)
+        return PL_ENOTLEADER;
+    if (!is_in_ring(router))
+        return 0;
+    rc = take_snapshot(router);
+    router->has_ownership = false;
+    return rc != 0 ? rc : pl_ownership_read(router->read_context.snapshot, router->replica.group, out);
+}
+
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
 {
     if (op->reply.rc == 0 && router->replica.state == NULL)

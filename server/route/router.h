@@ -28,6 +28,7 @@
  * protocol, HTTP and the embedded engine all use it.
  */
 struct pl_router;
+struct pl_ownership;
 
 /** What a router needs from its node. All functions are called on the router's own thread. */
 struct pl_router_callbacks {
@@ -107,6 +108,9 @@ void pl_router_release_snapshot(struct pl_router *router);
 
 /** Let the next operation see the newest tables, although this turn has begun with others. */
 void pl_router_renew_tables(struct pl_router *router);
+
+/** Which partitions the replica owns now. Good until the router's next operation. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+int pl_router_ownership(struct pl_router *router, struct pl_ownership *out);
 
 /** The tables that this thread's requests see now. Good until pl_router_release_snapshot(). */
 const struct pl_tables *pl_router_tables(struct pl_router *router);

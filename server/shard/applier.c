@@ -136,6 +136,17 @@ static void finish_applied_change(struct pl_shard *shard, const struct pl_batch 
     }
 }
 
+/* Only once the batch is visible: a cache may read again at once, and keeps what it finds. */
+static void report_to_caches(struct pl_shard *shard, const struct pl_batch *batch)
+{
+    if (!pl_invalidations_begin(shard->invalidations))
+        return;
+    for (size_t i = 0; i < batch->change_count; i++)
+        pl_invalidations_add(shard->invalidations, batch->changes[i].bytes);
+    if (pl_invalidations_end(shard->invalidations))
+        shard->applier->streamed = true;
+}
+
 static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
 {
     int rc = set_changes(shard, batch);
@@ -144,6 +155,8 @@ static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
         finish_applied_change(shard, batch, &batch->changes[i]);
     if (rc == 0)
         shard->applier->applied.changes += batch->change_count;
+    if (rc == 0)
+        report_to_caches(shard, batch);
     return rc;
 }
 

@@ -6,6 +6,7 @@
 
 #include "partition/counters.h"
 #include "partition/evaluate.h"
+#include "partition/invalidations.h"
 #include "partition/transact.h"
 #include "shard/heads.h"
 #include "shard/memory.h"
@@ -42,6 +43,7 @@ struct pl_shard {
     struct pl_sequences sequences;
     struct pl_counters *counters;
     struct pl_left_out *left_out;
+    struct pl_invalidations *invalidations;
     struct pl_memory_limits memory_limits; /* set by memory.c */
 
     /* Working memory for evaluating writes. The view's snapshot belongs to the shard. */

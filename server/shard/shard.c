@@ -125,6 +125,10 @@ static int open_memory(struct pl_shard *shard)
         rc = pl_counters_new(&shard->counters);
     if (rc == 0)
         rc = pl_left_out_new(&shard->left_out);
+    if (rc == 0) {
+        shard->invalidations = pl_invalidations_new(PL_INVALIDATIONS_CAPACITY);
+        rc = shard->invalidations == NULL ? PL_ENOMEM : 0;
+    }
     if (rc == 0)
         rc = pl_inflight_new(shard->seed, &shard->inflight);
     return rc != 0 ? rc : new_parts(shard);
@@ -238,6 +242,11 @@ struct pl_left_out *pl_shard_left_out(struct pl_shard *shard)
     return shard->left_out;
 }
 
+struct pl_invalidations *pl_shard_invalidations(struct pl_shard *shard)
+{
+    return shard->invalidations;
+}
+
 const struct pl_sequences *pl_shard_sequences(struct pl_shard *shard)
 {
     return &shard->sequences;
@@ -328,6 +337,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     free_parts(shard);
     pl_counters_free(shard->counters);
     pl_left_out_free(shard->left_out);
+    pl_invalidations_free(shard->invalidations);
     pl_sequences_deinit(&shard->sequences);
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);
