@@ -34,6 +34,7 @@ add_subdirectory(codec)
 add_subdirectory(cache)
 add_subdirectory(region)
 add_subdirectory(front)
+add_subdirectory(proxy)
 add_subdirectory(admin)
 add_subdirectory(shell)
 
@@ -44,6 +45,7 @@ add_subdirectory(transfer)
 # The program joins both.
 include(${PROJECT_SOURCE_DIR}/cmake/project_files.cmake)
 pl_write_project_files(${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
-add_executable(perilune banner.c check.c config.c frontend.c main.c project.c regions.c server.c ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
-target_link_libraries(perilune PRIVATE pl_admin pl_front pl_cluster pl_shell pl_transfer)
+add_executable(perilune banner.c cache_server.c check.c config.c frontend.c main.c project.c regions.c server.c
+  ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
+target_link_libraries(perilune PRIVATE pl_admin pl_front pl_cluster pl_proxy pl_shell pl_transfer)
 set_target_properties(perilune PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

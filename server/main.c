@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/descriptors.h"
+#include "cache_server.h"
 #include "check.h"
 #include "codec/key_set.h"
 #include "net/secret.h"
@@ -30,25 +31,35 @@ static int usage_error(const char *command, const char *sentence)
     return PL_EXIT_USAGE;
 }
 
-static int serve(int count, char **args)
+static int run_server(bool is_cache, int count, char **args)
 {
     struct pl_config config;
     struct pl_reason why = { { 0 } };
     int rc, code;
 
-    rc = pl_config_read(&config, count, args, environ, &why);
+    rc = (is_cache ? pl_config_read_cache : pl_config_read)(&config, count, args, environ, &why);
     if (rc != 0) {
         code = rc == PL_EINVALID ? PL_EXIT_USAGE : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
-        fprintf(stderr, "perilune serve: %s\n", pl_reason_text(&why, rc));
+        fprintf(stderr, "perilune %s: %s\n", is_cache ? "cache" : "serve", pl_reason_text(&why, rc));
     } else if (config.print) {
         pl_config_print(&config, stdout);
         code = PL_EXIT_OK;
     } else {
         signal(SIGHUP, SIG_IGN); /* a reload must not end a server that is still starting */
-        code = pl_server_run(&config, stdout);
+        code = is_cache ? pl_cache_server_run(&config, environ, stdout) : pl_server_run(&config, stdout);
     }
     pl_config_deinit(&config);
     return code;
+}
+
+static int serve(int count, char **args)
+{
+    return run_server(false, count, args);
+}
+
+static int cache(int count, char **args)
+{
+    return run_server(true, count, args);
 }
 
 /* The shell finds the secret of an access key where a server that is started here has it. */
@@ -198,6 +209,8 @@ static const struct command commands[] = {
     { "new", "perilune new DIR", "create a project with tables, a procedure, a trigger and tests",
       new_project },
     { "serve", "perilune serve [flags]", "run a server", serve },
+    { "cache", "perilune cache --origin URL [--origin-line HOST:PORT] [flags]",
+      "run a cache in front of a server, a cluster or another DynamoDB endpoint", cache },
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
       "send statements to a server, interactively or from a file", shell },
     { "node",
@@ -258,6 +271,8 @@ static int help(int count, char **args)
     printf("%s\n%s\n", command->usage, command->summary);
     if (command->run == serve)
         pl_config_print_flags(stdout);
+    else if (command->run == cache)
+        pl_config_print_cache_flags(stdout);
     else if (command->run == shell)
         pl_shell_print_flags(stdout);
     else if (command->run == node)

@@ -1,6 +1,6 @@
 add_library(pl_codec STATIC
   line_authorize.c line_batch.c line_clauses.c line_parse.c line_transact.c line_write.c verbs.c
-  access_key.c encoding.c rpc_frames.c http.c http_chunks.c http_usual.c http_write.c sigv4.c sigv4_read.c
+  access_key.c encoding.c rpc_frames.c http.c http_chunks.c http_response.c http_usual.c http_write.c sigv4.c sigv4_read.c
   key_set.c permission.c
   dynamo/arn.c
   dynamo/authorize.c
@@ -28,6 +28,7 @@ add_library(pl_codec STATIC
   dynamo/params.c
   dynamo/query.c
   dynamo/replicas.c
+  dynamo/replies.c
   dynamo/rules.c
   dynamo/settings.c
   dynamo/shape.c

@@ -6,6 +6,7 @@
 
 #include <nettle/memops.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum {
     HASH_BYTES = SHA256_DIGEST_SIZE,
@@ -274,9 +275,8 @@ static bool is_cached(const struct pl_sigv4 *sigv4, const struct pl_sigv4_signat
 }
 
 /* An unknown key id takes the same time as a wrong secret. False: there is no memory. */
-static bool make_signing_key(struct pl_sigv4_verifier *v, uint8_t key[HASH_BYTES])
+static bool make_signing_key(const struct pl_sigv4_signature *s, uint8_t key[HASH_BYTES])
 {
-    const struct pl_sigv4_signature *s = &v->signature;
     struct hmac_sha256_ctx hmac;
     struct pl_buf first = { 0 };
     bool good;
@@ -311,7 +311,7 @@ static bool prepare_signer(struct pl_sigv4_verifier *v)
     if (is_cached(sigv4, s))
         return true;
     sigv4->cached_key = NULL;
-    good = make_signing_key(v, key);
+    good = make_signing_key(s, key);
     if (good)
         hmac_sha256_set_key(&sigv4->signer, sizeof key, key);
     explicit_bzero(key, sizeof key);
@@ -413,4 +413,105 @@ bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *requ
     }
     sigv4->key = v.signature.key;
     return true;
+}
+
+/* --- signing --- */
+
+void pl_sigv4_signer_use(struct pl_sigv4_signer *signer, const struct pl_sigv4_key *key)
+{
+    signer->key = *key;
+    signer->day[0] = '\0';
+}
+
+void pl_sigv4_signer_deinit(struct pl_sigv4_signer *signer)
+{
+    pl_buf_deinit(&signer->text);
+    explicit_bzero(signer, sizeof *signer);
+}
+
+static bool prepare_day(struct pl_sigv4_signer *signer, const struct pl_sigv4_signature *s)
+{
+    uint8_t key[HASH_BYTES];
+
+    if (memcmp(signer->day, s->time, sizeof signer->day) == 0)
+        return true;
+    if (!make_signing_key(s, key))
+        return false;
+    hmac_sha256_set_key(&signer->hmac, sizeof key, key);
+    explicit_bzero(key, sizeof key);
+    memcpy(signer->day, s->time, sizeof signer->day);
+    return true;
+}
+
+/* In their canonical form, which is valid HTTP too. */
+static void append_fields(struct pl_buf *out, const char *const fields[][2], size_t count,
+                          const char *line_end)
+{
+    for (size_t i = 0; i < count; i++)
+        if (fields[i][1][0] != '\0') {
+            pl_buf_append_bytes(out, pl_str(fields[i][0]));
+            pl_buf_append_bytes(out, pl_str(fields[i][1]));
+            pl_buf_append_bytes(out, pl_str(line_end));
+        }
+}
+
+/* `signer->text` has the canonical request up to its last line. */
+static bool sign_text(struct pl_sigv4_signer *signer, const char *time, struct pl_bytes body,
+                      char hex[HEX_BYTES])
+{
+    struct pl_access_key key = { .secret = pl_str(signer->key.secret) };
+    struct pl_sigv4_signature s = { .scope = { [1] = pl_bytes(time, sizeof signer->day),
+                                               signer->region,
+                                               pl_str("dynamodb"),
+                                               pl_str("aws4_request") },
+                                    .key = &key };
+    struct pl_buf *text = &signer->text;
+    uint8_t digest[HASH_BYTES];
+    size_t canonical_len;
+
+    memcpy(s.time, time, sizeof s.time);
+    hash(body, digest);
+    write_hex(digest, hex);
+    pl_buf_append(text, hex, HEX_BYTES);
+    if (text->failed || !prepare_day(signer, &s))
+        return false;
+    canonical_len = text->len;
+    text->len = 0; /* it is hashed before anything is appended */
+    append_string_to_sign(&s, text, pl_bytes(text->data, canonical_len));
+    sign(&signer->hmac, pl_buf_view(text), digest);
+    write_hex(digest, hex);
+    return !text->failed;
+}
+
+void pl_sigv4_write_call(struct pl_sigv4_signer *signer, const char *host, const char *target,
+                         struct pl_bytes body, int64_t now_ms, struct pl_buf *out)
+{
+    char time[PL_SIGV4_TIME_LEN + 1] = "", hex[HEX_BYTES];
+    const char *const fields[][2] = { { "content-type:", "application/x-amz-json-1.0" },
+                                      { "host:", host },
+                                      { "x-amz-date:", time },
+                                      { "x-amz-security-token:", signer->key.token },
+                                      { "x-amz-target:", target } };
+    const char *names = signer->key.token[0] != '\0'
+                            ? "content-type;host;x-amz-date;x-amz-security-token;x-amz-target"
+                            : "content-type;host;x-amz-date;x-amz-target";
+    time_t now_s = (time_t)(now_ms / 1000);
+    struct tm calendar;
+
+    strftime(time, sizeof time, "%Y%m%dT%H%M%SZ", gmtime_r(&now_s, &calendar));
+    pl_buf_clear(&signer->text);
+    pl_buf_append_bytes(&signer->text, pl_str("POST\n/\n\n"));
+    append_fields(&signer->text, fields, sizeof fields / sizeof fields[0], "\n");
+    pl_buf_append_format(&signer->text, "\n%s\n", names);
+    if (!sign_text(signer, time, body, hex)) {
+        out->failed = true;
+        return;
+    }
+    pl_buf_append_bytes(out, pl_str("POST / HTTP/1.1\r\n"));
+    append_fields(out, fields, sizeof fields / sizeof fields[0], "\r\n");
+    pl_buf_append_format(out,
+                         "Authorization: AWS4-HMAC-SHA256 Credential=%s/%.8s/%.*s/dynamodb/aws4_request, "
+                         "SignedHeaders=%s, Signature=%.*s\r\n",
+                         signer->key.id, time, (int)signer->region.len, signer->region.data, names, HEX_BYTES,
+                         hex);
 }

@@ -55,4 +55,30 @@ struct pl_sigv4_refusal {
 bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *request, struct pl_buf *words,
                      struct pl_sigv4_refusal *refusal);
 
+/* --- signing, for a cache's own requests --- */
+
+struct pl_sigv4_key {
+    char id[128], secret[512];
+    char token[8192]; /* of a session; empty: none */
+};
+
+/** For one thread. Zeroed memory with a region, after pl_sigv4_signer_use(). */
+struct pl_sigv4_signer {
+    struct pl_bytes region;
+    struct pl_sigv4_key key;
+    char day[8]; /* for which `hmac` has the signing key */
+    struct hmac_sha256_ctx hmac;
+    struct pl_buf text;
+};
+
+void pl_sigv4_signer_use(struct pl_sigv4_signer *signer, const struct pl_sigv4_key *key);
+void pl_sigv4_signer_deinit(struct pl_sigv4_signer *signer);
+
+/**
+ * Append the request line and the signed fields of a call of DynamoDB's API. The caller adds Content-Length, the empty line and
+ * the body. A lack of memory shows in pl_buf_status().
+ */
+void pl_sigv4_write_call(struct pl_sigv4_signer *signer, const char *host, const char *target,
+                         struct pl_bytes body, int64_t now_ms, struct pl_buf *out);
+
 #endif

@@ -91,13 +91,16 @@ static void answer_health(struct pl_exchange *x)
 {
     struct pl_bytes region = shared(x)->options->region;
     struct pl_buf *body = &x->call.dynamo.body;
-    bool healthy = pl_endpoint_is_healthy(loop_of(x));
+    const struct pl_backend *backend = loop_of(x)->options.backend;
     struct pl_reason why;
+    bool healthy =
+        backend != NULL ? backend->check_health(loop_of(x), &why) == 0 : pl_endpoint_is_healthy(loop_of(x));
 
     if (healthy) {
         pl_buf_append_format(body, "healthy: dynamodb.%.*s.amazonaws.com ", (int)region.len, region.data);
     } else {
-        pl_node_tell_leader(loop_of(x)->options.node, &why);
+        if (backend == NULL)
+            pl_node_tell_leader(loop_of(x)->options.node, &why);
         pl_buf_append_format(body, "unavailable %s\n", why.text);
     }
     if (pl_buf_status(body) != 0)
@@ -152,6 +155,16 @@ static bool filter_page(struct pl_exchange *x)
     return true;
 }
 
+static void write_cache_result(struct pl_exchange *x)
+{
+    pl_buf_append_bytes(&x->more, pl_str("X-Perilune-Cache: "));
+    pl_buf_append_bytes(&x->more, pl_str(x->call.cache_result != NULL ? x->call.cache_result : "pass"));
+    pl_buf_append_bytes(&x->more, pl_str("\r\n"));
+    if (pl_buf_status(&x->more) != 0)
+        pl_buf_clear(&x->more);
+    x->call.cache_result = NULL;
+}
+
 static void conclude(struct pl_exchange *x)
 {
     if (x->listing != NULL) {
@@ -160,6 +173,8 @@ static void conclude(struct pl_exchange *x)
         pl_dynamo_listing_free(x->listing);
         x->listing = NULL;
     }
+    if (loop_of(x)->options.backend != NULL)
+        write_cache_result(x);
     answer(x, x->call.dynamo.status, x->reply.content_type, pl_buf_view(&x->call.dynamo.body));
 }
 
@@ -241,7 +256,7 @@ static void send_operation(struct pl_api_call *call)
     pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
 }
 
-/* In a cluster any call may be forwarded later, when the head is gone. */
+/* In a cluster or a cache any call may be sent on later, when the head is gone. */
 static bool keep_head(struct pl_api_call *call)
 {
     call->asked.head = pl_arena_copy(&call->dynamo.arena, call->asked.head);
@@ -279,14 +294,27 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
     call->done = done;
     call->send = send_operation;
     call->client = &x->client->link;
-    if (call->loop->role == NULL || keep_head(call))
+    if ((call->loop->role == NULL && call->loop->options.backend == NULL) || keep_head(call))
         pl_api_call_run(call);
     else
         fail(x, PL_ENOMEM, NULL);
 }
 
+/* A cache that asks a cache could get old data for a fill, or its own request. */
+static bool is_from_cache(const struct pl_http_head *head)
+{
+    static const char name[] = "x-perilune-cache";
+
+    for (uint16_t i = 0; i < head->field_count; i++)
+        if (head->fields[i].name.len == sizeof name - 1 &&
+            pl_http_word_equal(pl_http_text(head, head->fields[i].name), pl_str(name)))
+            return true;
+    return false;
+}
+
 static void call(struct pl_exchange *x, struct pl_bytes body)
 {
+    static const struct pl_reason is_cache = { "this is a cache, and cannot be the origin of a cache" };
     struct pl_bytes target = pl_http_value(&x->head, PL_HTTP_X_AMZ_TARGET);
     struct pl_sigv4_request signature = { .head = &x->head,
                                           .body = pl_buf_view(&x->body),
@@ -295,6 +323,10 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
 
     if (loop_of(x)->options.meter != NULL)
         pl_request_meter_begin_call(x, target);
+    if (loop_of(x)->options.backend != NULL && is_from_cache(&x->head)) {
+        fail(x, PL_ECLOSED, &is_cache);
+        return;
+    }
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
         x->call.dynamo.access.key = shared(x)->sigv4.key;
         run(x, target, body);

@@ -490,8 +490,8 @@ static void finish(struct pl_loop *loop)
 
 static void end_turn_of_backend(struct pl_loop *loop)
 {
-    loop->touched = false;
     go_on_reading(loop);
+    loop->touched = false;
     loop->options.backend->flush(loop);
     send_replies(loop);
     if (loop->deferred != NULL)
@@ -500,6 +500,8 @@ static void end_turn_of_backend(struct pl_loop *loop)
         uv_idle_stop(&loop->idle);
     if (loop->stopping && loop->clients == NULL && loop->options.backend->detach(loop))
         close_handles(loop);
+    else if (loop->touched)
+        uv_idle_start(&loop->idle, stay_awake);
 }
 
 /* Complete what this turn of the loop has begun. */

@@ -111,7 +111,7 @@ static bool hello(struct pl_request *request)
     char memory[PL_PROXY_DATABASE_ID_MAX];
     struct pl_bytes database = database_of(proxy, memory);
 
-    if (database.len == 0 && proxy->watcher != NULL)
+    if (database.len == 0 && pl_proxy_is_watching(proxy))
         return pl_line_request_pass(request);
     write_hello(request, database);
     return pl_line_request_end(request);
@@ -276,7 +276,7 @@ static bool run(struct pl_request *request)
     struct pl_proxy_thread *thread = thread_of(request);
 
     pl_buf_clear(&request->reply);
-    if (thread->proxy->watcher != NULL && verb_of(request) != PL_VERB_STATS && may_pass(request))
+    if (pl_proxy_is_watching(thread->proxy) && verb_of(request) != PL_VERB_STATS && may_pass(request))
         return is_eventual_read(request) ? pl_line_read_run(request) : pl_line_request_pass(request);
     switch (verb_of(request)) {
     case PL_VERB_HELLO:
@@ -287,7 +287,7 @@ static bool run(struct pl_request *request)
     case PL_VERB_STATS:
         if (request->line.word.len == 0)
             return stats(request);
-        return thread->proxy->watcher != NULL ? pl_line_request_pass(request) : refuse(request);
+        return pl_proxy_is_watching(thread->proxy) ? pl_line_request_pass(request) : refuse(request);
     default:
         return refuse(request);
     }

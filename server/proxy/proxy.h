@@ -10,7 +10,8 @@
  * What stands behind the loops of `perilune cache`. It decides what happens to a request, and talks to the origin.
  *
  *     call.c         a call of DynamoDB's API: a hit, a fill, or passed through
- *     reads.c        reads of items, and their fills, for all protocols
+ *     line_*.c       the same for the line protocol
+ *     reads.c        reads of items, for all protocols; fetch.c asks the origin for them
  *     origin.c       the HTTP connections of one thread
  *     tables.c       the origin's tables, as far as they were used
  *     writes.c       what a write invalidates
@@ -19,6 +20,7 @@
  * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
  */
 struct pl_credentials;
+struct pl_origin_probe;
 struct pl_origin;
 struct pl_origin_urls;
 struct pl_proxy_lines;
@@ -40,30 +42,37 @@ struct pl_proxy_options {
     char *const *environment; /* as long */
     uint32_t loop_count;
     const struct pl_logger *logger;
-    /** Called on any thread after pl_proxy_give_up(). */
-    void (*wake)(void *state);
-    void *state;
 };
 
-/** One for the process. Its fields do not change while loops run. */
+/** One for the process. Its pointers do not change while loops run. */
 struct pl_proxy {
     struct pl_backend backend; /* for the options of its loops */
     struct pl_proxy_options options;
     struct pl_cache *cache;
-    struct pl_origin_watcher *watcher; /* NULL: there is no --origin-line, and only the TTL bounds entries */
+    struct pl_origin_watcher
+        *watcher; /* with --origin-line, until pl_proxy_stop(). Only for the main thread */
     struct pl_origin_urls *urls;
     struct pl_tls_keys *origin_tls; /* NULL: the origin's URLs are http://, and its line port is plain too */
     struct pl_credentials *credentials; /* NULL: there are none */
     struct pl_proxy_tables *tables;
 
+    atomic_uint busy_threads;    /* that may still have clients */
+    atomic_uint waiting_count;   /* calls in the queues of all threads (origin.h) */
+    atomic_size_t waiting_bytes; /* their bodies */
+    atomic_int health;           /* see pl_origin_check_health() */
+    atomic_bool wants_probe;
+
     pthread_mutex_t lock;                       /* of what follows */
     char database_id[PL_PROXY_DATABASE_ID_MAX]; /* empty: no reply has named it yet */
     int failure;
-    struct pl_reason failure_reason;
+    struct pl_reason failure_reason, health_reason;
 };
 
 /** PL_ECONFIG, with the flag at fault; PL_ENOMEM. It does not wait for the origin. */
 int pl_proxy_open(const struct pl_proxy_options *options, struct pl_proxy **out, struct pl_reason *why);
+
+/** When the loops were told to stop: end the cache leases, so that nothing waits for the origin's reports. */
+void pl_proxy_stop(struct pl_proxy *proxy);
 
 /** After the loops have ended. NULL is allowed. */
 void pl_proxy_close(struct pl_proxy *proxy);
@@ -72,6 +81,12 @@ void pl_proxy_close(struct pl_proxy *proxy);
 int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why);
 
 /* --- for the proxy's parts, on any thread --- */
+
+/** False: there is no --origin-line, and only the TTL bounds entries. */
+static inline bool pl_proxy_is_watching(const struct pl_proxy *proxy)
+{
+    return proxy->options.settings.origin_line.count > 0;
+}
 
 /** The settings turn out to be wrong: the process ends with status 78. */
 void pl_proxy_give_up(struct pl_proxy *proxy, const struct pl_reason *why);
@@ -98,14 +113,14 @@ uint64_t pl_proxy_now_ns(void);
 
 /* --- threads --- */
 
-/** Work for the thread of a loop. */
+/** What goes on after a wait, on the same thread. */
 struct pl_proxy_task {
     void (*run)(struct pl_proxy_task *task);
     struct pl_proxy_task *next;
 };
 
 /**
- * The proxy's state for one loop. Only that loop's thread uses it, except the mailbox. A callback of libuv that has answered
+ * The proxy's state for one loop. Only that loop's thread uses it. A callback of libuv that has answered
  * a client, or has left something to flush, sets `loop->touched`.
  */
 struct pl_proxy_thread {
@@ -115,13 +130,14 @@ struct pl_proxy_thread {
     struct pl_origin *origin;
     struct pl_proxy_lines *lines;
     struct pl_proxy_thread_tables *tables;
-    uint32_t write_throughs; /* under way */
+    struct pl_origin_probe *probe; /* only the first thread has one */
+    size_t write_through_bytes;    /* of those under way */
     uint32_t
         holds; /* the loop does not end before this is 0: work without a client, and handles that are closing */
+    pthread_t id;
+    bool has_answers; /* for pl_cache_deliver() */
+    bool is_drained;  /* its last client is gone */
     bool is_closing;
-
-    pthread_mutex_t mailbox_lock;
-    struct pl_proxy_task *mailbox, *mailbox_last;
 };
 
 static inline struct pl_proxy_thread *pl_proxy_thread_of(const struct pl_loop *loop)
@@ -134,8 +150,5 @@ static inline void pl_proxy_release(struct pl_proxy_thread *thread)
     thread->holds--;
     thread->loop->touched = true;
 }
-
-/** From any thread: run `task` on `thread`, in a later turn. The task's owner must keep that loop alive, by a client or a hold. */
-void pl_proxy_post(struct pl_proxy_thread *thread, struct pl_proxy_task *task);
 
 #endif

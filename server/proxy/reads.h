@@ -29,7 +29,7 @@ enum pl_proxy_protocol { PL_PROXY_HTTP, PL_PROXY_LINE };
 struct pl_cache_key pl_proxy_walk_key(const struct pl_operation *op, enum pl_proxy_protocol protocol,
                                       struct pl_bytes request);
 
-/** Fill the entry of an item for which nobody waits, unless it is there. The arguments are lent for the call. */
-void pl_proxy_load_item(struct pl_proxy_thread *thread, struct pl_table *table, struct pl_item key);
+/** Make the failure of a fill the reply of `op`, as above. */
+void pl_proxy_fail_read(struct pl_operation *op, const struct pl_cache_value *value);
 
 #endif

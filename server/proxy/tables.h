@@ -8,8 +8,8 @@
  * The origin's tables, as far as reads have used them. With --origin-line they come from DESCRIBE and have the origin's ids.
  * Otherwise they come from DescribeTable, and have only names, keys, indexes and ids of the cache's own.
  *
- * A table is *current* until the origin's catalog changes or, without --origin-line, for a minute. Only a current table is
- * used for reads. One that is not stays known, so that writes find the entries to invalidate.
+ * A table is *current* until it is altered or dropped. Only a current table is used for reads. One that is not stays known,
+ * so that writes find the entries to invalidate. Without --origin-line, a table in use is also read again every minute.
  */
 
 /** All known tables, newest version. Good until the next call of this or the next function on that thread. */
@@ -24,6 +24,9 @@ struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes 
  * request is then passed through.
  */
 bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, struct pl_proxy_task *task);
+
+/** A request does not fit the table. Read it again in the background, at most once a second. */
+void pl_proxy_tables_doubt(struct pl_proxy_thread *thread, const struct pl_table *table);
 
 /** From any thread: the table has or may have changed, so it is current no longer. An empty name stands for all. */
 void pl_proxy_tables_expire(struct pl_proxy *proxy, struct pl_bytes name);

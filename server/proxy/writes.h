@@ -21,6 +21,10 @@ enum pl_write_outcome {
 bool pl_proxy_wrote(struct pl_proxy_thread *thread, struct pl_operation *op, enum pl_write_outcome outcome,
                     struct pl_proxy_task *task);
 
+/** The same after a call that creates, alters or drops a table. An empty name: it is not known which. */
+void pl_proxy_changed_table(struct pl_proxy_thread *thread, struct pl_bytes name,
+                            enum pl_write_outcome outcome);
+
 /** Void all entries of a table and its indexes; with an empty name, of all tables. */
 void pl_proxy_invalidate_table(struct pl_proxy_thread *thread, struct pl_bytes name);
 

@@ -37,7 +37,7 @@ local SEES = {
   codec = { "base", "model" },
   front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec", "region" },
   cache = { "base", "model" },
-  proxy = { "base", "model", "partition", "net", "codec", "front", "cache" },
+  proxy = { "base", "model", "partition", "route", "net", "codec", "front", "cache" },
   admin = { "base", "node", "net", "codec", "front", "cache" },
   shell = { "base", "model", "net", "codec" },
 

@@ -81,7 +81,7 @@ static int check_constraints(struct pl_dynamo_request *request)
     return pl_dynamo_constraint_check(request->call, request->input, &request->arena, &request->sentence);
 }
 
-static int read_call(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body)
+static int check_call(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body)
 {
     struct pl_reason why;
     int rc;
@@ -102,18 +102,38 @@ static int read_call(struct pl_dynamo_request *request, struct pl_bytes target, 
     rc = check_constraints(request);
     if (rc == 0 && request->access.key != NULL)
         rc = pl_dynamo_authorize(request);
-    return rc != 0 ? rc : request->call->begin(request);
+    return rc;
+}
+
+bool pl_dynamo_check(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body,
+                     const struct pl_dynamo_context *context)
+{
+    int rc;
+
+    request->context = context;
+    rc = check_call(request, target, body);
+    if (rc != 0)
+        pl_dynamo_failure_write(request, rc);
+    request->context = NULL;
+    return rc == 0;
+}
+
+enum pl_dynamo_step pl_dynamo_begin(struct pl_dynamo_request *request,
+                                    const struct pl_dynamo_context *context)
+{
+    enum pl_dynamo_step step;
+
+    request->context = context;
+    step = answer(request, request->call->begin(request));
+    request->context = NULL;
+    return step;
 }
 
 enum pl_dynamo_step pl_dynamo_read(struct pl_dynamo_request *request, struct pl_bytes target,
                                    struct pl_bytes body, const struct pl_dynamo_context *context)
 {
-    enum pl_dynamo_step step;
-
-    request->context = context;
-    step = answer(request, read_call(request, target, body));
-    request->context = NULL;
-    return step;
+    return pl_dynamo_check(request, target, body, context) ? pl_dynamo_begin(request, context)
+                                                           : PL_DYNAMO_ANSWERED;
 }
 
 enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,

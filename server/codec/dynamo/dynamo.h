@@ -85,6 +85,15 @@ void pl_dynamo_request_deinit(struct pl_dynamo_request *request);
 enum pl_dynamo_step pl_dynamo_read(struct pl_dynamo_request *request, struct pl_bytes target,
                                    struct pl_bytes body, const struct pl_dynamo_context *context);
 
+/**
+ * The same in two steps, for a cache. The first checks JSON, constraints and permissions, and needs no table. False: it has
+ * answered with an error. The second makes the operation.
+ */
+bool pl_dynamo_check(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body,
+                     const struct pl_dynamo_context *context);
+enum pl_dynamo_step pl_dynamo_begin(struct pl_dynamo_request *request,
+                                    const struct pl_dynamo_context *context);
+
 /** `request->op` is done. Call it while views of its reply are still good: before the router rests. */
 enum pl_dynamo_step pl_dynamo_advance(struct pl_dynamo_request *request,
                                       const struct pl_dynamo_context *context);

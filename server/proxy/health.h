@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROXY_HEALTH_H
+#define PL_PROXY_HEALTH_H
+
+#include "proxy/proxy.h"
+
+/**
+ * Whether the origin answers. The clients' calls show that. One thread also sends a ListTables as a probe: at the start, while
+ * the origin fails, and when somebody has asked for the health. So an idle cache sends nothing.
+ */
+
+/* From any thread. Changes are logged. */
+void pl_origin_report_success(struct pl_proxy *proxy);
+void pl_origin_report_failure(struct pl_proxy *proxy, const struct pl_reason *why);
+
+/** From any thread: 0, PL_ECLOSED with the reason, or PL_EINPROGRESS before the first probe has ended. */
+int pl_origin_check_health(struct pl_proxy *proxy, struct pl_reason *why);
+
+/** Without memory, NULL. It frees itself after pl_origin_probe_close(), and holds the thread until then. */
+struct pl_origin_probe *pl_origin_probe_open(struct pl_proxy_thread *thread);
+void pl_origin_probe_close(struct pl_origin_probe *probe); /* after the origin; NULL is allowed */
+
+#endif
