@@ -8,6 +8,7 @@
 #include "front/dax_connection.h"
 #include "front/dax_shared.h"
 #include "front/http_connection.h"
+#include "store/datadir.h"
 
 #include <stdlib.h>
 
@@ -103,7 +104,7 @@ static int open_dax(struct pl_frontend *f)
     if (config->cache.dax_names != NULL && config->cache.dax_names[0] != '\0')
         rc = pl_path_format(path, &why, "%s", config->cache.dax_names);
     else
-        rc = pl_path_format(path, &why, "%s/dax.names", config->engine.path);
+        rc = pl_path_format(path, &why, "%s/" PL_DATADIR_DAX_NAMES, config->engine.path);
     if (rc == 0)
         rc = pl_dax_shared_open(path, &config->server.advertise_dax, &f->dax, &why);
     return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);

@@ -511,7 +511,8 @@ static int make_dir(const struct pl_disk *disk, const char *path, struct pl_reas
 static bool is_left_for_rebuild(const char *name)
 {
     return strcmp(name, PL_DATADIR_DAMAGED) == 0 || strcmp(name, "neighbours") == 0 ||
-           strcmp(name, "neighbours.new") == 0 || strcmp(name, "ring.new") == 0;
+           strcmp(name, "neighbours.new") == 0 || strcmp(name, "ring.new") == 0 ||
+           strcmp(name, PL_DATADIR_DAX_NAMES) == 0;
 }
 
 /* What a directory without a `format` may hold: the files of a creation that was interrupted. */

@@ -27,6 +27,9 @@ struct pl_datadir;
 
 #define PL_DATADIR_DAMAGED "damaged"
 
+/** The server keeps the attribute lists of DAX clients in this file. It stays in place during a rebuild. */
+#define PL_DATADIR_DAX_NAMES "dax.names"
+
 enum {
     PL_DATADIR_FORMAT = 2,          /* of a one-node database */
     PL_DATADIR_FORMAT_MEMBER = 3,   /* of a member of a cluster */
