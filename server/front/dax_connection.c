@@ -136,6 +136,7 @@ static void answered(struct pl_exchange *x)
 {
     struct connection *c = of_client(x->client);
     struct pl_bytes error_type = { 0 };
+    size_t reply_start = out(c)->len;
     int rc = 0;
 
     if (x->reply.status != 200)
@@ -145,6 +146,11 @@ static void answered(struct pl_exchange *x)
     else
         rc = pl_dax_write_result(&c->call, x->answer, out(c));
     pl_exchange_release(c->client.loop->http_shared, x);
+    if (c->attempt_count > 0 && pl_bytes_equal(error_type, pl_str(pl_error_code(PL_ETHROUGHPUT)))) {
+        out(c)->len = reply_start; /* all of the batch's rest is still unprocessed */
+        error_type.len = 0;
+        rc = PL_ETHROUGHPUT;
+    }
     if (error_type.len > 0) {
         finish(c, error_type);
     } else if (!pl_client_is_open(&c->client)) {

@@ -51,8 +51,7 @@ static int load(struct pl_dax_shared *shared, struct pl_bytes text, struct pl_re
     if (text.len < strlen(heading) && pl_bytes_has_prefix(pl_str(heading), text))
         return append(shared, pl_str(heading + text.len), why);
     if (!pl_bytes_has_prefix(text, pl_str(heading)))
-        return pl_reason_set(why, PL_ECONFIG,
-                             "%s is not a file of attribute lists: give --dax-names a new file",
+        return pl_reason_set(why, PL_ECONFIG, "%s is not a file of attribute lists: name a new file",
                              shared->path);
     shared->ends_in_line = text.data[text.len - 1] != '\n';
     for (const char *end; rc == 0 && (end = memchr(text.data, '\n', text.len)) != NULL;) {

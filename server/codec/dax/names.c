@@ -13,6 +13,7 @@ static const char empty_list[] = "[]";
 struct entry {
     struct entry *next;  /* in its bucket */
     struct entry *newer; /* in the queue of mentioned lists */
+    struct entry *next_kept;
     uint64_t number;
     size_t len;
     bool is_kept;
@@ -24,7 +25,7 @@ struct pl_dax_names {
     pthread_mutex_t lock;
     uint64_t multiplier;
     size_t kept_bytes, mentioned_bytes;
-    struct entry *oldest, *newest;
+    struct entry *oldest, *newest, *kept;
     struct entry *buckets[1 << BUCKET_BITS];
 };
 
@@ -43,13 +44,14 @@ void pl_dax_names_free(struct pl_dax_names *names)
 {
     if (names == NULL)
         return;
-    for (size_t i = 0; i < 1 << BUCKET_BITS; i++) {
-        while (names->buckets[i] != NULL) {
-            struct entry *entry = names->buckets[i];
-
-            names->buckets[i] = entry->next;
+    for (struct entry *entry = names->oldest, *next; entry != NULL; entry = next) {
+        next = entry->newer;
+        if (!entry->is_kept)
             free(entry);
-        }
+    }
+    for (struct entry *entry = names->kept, *next; entry != NULL; entry = next) {
+        next = entry->next_kept;
+        free(entry);
     }
     pthread_mutex_destroy(&names->lock);
     free(names);
@@ -163,7 +165,7 @@ int pl_dax_names_check(struct pl_dax_names *names, struct pl_bytes list, uint64_
         rc = names->kept_bytes + list.len + ENTRY_OVERHEAD_BYTES <= PL_DAX_NAMES_BYTES_MAX
                  ? PL_ENOTFOUND
                  : pl_reason_set(why, PL_ELIMIT,
-                                 "the file of attribute lists (--dax-names) is full: write items with new "
+                                 "the file of attribute lists is full: write items with new "
                                  "combinations of attribute names through UpdateItem or DynamoDB's API");
     pthread_mutex_unlock(&names->lock);
     return rc;
@@ -181,6 +183,8 @@ int pl_dax_names_keep(struct pl_dax_names *names, struct pl_bytes list, struct p
         rc = add(names, number, list, &entry);
     if (rc == 0 && !entry->is_kept) {
         entry->is_kept = true;
+        entry->next_kept = names->kept;
+        names->kept = entry;
         names->kept_bytes += list.len + ENTRY_OVERHEAD_BYTES;
     }
     pthread_mutex_unlock(&names->lock);
@@ -205,7 +209,7 @@ int pl_dax_names_find(struct pl_dax_names *names, uint64_t number, struct pl_are
         return pl_reason_set(why, PL_EINVALID,
                              "attribute list %" PRIu64
                              " is unknown: restart the client, or restore the server's "
-                             "file of attribute lists (--dax-names)",
+                             "file of attribute lists",
                              number);
     return list->data == NULL ? PL_ENOMEM : 0;
 }
