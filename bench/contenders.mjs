@@ -1,9 +1,7 @@
-// Perilune and Redis under the same load. Both sync every write before they acknowledge it.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+// Perilune, Redis and memcached under the same load. By default, the first two sync every write before they acknowledge it.
 import { dirname } from "node:path";
-import { freePort, PROGRAM, run, until } from "./nodes.mjs";
-import { startServer } from "./server.mjs";
+import { client, freePort, PROGRAM, run, until } from "./nodes.mjs";
+import { launch, startServer } from "./server.mjs";
 
 /** @typedef {{ pid: number, port: number, protocol: string, stop: () => Promise<unknown> }} Contender */
 
@@ -24,27 +22,31 @@ export async function startPerilune(directory, scripts) {
  * @param {string} directory
  * @returns {Promise<Contender>}
  */
-export async function startRedis(directory) {
+export async function startRedis(directory, isDurable = true) {
   const port = await freePort();
-  const redis = spawn("redis-server", ["--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", "",
-    "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"], { stdio: ["ignore", "pipe", "inherit"] });
-  const ended = once(redis, "exit");
-  process.on("exit", () => redis.kill("SIGKILL"));
+  const { lines, ...redis } = launch(["redis-server", "--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", "",
+    "--appendonly", isDurable ? "yes" : "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]);
   let log = "";
-  redis.stdout.on("data", (text) => (log += text));
-  await until("Redis is ready", async () => {
-    if (redis.exitCode !== null) throw new Error(`Redis did not start:\n${log}`);
-    return log.includes("Ready to accept connections");
+  await new Promise((resolve, reject) => {
+    lines.on("line", (line) => (line.includes("Ready to accept connections") ? resolve(line) : (log += `${line}\n`)));
+    lines.on("close", () => reject(new Error(`Redis did not start:\n${log}`)));
   });
-  const stop = () => {
-    redis.kill();
-    return ended;
-  };
-  return { pid: Number(redis.pid), port, protocol: "resp", stop };
+  return { ...redis, port, protocol: "resp" };
+}
+
+/** @returns {Promise<Contender>} */
+export async function startMemcached() {
+  const port = await freePort();
+  const { pid, stop } = launch(["memcached", "--port", `${port}`, "--listen", "127.0.0.1", "--memory-limit", "256", "--user", "nobody"]);
+  await until("memcached is ready", () => {
+    const { ask, close } = client(port);
+    return ask("version").catch(() => false).finally(close);
+  }, 10000);
+  return { pid, port, protocol: "memcached", stop };
 }
 
 /** @typedef {{ per_second: number, p99_us: number, max_us: number }} Rates */
-/** @typedef {Rates & { requests: number, windows: Rates[] }} Result `windows` needs the option --window */
+/** @typedef {Rates & { requests: number, p50_us: number, windows: Rates[] }} Result `windows` needs the option --window */
 
 /**
  * One run of the load generator.

@@ -6,15 +6,18 @@
 // names begin with one of them are measured. The flags are given to `perilune serve`.
 //
 // With KEY=full, the client uses a key of --access-keys. With KEY=limited, it uses one of 100 keys of a keys file.
+// With CACHE=hits, it measures the hits of a cache in front of the server, which gets the flags. With CACHE=origin, it measures
+// the server while a cache watches the table Bench.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
 // some rounds, so the median is taken.
 import { spawnSync } from "node:child_process";
 import { createHash, createHmac } from "node:crypto";
+import { once } from "node:events";
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { median, startServer } from "./server.mjs";
+import { median, startCache, startServer } from "./server.mjs";
 
 const words = process.argv.slice(2);
 const flags = words.includes("--") ? words.splice(words.indexOf("--")).slice(1) : [];
@@ -25,7 +28,7 @@ const AT_ONCE = 16; // requests that are in flight together
 const SPAN = 4000; // each operation has so many keys of its own, so that none finds what another has just written
 const PAGES = 50; // partition keys with a hundred items each
 
-const { KEY } = process.env;
+const { KEY, CACHE } = process.env;
 const SECRET = "5".repeat(40);
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
 const sha256 = (text) => createHash("sha256").update(text).digest("hex");
@@ -104,7 +107,22 @@ function keyFlags() {
 }
 
 const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", "bench/tables",
-  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...flags]);
+  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...(CACHE === "hits" ? [] : flags)]);
+
+// Resolves when both tables' reads can be hits.
+async function startWarmCache(origin, ...command) {
+  const cache = await startCache(command, origin, ["--io-threads", "1", "--max-stale-ms", "60000", ...keyFlags(),
+    ...(CACHE === "hits" ? flags : [])], `bench:${SECRET}`);
+  const socket = connect(cache.http, "127.0.0.1");
+  for (const name of ["HTTP GetItem", "HTTP Query of 100 items"]) {
+    for (let reply = ""; !/x-perilune-cache: hit/i.test(reply);) {
+      socket.write(operations[name](0));
+      for (reply = ""; !reply.endsWith("}");) reply += (await once(socket, "data"))[0];
+    }
+  }
+  socket.destroy();
+  return cache;
+}
 
 async function authenticate(socket) {
   const ask = (line) => new Promise((resolve) => socket.once("data", (data) => resolve(data.toString())).write(line));
@@ -184,6 +202,7 @@ function instructions(pid) {
 async function measure(pid, client, name) {
   const requests = requestsInRound(name);
   const rounds = [];
+  if (CACHE === "hits") await client.ask(Array.from({ length: (ROUNDS + 1) * requests }, (_, i) => operations[name](firstKey(name) + i)));
   for (let round = 0, key = firstKey(name); round <= ROUNDS; round++, key += requests) {
     await client.ask(Array.from({ length: requests }, (_, i) => operations[name](key + i)));
     rounds.push(instructions(pid));
@@ -202,16 +221,20 @@ async function fill() {
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 await fill();
-const server = await start("valgrind", "--quiet", "--tool=callgrind", `--callgrind-out-file=${directory}/callgrind`,
-  "--separate-threads=yes", "--fair-sched=yes", program);
+const counted = ["valgrind", "--quiet", "--tool=callgrind", `--callgrind-out-file=${directory}/callgrind`,
+  "--separate-threads=yes", "--fair-sched=yes", program];
+const origin = await start(...(CACHE === "hits" ? [program] : counted));
+const cache = CACHE && await startWarmCache(origin, ...(CACHE === "hits" ? counted : [program]));
+const server = CACHE === "hits" ? cache : origin;
 const line = await Client.open(server.line, 1, lineReply);
 const http = await Client.open(server.http, AT_ONCE, httpReply);
 instructions(server.pid); // the start
-const wanted = (name) => only.length === 0 || only.some((word) => name.startsWith(word));
+const wanted = (name) => (only.length === 0 || only.some((word) => name.startsWith(word))) && (CACHE !== "hits" || /get|query/i.test(name));
 for (const name of Object.keys(operations).filter(wanted)) {
   const count = await measure(server.pid, name.startsWith("HTTP") ? http : line, name);
   console.log(`${name.padEnd(36)} ${Math.round(count).toLocaleString("en").padStart(9)}`);
 }
 line.close();
 http.close();
-await server.stop();
+if (cache) await cache.stop();
+await origin.stop();

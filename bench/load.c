@@ -74,7 +74,7 @@ struct load {
     struct reply_totals totals;
 };
 
-static const char *const protocols[] = { "line", "resp", "grpc", NULL };
+static const char *const protocols[] = { "line", "resp", "grpc", "memcached", NULL };
 
 /* As options and results name them, in the order of enum operation. */
 static const char *const operations[] = { "put",
@@ -446,7 +446,7 @@ static void run(struct load *l)
 /* --- options ----------------------------------------------------------------------------------------- */
 
 static const char usage[] =
-    "usage: load --protocol line|resp|grpc --operation "
+    "usage: load --protocol line|resp|grpc|memcached --operation "
     "put|get|query|expire|transact-2|transact-10|put-stream|\n"
     "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact|query-from\n"
     "            --port PORT [--port PORT]... [--order-key] [--tls-ca FILE]\n"
@@ -455,7 +455,7 @@ static const char usage[] =
     "            [--rate PER_SECOND] [--zipf] [--writes PERCENT] [--window SECONDS]\n"
     "            [--pid SERVER] [--label NAME] [--user ID, an access key of PERILUNE_ACCESS_KEYS (line "
     "protocol only)]\n"
-    "--protocol grpc is for etcd, with --operation put or get-consistent.\n"
+    "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
     "--rate sends at fixed times, and counts latency from them. --zipf skews the keys as YCSB does.\n"
     "--writes mixes puts into --operation get, or inserts into query-from. --window adds results over time.\n"
     "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
@@ -628,6 +628,8 @@ static struct options parse_options(int argc, char **argv)
     }
     if (o.protocol == PROTOCOL_GRPC)
         check_grpc(&o);
+    if (o.protocol == PROTOCOL_MEMCACHED && o.operation > OPERATION_GET)
+        die("--protocol memcached: there is only --operation put and get");
     if (o.operation >= OPERATION_EXPIRE && o.operation != OPERATION_CALL && o.protocol == PROTOCOL_RESP)
         die("--operation %s: of Perilune only", operations[o.operation]);
     if (o.user != NULL && o.protocol != PROTOCOL_LINE)

@@ -159,6 +159,14 @@ static void resp_replies_count_however_they_are_cut(void)
                  (struct reply_totals){ .errors = 1, .first_error = "-ERR no\r\n" }));
 }
 
+static void memcached_replies_count_however_they_are_cut(void)
+{
+    CHECK(request_is(PROTOCOL_MEMCACHED, OPERATION_GET, "get k0000042\r\n"));
+    CHECK(request_is(PROTOCOL_MEMCACHED, OPERATION_PUT, "set k0000042 0 0 16\r\n0000000009~~~~~~\r\n"));
+    CHECK(counts(PROTOCOL_MEMCACHED, "STORED\r\nVALUE k 0 3\r\nEND\r\nEND\r\nEND\r\nERROR\r\n", 4,
+                 (struct reply_totals){ .empty = 1, .errors = 1, .first_error = "ERROR\r" }));
+}
+
 static void grpc_replies_count_however_they_are_cut(void)
 {
     static const char frames[] = "\0\0\0\4\0\0\0\0\0"                           /* settings */
@@ -194,6 +202,7 @@ int main(void)
     RUN(requests_are_as_the_protocols_write_them);
     RUN(line_replies_count_however_they_are_cut);
     RUN(resp_replies_count_however_they_are_cut);
+    RUN(memcached_replies_count_however_they_are_cut);
     RUN(grpc_replies_count_however_they_are_cut);
     RUN(what_is_no_reply_is_refused);
     return test_summary();

@@ -16,6 +16,26 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => p
  * @property {() => Promise<unknown>} stop resolves when it has ended
  */
 
+const COMMON = ["--log-level", "warn", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+
+/**
+ * Starts a process, which does not outlive this program.
+ * @param {string[]} command
+ * @param {Record<string, string>} [environment] besides this program's own
+ */
+export function launch([program, ...words], environment) {
+  const child = spawn(program, words, { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, ...environment } });
+  const ended = new Promise((resolve) => child.on("exit", resolve));
+  const end = () => child.kill("SIGKILL");
+  process.on("exit", end);
+  child.on("exit", () => process.off("exit", end));
+  const stop = () => {
+    child.kill("SIGTERM");
+    return ended;
+  };
+  return { pid: Number(child.pid), lines: createInterface({ input: child.stdout }), ended, stop };
+}
+
 /**
  * Resolves when the server listens; its ports are on the lines that it prints.
  * @param {string[]} command the program, perhaps behind another one that runs it
@@ -25,25 +45,35 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => p
  */
 export async function startServer(command, options, environment) {
   const begun = performance.now();
-  const server = spawn(command[0], [...command.slice(1), "serve", "--log-level", "warn", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...options],
-    { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, ...environment } });
-  const ended = new Promise((resolve) => server.on("exit", resolve));
-  const end = () => server.kill("SIGKILL");
-  process.on("exit", end); // whatever happens, no server of ours outlives this program
-  server.on("exit", () => process.off("exit", end));
+  const { lines, ...server } = launch([...command, "serve", ...COMMON, ...options], environment);
   const ports = [];
   let peer;
-  for await (const line of createInterface({ input: server.stdout })) {
+  for await (const line of lines) {
     const port = line.match(/^ {2}(?:line protocol|DynamoDB API) .*?127\.0\.0\.1:(\d+)/)?.[1];
     if (port) ports.push(Number(port));
     peer ??= line.match(/^ {2}other nodes +(\S+)/)?.[1];
     if (!line.startsWith("  tables ")) continue; // the last of the lines that every start prints
-    const startedMs = performance.now() - begun;
-    const stop = () => {
-      server.kill("SIGTERM");
-      return ended;
-    };
-    return { pid: /** @type {number} */ (server.pid), line: ports[0], http: ports[1], peer, startedMs, ended, stop };
+    return { ...server, line: ports[0], http: ports[1], peer, startedMs: performance.now() - begun };
+  }
+  throw new Error(`${command[0]} did not start`);
+}
+
+/**
+ * Resolves when the cache listens. It may not have reached its origin yet.
+ * @param {string[]} command the program, perhaps behind another one that runs it
+ * @param {{ line: number, http: number }} origin
+ * @param {string[]} options of `cache`
+ * @param {string} [key] ID:SECRET, for the origin
+ * @returns {Promise<Server>}
+ */
+export async function startCache(command, origin, options, key = "any:any") {
+  const begun = performance.now();
+  const [AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY] = key.split(":");
+  const { lines, ...cache } = launch([...command, "cache", "--origin", `http://127.0.0.1:${origin.http}`,
+    "--origin-line", `127.0.0.1:${origin.line}`, ...COMMON, ...options], { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
+  for await (const line of lines) {
+    const ports = line.match(/API at \S*:(\d+), line protocol at \S*:(\d+)/);
+    if (ports) return { ...cache, http: Number(ports[1]), line: Number(ports[2]), startedMs: performance.now() - begun };
   }
   throw new Error(`${command[0]} did not start`);
 }

@@ -38,7 +38,40 @@ static bool head_is(const struct reply_reader *r, const char *word)
     return r->head_len >= len && memcmp(r->head, word, len) == 0;
 }
 
+/* A whole line is in `head`. These return 1 when it ends a reply, 0 when not, -1 when it is none. */
+
 /* ROW lines belong to the reply that END closes; everything else is a whole reply. */
+static int take_own_line(struct reply_reader *r, struct reply_totals *totals)
+{
+    if (head_is(r, "ROW ")) {
+        totals->rows++;
+        return 0;
+    }
+    if (head_is(r, "OK") || head_is(r, "END"))
+        totals->empty += r->line_len < 8;
+    else if (head_is(r, "ERR "))
+        note_error(r, totals);
+    else
+        return -1;
+    return 1;
+}
+
+/* A hit has three lines: VALUE, the value and END. Our values contain no line end. */
+static int take_memcached_line(struct reply_reader *r, struct reply_totals *totals)
+{
+    if (r->elements > 0)
+        return --r->elements == 0;
+    if (head_is(r, "VALUE ")) {
+        r->elements = 2;
+        return 0;
+    }
+    if (head_is(r, "END"))
+        totals->empty++;
+    else if (!head_is(r, "STORED"))
+        note_error(r, totals);
+    return 1;
+}
+
 static int64_t count_line_replies(struct reply_reader *r, const char *data, size_t len,
                                   struct reply_totals *totals)
 {
@@ -47,23 +80,17 @@ static int64_t count_line_replies(struct reply_reader *r, const char *data, size
     while (len > 0) {
         const char *end = memchr(data, '\n', len);
         size_t piece = end != NULL ? (size_t)(end - data) : len;
+        int rc;
 
         reply_add_to_head(r, data, piece);
         if (end == NULL)
             return replies;
         data += piece + 1;
         len -= piece + 1;
-        if (head_is(r, "ROW ")) {
-            totals->rows++;
-        } else if (head_is(r, "OK") || head_is(r, "END")) {
-            totals->empty += r->line_len < 8;
-            replies++;
-        } else if (head_is(r, "ERR ")) {
-            note_error(r, totals);
-            replies++;
-        } else {
+        rc = r->protocol == PROTOCOL_LINE ? take_own_line(r, totals) : take_memcached_line(r, totals);
+        if (rc < 0)
             return -1;
-        }
+        replies += rc;
         begin_line(r);
     }
     return replies;
@@ -147,6 +174,6 @@ int64_t reply_count(struct reply_reader *r, const char *data, size_t len, struct
 {
     if (r->protocol == PROTOCOL_GRPC)
         return grpc_count_replies(r, data, len, totals);
-    return r->protocol == PROTOCOL_LINE ? count_line_replies(r, data, len, totals)
+    return r->protocol != PROTOCOL_RESP ? count_line_replies(r, data, len, totals)
                                         : count_resp_replies(r, data, len, totals);
 }

@@ -26,7 +26,7 @@ struct reply_reader {
     uint32_t head_len;
     uint64_t line_len;
     uint64_t skip;     /* RESP: bytes of a bulk string still to come, its line end included */
-    uint64_t elements; /* RESP: still missing from the current reply. gRPC: messages whose streams are open */
+    uint64_t elements; /* still missing from the current reply. gRPC: messages whose streams are open */
 };
 
 /** Count more bytes of the current line or frame, and keep those that fit into `head`. */

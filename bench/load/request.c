@@ -44,6 +44,8 @@ static const char *single_pattern(enum protocol protocol, enum operation operati
         [OPERATION_FILL_RANGES] = "*4\r\n$4\r\nZADD\r\n$8\r\np\1\r\n$3\r\n\2\r\n$%u\r\n\4\r\n",
     };
 
+    if (protocol == PROTOCOL_MEMCACHED)
+        return operation == OPERATION_PUT ? "set k\1 0 0 %u\r\n\3\r\n" : "get k\1\r\n";
     return protocol == PROTOCOL_LINE ? line[operation] : resp[operation];
 }
 

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum protocol { PROTOCOL_LINE, PROTOCOL_RESP, PROTOCOL_GRPC };
+enum protocol { PROTOCOL_LINE, PROTOCOL_RESP, PROTOCOL_GRPC, PROTOCOL_MEMCACHED };
 enum operation {
     OPERATION_PUT,
     OPERATION_GET,
