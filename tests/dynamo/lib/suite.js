@@ -18,6 +18,9 @@ export const index = (IndexName, hash, range, Projection = ALL) => ({
 });
 export const arn = (name) => `arn:aws:dynamodb:us-east-1:${ACCOUNT}:table/${name}`;
 
+/** The options of a test that cannot pass through a cache. @param {string} reason */
+export const uncached = (reason) => ({ skip: process.env.PL_CACHE ? `through a cache, ${reason}` : false });
+
 /** A server for the tests of the `describe` around it. Its calls say what the SDK says, without metadata. */
 export function useServer(...flags) {
   let server;
