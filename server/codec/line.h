@@ -53,6 +53,7 @@ struct pl_line {
         } action;
         uint16_t partition, group; /* of MOVE */
         uint16_t count;            /* of GROUPS; 0: AUTO */
+        bool is_for_cache;         /* of SHOW: it was asked for as LEADERS */
     } ring;
     enum pl_line_order order; /* of ORDER */
     /* Of REGION, as far as permissions depend on it. Its `word` is the table, the region, or empty. region/ reads the rest. */

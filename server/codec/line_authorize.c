@@ -51,6 +51,8 @@ static int authorize_other(struct pl_access *access, const struct pl_line *line,
         return line->word.len > 0 ? pl_access_require(access, PL_PERMISSION_READ, line->word)
                                   : require_server(access);
     case PL_VERB_RING:
+        if (line->ring.is_for_cache) /* as with NODES: a cache must find the leaders without `admin` */
+            return 0;
         return line->ring.action == PL_LINE_RING_WHERE
                    ? pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name)
                    : require_server(access);

@@ -456,6 +456,10 @@ static int take_ring(struct pl_line_parser *p)
     };
     struct pl_line_ring *ring = &p->line->ring;
 
+    if (take_this(p, "LEADERS")) {
+        ring->is_for_cache = true;
+        return 0;
+    }
     ring->action = PL_LINE_RING_GROUPS;
     while (ring->action != PL_LINE_RING_SHOW && !take_this(p, words[ring->action]))
         ring->action--;

@@ -345,8 +345,8 @@ static void nodes_answered(void *state, int rc, const struct pl_reason *why, str
     cJSON_Delete(watcher->nodes);
     watcher->nodes = nodes;
     if (!watcher->is_stopping)
-        (void)pl_line_client_send(watcher->seed->client, pl_str("RING"), SEARCH_TIMEOUT_MS, ring_answered,
-                                  watcher);
+        (void)pl_line_client_send(watcher->seed->client, pl_str("RING LEADERS"), SEARCH_TIMEOUT_MS,
+                                  ring_answered, watcher);
 }
 
 /* A question that cannot be sent is asked again at a later tick. */

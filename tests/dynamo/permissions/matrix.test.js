@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { makeFolder, signIn, until } from "../lib/keys.js";
-import { BINARY, launch, startFollower, startGroups, startNode, startSpare } from "../lib/server.js";
+import { BINARY, launch, startCache, startFollower, startGroups, startNode, startSpare } from "../lib/server.js";
 
 // --- the keys, and what the manual says that they may do ---
 
@@ -51,6 +51,7 @@ const LINES = [
   ['PUT Mine {"p":"a","n":@} RAW', [A]],
   [`GET Mine ${KEY}`, [R]],
   [`GET Mine ${KEY} CONSISTENT`, [R]],
+  [`GET Mine ${KEY} FILL`, [R]],
   [`GET MineMissing ${KEY}`, ["read MineMissing"], { fails: "ResourceNotFoundException" }],
   [`UPDATE Mine ${KEY} SET n = @`, [W]],
   ...["ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"].map((what) => [`UPDATE Mine ${KEY} SET n = @ RETURN ${what}`, [W, R]]),
@@ -91,6 +92,7 @@ const LINES = [
   ["RING", [SERVER]],
   [`RING WHERE Mine ${KEY}`, [R]],
   ...["PAUSE", "RESUME", "MOVE 9999 g9"].map((order) => [`RING ${order}`, [SERVER], NO_CLUSTER]),
+  ["RING LEADERS", []],
   ["NODES", []],
   ...["LEAD nobody", "REMOVE nobody", "CHECK"].map((order) => [`NODE ${order}`, [SERVER], NO_CLUSTER]),
   ["REGION LIST", [SERVER], NO_REGIONS],
@@ -102,6 +104,9 @@ const LINES = [
   ["REGION HELLO {}", [], NO_REGIONS],
   ["STATS", [SERVER]],
   ["STATS Mine", [R]],
+  ['WATCH {"group":0,"tables":["Mine"],"wait":false}', [R]],
+  ["INVALIDATE Mine", [W]],
+  ["INVALIDATE", ["write *"]],
   ["RELOAD", [SERVER]],
   ["RELOAD CHECK", [SERVER]],
   ["CHECK", [SERVER]],
@@ -221,7 +226,14 @@ async function startBehindOlderLeader(_, folder) {
   return { ...node, stop: () => node.stop().finally(() => leader.stop()) };
 }
 
-const SERVERS = { "one node": (flags) => startNode(...flags), "a ring's node without data": startSpare };
+/** The origin has only the key `root`, so every refusal is the cache's. */
+async function startBehindCache(_, folder) {
+  const origin = await startNode(...folder.olderFlags, "--scripts", join(folder.path, "tables"));
+  const cache = await startCache(origin, ...folder.olderFlags, "--keys-file", folder.file);
+  return { ...cache, stop: () => cache.stop().finally(() => origin.stop()) };
+}
+
+const SERVERS = { "one node": (flags) => startNode(...flags), "a ring's node without data": startSpare, "a cache": startBehindCache };
 if (!process.env.PL_QUICK) Object.assign(SERVERS, { "a follower": startFollower, "a ring of several groups": startGroups });
 if (process.env.PL_PREVIOUS) SERVERS["a follower of an older leader"] = startBehindOlderLeader;
 
