@@ -8,7 +8,7 @@ local admin = {}
 ---@param node table
 ---@return string
 function admin.address(node)
-  return table.concat(node.lines, "\n"):match "\n  metrics +http://(%S+)/metrics"
+  return table.concat(node.lines, "\n"):match " metrics[ at]+http://(%S+)/metrics"
 end
 
 --- Send bytes, and read until the server closes.
