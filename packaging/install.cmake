@@ -8,7 +8,8 @@ if(prefix STREQUAL "/usr")
 endif()
 file(INSTALL ${templates}/completions/_perilune DESTINATION ${prefix}/share/zsh/${zsh})
 
-foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/systemd/system/perilune-backup.service" "lib/pkgconfig/perilune.pc")
+foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/systemd/system/perilune-backup.service"
+                      "lib/systemd/system/perilune-cache.service" "lib/pkgconfig/perilune.pc")
   get_filename_component(folder ${file} DIRECTORY)
   get_filename_component(name ${file} NAME)
   configure_file(${templates}/${name}.in ${made}/${name} @ONLY)
@@ -16,8 +17,10 @@ foreach(file IN ITEMS "lib/systemd/system/perilune.service" "lib/systemd/system/
 endforeach()
 
 # The configuration may have been edited, so a new version leaves it alone, and it is not in the manifest.
-if(NOT EXISTS "$ENV{DESTDIR}${etc}/perilune/perilune.conf")
-  configure_file(${templates}/perilune.conf.in "$ENV{DESTDIR}${etc}/perilune/perilune.conf" NO_SOURCE_PERMISSIONS @ONLY)
-  message(STATUS "Installing: $ENV{DESTDIR}${etc}/perilune/perilune.conf")
-endif()
+foreach(name IN ITEMS perilune.conf cache.conf)
+  if(NOT EXISTS "$ENV{DESTDIR}${etc}/perilune/${name}")
+    configure_file(${templates}/${name}.in "$ENV{DESTDIR}${etc}/perilune/${name}" NO_SOURCE_PERMISSIONS @ONLY)
+    message(STATUS "Installing: $ENV{DESTDIR}${etc}/perilune/${name}")
+  endif()
+endforeach()
 file(MAKE_DIRECTORY "$ENV{DESTDIR}${etc}/perilune/tables")

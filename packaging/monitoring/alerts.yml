@@ -156,3 +156,11 @@ groups:
         annotations:
           summary: "{{ $labels.table }} is {{ $value | humanizeDuration }} behind region {{ $labels.from }}"
           description: Both regions still take writes, which may conflict. `perilune region list` shows the cause.
+
+      - alert: PeriluneCacheWithoutLease
+        expr: perilune_cache_partitions_without_lease > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cache {{ $labels.instance }} passes the reads of {{ $value }} partitions to its origin"
+          description: It gets no invalidations from their leaders. Check its log, and that it reaches every node's line port.

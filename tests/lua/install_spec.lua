@@ -108,6 +108,13 @@ describe("cmake --install #long", function()
     assert.is_truthy(run(("%s serve --config %s --print-config"):format(program, file)):find("io-threads = 3", 1, true))
   end)
 
+  it("leaves a configuration for the cache, which lacks only the origin", function()
+    local cache = ("%s cache --config %s/etc/perilune/cache.conf"):format(program, prefix)
+    assert.is_truthy(read(prefix .. "/lib/systemd/system/perilune-cache.service"):find(cache, 1, true))
+    assert.are.equal(78, select(2, server.execute(cache)))
+    assert.is_truthy(run(cache .. " --origin http://127.0.0.1:1 --print-config"):find("memory-mb = 256", 1, true))
+  end)
+
   it("leaves a module that Lua programs find", function()
     opens_a_database(prefix, os.getenv("PL_LUA"))
   end)
@@ -122,7 +129,8 @@ describe("cmake --install #long", function()
   end)
 
   it_with("systemd-analyze", "leaves units that systemd accepts", function()
-    for _, unit in ipairs { "perilune.service", "perilune-backup.service", "perilune-backup.timer" } do
+    for _, unit in ipairs { "perilune.service", "perilune-cache.service", "perilune-backup.service",
+      "perilune-backup.timer" } do
       local said = run(("systemd-analyze verify --man=no %s/lib/systemd/system/%s"):format(prefix, unit))
       assert.is_nil(said:find(unit, 1, true), said)
     end

@@ -101,8 +101,9 @@ describe("Prometheus #long #direct", function()
   it("has each series that the rules or the manual name, and the manual has each alert", function()
     local manual, rules = markdown.read "docs/monitoring.md", markdown.read(RULES)
     for name in (rules .. manual):gmatch "%f[%w_]p%l+_[%l_]*%l%f[^%w_]" do
-      local needs_tls = name:find "^perilune_tls_" -- see tls_spec.lua
-      if not needs_tls and (name:find "^perilune_" or name:find "^process_") then
+      -- tls_spec.lua and cache_line_spec.lua look for the others.
+      local is_elsewhere = name:find "^perilune_tls_" or name:find "^perilune_cache"
+      if not is_elsewhere and (name:find "^perilune_" or name:find "^process_") then
         cluster.wait_until(name .. " exists", function() return query(("%s or %s_count"):format(name, name))[1] end)
       end
     end
