@@ -176,6 +176,22 @@ function run.commands(at, block)
   end
 end
 
+-- The first command starts a cache in front of the page's server.
+function run.cache(at, block)
+  local steps = markdown.session(block.text, "$")
+  local start = table.remove(steps, 1)
+  local cache = assert(server.start_cache(at.log, at.server))
+  local _ <close> = setmetatable({}, { __close = function() assert.are.equal(0, cache:stop()) end })
+  local ports = { ["7892"] = cache.address:match("%d+$"), ["8001"] = cache.http:match("%d+$") }
+  assert.are.equal(("perilune cache --origin %s --origin-line %s"):format(at.server.http, at.server.address),
+    at:localize(start.command))
+  shows(at:localize(start.reply:gsub("%d+", ports)), table.concat(cache.lines, "\n") .. "\n", start.command)
+  for _, step in ipairs(steps) do
+    local command = step.command:gsub("%d+", ports):gsub("^perilune", function() return server.quote(server.program) end)
+    shows(step.reply, (server.execute(command)), step.command)
+  end
+end
+
 function run.session(at, block)
   for _, step in ipairs(markdown.session(block.text)) do
     shows(step.reply, (at.server:shell("-c", step.command)), step.command)
@@ -349,15 +365,26 @@ describe("the program and its pages agree about", function()
     return (at.server:shell("-c", command))
   end
 
-  it("flags and their defaults", function()
-    local help, flags = server.run("help", "serve"), {}
-    for line in help:gmatch("\n  (%-%-[^\n]+)") do
+  local function flags_of(command)
+    local flags = {}
+    for line in server.run("help", command):gmatch("\n  (%-%-[^\n]+)") do
       flags[#flags + 1] = line:match("^(.-)  ") .. " " .. (line:match(" %[(.-)%]$") or "")
     end
-    table_agrees("docs/operating.md", "Flags", flags, function(row)
-      local flag = markdown.words(row[1])[1]
-      return { flag and flag .. " " .. (row[2]:match("^`(.-)`") or row[2]:match("^%d+") or "") }
-    end)
+    return flags
+  end
+
+  local function flag_in(row)
+    local flag = markdown.words(row[1])[1]
+    return { flag and flag .. " " .. (row[2]:match("^`(.-)`") or row[2]:match("^%d+") or "") }
+  end
+
+  it("flags and their defaults", function()
+    table_agrees("docs/operating.md", "Flags", flags_of "serve", flag_in)
+  end)
+
+  it("the flags of a cache, as far as they are not those of a server", function()
+    local listed = names(markdown.read("docs/cache.md"), "Flags of the cache", flag_in)
+    agree(listed, flags_of "cache", table.move(listed, 1, #listed, #flags_of "serve" + 1, flags_of "serve"))
   end)
 
   it("commands", function()
