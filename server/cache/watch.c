@@ -26,7 +26,6 @@ struct watched {
 /* Who has granted a partition's lease. */
 struct grantor {
     uint64_t epoch, term;
-    uint64_t known_since; /* the number of the last request that was sent before this was known */
     uint16_t group;
 };
 
@@ -263,15 +262,9 @@ static void end_leases(struct pl_cache_watch *watch)
         atomic_store(&watch->leases->partitions[i].until_ns, 0);
 }
 
-/* Terms of different groups cannot be compared, but a partition gets a higher epoch with each move. */
-static bool is_older(struct grantor a, struct grantor b)
-{
-    return a.epoch != b.epoch ? a.epoch < b.epoch : a.term < b.term;
-}
-
 /*
- * An older grantor's reply was overtaken by its successor's. But if it was asked after that, then the database has gone back in
- * time, as after a restore, and would never get a lease again.
+ * Nothing says what was written between two grantors, so any change voids the entries. Which of the two is newer does not
+ * matter: a late reply of the old one was true when it was asked for, and its lease runs from then.
  */
 static void grant(struct pl_cache_watch *watch, uint32_t partition, struct grantor grantor,
                   const struct pl_watch_request *request)
@@ -280,8 +273,6 @@ static void grant(struct pl_cache_watch *watch, uint32_t partition, struct grant
     struct grantor *known = &watch->grantors[partition];
     uint64_t until_ns = request->sent_ns + watch->lease_ns;
 
-    if (is_older(grantor, *known) && request->number <= known->known_since)
-        return;
     if (grantor.epoch != known->epoch || grantor.term != known->term || grantor.group != known->group) {
         *known = grantor;
         void_partition(watch, partition);
@@ -320,7 +311,7 @@ static bool read_run(const cJSON *run, const struct reply *reply, uint64_t out[3
 static void grant_leads(struct pl_cache_watch *watch, uint16_t group, const struct pl_watch_request *request,
                         const struct reply *reply)
 {
-    struct grantor grantor = { .term = reply->term, .known_since = watch->request_count, .group = group };
+    struct grantor grantor = { .term = reply->term, .group = group };
     uint64_t run[3];
 
     for (const cJSON *each = reply->leads->child; each != NULL && read_run(each, reply, run);
