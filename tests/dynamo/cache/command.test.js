@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: MIT
+// `perilune cache`: its flags, its credentials, and origins that are not what they should be.
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { until } from "../lib/keys.js";
+import { BINARY, run, startNode } from "../lib/server.js";
+import { call, startRelay } from "./relay.js";
+
+const NO_KEY = { AWS_ACCESS_KEY_ID: "", AWS_SECRET_ACCESS_KEY: "", AWS_SESSION_TOKEN: "" };
+const KEY = { ...NO_KEY, AWS_ACCESS_KEY_ID: "one", AWS_SECRET_ACCESS_KEY: "first" };
+const PORTS = ["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+
+const runToEnd = (flags, environment = NO_KEY) =>
+  spawnSync(BINARY, ["cache", ...PORTS, ...flags], { encoding: "utf8", env: { ...process.env, ...environment }, timeout: 120_000 });
+const list = (cache) => call(cache, "ListTables", {});
+
+async function start(t, flags, environment = NO_KEY) {
+  const cache = await run(BINARY, ["cache", ...PORTS, ...flags], /API at (?<http>[^\s,]+), line protocol at (?<line>\S+)\n/, environment);
+  t.after(() => cache.stop());
+  return cache;
+}
+
+async function assertUnavailable(cache, sentence) {
+  const reply = await list(cache);
+  assert.deepEqual([reply.status, reply.error], [503, "ServiceUnavailable"]);
+  assert.match(reply.json.message, sentence);
+  await until(async () => sentence.test(await (await fetch(cache.endpoint)).text()));
+  assert.equal((await fetch(cache.endpoint)).status, 503);
+}
+
+describe("perilune cache", () => {
+  const folder = mkdtempSync(join(tmpdir(), "perilune-cache-"));
+  let origin;
+  before(async () => {
+    origin = await startNode("--access-keys", "one:first,two:second");
+  });
+  after(() => origin?.stop().finally(() => rmSync(folder, { recursive: true })));
+
+  it("refuses wrong settings with status 78, and names the flag", () => {
+    const good = ["--origin", origin.endpoint], host = new URL(origin.endpoint).host;
+    for (const [flags, sentence, environment] of [
+      [[], /--origin is required.* as in --origin http:/],
+      [["--origin", host], /--origin must begin with http:\/\/ or https:\/\//],
+      [["--origin", `http://${host}/path`], /only a host and a port/],
+      [["--origin", `http://me:hidden@${host}`], /^(?!.*hidden).*only a host and a port/],
+      [["--origin", "http://127.0.0.1:99999"], /a valid port/],
+      [["--origin", `http://${host},https://${host}`], /must not mix/],
+      [["--origin", Array(17).fill(origin.endpoint).join()], /at most 16/],
+      [[...good, "--memory-mb", "15"], /memory-mb.* 16 /],
+      [[...good, "--max-stale-ms", "299"], /max-stale-ms.* 300 /],
+      [[...good, "--dax", "127.0.0.1:0"], /--dax needs .* --dax-names/],
+      [[...good, "--origin-ca", "ca.pem"], /--origin-ca needs/],
+      [[...good, "--origin-user", "nobody"], /--origin-user: the key 'nobody'/],
+      [[...good, "--origin-credentials", join(folder, "none")], /--origin-credentials: cannot open/],
+      [[...good, "--origin-credentials", "/dev/null"], /expected \[default\] with aws_access_key_id/],
+      [good, /AWS_SECRET_ACCESS_KEY is missing/, { ...NO_KEY, AWS_ACCESS_KEY_ID: "one" }],
+      [[...good, "--http", "0.0.0.0:0"], /other machines reach --http without an access key/, KEY],
+      [[...good, "--listen", "0.0.0.0:0", "--access-keys", "a:b", "--line-access", "open"], /other machines reach --listen/, KEY],
+    ]) {
+      const { status, stderr } = runToEnd(flags, environment);
+      assert.match(stderr, sentence);
+      assert.equal(status, 78, stderr);
+    }
+  });
+
+  it("has settings of its own, and ignores a server's in the environment", () => {
+    const { status, stderr } = runToEnd(["--partitions", "8"]);
+    assert.deepEqual([status, stderr], [2, "perilune cache: there is no flag --partitions: see perilune help cache\n"]);
+    const { stdout } = runToEnd(["--print-config"], { PERILUNE_DATA: "x", PERILUNE_ITEM_TTL: "7" });
+    assert.match(stdout, /^item-ttl = 7 {2}# environment$/m);
+    assert.match(stdout, /^memory-mb = 256 /m);
+    assert.doesNotMatch(stdout, /^data /m);
+  });
+
+  it("ends with status 78 when its two origin flags name different databases", async (t) => {
+    const other = await startNode();
+    t.after(() => other.stop());
+    const { status, stderr } = runToEnd(["--origin", origin.endpoint, "--origin-line", other.line], KEY);
+    assert.match(stderr, /--origin and --origin-line must name one database/);
+    assert.equal(status, 78);
+  });
+
+  it("signs with the environment's key and session token, and advises --origin-line", async (t) => {
+    const relay = await startRelay(origin);
+    t.after(relay.stop);
+    const cache = await start(t, ["--origin", `${relay.endpoint}/`, "--region", "eu-west-1"], { ...KEY, AWS_SESSION_TOKEN: "a/token==" });
+    assert.equal((await list(cache)).status, 200);
+    const { headers } = relay.calls("ListTables").at(-1);
+    assert.equal(headers["x-amz-security-token"], "a/token==");
+    assert.match(headers.authorization, /Credential=one\/\d{8}\/eu-west-1\/dynamodb\/.*x-amz-security-token/);
+    await until(() => /the origin is Perilune: with --origin-line/.test(cache.said.join("")));
+  });
+
+  it("uses one of its own keys for --origin-user", async (t) => {
+    const cache = await start(t, ["--origin", origin.endpoint, "--access-keys", "two:second", "--origin-user", "two"]);
+    await until(async () => (await fetch(cache.endpoint)).ok);
+  });
+
+  it("reports a refused key, and reads its credentials again when they change", async (t) => {
+    const file = join(folder, "credentials");
+    const write = (secret) => writeFileSync(file, `[default]\naws_access_key_id=one\n[ours]\r\naws_access_key_id = two\r\naws_secret_access_key = ${secret}\r\n`);
+    write("wrong");
+    const cache = await start(t, ["--origin", origin.endpoint, "--origin-credentials", file, "--origin-user", "ours"], KEY);
+    await assertUnavailable(cache, /the origin refuses the cache's access key/);
+    write("second");
+    await until(async () => (await list(cache)).status === 200);
+    cache.said.length = 0;
+    writeFileSync(file, "");
+    await until(async () => {
+      assert.equal((await list(cache)).status, 200);
+      return /kept the origin's old credentials/.test(cache.said.join(""));
+    });
+  });
+
+  it("trusts only the certificate of --origin-ca", async (t) => {
+    const [key, cert] = [join(folder, "key.pem"), join(folder, "cert.pem")];
+    execFileSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=origin",
+      "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" });
+    const relay = await startRelay(origin, { tls: { key: readFileSync(key), cert: readFileSync(cert) } });
+    t.after(relay.stop);
+    await assertUnavailable(await start(t, ["--origin", relay.endpoint], KEY), /cannot reach the origin .*certificate/);
+    await assertUnavailable(await start(t, ["--origin", `https://localhost:${relay.port}`, "--origin-ca", cert], KEY), /certificate/);
+    assert.equal(relay.calls("ListTables").length, 0);
+    assert.equal((await list(await start(t, ["--origin", relay.endpoint, "--origin-ca", cert], KEY))).status, 200);
+  });
+
+  it("refuses a cache as its origin, itself too", async (t) => {
+    const inner = await start(t, ["--origin", origin.endpoint], KEY);
+    await assertUnavailable(await start(t, ["--origin", inner.endpoint]), /it is a cache/);
+    const back = { endpoint: origin.endpoint }, relay = await startRelay(back);
+    t.after(relay.stop);
+    const looped = await start(t, ["--origin", relay.endpoint], KEY);
+    back.endpoint = looped.endpoint;
+    await assertUnavailable(looped, /it is a cache/);
+    back.endpoint = origin.endpoint;
+  });
+
+  it("does not use --origin-line with an origin that does not know fills", async (t) => {
+    const relay = await startRelay(origin);
+    t.after(relay.stop);
+    relay.next("ListTables", ({ response }) => response.end('{"TableNames":[]}'));
+    const cache = await start(t, ["--origin", relay.endpoint, "--origin-line", origin.line], KEY);
+    await until(() => /it does not know fills/.test(cache.said.join("")));
+  });
+});

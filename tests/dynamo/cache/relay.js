@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MIT
+// An origin that misbehaves on request: it relays calls to a real server, and records them.
+import { once } from "node:events";
+import * as http from "node:http";
+import * as https from "node:https";
+import { buffer } from "node:stream/consumers";
+import { post } from "../lib/check.js";
+
+/** A call as the client's own bytes. `cache` is its X-Perilune-Cache, `error` the type without its prefix. */
+export async function call(server, name, input) {
+  const reply = await post(server.endpoint, `DynamoDB_20120810.${name}`, JSON.stringify(input));
+  return { ...reply, cache: reply.headers.get("x-perilune-cache"), error: reply.json?.__type?.replace(/.*#/, "") };
+}
+
+/** `tls` has a key and a certificate. */
+export async function startRelay(target, { tls, port = 0 } = {}) {
+  const faults = [], calls = [];
+  const forward = (request, body) => new Promise((resolve, reject) => {
+    http.request(target.endpoint, { method: "POST", headers: request.headers, agent: false }, async (reply) => {
+      const { connection: _, ...headers } = reply.headers;
+      resolve({ status: reply.statusCode, headers, body: await buffer(reply) });
+    }).on("error", reject).end(body);
+  });
+  const serve = async (request, response) => {
+    const name = request.headers["x-amz-target"].replace(/.*\./, ""), body = await buffer(request);
+    calls.push({ name, headers: request.headers, input: JSON.parse(body) });
+    const at = faults.findIndex((fault) => fault.name === name), [fault] = at < 0 ? [] : faults.splice(at, 1);
+    const reply = await forward(request, body);
+    const send = () => response.writeHead(reply.status, reply.headers).end(reply.body);
+    return fault ? fault.act({ response, reply, send }) : send();
+  };
+  const server = tls ? https.createServer(tls, serve) : http.createServer(serve);
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  return {
+    port: server.address().port,
+    endpoint: `${tls ? "https" : "http"}://127.0.0.1:${server.address().port}`,
+    calls: (name) => calls.filter((each) => each.name === name),
+    /** The next such call runs, and then `act` answers it. */
+    next: (name, act) => faults.push({ name, act }),
+    async stop() {
+      server.close().closeAllConnections();
+      await once(server, "close");
+    },
+  };
+}
