@@ -28,6 +28,7 @@ struct connection {
     struct pl_dax_call call;
     uint64_t began_ns; /* of the request, if the loop has a meter */
     uint32_t attempt_count;
+    struct pl_buf unheard; /* takes the reply when the link has been closed, and has no buffer any more */
 
     uv_work_t work;
     uint64_t list_number;
@@ -45,7 +46,7 @@ static struct connection *of_client(struct pl_client *client)
 
 static struct pl_buf *out(struct connection *c)
 {
-    return pl_client_out(&c->client);
+    return c->client.gone ? &c->unheard : pl_client_out(&c->client);
 }
 
 static bool is_api_call(const struct connection *c)
@@ -396,6 +397,7 @@ static void deinit(struct pl_client *client)
     count_gathered(c, 0);
     pl_dax_access_deinit(&c->access);
     pl_dax_call_deinit(&c->call);
+    pl_buf_deinit(&c->unheard);
 }
 
 static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why)
