@@ -9,7 +9,7 @@ import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { keysText, makeFolder, secretOf, signIn, until } from "../lib/keys.js";
-import { BINARY, run } from "../lib/server.js";
+import { BINARY, run, startCache } from "../lib/server.js";
 import { ANY_DAX_PORT, CLIENTS, daxUrl, openDax, startDax, tableInput } from "./clients.js";
 import { GREETING, METHODS, authorize, encode, openWire, raw } from "./wire.js";
 
@@ -24,7 +24,7 @@ describe("the DAX port", () => {
   const stored = async () => (await dax.http("GetItem", { TableName: "Tab", Key })).Item.v;
 
   before(async () => {
-    dax = await startDax("serve", "--idle-timeout", "1", "--admin", "127.0.0.1:0", "--provisioned-throughput", "enforced");
+    dax = await startDax("serve", "--admin", "127.0.0.1:0", "--provisioned-throughput", "enforced");
     await dax.http("CreateTable", tableInput("Tab", ["p:S", "s:N"]));
     wire = openWire(dax.url);
     list = (await wire.ask("numberOfList", ["v"])).result;
@@ -130,9 +130,13 @@ describe("the DAX port", () => {
     await assert.rejects((await writeThrottled(t, "Stuck", 390))[1], { code: "ProvisionedThroughputExceededException", message: /remain unprocessed/ });
   });
 
-  it("counts requests, and does not close idle connections", async () => {
-    const line = openWire(`dax://${dax.process.line}`, Buffer.alloc(0));
-    await line.closed;
+  it("closes a connection whose request comes too slowly", { skip: Boolean(process.env.PL_QUICK) }, async () => {
+    const other = openWire(dax.url, request(METHODS.get, raw("9f"))), timer = setInterval(() => other.socket.write(encode(0)), 200);
+    assert.equal((await other.reply().finally(() => clearInterval(timer))).type, "RequestTimeoutException");
+    await other.closed;
+  });
+
+  it("counts requests", async () => {
     assert.equal((await wire.ask("get", TAB, KEY, null)).type, undefined);
     const metrics = await (await fetch(/http:\S+\/metrics/.exec(dax.process.said.join(""))[0])).text();
     for (const outcome of ["ok", "invalid"]) assert.match(metrics, new RegExp(`requests_total{protocol="dax",operation="GetItem",outcome="${outcome}"} [1-9]`));
@@ -158,6 +162,20 @@ describe("the DAX port", () => {
     assert.equal((await wire.ask("numberOfList", longNames(43))).type, "LimitExceededException");
     assert.equal((await wire.ask("numberOfList", ["v"])).result, list);
     assert.deepEqual(readFileSync(dax.namesFile, "utf8").split("\n", 2), ["# Attribute lists of DAX clients", '["v"]']);
+  });
+});
+
+describe("the DAX port of a cache with access keys", () => {
+  it("refuses a key without permission, also if the item is cached", async (t) => {
+    const folder = makeFolder({ reader: "read=Tab", writer: "write=Tab" });
+    const dax = await startDax("cache", "--keys-file", folder.file);
+    t.after(async () => (await dax.stop(), folder.remove()));
+    await dax.http("CreateTable", tableInput("Tab", ["p:S", "s:N"]));
+    const [reader, writer] = ["reader", "writer"].map((id) => openWire(dax.url, Buffer.concat([GREETING, authorize(id)])));
+    for (let i = 0; i < 10; i++) {
+      assert.equal((await writer.ask("get", TAB, KEY, null)).type, "AccessDeniedException");
+      assert.equal((await reader.ask("get", TAB, KEY, null)).type, undefined);
+    }
   });
 });
 
@@ -256,11 +274,27 @@ describe("the start of a DAX port", () => {
     }
   });
 
-  it("announces --advertise-dax", async () => {
-    const server = await run(BINARY, [...serve("advertised"), "--http", "127.0.0.1:0", "--advertise-dax", "[::1]:1234"]);
-    const [node] = (await openWire(daxUrl(server)).ask("endpoints")).result;
+  it("announces --advertise-dax, and ignores --idle-timeout", async () => {
+    const server = await run(BINARY, [...serve("advertised"), "--http", "127.0.0.1:0", "--advertise-dax", "[::1]:1234", "--idle-timeout", "1"]);
+    const wire = openWire(daxUrl(server));
+    await wire.ask("endpoints");
+    await openWire(`dax://${server.line}`, Buffer.alloc(0)).closed; // a later connection to the line port
+    const [node] = (await wire.ask("endpoints")).result;
     await server.stop();
     assert.deepEqual([node.get(2).toString("hex"), node.get(3)], ["1".padStart(32, "0"), 1234]);
+  });
+
+  it("gives no number for a list that it cannot save, and shares its file with no other process", async (t) => {
+    const dax = await startDax("cache"), limitFiles = (bytes) => execFileSync("prlimit", [`--pid=${dax.process.pid}`, `--fsize=${bytes}:`]);
+    t.after(() => dax.stop());
+    const wire = openWire(dax.url);
+    limitFiles(readFileSync(dax.namesFile).length + 3);
+    assert.match((await wire.ask("numberOfList", ["price"])).message, /cannot write/);
+    limitFiles("unlimited");
+    const { result } = await wire.ask("numberOfList", ["price"]);
+    await dax.killAndStart();
+    assert.deepEqual((await openWire(dax.url).ask("listOfNumber", result)).result, ["price"]);
+    await assert.rejects(startCache({ endpoint: dax.process.endpoint }, ...ANY_DAX_PORT, "--dax-names", dax.namesFile), /another process uses/);
   });
 
   it("leaves alone a file that is no file of attribute lists", () => {

@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: MIT
 // AWS's DAX clients get the results of the HTTP API.
 import assert from "node:assert/strict";
-import { appendFileSync } from "node:fs";
+import { once } from "node:events";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { startFollower, startGroups } from "../lib/server.js";
+import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
+import dynalite from "dynalite";
+import { until } from "../lib/keys.js";
+import { openLine } from "../lib/line.js";
+import { startCache, startFollower, startGroups } from "../lib/server.js";
 import { ANY_DAX_PORT, CLIENTS, daxUrl, httpOf, openDax, startDax } from "./clients.js";
 import { STEPS, assertSame, createTables, record } from "./same.js";
+
+const QUICK = Boolean(process.env.PL_QUICK);
 
 for (const kind of ["serve", "cache"]) {
   describe(`DAX clients of perilune ${kind}`, () => {
@@ -29,7 +38,20 @@ for (const kind of ["serve", "cache"]) {
 
     for (const [i, name] of CLIENTS.entries())
       for (const [topic, steps] of Object.entries(STEPS))
-        it(`${name}: ${topic}`, () => assertSame(clients[i].call, steps, expected[topic]));
+        if (!QUICK || (i === 0) === (kind === "serve")) it(`${name}: ${topic}`, () => assertSame(clients[i].call, steps, expected[topic]));
+
+    if (kind === "cache") {
+      it("get hits, and see writes that bypass the cache", async () => {
+        const input = { TableName: "KeysS", Key: { p: { S: "hot" } } }, line = await openLine(dax.process.line);
+        const hits = async () => JSON.parse((await line.ask("STATS")).slice(3)).item_hits, before = await hits();
+        await until(async () => (await clients[0].call("GetItem", input), (await hits()) > before));
+        line.close();
+        await dax.http("PutItem", { TableName: "KeysS", Item: input.Key });
+        await until(async () => (await clients[1].call("GetItem", input)).Item);
+        await clients[0].call("DeleteItem", input);
+        assert.deepEqual(await clients[1].call("GetItem", input), {});
+      });
+    }
 
     it("keep the meaning of their attribute lists when the server is killed and another client comes first", async () => {
       const item = (p, name) => ({ TableName: "KeysS", Item: { p: { S: p }, [name]: { N: "1" } } });
@@ -51,7 +73,7 @@ for (const kind of ["serve", "cache"]) {
       await dax.killAndStart(); // so that a cache has not seen the deletes above
       for (const client of clients) {
         await untilAnswered(() => client.call("GetItem", { TableName: "KeysS", Key: { p: { S: "a" } } }));
-        for (const [topic, steps] of Object.entries(STEPS).slice(process.env.PL_QUICK ? 1 : 0)) await assertSame(client.call, steps, expected[topic]);
+        for (const [topic, steps] of Object.entries(STEPS).slice(...(QUICK ? [1, 2] : []))) await assertSame(client.call, steps, expected[topic]);
       }
     });
   });
@@ -67,11 +89,23 @@ async function untilAnswered(call) {
   assert.fail("the client has not recovered");
 }
 
-for (const [where, start] of [["a follower", startFollower], ["a ring", startGroups]]) {
+for (const [where, start] of QUICK ? [] : [["a follower", startFollower], ["a ring", startGroups]]) {
   it(`a DAX client of ${where} gets the same results`, async (t) => {
     const node = await start(ANY_DAX_PORT), client = openDax(CLIENTS[0], daxUrl(node));
     t.after(() => (client.close(), node.stop()));
     await createTables(httpOf(node));
-    for (const steps of Object.values(STEPS).slice(process.env.PL_QUICK ? 2 : 0)) await assertSame(client.call, steps, await record(httpOf(node), steps));
+    for (const steps of Object.values(STEPS)) await assertSame(client.call, steps, await record(httpOf(node), steps));
   });
 }
+
+it("a DAX client of a cache in front of dynalite gets dynalite's results", async (t) => {
+  const origin = dynalite({ createTableMs: 0 }).listen(0, "127.0.0.1"), folder = mkdtempSync(join(tmpdir(), "perilune-dax-"));
+  await once(origin, "listening");
+  const endpoint = `http://127.0.0.1:${origin.address().port}`;
+  const direct = { client: new DynamoDBClient({ endpoint, region: "us-east-1", credentials: { accessKeyId: "any", secretAccessKey: "any" } }) };
+  const cache = await startCache({ endpoint }, ...ANY_DAX_PORT, "--dax-names", join(folder, "names")), client = openDax(CLIENTS[0], daxUrl(cache));
+  t.after(async () => (client.close(), direct.client.destroy(), await cache.stop(), origin.close(), rmSync(folder, { recursive: true })));
+  await createTables(httpOf(direct));
+  await until(async () => (await httpOf(direct)("DescribeTable", { TableName: "Orders" })).Table.TableStatus === "ACTIVE");
+  for (const steps of Object.values(STEPS).slice(QUICK ? 1 : 0, 2)) await assertSame(client.call, steps, await record(httpOf(direct), steps));
+});
