@@ -116,6 +116,15 @@ describe("a cache whose origin misbehaves", () => {
     assert.deepEqual([(await early).json.Item.n, (await get(cache, "raced")).json.Item.n], [N(1), N(2)]);
   });
 
+  it("writes through what the origin has, and not the request's item", async (t) => {
+    const through = await startCache(relay, "--io-threads", "1");
+    t.after(() => through.stop());
+    await get(through, "crossed");
+    relay.next("PutItem", ({ send }) => put(origin, "crossed", 2).then(send));
+    await put(through, "crossed", 1);
+    assert.deepEqual((await get(through, "crossed")).json.Item.n, N(2));
+  });
+
   it("invalidates the items of statements, batches and transactions", async () => {
     const Item = (n) => ({ p: S("many"), n: N(n) }), Statement = (n) => `UPDATE Things SET n = ${n} WHERE p = 'many'`;
     const writes = [
