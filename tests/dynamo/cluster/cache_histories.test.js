@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // Histories of a cache in front of a server, a cluster and a ring, through faults. No read misses a write that was acknowledged
-// more than --max-stale-ms before, or by the cache itself, and no write is applied twice. PL_ROUNDS repeats the faults.
+// more than --max-stale-ms before, or by the cache itself, and no write is applied twice. PL_ROUNDS repeats the faults,
+// and PL_ORIGIN chooses "server", "cluster" or "ring".
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout } from "node:timers/promises";
@@ -93,7 +94,7 @@ describe("the check of a history", () => {
 // Under ThreadSanitizer, only the quick tier's part runs: #threads
 const isShort = process.env.PL_QUICK || process.env.PL_SPEC_TAGS;
 
-for (const [what, { start, faults, quick }] of Object.entries(ORIGINS)) if (quick || !isShort) describe(`a cache in front of ${what}`, () => {
+for (const [what, { start, faults, quick }] of Object.entries(ORIGINS)) if (isShort ? quick : what.includes(process.env.PL_ORIGIN ?? "")) describe(`a cache in front of ${what}`, () => {
   const origin = new Origin();
   let cache, workload;
   before(async () => {
