@@ -78,7 +78,12 @@ const operations = {
     KeyConditionExpression: "P = :p",
     ExpressionAttributeValues: { ":p": { S: name(i % PAGES) } },
   }),
+  "DAX GetItem": (i) => `\x01\x1a\x0f\xb0\xcc\x6a\x45Bench\x4d${name(i)}\xf6`, // in CBOR: 1, the method, table, key, no options
 };
+
+const wanted = (name) => (only.length === 0 || only.some((word) => name.startsWith(word))) &&
+  (CACHE !== "hits" || /get|query/i.test(name)) && !(KEY && name.startsWith("DAX"));
+const daxFlags = wanted("DAX GetItem") ? ["--dax", "127.0.0.1:0"] : [];
 
 const firstKey = (name) => Object.keys(operations).indexOf(name) * SPAN;
 
@@ -107,12 +112,12 @@ function keyFlags() {
 }
 
 const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", "bench/tables",
-  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...(CACHE === "hits" ? [] : flags)]);
+  "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...(CACHE === "hits" ? [] : [...daxFlags, ...flags])]);
 
 // Resolves when both tables' reads can be hits.
 async function startWarmCache(origin, ...command) {
   const cache = await startCache(command, origin, ["--io-threads", "1", "--max-stale-ms", "60000", ...keyFlags(),
-    ...(CACHE === "hits" ? flags : [])], `bench:${SECRET}`);
+    ...(CACHE === "hits" ? [...daxFlags, "--dax-names", `${directory}/dax.names`, ...flags] : [])], `bench:${SECRET}`);
   const socket = connect(cache.http, "127.0.0.1");
   for (const name of ["HTTP GetItem", "HTTP Query of 100 items"]) {
     for (let reply = ""; !/x-perilune-cache: hit/i.test(reply);) {
@@ -144,6 +149,7 @@ class Client {
       socket.on("error", reject);
     })));
     if (KEY && ends === lineReply) await authenticate(sockets[0]);
+    if (ends === daxReply) for (const socket of sockets) socket.write("\x67J7yne5G\x00\xf6\xa0\x00", "latin1");
     return new Client(sockets, ends);
   }
 
@@ -158,7 +164,7 @@ class Client {
       await new Promise((resolve) => {
         let left = handful.length;
         this.answered = () => --left === 0 && resolve();
-        this.sockets.forEach((socket, s) => socket.write(handful.filter((_, r) => r % this.sockets.length === s).join("")));
+        this.sockets.forEach((socket, s) => socket.write(handful.filter((_, r) => r % this.sockets.length === s).join(""), "latin1"));
       });
     }
   }
@@ -182,6 +188,14 @@ function httpReply(text) {
   if (head < 0) return 0;
   if (!text.startsWith("HTTP/1.1 200")) throw new Error(text);
   const len = head + 4 + Number(text.match(/content-length: *(\d+)/i)[1]);
+  return text.length >= len ? len : 0;
+}
+
+// Success, and a map with one item of 256 to 65,535 bytes.
+function daxReply(text) {
+  if (text.length < 6) return 0;
+  if (!text.startsWith("\x80\xa1\x00\x59")) throw new Error(text);
+  const len = 6 + 256 * text.charCodeAt(4) + text.charCodeAt(5);
   return text.length >= len ? len : 0;
 }
 
@@ -228,13 +242,14 @@ const cache = CACHE && await startWarmCache(origin, ...(CACHE === "hits" ? count
 const server = CACHE === "hits" ? cache : origin;
 const line = await Client.open(server.line, 1, lineReply);
 const http = await Client.open(server.http, AT_ONCE, httpReply);
+const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
 instructions(server.pid); // the start
-const wanted = (name) => (only.length === 0 || only.some((word) => name.startsWith(word))) && (CACHE !== "hits" || /get|query/i.test(name));
 for (const name of Object.keys(operations).filter(wanted)) {
-  const count = await measure(server.pid, name.startsWith("HTTP") ? http : line, name);
+  const count = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
   console.log(`${name.padEnd(36)} ${Math.round(count).toLocaleString("en").padStart(9)}`);
 }
 line.close();
 http.close();
+dax?.close();
 if (cache) await cache.stop();
 await origin.stop();

@@ -13,6 +13,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => p
  * @property {string} [peer] where other nodes of its cluster reach it
  * @property {number} startedMs how long it took until it listened on both
  * @property {Promise<unknown>} ended
+ * @property {number} [dax] its port, with --dax
  * @property {() => Promise<unknown>} stop resolves when it has ended
  */
 
@@ -49,11 +50,11 @@ export async function startServer(command, options, environment) {
   const ports = [];
   let peer;
   for await (const line of lines) {
-    const port = line.match(/^ {2}(?:line protocol|DynamoDB API) .*?127\.0\.0\.1:(\d+)/)?.[1];
+    const port = line.match(/^ {2}(?:line protocol|DynamoDB API|DAX) .*?127\.0\.0\.1:(\d+)/)?.[1];
     if (port) ports.push(Number(port));
     peer ??= line.match(/^ {2}other nodes +(\S+)/)?.[1];
     if (!line.startsWith("  tables ")) continue; // the last of the lines that every start prints
-    return { ...server, line: ports[0], http: ports[1], peer, startedMs: performance.now() - begun };
+    return { ...server, line: ports[0], http: ports[1], dax: ports[2], peer, startedMs: performance.now() - begun };
   }
   throw new Error(`${command[0]} did not start`);
 }
@@ -72,8 +73,8 @@ export async function startCache(command, origin, options, key = "any:any") {
   const { lines, ...cache } = launch([...command, "cache", "--origin", `http://127.0.0.1:${origin.http}`,
     "--origin-line", `127.0.0.1:${origin.line}`, ...COMMON, ...options], { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY });
   for await (const line of lines) {
-    const ports = line.match(/API at \S*:(\d+), line protocol at \S*:(\d+)/);
-    if (ports) return { ...cache, http: Number(ports[1]), line: Number(ports[2]), startedMs: performance.now() - begun };
+    const ports = line.match(/API at \S*:(\d+), line protocol at \S*:(\d+)(?:, DAX at \S*:(\d+))?/);
+    if (ports) return { ...cache, http: Number(ports[1]), line: Number(ports[2]), dax: Number(ports[3] ?? 0), startedMs: performance.now() - begun };
   }
   throw new Error(`${command[0]} did not start`);
 }
