@@ -304,7 +304,7 @@ static void list_groups(struct pl_origin_watcher *watcher, const cJSON *ring)
     for (const cJSON *row = cJSON_IsArray(rows) ? rows->child : NULL; row != NULL; row = row->next) {
         const char *name = text_member(row, "group");
 
-        if (name != NULL && name[0] == 'g' && cJSON_GetNumberValue(member(row, "partitions")) > 0)
+        if (name != NULL && name[0] == 'g' && cJSON_GetArraySize(member(row, "partitions")) > 0)
             list_group(watcher, (uint16_t)strtoul(name + 1, NULL, 10), text_member(row, "leader"));
     }
     for (struct group *group = watcher->groups; group != NULL; group = group->next)
