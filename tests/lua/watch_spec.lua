@@ -89,12 +89,12 @@ describe("a ring as the origin", function()
   local nodes, clients, groups
 
   setup(function()
-    nodes = select(2, ring.open("--partitions", "4", "--groups", "2"))
+    nodes = select(2, ring.open("--partitions", "4", "--groups", "1"))
     ring.start_in_zones(3)
-    cluster.wait_until("two groups", function()
+    cluster.wait_until("three groups", function()
       local now = cluster.ask("n1", "RING")
       groups = now.groups
-      return now.balanced and #groups == 2, now.step
+      return now.balanced and #groups == 3, now.step
     end)
     clients = {}
     for name, node in pairs(nodes) do clients[name] = line_client.connect(node.address) end
