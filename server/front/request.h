@@ -60,7 +60,7 @@ struct pl_request {
 
 /** In a cache (backend.h), this takes every request once it is parsed and allowed. Its `owner` is its connection. */
 struct pl_line_backend {
-    /** As pl_request_run(). It appends no rows: a reply that has any is `written`. */
+    /** As pl_request_run(). It may set `written`, with the reply in `reply`. */
     bool (*run)(struct pl_request *request);
 };
 

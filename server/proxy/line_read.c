@@ -85,6 +85,18 @@ static bool write_page(struct pl_request *request, const struct pl_cache_value *
     return rc != 0 ? pl_line_request_fail(request, rc) : pl_line_request_end(request);
 }
 
+/* No reply is due before that of a query without a tag. So a page that needs no change goes to the socket as it is. */
+static bool write_hit(struct pl_request *request, const struct pl_cache_value *page)
+{
+    struct pl_connection *c = request->owner;
+
+    if (!request->in_order || page->note != 0 || !pl_client_is_open(&c->client))
+        return write_page(request, page, false);
+    pl_link_append(&c->client.link, page->bytes);
+    pl_cache_release(page);
+    return pl_line_request_end(request);
+}
+
 static void page_arrived(struct pl_cache_waiter *waiter, const struct pl_cache_value *page)
 {
     struct read *read = pl_container_of(waiter, struct read, waiter);
@@ -132,7 +144,7 @@ static bool read_page(struct read *read)
     enum pl_cache_outcome outcome;
 
     if (page != NULL)
-        return write_page(request, page, false);
+        return write_hit(request, page);
     read->fill = NULL;
     read->waiter.done = page_arrived;
     outcome = pl_cache_miss(thread->cache, &key, now_ns, &read->waiter, &fill);
