@@ -86,7 +86,8 @@ ln -s %s build/release/perilune && ln -s %s/tests/dynamo/node_modules .]]):forma
   for i = #blocks, 1, -1 do -- backwards, so that the server starts with the first version of each file
     if module_name(blocks[i]) then self:save_module(blocks[i]) end
   end
-  self.server = server.start(self.log, "--scripts", self.folder .. "/tables", "--data", self.folder .. "/data")
+  self.server = server.start(self.log, "--scripts", self.folder .. "/tables", "--data", self.folder .. "/data",
+    "--dax", "127.0.0.1:0")
   assert(self.server, "the page's modules cannot be served: " .. markdown.read(self.log))
   local said, code = self.server:shell("--file", "examples/chat/seed.txt")
   assert(code == 0, said)
@@ -100,7 +101,8 @@ end
 
 -- The page's server listens where it found room, and nobody else's is talked to.
 function workspace:localize(text)
-  local ports = { ["7890"] = self.server.address:match("%d+$"), ["8000"] = self.server.http:match("%d+$") }
+  local ports = { ["7890"] = self.server.address:match("%d+$"), ["8000"] = self.server.http:match("%d+$"),
+    ["8111"] = assert(table.concat(self.server.lines):match("dax://127%.0%.0%.1:(%d+)")) }
   text = text:gsub("perilune shell ", "perilune shell --connect 127.0.0.1:7890 ")
   for _, command in ipairs { "export", "import", "backup" } do
     text = text:gsub("perilune " .. command .. " ", "%0--connect 127.0.0.1:7890 ")

@@ -104,7 +104,7 @@ const LINES = [
   ["REGION HELLO {}", [], NO_REGIONS],
   ["STATS", [SERVER]],
   ["STATS Mine", [R]],
-  ['WATCH {"group":0,"tables":["Mine"],"wait":false}', [R]],
+  ['WATCH {"group":0,"tables":["Mine"],"wait":false}', [R], { notAtCache: true }], // which refuses it for every key
   ["INVALIDATE Mine", [W]],
   ["INVALIDATE", ["write *"]],
   ["RELOAD", [SERVER]],
@@ -297,6 +297,7 @@ for (const [what, start] of Object.entries(SERVERS)) {
     });
 
     for (const [line, needs, options = {}] of LINES) {
+      if (options.notAtCache && what === "a cache") continue;
       it(`${line} needs ${needs.join(" and ") || "nothing"}`, () => check(async (id) => {
         const client = options.lasts ? await signIn(server, id) : clients[id];
         const reply = await client.ask(filled(line) + (options.lasts ? "\n" : "")); // an empty line ends a TAIL
