@@ -74,6 +74,22 @@ int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_v
     return rc != 0 ? rc : check_newcomer(flow, &theirs, why);
 }
 
+/* The others may hear of this region's former incarnations only later, or may have missed that one has left. */
+static int remove_former(struct pl_flow *flow, struct pl_global *theirs, struct pl_reason *why)
+{
+    const struct pl_global *global = flow->table->global;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < global->incarnation_count && rc == 0; i++) {
+        struct pl_incarnation entry = global->incarnations[i];
+
+        entry.is_removed = entry.is_removed || entry.id == global->own;
+        if (entry.is_removed && pl_bytes_equal(entry.region, flow->regions->options.name))
+            rc = pl_region_merge_entry(flow, theirs, entry, why);
+    }
+    return rc;
+}
+
 void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enum pl_region_kind kind,
                     struct pl_bytes definition, pl_flow_step *step)
 {
@@ -83,13 +99,8 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
     struct pl_reason why;
     int rc = 0;
 
-    /* The others may hear of the former incarnation only later, so it is listed even if they lack it. */
-    if (kind == PL_REGION_EMPTY && pl_region_is_related(flow->table->global, view)) {
-        struct pl_incarnation former = *pl_global_find(flow->table->global, flow->table->global->own);
-
-        former.is_removed = true;
-        rc = pl_region_merge_entry(flow, &theirs.global, former, &why);
-    }
+    if (kind == PL_REGION_EMPTY && pl_region_is_related(flow->table->global, view))
+        rc = remove_former(flow, &theirs.global, &why);
     if (rc == 0)
         rc = pl_region_check_joining(flow, &theirs, &why);
     global = (struct pl_global){ PL_GLOBAL_JOINING, 0, theirs.global.founder, theirs.global.incarnations,
