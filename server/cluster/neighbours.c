@@ -277,11 +277,24 @@ static void keep(struct pl_neighbours *neighbours, const struct pl_roster *roste
     neighbours->must_keep = false;
 }
 
+/* A link may come and go between two ticks. A node that has just joined has no other way back to its cluster. */
+static void note_missing_addresses(struct pl_roster *roster, const struct pl_peer_status *links,
+                                   uint32_t count)
+{
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        for (const struct pl_peer_status *link = links; link < links + count; link++)
+            if (node->address[0] == '\0' && link->hello.node == node->node)
+                format_if_given(&link->address, node->address);
+}
+
 void pl_neighbours_close(struct pl_neighbours *neighbours)
 {
+    struct pl_peer_status links[PL_PEERS_MAX];
     struct pl_roster roster;
 
     pl_neighbours_look(neighbours, &roster);
+    if (neighbours->peers != NULL)
+        note_missing_addresses(&roster, links, pl_peers_list(neighbours->peers, links));
     keep(neighbours, &roster);
 }
 
@@ -474,6 +487,7 @@ static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_st
             note_link(neighbours, &links[i]);
         else
             note_refusal(roster, &links[i].trouble);
+    note_missing_addresses(roster, links, count);
     for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
         if (!node->connected && node->status_ms != 0) {
             node->status = (struct pl_status){ 0 };

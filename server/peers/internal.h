@@ -150,6 +150,9 @@ struct pl_peers {
 /** Keep what a leader that has sent `message` would say if it had no entries to send, or that it does not lead. */
 void pl_peers_note_beat(struct pl_beats *beats, const struct pl_consensus_message *message, uint64_t now_ms);
 
+/** Bring the list of pl_peers_list() up to date. */
+void pl_peers_show(struct pl_peers *peers);
+
 /* --- contact.c --- */
 
 /** True for the kinds of frames that pl_peers_post() sends. */

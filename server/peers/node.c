@@ -379,6 +379,7 @@ static void greet(struct pl_peer_node *node, const struct pl_contact *contact)
         introduce(node);
         return;
     }
+    pl_peers_show(peers); /* a node that stops before the next tick must still learn this address */
     pl_log(peers->options.logger, PL_LOG_INFO, "connected to a node", "%s at %s", contact->hello.name,
            contact->hello.peer_address);
     if (events->met != NULL)

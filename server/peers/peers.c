@@ -562,7 +562,7 @@ static void accept_all(struct pl_peers *peers)
         }
 }
 
-static void show(struct pl_peers *peers)
+void pl_peers_show(struct pl_peers *peers)
 {
     uint64_t now_ms = uv_now(&peers->uv);
 
@@ -597,7 +597,7 @@ static void ticked(uv_timer_t *timer)
     pl_seeds_tick(peers, now_ms);
     repeat_beats(peers);
     flush_all(peers);
-    show(peers);
+    pl_peers_show(peers);
 }
 
 /* --- ending --- */

@@ -120,6 +120,14 @@ describe("perilune node #threads", function()
     must 'PUT Things {"P":"1"}'
   end)
 
+  it("lets a node find its cluster again, although it was stopped as soon as it had joined", function()
+    start "n1"
+    start("n2", { "--join", nodes.n1.peer })
+    cluster.wait_for_list("n2 +%a+ +up", false)
+    for _, name in ipairs { "n1", "n2" } do cluster.stop(name) end
+    says(server.execute("cat " .. folder .. "/n2/neighbours"), " n1 " .. nodes.n1.peer .. " ")
+  end)
+
   it("shows the addresses that a node advertises, which may change at a restart", function()
     start "n1"
     local n2 = start("n2", { "--join", nodes.n1.peer })
