@@ -212,8 +212,7 @@ pl_unit_test(config_test pl_node pl_net pl_codec)
 target_sources(config_test PRIVATE ${CMAKE_SOURCE_DIR}/server/config.c)
 pl_unit_test(server_test pl_admin pl_cluster pl_front)
 target_sources(server_test PRIVATE ${CMAKE_SOURCE_DIR}/server/banner.c ${CMAKE_SOURCE_DIR}/server/server.c ${CMAKE_SOURCE_DIR}/server/config.c
-  ${CMAKE_SOURCE_DIR}/server/frontend.c
-)
+               ${CMAKE_SOURCE_DIR}/server/frontend.c ${CMAKE_SOURCE_DIR}/server/regions.c)
 target_link_options(server_test PRIVATE -Wl,--wrap=pl_address_is_loopback)
 pl_unit_test(decimal_test pl_script)
 pl_unit_test(imports_test pl_script)
