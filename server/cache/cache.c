@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cache/internal.h"
 
-#include <malloc.h>
 #include <stdlib.h>
 
 #define XXH_INLINE_ALL /* keys are short: a call would cost as much as the hash */
@@ -12,7 +11,6 @@ enum {
     STRIPES_USUAL = 16,
     STRIPE_BYTES_MAX = 256 << 20, /* a stripe is locked while its hash tables grow */
     ORIGIN_LAG_MS = 1000,
-    MMAP_BYTES_MIN = 128 << 10,
 };
 
 struct pl_cache_fill {
@@ -80,18 +78,6 @@ void pl_cache_free(struct pl_cache *cache)
     pthread_mutex_destroy(&cache->threads_lock);
     free(cache->stripes);
     free(cache);
-}
-
-/*
- * Any thread evicts what any other has allocated, so with an arena for each, every arena could grow to the budget. A fixed
- * threshold keeps large blocks out of the heap, where their holes would stay resident.
- */
-void pl_cache_tune_allocator(void)
-{
-#ifdef __GLIBC__
-    mallopt(M_ARENA_MAX, 1);
-    mallopt(M_MMAP_THRESHOLD, MMAP_BYTES_MIN);
-#endif
 }
 
 /* ---- keys ---- */
@@ -341,30 +327,9 @@ enum pl_cache_outcome pl_cache_miss(struct pl_cache_thread *thread, const struct
     return outcome;
 }
 
-/* With one reference. NULL: no memory. */
-static struct pl_entry *new_entry(const struct pl_cache_fill *fill, const struct pl_cache_value *value)
-{
-    const struct pl_entry *pending = &fill->pending;
-    struct pl_bytes key = pl_bytes(fill + 1, (size_t)pending->name.lengths[0] + pending->name.lengths[1]);
-    struct pl_entry *entry = malloc(sizeof *entry + key.len + value->bytes.len);
-    char *bytes;
-
-    if (entry == NULL)
-        return NULL;
-    *entry = (struct pl_entry){ .value = *value,
-                                .name = pending->name,
-                                .generation = pending->generation,
-                                .expires_ns = pending->expires_ns,
-                                .references = 1 };
-    bytes = copy_to((char *)(entry + 1), key);
-    copy_to(bytes, value->bytes);
-    entry->value.bytes.data = bytes;
-    return entry;
-}
-
 bool pl_cache_finish(struct pl_cache_fill *fill, const struct pl_cache_value *value)
 {
-    struct pl_entry *entry = new_entry(fill, value);
+    struct pl_entry *entry = pl_entry_new(&fill->pending, value, NULL);
     bool is_wanted;
 
     pthread_mutex_lock(&fill->stripe->lock);
@@ -377,9 +342,7 @@ bool pl_cache_finish(struct pl_cache_fill *fill, const struct pl_cache_value *va
 
     for (struct pl_cache_waiter *waiter = fill->waiters, *next; waiter != NULL; waiter = next) {
         next = waiter->next;
-        if (entry != NULL)
-            atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
-        pl_cache_answer(waiter, entry != NULL ? &entry->value : &no_memory);
+        pl_cache_answer(waiter, entry != NULL ? pl_entry_share(entry) : &no_memory);
     }
     if (entry != NULL)
         pl_entry_release(entry);

@@ -8,6 +8,8 @@ enum {
     BUCKETS_MIN = 64,
     SMALL_SHARE = 10, /* the small queue has a tenth of the budget */
     ENTRY_SHARE = 8,  /* an entry has at most an eighth */
+    HOLES_SHARE = 8,
+    SEGMENTS_MIN = 32,
 };
 
 /* A ghost stays until another takes its bucket, so there are about as many ghosts as entries. */
@@ -15,12 +17,6 @@ struct pl_stripe_bucket {
     struct pl_entry *by_key, *by_scope;
     uint32_t ghost;
 };
-
-void pl_entry_release(struct pl_entry *entry)
-{
-    if (atomic_fetch_sub_explicit(&entry->references, 1, memory_order_acq_rel) == 1)
-        free(entry);
-}
 
 int pl_stripe_init(struct pl_stripe *stripe, size_t bytes_max, uint64_t seed)
 {
@@ -39,6 +35,10 @@ void pl_stripe_deinit(struct pl_stripe *stripe)
             next = entry->newer;
             pl_entry_release(entry);
         }
+    for (struct pl_segment *segment = stripe->segments, *next; segment != NULL; segment = next) {
+        next = segment->next;
+        pl_segment_release(segment);
+    }
     free(stripe->buckets);
     pthread_mutex_destroy(&stripe->lock);
 }
@@ -135,10 +135,9 @@ static void fit_tables(struct pl_stripe *stripe)
 
 /* ---- the queues ---- */
 
-/* With the allocator's own header. */
 static size_t charge_of(struct pl_entry *entry)
 {
-    return malloc_usable_size(entry) + sizeof(size_t);
+    return entry->segment != NULL ? pl_entry_size(entry, entry->value.bytes.len) : malloc_usable_size(entry);
 }
 
 static void enqueue(struct pl_stripe *stripe, struct pl_entry *entry, enum pl_entry_place place)
@@ -167,6 +166,11 @@ static void discard(struct pl_stripe *stripe, struct pl_entry *entry)
     unlink_entry(stripe, entry);
     dequeue(stripe, entry);
     stripe->stored_count--;
+    entry->place = PL_ENTRY_REMOVED;
+    if (entry->segment != NULL) {
+        entry->segment->removed_bytes += charge_of(entry);
+        stripe->removed_bytes += charge_of(entry);
+    }
     pl_entry_release(entry);
 }
 
@@ -206,6 +210,74 @@ static bool age(struct pl_stripe *stripe)
     return true;
 }
 
+/* ---- segments ---- */
+
+static size_t segment_bytes(const struct pl_stripe *stripe)
+{
+    return stripe->bytes_max / SEGMENTS_MIN < PL_SEGMENT_BYTES ? stripe->bytes_max / SEGMENTS_MIN
+                                                               : PL_SEGMENT_BYTES;
+}
+
+/* A copy in a segment. NULL: no memory. */
+static struct pl_entry *pack(struct pl_stripe *stripe, const struct pl_entry *entry)
+{
+    struct pl_segment *segment = stripe->segments;
+
+    if (segment == NULL ||
+        segment->used_bytes + pl_entry_size(entry, entry->value.bytes.len) > segment_bytes(stripe)) {
+        segment = pl_segment_new(segment_bytes(stripe));
+        if (segment == NULL)
+            return NULL;
+        segment->next = stripe->segments;
+        stripe->segments = segment;
+    }
+    return pl_entry_new(entry, &entry->value, segment);
+}
+
+/* The copy takes the entry's place in its queue. Readers keep the original. */
+static void relocate(struct pl_stripe *stripe, struct pl_entry *entry)
+{
+    struct pl_stripe_queue *queue = &stripe->queues[entry->place];
+    struct pl_entry *copy = pack(stripe, entry);
+
+    if (copy == NULL) {
+        discard(stripe, entry);
+        return;
+    }
+    copy->place = entry->place;
+    copy->hits = entry->hits;
+    copy->older = entry->older;
+    copy->newer = entry->newer;
+    *(entry == queue->oldest ? &queue->oldest : &entry->older->newer) = copy;
+    *(entry == queue->newest ? &queue->newest : &entry->newer->older) = copy;
+    unlink_entry(stripe, entry);
+    link_entry(stripe, copy);
+    pl_entry_release(entry);
+}
+
+/* The first segment alone cannot have that many holes, so there is a second. */
+static void free_emptiest_segment(struct pl_stripe *stripe)
+{
+    struct pl_segment **emptiest = &stripe->segments->next, *segment;
+
+    for (struct pl_segment **at = emptiest; *at != NULL; at = &(*at)->next)
+        if ((*at)->removed_bytes > (*emptiest)->removed_bytes)
+            emptiest = at;
+    segment = *emptiest;
+    *emptiest = segment->next;
+    for (size_t offset = 0; offset < segment->used_bytes;) {
+        struct pl_entry *entry = pl_segment_entry_at(segment, offset);
+
+        offset += charge_of(entry);
+        if (entry->place != PL_ENTRY_REMOVED)
+            relocate(stripe, entry);
+    }
+    stripe->removed_bytes -= segment->removed_bytes;
+    pl_segment_release(segment);
+}
+
+/* ---- adding and invalidating ---- */
+
 void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_entry *entry)
 {
     entry->place = PL_ENTRY_PENDING;
@@ -215,19 +287,27 @@ void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_entry *entry)
 void pl_stripe_store(struct pl_stripe *stripe, struct pl_entry *entry)
 {
     struct pl_stripe_bucket *bucket = bucket_of(stripe, entry->name.hash);
+    size_t size = pl_entry_size(entry, entry->value.bytes.len);
     bool has_returned = bucket->ghost == ghost_of(entry);
 
-    if (charge_of(entry) > stripe->bytes_max / ENTRY_SHARE)
+    if (size > stripe->bytes_max / ENTRY_SHARE)
+        return;
+    if (size >= segment_bytes(stripe) / PL_ENTRIES_IN_SEGMENT_MIN)
+        pl_entry_share(entry);
+    else if ((entry = pack(stripe, entry)) == NULL)
         return;
     if (has_returned)
         bucket->ghost = 0;
-    atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
     link_entry(stripe, entry);
     enqueue(stripe, entry, has_returned ? PL_ENTRY_MAIN : PL_ENTRY_SMALL);
     stripe->stored_count++;
     fit_tables(stripe);
     while (pl_stripe_bytes(stripe) > stripe->bytes_max && age(stripe))
         continue;
+    /* After many invalidations the next entries share the work, which frees at least twice what they add. */
+    for (size_t before = stripe->removed_bytes; stripe->removed_bytes > stripe->bytes_max / HOLES_SHARE &&
+                                                before - stripe->removed_bytes < 2 * size;)
+        free_emptiest_segment(stripe);
 }
 
 void pl_stripe_invalidate(struct pl_stripe *stripe, struct pl_scope scope)

@@ -2,7 +2,7 @@
 #ifndef PL_CACHE_STRIPE_H
 #define PL_CACHE_STRIPE_H
 
-#include "cache/cache.h"
+#include "cache/entry.h"
 
 #include <pthread.h>
 
@@ -16,28 +16,6 @@
  *
  * The caller holds `lock` for every function that takes a stripe, except init and deinit.
  */
-enum pl_entry_place { PL_ENTRY_SMALL, PL_ENTRY_MAIN, PL_ENTRY_PENDING, PL_ENTRY_REMOVED };
-
-/** What identifies an entry, apart from the bytes of its key. */
-struct pl_entry_name {
-    struct pl_scope scope;
-    uint64_t hash;
-    uint32_t lengths[2];
-};
-
-/** One allocation: the two parts of the key follow, and then the value's bytes. */
-struct pl_entry {
-    struct pl_cache_value value;
-    struct pl_entry_name name;
-    uint64_t generation, expires_ns;
-    struct pl_entry *next_by_key;
-    struct pl_entry *next_by_scope, **at_by_scope;
-    struct pl_entry *older, *newer;
-    atomic_uint references;
-    uint8_t place; /* enum pl_entry_place */
-    uint8_t hits;
-};
-
 struct pl_stripe {
     _Alignas(64) pthread_mutex_t lock;
     struct pl_stripe_bucket *buckets;
@@ -47,6 +25,9 @@ struct pl_stripe {
         struct pl_entry *oldest, *newest;
         size_t bytes;
     } queues[2];
+    struct pl_segment *segments; /* new entries go into the first */
+    size_t
+        removed_bytes; /* the holes in them, which are not charged. Above an eighth of the budget, segments are freed */
     size_t bytes_max;
     size_t stored_count;
     uint64_t invalidated, evicted;
@@ -73,7 +54,7 @@ struct pl_entry *pl_stripe_find(const struct pl_stripe *stripe, const struct pl_
 /** A pending entry can be found and invalidated. It is not charged, and its memory stays the caller's. */
 void pl_stripe_add_pending(struct pl_stripe *stripe, struct pl_entry *entry);
 
-/** Keep an entry from malloc(), with a reference of the stripe's own, unless it is too large. Others are evicted for it. */
+/** Keep a copy of an entry that is in no segment, or a reference, unless it is too large. Others are evicted for it. */
 void pl_stripe_store(struct pl_stripe *stripe, struct pl_entry *entry);
 
 /** Remove a stored or pending entry. A stored one leaves a ghost. */
@@ -87,10 +68,7 @@ size_t pl_stripe_bytes(const struct pl_stripe *stripe);
 static inline const struct pl_cache_value *pl_entry_hit(struct pl_entry *entry)
 {
     entry->hits += entry->hits < 3;
-    atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
-    return &entry->value;
+    return pl_entry_share(entry);
 }
-
-void pl_entry_release(struct pl_entry *entry);
 
 #endif

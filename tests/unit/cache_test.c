@@ -2,6 +2,7 @@
 #include "cache_fixture.h"
 #include "failing_allocation.h"
 
+#include <malloc.h>
 #include <math.h>
 #include <pthread.h>
 #include <sched.h>
@@ -183,6 +184,45 @@ static void bytes_never_exceed_the_budget(void)
     CHECK(keep(item("large", ""), pl_bytes(zeroes, BUDGET / 8)) && !has(item("large", "")));
 }
 
+static size_t heap_bytes(void)
+{
+    struct mallinfo2 info = mallinfo2();
+
+    return info.arena + info.hblkhd;
+}
+
+/* Every tenth entry is popular, and outlasts its neighbours. A sanitizer's heap appears empty. */
+static void popular_entries_are_moved_together_when_sizes_change(void)
+{
+    enum { LARGE_BUDGET = 16 << 20, SMALL_ENTRIES = 30000 };
+    const struct pl_cache_value *value, *held;
+    uint32_t first = 0;
+    struct pl_cache_key key = numbered(&first);
+    size_t before;
+
+    pl_cache_tune_allocator();
+    open_cache(LARGE_BUDGET, 0);
+    before = heap_bytes();
+    for (uint32_t i = 0; i < SMALL_ENTRIES; i++) {
+        uint32_t words[64] = { i };
+
+        CHECK(keep(numbered(&i), pl_bytes(words, sizeof words)));
+        CHECK(i % 10 != 0 || has(numbered(&i)));
+    }
+    held = pl_cache_get(thread, &key, now_ns);
+    for (uint32_t i = SMALL_ENTRIES; i < SMALL_ENTRIES + 200; i++)
+        CHECK(keep(numbered(&i), pl_bytes(zeroes, 200000)));
+    CHECK(heap_bytes() < before + LARGE_BUDGET / 4 * 5);
+    for (uint32_t i = 0; i < SMALL_ENTRIES; i += 10) {
+        key = numbered(&i);
+        value = pl_cache_get(thread, &key, now_ns);
+        CHECK(value != NULL && pl_get_le32(value->bytes.data) == i);
+        pl_cache_release(value);
+    }
+    CHECK(held->bytes.len == 256 && pl_get_le32(held->bytes.data) == 0);
+    pl_cache_release(held);
+}
+
 enum { KEYS = 20000 };
 
 /* The hits of an LRU cache of `capacity` entries, as a circular list with its head at KEYS. */
@@ -318,6 +358,7 @@ int main(void)
     RUN(a_procedure_voids_everything_without_watch);
     RUN(entries_expire_during_the_last_tenth_of_the_ttl);
     RUN(bytes_never_exceed_the_budget);
+    RUN(popular_entries_are_moved_together_when_sizes_change);
     RUN(the_hit_ratio_is_above_that_of_lru);
     RUN(without_memory_a_reader_passes_or_gets_an_error);
     RUN(each_waiter_is_answered_once_on_its_own_thread);
