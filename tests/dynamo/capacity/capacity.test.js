@@ -2,7 +2,7 @@
 // What each operation says that it consumed.
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { arn, attribute, index, KEYS_ONLY, useServer } from "../lib/suite.js";
+import { arn, attribute, index, KEYS_ONLY, uncached, useServer } from "../lib/suite.js";
 import { N, S } from "../lib/values.js";
 
 const text = (bytes) => S("x".repeat(bytes));
@@ -42,7 +42,7 @@ describe("ConsumedCapacity", () => {
   });
   describe("of GetItem, in units of 4 KB:", () => {
     for (const [bytes, wanted] of [[40, 1], [4096, 1], [4097, 2], [8192, 2], [8193, 3], [409600, 100]])
-      it(`${bytes} bytes make ${wanted}, half of it eventually`, async () => {
+      it(`${bytes} bytes make ${wanted}, half of it eventually`, uncached("a hit costs no units"), async () => {
         const p = `get ${bytes}`;
         await put(sized(p, bytes));
         assert.equal(await units("GetItem", { Key: Key(p), ConsistentRead: true }), wanted);
@@ -171,7 +171,7 @@ describe("ConsumedCapacity", () => {
   });
 
   describe("of batches:", () => {
-    it("reads are rounded one by one", async () => {
+    it("reads are rounded one by one", uncached("a hit costs no units"), async () => {
       await put(sized("b1", 4097));
       await put(sized("b2", 40));
       const Keys = ["b1", "b2", "none"].map(Key);

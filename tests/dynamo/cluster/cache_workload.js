@@ -136,7 +136,7 @@ export class Workload {
   /** The result, or undefined if a fault has interrupted the request. */
   #unlessInterrupted(request) {
     return request.catch(async (error) => {
-      if (!INTERRUPTED.test(error.message)) throw error;
+      if (!INTERRUPTED.test(`${error.code} ${error.message}`)) throw error;
       await setTimeout(20);
     });
   }

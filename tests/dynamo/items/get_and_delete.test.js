@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { ask, makeTable, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
+import { uncached } from "../lib/suite.js";
 
 const P = "One or more parameter values were invalid: ";
 
@@ -56,7 +57,7 @@ describe("GetItem and DeleteItem", () => {
   ])
     it(`GetItem refuses ${what}`, () => refuses(client, "GetItem", input("a", more), "ValidationException", sentence));
 
-  it("counts half for an eventual read", async () => {
+  it("counts half for an eventual read", uncached("a hit costs no units"), async () => {
     assert.equal((await get("a", { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity.CapacityUnits, 0.5);
     assert.equal((await get("a", { ReturnConsumedCapacity: "TOTAL", ConsistentRead: true })).ConsumedCapacity.CapacityUnits, 1);
     assert.deepEqual((await get("a", { ReturnConsumedCapacity: "INDEXES" })).ConsumedCapacity, { TableName: "Things", CapacityUnits: 0.5, Table: { CapacityUnits: 0.5 } });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import { P, arn, useServer } from "../lib/suite.js";
+import { P, arn, uncached, useServer } from "../lib/suite.js";
 import { L, M, N, S } from "../lib/values.js";
 
 const MISMATCH = "The provided key element does not match the schema";
@@ -76,13 +76,13 @@ describe("GetItem", () => {
         await db.ask("PutItem", { TableName: "Single", Item: { p: S(p), v: S("x".repeat(bytes - 2 - p.length)) } });
     });
     for (const [p, units] of [["none", 1], ["small", 1], ["four", 1], ["more", 2], ["huge", 98]])
-      it(`counts ${units} for ${p}, strongly, and half of it eventually`, async () => {
+      it(`counts ${units} for ${p}, strongly, and half of it eventually`, uncached("a hit costs no units"), async () => {
         const capacity = async (ConsistentRead) =>
           (await db.ask("GetItem", { TableName: "Single", Key: { p: S(p) }, ConsistentRead, ProjectionExpression: "p", ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity;
         assert.deepEqual(await capacity(true), { TableName: "Single", CapacityUnits: units });
         assert.deepEqual(await capacity(false), { TableName: "Single", CapacityUnits: units / 2 });
       });
-    it("tells the table's part when indexes are asked for", async () =>
+    it("tells the table's part when indexes are asked for", uncached("a hit costs no units"), async () =>
       assert.deepEqual((await get({ ReturnConsumedCapacity: "INDEXES" })).ConsumedCapacity, { TableName: "Pairs", CapacityUnits: 0.5, Table: { CapacityUnits: 0.5 } }));
     it("tells nothing unasked", async () => assert.equal((await get({ ReturnConsumedCapacity: "NONE" })).ConsumedCapacity, undefined));
   });
