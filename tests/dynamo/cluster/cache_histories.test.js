@@ -44,7 +44,7 @@ const FAULTS = {
     await must(leader, `NODE LEAD ${pick(origin.nodes.filter((node) => node !== leader)).name}`);
   },
   "partitions that move": async (origin) => {
-    for (let moves = 0; moves < 2; ) moves += (await origin.move(anyKey())) ? 1 : 0;
+    for (let moves = 0; moves < 8; await setTimeout(100)) moves += (await origin.move(anyKey())) ? 1 : 0;
   },
   "a partition that moves away and back behind a paused cache": (origin, cache) => pause(cache.pid, async () => {
     let P, home;

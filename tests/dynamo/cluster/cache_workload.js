@@ -218,10 +218,13 @@ export class Workload {
     // A write with an unknown outcome may still arrive, and its index entry later.
     const isSettled = this.writes.map((writes) => !this.origin.isRing || writes.every((write) => write.ackedMs));
     await setTimeout(MAX_STALE_MS);
-    for (const how of Object.keys(READS).filter((name) => !/SELECT|projection/.test(name)))
-      for (const key of /scan/i.test(how) ? [0] : all)
-        for (const group of groupsOf(key).slice(isOfIndex(how) ? 0 : 1)) await until(() => this.#read(client, key, how, group, isSettled[key]));
     client.close();
+    await Promise.all(Object.keys(READS).filter((how) => !/SELECT|projection/.test(how)).map(async (how) => {
+      const reader = new Client();
+      for (const key of /scan/i.test(how) ? [0] : all)
+        for (const group of groupsOf(key).slice(isOfIndex(how) ? 0 : 1)) await until(() => this.#read(reader, key, how, group, isSettled[key]));
+      reader.close();
+    }));
   }
 
   /** Each acknowledged addition was made, and none was made twice. */
