@@ -242,6 +242,8 @@ pl_unit_test(wire_test pl_node pl_codec)
 target_link_options(wire_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(lane_test pl_stream)
 pl_unit_test(embed_test pl_embed pl_codec fault_disk)
+pl_unit_test(invalidations_order_test pl_embed pl_codec)
+target_link_options(invalidations_order_test PRIVATE -Wl,--wrap=pl_state_publish,--wrap=pl_invalidations_begin)
 pl_unit_test(trigger_test pl_embed pl_codec)
 target_link_options(trigger_test PRIVATE -Wl,--wrap=pl_shard_append,--wrap=pl_shard_run_sync,--wrap=pl_trigger_step
                     -Wl,--wrap=pl_shard_update_progress,--wrap=pl_router_run)
