@@ -105,7 +105,8 @@ describe("a cache's line port #direct", function()
 
   setup(function()
     start_origin()
-    start_cache("--admin", "127.0.0.1:0", "--io-threads", "2", "--max-stale-ms", "10000")
+    start_cache("--admin", "127.0.0.1:0", "--io-threads", "2", "--max-stale-ms", "10000",
+      "--origin-timeout", "60")
     c, direct = connect(cache), connect(origin)
     for s = 1, 3 do assert.are.equal("OK", direct:ask(put("a", s, s))) end
     assert.are.equal("OK", direct:ask('PUT Things {"P":"all","S":1,"G":"g","B":{"$binary":"AP8="},"Z":null,' ..
@@ -163,13 +164,45 @@ describe("a cache's line port #direct", function()
     end
   end)
 
+  it("holds a write back until the misses before it are answered", function()
+    local lines = { [501] = put("later", 1, 500) }
+    for s = 1, 500 do lines[s] = "GET " .. key("later", s) end
+    c:send(table.unpack(lines))
+    for _ = 1, #lines do assert.are.equal("OK", c:reply()) end
+  end)
+
+  it("refuses requests when too many wait for the origin, and answers each one once", function()
+    local clients, lines, refused = {}, {}, 0
+    for i = 1, 1000 do lines[i] = "#t GET " .. key "none" .. " CONSISTENT" end
+    signal(origin, "STOP")
+    finally(function() signal(origin, "CONT") end)
+    for i = 1, 11 do clients[i] = connect(cache):send(table.unpack(lines)):send "#last PING" end
+    for _, client in ipairs(clients) do
+      client.left = #lines
+      for reply in client.reply, client do
+        if reply == "#last OK" then break end
+        assert.matches("^#t ERR RequestLimitExceeded", reply)
+        client.left, refused = client.left - 1, refused + 1
+      end
+    end
+    assert.is_true(refused >= 1000)
+    signal(origin, "CONT")
+    for _, client in ipairs(clients) do
+      for _ = 1, client.left do assert.are.equal("#t OK", client:reply()) end
+      assert.are.equal("OK", client:ask "QUIT")
+      assert.is_nil(client.from:read "l")
+    end
+  end)
+
   it("shows what a procedure, a batch and a transaction have written", function()
     for n = 1, 300 do
-      local writes = { ('CALL set {"n":%d}'):format(n), ('BATCH WRITE {"Things":{"put":[%s]}}'):format(item("called", n)),
+      local writes = { ('CALL set {"n":%d}'):format(n),
+        ('BATCH WRITE {"Things":{"put":[%s]}}'):format(item("called", n)),
         ('TRANSACT [{"put":"Things","item":%s}]'):format(item("called", n)) }
       local read, reply = "GET " .. key "called", "OK " .. item("called", n)
       if n % 4 == 0 then
-        read, reply = 'TRANSACT [{"get":"Things","key":{"P":"called","S":1}}]', "ROW" .. reply:sub(3) .. '\nEND {"count":1}'
+        read = 'TRANSACT [{"get":"Things","key":{"P":"called","S":1}}]'
+        reply = "ROW " .. item("called", n) .. '\nEND {"count":1}'
       end
       assert.matches("^OK", c:send(writes[n % 3 + 1], read):reply())
       assert.are.equal(reply, c:reply())
@@ -260,7 +293,8 @@ describe("a cache's line port #direct", function()
     for name in pairs(fields) do
       assert(samples["perilune_cache_" .. name] or samples["perilune_cache_" .. name .. "_total"], name)
     end
-    for name in markdown.read "packaging/monitoring/alerts.yml":gmatch "perilune_cache_[%l_]+" do assert(samples[name]) end
+    local rules = markdown.read "packaging/monitoring/alerts.yml"
+    for name in rules:gmatch "perilune_cache_[%l_]+" do assert(samples[name], name) end
     assert.are.equal(fields.item_hits, samples.perilune_cache_item_hits_total)
     assert.are.equal(1, samples.perilune_ready)
     assert.is_true(admin.sum(samples, "perilune_requests_total", 'operation="GET",outcome="ok"') > 0)

@@ -189,7 +189,7 @@ function run.cache(at, block)
     at:localize(start.command))
   shows(at:localize(start.reply:gsub("%d+", ports)), table.concat(cache.lines, "\n") .. "\n", start.command)
   for _, step in ipairs(steps) do
-    local command = step.command:gsub("%d+", ports):gsub("^perilune", function() return server.quote(server.program) end)
+    local command = server.quote(server.program) .. step.command:gsub("%d+", ports):match("^perilune( .*)")
     shows(step.reply, (server.execute(command)), step.command)
   end
 end
