@@ -53,11 +53,12 @@ for (const kind of ["serve", "cache"]) {
       });
     }
 
-    it("keep the meaning of their attribute lists when the server is killed and another client comes first", async () => {
+    it("keep the meaning of their attribute lists when the server is killed and another client comes first", async (t) => {
       const item = (p, name) => ({ TableName: "KeysS", Item: { p: { S: p }, [name]: { N: "1" } } });
       for (const client of clients) await client.call("PutItem", item("old", "price"));
       await dax.killAndStart(() => appendFileSync(dax.namesFile, '["cut off'));
       const newcomer = openDax(CLIENTS[0], dax.url);
+      t.after(() => newcomer.close());
       for (let i = 0; i < 20; i++) await newcomer.call("PutItem", item("new", `colour${i}`));
       await dax.killAndStart();
       for (const client of [...clients, newcomer]) {
@@ -66,7 +67,6 @@ for (const kind of ["serve", "cache"]) {
         const deleted = await dax.http("DeleteItem", { TableName: "KeysS", Key: { p: input.Item.p }, ReturnValues: "ALL_OLD" });
         assert.deepEqual(deleted.Attributes, input.Item);
       }
-      newcomer.close();
     });
 
     it("get the same results after those restarts", async () => {
