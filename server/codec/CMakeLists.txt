@@ -2,6 +2,7 @@ add_library(pl_codec STATIC
   line_authorize.c line_batch.c line_clauses.c line_parse.c line_transact.c line_write.c verbs.c
   access_key.c encoding.c rpc_frames.c http.c http_chunks.c http_response.c http_usual.c http_write.c sigv4.c sigv4_read.c
   key_set.c permission.c
+  dax/expression.c dax/frame.c dax/names.c dax/reply.c dax/request.c dax/token.c dax/translation.c dax/value.c
   dynamo/arn.c
   dynamo/authorize.c
   dynamo/batch.c
@@ -45,5 +46,4 @@ add_library(pl_codec STATIC
   dynamo/update_table.c
   dynamo/wording.c
   dynamo/wrong_value.c)
-target_link_libraries(pl_codec PUBLIC pl_model m llhttp PkgConfig::DEFLATE PkgConfig::NETTLE)
-add_subdirectory(dax)
+target_link_libraries(pl_codec PUBLIC pl_model m llhttp PkgConfig::CBOR PkgConfig::DEFLATE PkgConfig::NETTLE)

@@ -46,4 +46,4 @@ add_library(pl_front STATIC
   request_metrics.c
   tail.c
   watch.c)
-target_link_libraries(pl_front PUBLIC pl_codec pl_dax pl_net pl_node pl_region)
+target_link_libraries(pl_front PUBLIC pl_codec pl_net pl_node pl_region)
