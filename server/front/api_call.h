@@ -18,8 +18,12 @@ struct pl_api_call {
     /** Run `dynamo.op` at another node, and then call pl_api_call_resume(). NULL: such a call is refused whole. */
     void (*send)(struct pl_api_call *call);
 
-    const char *cache_result; /* set by a cache: "hit", "miss" or "pass" */
-    bool was_sent;            /* one of its operations */
+    /* Set by a cache, and cleared by the owner in `done`. */
+    const char *cache_result; /* "hit" or "miss"; NULL: it was passed through, or refused */
+    struct pl_bytes
+        cached_body; /* if not empty, the answer instead of `dynamo.body`; good only during `done` */
+
+    bool was_sent; /* one of its operations */
     enum pl_outcome outcome;
     struct pl_dynamo_request dynamo; /* fresh, or reset */
 };

@@ -155,14 +155,19 @@ static bool filter_page(struct pl_exchange *x)
     return true;
 }
 
-static void write_cache_result(struct pl_exchange *x)
+static void answer_from_cache(struct pl_exchange *x)
 {
+    struct pl_bytes body =
+        x->call.cached_body.len > 0 ? x->call.cached_body : pl_buf_view(&x->call.dynamo.body);
+
     pl_buf_append_bytes(&x->more, pl_str("X-Perilune-Cache: "));
     pl_buf_append_bytes(&x->more, pl_str(x->call.cache_result != NULL ? x->call.cache_result : "pass"));
     pl_buf_append_bytes(&x->more, pl_str("\r\n"));
     if (pl_buf_status(&x->more) != 0)
         pl_buf_clear(&x->more);
     x->call.cache_result = NULL;
+    x->call.cached_body.len = 0;
+    answer(x, x->call.dynamo.status, x->reply.content_type, body);
 }
 
 static void conclude(struct pl_exchange *x)
@@ -174,8 +179,9 @@ static void conclude(struct pl_exchange *x)
         x->listing = NULL;
     }
     if (loop_of(x)->options.backend != NULL)
-        write_cache_result(x);
-    answer(x, x->call.dynamo.status, x->reply.content_type, pl_buf_view(&x->call.dynamo.body));
+        answer_from_cache(x);
+    else
+        answer(x, x->call.dynamo.status, x->reply.content_type, pl_buf_view(&x->call.dynamo.body));
 }
 
 static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)

@@ -307,14 +307,18 @@ static void answer_page(struct pl_cache_waiter *waiter, const struct pl_cache_va
     struct run *run = pl_container_of(waiter, struct run, waiter);
     struct pl_dynamo_request *request = request_of(run);
 
-    if (value->rc != 0)
+    request->status = 200;
+    if (value->rc != 0) {
         set_failure(request, value);
-    else
+    } else if (request->op.asked.report == PL_CAPACITY_NONE) {
+        run->call->cached_body = value->bytes;
+    } else {
         set_body(request, 200, value->bytes, PL_ENOMEM);
-    pl_cache_release(value);
-    if (request->status == 200 && request->op.asked.report != PL_CAPACITY_NONE)
-        add_capacity(run);
+        if (request->status == 200)
+            add_capacity(run);
+    }
     answer(run);
+    pl_cache_release(value);
 }
 
 /* The call's own body is scratch until answer_page(). */
