@@ -34,6 +34,7 @@ struct connection {
     bool has_link;
     struct pl_tls *tls;
     uint64_t deadline_ms; /* for connecting; once it has answered, for staying idle */
+    uint64_t sent_ms;
     bool has_answered;
     struct pl_origin_call *call; /* NULL: it is free */
     struct pl_http_response response;
@@ -44,7 +45,7 @@ struct pl_origin {
     const struct pl_origin_urls *urls;
     uv_timer_t timer;
     struct connection *connections;
-    uint32_t connection_count, connections_max;
+    uint32_t connection_count;
     uint32_t url;      /* that new connections go to */
     uint32_t failures; /* of URLs, since the last reply */
     uint64_t pause_until_ms;
@@ -73,18 +74,51 @@ int pl_origin_open(struct pl_proxy_thread *thread, struct pl_origin **out)
 {
     const struct pl_proxy_options *options = &thread->proxy->options;
     struct pl_origin *origin = calloc(1, sizeof *origin);
-    uint32_t share = (uint32_t)options->settings.origin_connections / options->loop_count;
 
     if (origin == NULL)
         return PL_ENOMEM;
     origin->thread = thread;
     origin->urls = thread->proxy->urls;
-    origin->connections_max = share > 0 ? share : 1;
     origin->waiting_end = &origin->waiting;
     origin->signer.region = options->region;
     uv_timer_init(&thread->loop->uv, &origin->timer);
     *out = origin;
     return 0;
+}
+
+/* --- the limit of connections: each thread may have one, and the others go to the threads that need them --- */
+
+static uint64_t fair_share(const struct pl_origin *origin)
+{
+    const struct pl_proxy_options *options = &origin->thread->proxy->options;
+
+    return options->settings.origin_connections / options->loop_count;
+}
+
+static bool take_slot(struct pl_origin *origin)
+{
+    struct pl_proxy *proxy = origin->thread->proxy;
+
+    if (origin->connection_count > 0 && --proxy->spare_connections < 0) {
+        proxy->spare_connections++;
+        if (origin->connection_count < fair_share(origin))
+            proxy->starved_until_ms = now_ms(origin) + 2 * TICK_MS;
+        return false;
+    }
+    origin->connection_count++;
+    return true;
+}
+
+static void return_slot(struct pl_origin *origin)
+{
+    if (--origin->connection_count > 0)
+        origin->thread->proxy->spare_connections++;
+}
+
+static bool owes_slot(const struct pl_origin *origin)
+{
+    return origin->connection_count > fair_share(origin) &&
+           now_ms(origin) < origin->thread->proxy->starved_until_ms;
 }
 
 /* --- the queue --- */
@@ -339,7 +373,7 @@ static void conclude(struct connection *c)
     c->deadline_ms = now_ms(origin) + idle_ms(&c->response);
     origin->failures = 0;
     origin->thread->loop->touched = true;
-    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0)
+    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || owes_slot(origin))
         close_connection(c);
     if (is_unavailable || verdict != USABLE)
         leave_url(origin, c->url);
@@ -408,7 +442,7 @@ static void free_connection(struct connection *c)
     *c->link_to = c->next;
     if (c->next != NULL)
         c->next->link_to = c->link_to;
-    c->origin->connection_count--;
+    return_slot(c->origin);
     pl_proxy_release(c->origin->thread);
     uv_freeaddrinfo(c->found);
     pl_tls_free(c->tls);
@@ -510,6 +544,7 @@ static void resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *foun
     connect_to_next(c, status != 0 ? uv_strerror(status) : "its name has no address");
 }
 
+/* In a slot that was taken. */
 static bool open_connection(struct pl_origin *origin)
 {
     const struct pl_address *address = &origin->urls->addresses.each[origin->url];
@@ -521,6 +556,7 @@ static bool open_connection(struct pl_origin *origin)
     if (c == NULL ||
         uv_getaddrinfo(&origin->thread->loop->uv, &c->lookup, resolved, address->host, port, &hints) != 0) {
         free(c);
+        return_slot(origin);
         return false;
     }
     c->origin = origin;
@@ -532,7 +568,6 @@ static bool open_connection(struct pl_origin *origin)
     if (c->next != NULL)
         c->next->link_to = &c->next;
     origin->connections = c;
-    origin->connection_count++;
     origin->thread->holds++;
     return true;
 }
@@ -547,6 +582,7 @@ static void send_call(struct connection *c, struct pl_origin_call *call)
     char target[96];
 
     c->call = call;
+    c->sent_ms = now_ms(origin);
     pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
     snprintf(target, sizeof target, "DynamoDB%s_20120810.%s", call->call->streams ? "Streams" : "",
              call->call->name);
@@ -570,8 +606,8 @@ void pl_origin_flush(struct pl_origin *origin)
             close_connection(c);
         else if (c->phase == OPEN && c->call == NULL)
             send_call(c, dequeue(origin, &origin->waiting));
-    while (coming < origin->waiting_count && origin->connection_count < origin->connections_max &&
-           now_ms(origin) >= origin->pause_until_ms && open_connection(origin))
+    while (coming < origin->waiting_count && now_ms(origin) >= origin->pause_until_ms && take_slot(origin) &&
+           open_connection(origin))
         coming++;
 }
 
@@ -588,12 +624,14 @@ static void check_connection(struct connection *c, uint64_t now)
         else if (now >= c->deadline_ms)
             break_off(c, "it does not answer");
     } else if (c->call == NULL) {
-        if (now >= c->deadline_ms)
+        if (now >= c->deadline_ms || owes_slot(origin))
             close_connection(c);
     } else if (now >= c->call->deadline_ms) {
         explain(c, "there was no reply in time", &why);
-        leave_url(origin, c->url);
-        pl_origin_report_failure(origin->thread->proxy, &why);
+        if (now - c->sent_ms >= timeout_ms(origin) / 2) { /* otherwise it has lost its time in the queue */
+            leave_url(origin, c->url);
+            pl_origin_report_failure(origin->thread->proxy, &why);
+        }
         fail(origin, close_connection(c), true, &why);
     }
 }

@@ -309,6 +309,7 @@ int pl_proxy_open(const struct pl_proxy_options *options, struct pl_proxy **out,
     };
     proxy->options = *options;
     proxy->health = PL_EINPROGRESS;
+    proxy->spare_connections = (int)options->settings.origin_connections - (int)options->loop_count;
     pthread_mutex_init(&proxy->lock, NULL);
     rc = open_parts(proxy, why);
     if (rc == 0)

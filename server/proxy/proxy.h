@@ -56,10 +56,12 @@ struct pl_proxy {
     struct pl_credentials *credentials; /* NULL: there are none */
     struct pl_proxy_tables *tables;
 
-    atomic_uint busy_threads;    /* that may still have clients */
-    atomic_uint waiting_count;   /* calls in the queues of all threads (origin.h) */
-    atomic_size_t waiting_bytes; /* their bodies */
-    atomic_int health;           /* see pl_origin_check_health() */
+    atomic_uint busy_threads;          /* that may still have clients */
+    atomic_uint waiting_count;         /* calls in the queues of all threads (origin.h) */
+    atomic_size_t waiting_bytes;       /* their bodies */
+    atomic_int spare_connections;      /* to the origin, beyond one for each thread */
+    _Atomic uint64_t starved_until_ms; /* a thread lacks its share of them; by uv_now() */
+    atomic_int health;                 /* see pl_origin_check_health() */
     atomic_bool wants_probe;
 
     pthread_mutex_t lock;                       /* of what follows */

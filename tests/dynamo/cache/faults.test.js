@@ -173,6 +173,26 @@ describe("a cache whose origin misbehaves", () => {
     assert.deepEqual((await Promise.all(calls)).map(({ status }) => status).sort(), [200, 200, 200, 200, 200, 400]);
   });
 
+  it("lets one thread use the connections that others do not need, within the limit", async (t) => {
+    const shared = await startCache(relay, "--origin-connections", "6", "--io-threads", "2", "--origin-timeout", "120");
+    t.after(() => shared.stop());
+    const held = [], tables = ["One", "Two", "Three", "Four", "Five"];
+    const hold = (name, count) => Array.from({ length: count }, () => relay.next(name, ({ send }) => held.push(send)));
+    const RequestItems = Object.fromEntries(tables.map((name) => [name, { Keys: [{ p: S("a") }] }]));
+    for (const name of tables) await makeTable(origin.client, name);
+    hold("BatchGetItem", 5);
+    const wide = call(shared, "BatchGetItem", { RequestItems });
+    await until(() => held.length === 5);
+    held.splice(0).forEach((send) => send());
+    assert.equal((await wide).status, 200);
+    hold("DescribeLimits", 12);
+    const calls = Array.from({ length: 12 }, () => call(shared, "DescribeLimits", {}));
+    await until(() => held.length >= 6);
+    assert.equal(held.length, 6);
+    const releasing = setInterval(() => held.splice(0).forEach((send) => send()), 10);
+    for (const reply of await Promise.all(calls).finally(() => clearInterval(releasing))) assert.equal(reply.status, 200);
+  });
+
   it("goes to the next URL, serves hits while all are down, and recovers", async (t) => {
     let first = await startRelay(origin);
     const second = await startRelay(origin), both = await startCache([first, second], "--io-threads", "1");
