@@ -211,8 +211,8 @@ describe("the folders of server/", function()
       end
     end
     table.sort(loose)
-    assert.are.equal("banner banner check check config config main project project regions regions server server",
-      table.concat(loose, " "))
+    assert.are.equal("banner banner cache_server cache_server check check config config frontend frontend main \z
+      project project regions regions server server", table.concat(loose, " "))
   end)
 
   it("include only what they may see", function()
