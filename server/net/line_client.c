@@ -542,10 +542,11 @@ static void resolve(struct pl_line_client *c)
 static void watch_silence(struct pl_line_client *c)
 {
     uint64_t silent_ms = now_ms(c) - c->heard_ms, ping_ms = c->options.silence_ms / PINGS_IN_SILENCE;
+    bool is_patient = c->phase == READY && c->requests != NULL && silent_ms <= c->options.patience_ms;
 
     if (c->phase == READY && c->is_held)
         return;
-    if (silent_ms > c->options.silence_ms) {
+    if (silent_ms > c->options.silence_ms && !is_patient) {
         break_off(c, "it does not answer");
     } else if (c->phase == READY && silent_ms >= ping_ms && now_ms(c) - c->pinged_ms >= ping_ms) {
         c->pinged_ms = now_ms(c);

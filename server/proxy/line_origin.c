@@ -63,6 +63,7 @@ static int open_lane(struct pl_proxy_thread *thread, struct lane *lane)
     lane->thread = thread;
     lane->dialer = (struct pl_proxy_dialer){ .proxy = thread->proxy, .closed = lane_closed };
     options = pl_proxy_line_options(&lane->dialer, &thread->loop->uv, &thread->loop->scratch->wire);
+    options.patience_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
     options.requests_max = 2 * WAITING_MAX; /* each may have an ORDER before it */
     return pl_line_client_open(&options, &lane->client);
 }
