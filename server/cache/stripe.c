@@ -260,7 +260,8 @@ static void free_emptiest_segment(struct pl_stripe *stripe)
 {
     struct pl_segment **emptiest = &stripe->segments->next, *segment;
 
-    for (struct pl_segment **at = emptiest; *at != NULL; at = &(*at)->next)
+    PL_ASSERT(*emptiest != NULL);
+    for (struct pl_segment **at = &(*emptiest)->next; *at != NULL; at = &(*at)->next)
         if ((*at)->removed_bytes > (*emptiest)->removed_bytes)
             emptiest = at;
     segment = *emptiest;

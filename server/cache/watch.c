@@ -359,7 +359,8 @@ static void note_database(struct pl_cache_watch *watch, const struct pl_watch_re
     if (strcmp(reply->database, watch->database) == 0 && reply->partition_count == partition_count_of(watch))
         return;
     end_leases(watch);
-    pl_cache_invalidate_table(watch->cache, NULL, now_ns);
+    /* A key may now fall into a partition with a lower generation. None is above that of scans. */
+    atomic_fetch_add(&watch->cache->everything.number, 1 + atomic_load(&watch->leases->all.generation));
     memset(watch->grantors, 0, sizeof watch->grantors);
     atomic_store(&watch->leases->partition_count, (uint32_t)reply->partition_count);
     snprintf(watch->database, sizeof watch->database, "%s", reply->database);

@@ -141,7 +141,9 @@ static int keep_readable(struct pl_request *request, struct pl_watch_question *q
 /* A port stays open, so there must be none for a group that a client has made up. */
 static bool is_known_group(const struct pl_loop *loop, uint16_t group)
 {
-    for (const struct pl_port *port = &loop->meta; port != NULL; port = port->next)
+    if (group == 0)
+        return true;
+    for (const struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
         if (port->group == group)
             return true;
     for (uint32_t p = 0; pl_role_is_ring(loop->role) && p < pl_node_partition_count(loop->options.node); p++)
