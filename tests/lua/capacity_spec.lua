@@ -186,7 +186,8 @@ describe("the line protocol", function()
       ("exec 3<>/dev/tcp/%s/%s; printf %%s %s >&3; cat <&3"):format(host, port, server.quote(lines .. "\nQUIT\n"))))))
   end
 
-  it("tells the capacity that a request used, whichever it is", function()
+  -- A cache's hit costs no units.
+  it("tells the capacity that a request used, whichever it is #uncached", function()
     assert.are.equal("OK", say('CREATE Things {"partition_key":"P:S","sort_key":"K:N","indexes":'
       .. '{"ByG":{"partition_key":"G:S"},"ByL":{"sort_key":"L:N","project":"keys_only"}}}'):match("^OK"))
     for _, case in ipairs {

@@ -147,7 +147,8 @@ describe("a client whose server misbehaves", function()
 end)
 
 describe("a client of a server that restarts", function()
-  it("writes and tails on, without a failure", function()
+  -- A cache refuses TAIL.
+  it("writes and tails on, without a failure #uncached", function()
     local folder, address = server.new_folder(), cluster.free_address()
     local function start()
       return assert(server.start(folder .. "/log", "--listen", address, "--data", folder .. "/data",

@@ -102,7 +102,8 @@ describe("a connected database", function()
     check.raises("inside the function of db:pipeline", function() kept:tables() end)
   end)
 
-  it("waits for a record if it is asked to", function()
+  -- A cache refuses TAIL.
+  it("waits for a record if it is asked to #uncached", function()
     local tail = assert(db:tail("Notes", { from = "latest", wait_ms = 120000 }))
     local line = [[sleep 0.2; PERILUNE_ACCESS_KEYS=%s:%s %s shell --user %s --connect %s -c 'PUT Notes {"Id":"late"}']]
     local writer <close> = assert(io.popen(line:format(rig.USER, rig.SECRET, server.program, rig.USER, served.address)))
@@ -139,7 +140,8 @@ end)
 
 describe("the client without the engine", function()
   for _, interpreter in ipairs { "lua5.4", "lua5.1 #long", "lua5.2 #long", "lua5.3 #long", "luajit #long" } do
-    it("keeps the contract in " .. interpreter, function()
+    -- A cache refuses some of the contract's verbs.
+    it("keeps the contract #uncached in " .. interpreter, function()
       local served <close> = rig.serve()
       local program = ("io.write(%s)"):format(rig.contract(served, "require('socket').sleep"))
       assert.are.equal("ok", rig.without_engine(interpreter:match "%S+", program))

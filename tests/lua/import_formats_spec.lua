@@ -185,7 +185,8 @@ describe("perilune import", function()
     end
   end)
 
-  it("points to restore when it is given a backup", function()
+  -- A cache refuses BACKUP.
+  it("points to restore when it is given a backup #uncached", function()
     at:run "perilune backup $AT saved"
     at:fails("perilune import $AT --raw Birds saved", "saved is a backup: use perilune restore --table Birds")
   end)
@@ -207,7 +208,8 @@ describe("perilune import", function()
     assert.are.equal('{"Id":"b","Ring":2,"ring":1}', at:items "Birds")
   end)
 
-  it("finds an index key in any letter case in CSV, and warns of it in JSON", function()
+  -- A cache refuses BACKUP, which export uses.
+  it("finds an index key in any letter case in CSV, and warns of it in JSON #uncached", function()
     at:ask 'DROP Birds\nCREATE Birds {"partition_key":"Id:S","indexes":{"ByRing":{"partition_key":"Ring:S"}}}'
     write "id,RING\na,7\n"
     at:run(IMPORT, "column RING is stored as Ring")

@@ -29,7 +29,8 @@ describe("a raw write", function()
   end)
   after_each(function() at:close() end)
 
-  it("skips before_write and triggers, and reaches indexes and the stream", function()
+  -- A cache refuses TAIL and CHECK.
+  it("skips before_write and triggers, and reaches indexes and the stream #uncached", function()
     refused('PUT Orders {"Id":1}', "WriteRejectedException")
     at:ask 'PUT Orders {"Id":1,"Shop":"a"} RAW\nPUT Orders {"Id":2,"Shop":"a"} RAW\nDEL Orders {"Id":2} RAW'
     at:ask 'PUT Orders {"Id":3,"Valid":true}'
@@ -44,7 +45,8 @@ describe("a raw write", function()
     assert.are.equal(3, select(2, stream:gsub('"raw":true', "")))
   end)
 
-  it("brings back the items of a backup by the manual's recipe, and runs no Lua function", function()
+  -- A cache refuses BACKUP.
+  it("brings back the items of a backup by the manual's recipe, and runs no Lua function #uncached", function()
     at:ask 'PUT Orders {"Id":1,"Shop":"a"} RAW\nPUT Orders {"Id":2,"Valid":true}'
     at.server:wait_for_triggers "Orders"
     local before = at:items "Orders"

@@ -74,7 +74,8 @@ describe("script settings", function()
     assert.error_matches(open, file .. ": No such file", 1, true)
   end)
 
-  it("appear in no log, STATS, dead letter, error or printed configuration", function()
+  -- A cache refuses DEADLETTERS.
+  it("appear in no log, STATS, dead letter, error or printed configuration #uncached", function()
     local flags = { "--data", folder .. "/data", "--scripts", folder, "--script-settings", file,
       "--script-time-ms", "60000" }
     local running = assert(server.start(folder .. "/log", table.unpack(flags)))

@@ -221,8 +221,8 @@ function server.start_cache(log_path, origin, ...)
   error("the cache does not reach its origin: " .. self:read_log())
 end
 
-local FOR_CLIENTS = { "--access-keys", "--keys-file", "--line-access", "--region", "--io-threads", "--idle-timeout",
-  "--max-line-bytes", "--max-in-flight", "--max-connections" }
+local FOR_CLIENTS = { "--access-keys", "--keys-file", "--line-access", "--region", "--account", "--io-threads",
+  "--idle-timeout", "--max-line-bytes", "--max-in-flight", "--max-connections" }
 
 --- Start a server and its cache, and return the cache. Its only holder is the server.
 ---@param log_path string

@@ -198,7 +198,8 @@ exec {COPROC[1]}>&- && wait $COPROC_PID' %s]]):format(running.address, server.qu
     assert.are.equal(0, code)
   end)
 
-  it("follows no longer than its output is read", function()
+  -- A cache refuses TAIL.
+  it("follows no longer than its output is read #uncached", function()
     running:shell("-c", 'CREATE Watched {"partition_key":"Id:N","stream":"keys_only"}', "-c", 'PUT Watched {"Id":1}')
     local follow = "timeout 60 %s shell --connect %s -c 'TAIL Watched FROM oldest' | head -n 1; echo ended"
     local pipe = assert(io.popen(follow:format(server.quote(server.program), running.address)))

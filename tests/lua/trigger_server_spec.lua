@@ -78,7 +78,8 @@ describe("triggers on a server #threads", function()
     assert.are.equal('{"count":21,"scanned":21}\n', ask("COUNT Copies"))
   end)
 
-  it("that run when the server is told to stop are ended, and begin again with the next start", function()
+  -- A cache refuses DEADLETTERS, RELOAD and CHECK.
+  it("that run when the server is told to stop are ended, and begin again with the next start #uncached", function()
     things [[ while true do end ]]
     start("--trigger-time-ms", "600000")
     ask('PUT Things {"id":"k"}')
@@ -90,7 +91,8 @@ describe("triggers on a server #threads", function()
     assert.are.equal('{"count":0}\n', ask("DEADLETTERS Things/t"))
   end)
 
-  it("are ended by the time limit, and that is a failure like any other", function()
+  -- A cache refuses DEADLETTERS, RELOAD and CHECK.
+  it("are ended by the time limit, and that is a failure like any other #uncached", function()
     things([[ if records[1].new.slow then while true do pcall(function() while true do end end) end end
               db:put("Copies", { id = "after" }) ]], "retries = 0, batch = 1,")
     start("--trigger-time-ms", "20", "--partitions", "1")
@@ -101,7 +103,8 @@ describe("triggers on a server #threads", function()
     assert.are.equal('{"id":"after"}\n', ask('GET Copies {"id":"after"}'))
   end)
 
-  it("take new code with RELOAD, and what was dead can be replayed with it", function()
+  -- A cache refuses DEADLETTERS, RELOAD and CHECK.
+  it("take new code with RELOAD, and what was dead can be replayed with it #uncached", function()
     things([[ error("not written yet") ]], "retries = 0,")
     start()
     for i = 1, 3 do ask(('PUT Things {"id":"k%d"}'):format(i)) end
@@ -121,7 +124,8 @@ describe("triggers on a server #threads", function()
     assert.are.equal("ERR ResourceNotFoundException the table Things has no trigger u\n", (ask("DEADLETTERS Things/u")))
   end)
 
-  it("leave nothing behind when they or their tables go", function()
+  -- A cache refuses DEADLETTERS, RELOAD and CHECK.
+  it("leave nothing behind when they or their tables go #uncached", function()
     things [[ db:put("Copies", { id = "x" }) ]]
     start()
     ask('PUT Things {"id":"k"}')

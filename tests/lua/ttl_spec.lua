@@ -176,7 +176,8 @@ describe("a server", function()
     return text
   end
 
-  it("deletes what has expired, at rest, and says in the stream that it did #threads", function()
+  -- A cache refuses TAIL.
+  it("deletes what has expired, at rest, and says in the stream that it did #threads #uncached", function()
     start("--ttl-sweep-ms", "50")
     shell [[CREATE Things {"partition_key":"P:S","ttl":"T","stream":"new_and_old_images"}]]
     shell(([[PUT Things {"P":"a","T":%d}]]):format(os.time() + 1))
@@ -191,7 +192,8 @@ describe("a server", function()
     assert.is_truthy(shell("STATS"):find('"expiry_lag_ms":0', 1, true))
   end)
 
-  it("fills expiries in the background, and goes on with it after a restart #threads", function()
+  -- A cache refuses CHECK.
+  it("fills expiries in the background, and goes on with it after a restart #threads #uncached", function()
     start("--ttl-sweep-ms", "3600000")
     shell [[CREATE Things {"partition_key":"P:S"}]]
     for batch = 1, 8 do

@@ -317,7 +317,8 @@ case("runs transactions", function(db)
   fails(INVALID, "", db:transact {})
 end)
 
-case("calls procedures and jobs", function(db)
+-- A cache refuses JOB.
+case("calls procedures and jobs #uncached", function(db)
   same(perilune.set { 1 }, db:call("echo", { value = perilune.set { 1 } }))
   same({ ["$set"] = { 1 } }, db:call("echo", { value = { ["$set"] = { 1 } } }))
   for _ = 1, 2 do same(perilune.list(), db:call("tick", nil, { token = "tick" })) end
@@ -341,7 +342,8 @@ case("adds up capacity", function(db)
   same({ total = 9, table = 8, indexes = { ByColor = 1 } }, used)
 end)
 
-case("manages tables", function(db)
+-- A cache refuses CHECK.
+case("manages tables #uncached", function(db)
   same({ "Notes", "Things" }, db:tables())
   same("Until", db:alter_table("Things", { ttl = "Until" }).ttl)
   assert(db:alter_table("Things", { ttl = perilune.null }))
@@ -352,7 +354,8 @@ case("manages tables", function(db)
   fails(NOT_FOUND, "", db:drop_table "Things")
 end)
 
-case("lists, replays and purges dead letters", function(db, world)
+-- A cache refuses DEADLETTERS.
+case("lists, replays and purges dead letters #uncached", function(db, world)
   for n = 1, 2 do assert(db:put("Notes", { Id = "poison", Poison = n })) end
   local deadline = os.time() + 120
   while #assert(db:dead_letters "Notes/picky").items < 2 and os.time() < deadline do
@@ -367,7 +370,8 @@ case("lists, replays and purges dead letters", function(db, world)
   same({ purged = 2 }, db:purge_dead_letters "Notes/picky")
 end)
 
-case("tails a stream", function(db)
+-- A cache refuses TAIL.
+case("tails a stream #uncached", function(db)
   fill(db, 1)
   local tail = assert(db:tail("Things", { from = "latest" }))
   assert(tail() == nil)
@@ -380,7 +384,8 @@ case("tails a stream", function(db)
   raises("the tail is closed", function() tail() end)
 end)
 
-case("resumes a tail after any record", function(db)
+-- A cache refuses TAIL.
+case("resumes a tail after any record #uncached", function(db)
   for batch = 1, 24 do
     local puts = {}
     for n = 1, 25 do puts[n] = { P = "p" .. n, N = batch } end

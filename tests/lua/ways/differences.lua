@@ -27,6 +27,14 @@ local PARAMETERS = { table = true, limit = true, segment = true, ["too many"] = 
 
 return {
   {
+    why = "a cache's hit costs no units",
+    reconcile = function(answers, operation)
+      if not os.getenv "PL_CACHE" or operation.consistent then return end
+      if not ({ get = true, batch_get = true, query = true, scan = true })[operation.kind] then return end
+      for _, answer in pairs(answers) do answer.capacity = nil end
+    end,
+  },
+  {
     why = "a line says SELECT paths, SELECT * or COUNT, one of them: DynamoDB's Select says more, and twice",
     unsaid = function(operation)
       local select = operation.select

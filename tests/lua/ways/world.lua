@@ -30,6 +30,14 @@ function world.open(serve)
     line.connect(self.servers[2].address),
     embedded.open(folder .. "/embedded.data"),
   }
+  if os.getenv "PL_CACHE" then -- which refuses TAIL
+    self.ways[2].records = function(_, ...)
+      local direct = line.connect(self.servers[2]:leader().address)
+      local records = direct:records(...)
+      direct:close()
+      return records
+    end
+  end
   -- Tables are made in one form everywhere, by the first server's other address too.
   self.makers = { line.connect(self.servers[1].address), self.ways[2] }
   self:create()
