@@ -19,8 +19,13 @@ static int prepare_tls(struct pl_server_regions *regions, const struct pl_config
 {
     const struct pl_address *remote = pl_region_peers_find_remote(regions->peers);
 
-    if (config->server.tls_cert != NULL || config->server.region_ca != NULL)
-        return pl_tls_keys_new_client(config->server.region_ca, &regions->tls, why);
+    if (config->server.tls_cert != NULL || config->server.region_ca != NULL) {
+        int rc = pl_tls_keys_new_client(config->server.region_ca, &regions->tls, why);
+
+        if (rc == 0)
+            pl_tls_keys_set_authority_flag(regions->tls, "--region-ca");
+        return rc;
+    }
     if (remote == NULL)
         return 0;
     return pl_reason_set(

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "catalog/schema_region.h"
 
+#include "base/text.h"
 #include "catalog/schema.h"
 #include "model/region_request.h"
 
@@ -63,7 +64,55 @@ int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *tabl
     return rc;
 }
 
-int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_buf *change)
+static bool names_region(const struct pl_table *table, struct pl_bytes region)
+{
+    for (uint32_t i = 0; table != NULL && i < table->region_count; i++)
+        if (pl_bytes_equal(table->regions[i], region))
+            return true;
+    return false;
+}
+
+/* `list` is the value of --regions. */
+static struct pl_bytes closest_region(struct pl_bytes name, struct pl_bytes own, const char *list)
+{
+    struct pl_bytes closest = own;
+
+    while (*list != '\0') {
+        struct pl_bytes other = pl_bytes_trim(pl_bytes(list, strcspn(list, "=,")));
+
+        if (pl_text_distance(name, other) < pl_text_distance(name, closest))
+            closest = other;
+        list += strcspn(list, ",");
+        list += *list == ',';
+    }
+    return closest;
+}
+
+int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
+                            struct pl_bytes own, const char *list, struct pl_reason *why)
+{
+    for (uint32_t t = 0; list != NULL && t < after->count; t++) {
+        const struct pl_table *table = after->tables[t];
+
+        for (uint32_t i = 0; i < table->region_count; i++) {
+            struct pl_bytes name = table->regions[i], closest = closest_region(name, own, list);
+            struct pl_bytes place = table->module.len > 0 ? table->module : table->name;
+
+            if (pl_bytes_equal(name, closest) || names_region(pl_tables_find(before, table->name), name))
+                continue;
+            if (pl_text_distance(name, closest) > 2)
+                return pl_reason_set(why, PL_EINVALID, "%.*s: there is no region %.*s in --regions",
+                                     NAME(place), NAME(name));
+            return pl_reason_set(why, PL_EINVALID,
+                                 "%.*s: there is no region %.*s in --regions: did you mean %.*s?",
+                                 NAME(place), NAME(name), NAME(closest));
+        }
+    }
+    return 0;
+}
+
+int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_bytes own,
+                            struct pl_buf *change)
 {
     static const struct pl_global undecided = { .state = PL_GLOBAL_JOINING };
     struct pl_tables *before = pl_tables_ref(next->tables);
@@ -72,7 +121,7 @@ int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct p
     for (uint32_t i = 0; i < before->count && rc == 0; i++) {
         const struct pl_table *table = before->tables[i];
 
-        if (table->id >= first_id && table->region_count > 0 && table->global == NULL)
+        if (table->id >= first_id && names_region(table, own) && table->global == NULL)
             rc = set_global(next, table, &undecided, change);
     }
     pl_tables_unref(before);

@@ -15,8 +15,17 @@ int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int
 int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *table, struct pl_buf *change);
 
 /**
- * Tables from `first_id` on are new. Those that name regions refuse clients from now on, because only an empty table can join.
+ * Tables from `first_id` on are new. Those whose `regions` has `own` refuse clients from now on, because only an empty table
+ * can join.
  */
-int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_buf *change);
+int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_bytes own,
+                            struct pl_buf *change);
+
+/**
+ * PL_EINVALID if a table's `regions` gains a name that is neither `own` nor in `list`, the value of --regions, which may be
+ * NULL. Names that it had before pass, so a server still starts after a region was taken out of its flags.
+ */
+int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
+                            struct pl_bytes own, const char *list, struct pl_reason *why);
 
 #endif

@@ -108,6 +108,8 @@ int pl_access_explain(const struct pl_access *access, const char *request, struc
 {
     struct pl_bytes name = access->name.len > 0 ? pl_bytes_shortened(access->name, 255) : pl_str("*");
 
+    if (strcmp(request, "REGION") == 0) /* alone, the verb reads like a place */
+        request = "REGION request";
     return pl_reason_set(why, PL_EDENIED, "the access key %.*s needs %s on %.*s for this %s",
                          (int)access->key->id.len, access->key->id.data,
                          pl_permission_word(access->permission), (int)name.len, name.data, request);

@@ -192,7 +192,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "REGION", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_REGION },
         .grammar = "REGION LIST [table] | ADD table region | REMOVE table region [FORCE] [DROP] | "
                    "WAIT table [seconds] | VERIFY table [cursor] | PAUSE region | RESUME region | "
-                   "REJOIN table DISCARD | KEEP table",
+                   "REJOIN table DISCARD | KEEP table [FORCE]",
         .summary = "show or change the regions of global tables; used by perilune region",
         .example = "REGION LIST",
     },

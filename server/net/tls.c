@@ -28,8 +28,9 @@ struct pl_tls_keys {
     SSL_CTX *context;
     BIO_METHOD *method;
     struct key each[PL_SECRETS_MAX];
-    uint32_t count;       /* 0: it uses certificates */
-    uint32_t records_max; /* of a connection's key */
+    uint32_t count;             /* 0: it uses certificates */
+    uint32_t records_max;       /* of a connection's key */
+    const char *authority_flag; /* NULL: --tls-ca */
 };
 
 struct pl_tls {
@@ -265,10 +266,15 @@ static int explain_handshake(const struct pl_tls *tls, const char *text, struct 
                            verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
                            verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
 
-    if (verdict != X509_V_OK)
+    if (lacks_authority)
         return pl_reason_set(
-            why, PL_EAUTH, "its certificate is not trusted: %s%s", X509_verify_cert_error_string(verdict),
-            lacks_authority ? " (for a private authority, pass its certificate with --tls-ca)" : "");
+            why, PL_EAUTH,
+            "its certificate is not trusted: %s (for a private authority, pass its certificate with %s)",
+            X509_verify_cert_error_string(verdict),
+            tls->keys->authority_flag != NULL ? tls->keys->authority_flag : "--tls-ca");
+    if (verdict != X509_V_OK)
+        return pl_reason_set(why, PL_EAUTH, "its certificate is not trusted: %s",
+                             X509_verify_cert_error_string(verdict));
     return pl_reason_set(why, PL_EAUTH, "the TLS handshake failed: %s", text == NULL ? "no reason" : text);
 }
 
@@ -489,6 +495,11 @@ int pl_tls_keys_new_client(const char *authorities_path, struct pl_tls_keys **ou
     else
         pl_tls_keys_free(keys);
     return rc;
+}
+
+void pl_tls_keys_set_authority_flag(struct pl_tls_keys *keys, const char *flag)
+{
+    keys->authority_flag = flag;
 }
 
 int pl_tls_keys_reload(struct pl_tls_keys *keys, const char *chain_path, const char *key_path,

@@ -32,6 +32,9 @@ int pl_tls_keys_new_server(const char *chain_path, const char *key_path, struct 
                            struct pl_reason *why);
 int pl_tls_keys_new_client(const char *authorities_path, struct pl_tls_keys **out, struct pl_reason *why);
 
+/** The flag that a client's error messages advise in place of --tls-ca. `flag` outlives `keys`. */
+void pl_tls_keys_set_authority_flag(struct pl_tls_keys *keys, const char *flag);
+
 /** Replace a server's certificate, while other threads make connections. Open ones are unaffected. A failure changes nothing. */
 int pl_tls_keys_reload(struct pl_tls_keys *keys, const char *chain_path, const char *key_path,
                        struct pl_reason *why);

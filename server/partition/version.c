@@ -12,7 +12,7 @@ int pl_version_admit(const struct pl_table *table, bool writes, struct pl_reason
         [PL_GLOBAL_JOINING] = "it is served when the other regions have answered, see perilune region list",
         [PL_GLOBAL_COPYING] = "it is served when the first copy is complete, see perilune region list",
         [PL_GLOBAL_LEAVING] = "write to another region",
-        [PL_GLOBAL_DETACHED] = "it takes writes after perilune region rejoin, or perilune region keep",
+        [PL_GLOBAL_DETACHED] = "write to another region. perilune region list says how it can rejoin them",
     };
     enum pl_global_state state = table->global->state;
     struct pl_bytes region;

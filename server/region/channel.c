@@ -60,7 +60,7 @@ struct channel {
 
     uint64_t acknowledged; /* the position that the source has stored */
     uint64_t acknowledge_ms;
-    uint64_t reached_ms; /* when it last had all of the source's list */
+    uint64_t reached_ms; /* when it last had all of the source's list; 0: not since it is led here */
     uint64_t received, duplicates, conflicts;
 };
 
@@ -445,8 +445,7 @@ static void follow_leaders(struct pl_region_source *source)
         if (is_led != channel->is_led) {
             reset(channel);
             channel->failures = 0;
-            channel->due_ms = 0;
-            channel->reached_ms = link->heard_ms;
+            channel->due_ms = channel->reached_ms = 0;
         }
         if (is_waiting(channel) && channel->reached_ms < link->heard_ms)
             channel->reached_ms = link->heard_ms;
@@ -479,7 +478,7 @@ struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_wa
                                                        uint64_t incarnation, uint32_t first, uint32_t end)
 {
     const struct pl_region_source *source = find_source(watch, incarnation);
-    struct pl_region_channel_totals totals = { 0 };
+    struct pl_region_channel_totals totals = { .is_lag_unknown = source == NULL };
     uint32_t arcs;
     uint64_t now_ms;
 
@@ -494,7 +493,11 @@ struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_wa
         totals.received += channel->received;
         totals.duplicates += channel->duplicates;
         totals.conflicts += channel->conflicts;
-        if (channel->is_led && !is_waiting(channel) && now_ms - channel->reached_ms > totals.lag_ms)
+        if (!channel->is_led || is_waiting(channel))
+            continue;
+        if (channel->reached_ms == 0)
+            totals.is_lag_unknown = true;
+        else if (now_ms - channel->reached_ms > totals.lag_ms)
             totals.lag_ms = now_ms - channel->reached_ms;
     }
     totals.problem = source->problem[0] != '\0' ? source->problem : NULL;

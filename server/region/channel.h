@@ -23,6 +23,7 @@ void pl_region_channels_tick(struct pl_regions *regions);
 struct pl_region_channel_totals {
     uint32_t led; /* partitions */
     uint64_t lag_ms, received, duplicates, conflicts;
+    bool is_lag_unknown; /* a channel has not caught up since it is led here, or there is none */
     const char *problem; /* of a channel that keeps failing; NULL: none does */
 };
 

@@ -220,6 +220,19 @@ static int check_others(struct pl_flow *flow, struct pl_reason *why)
     return 0;
 }
 
+static int refuse_unrelated(const struct pl_flow *flow, const struct pl_region_view *view,
+                            struct pl_reason *why)
+{
+    if (view->global.own == 0)
+        return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s has items of its own", PL_SHOWN(flow->name),
+                             PL_SHOWN(flow->words[0]));
+    if (flow->table->global != NULL && pl_region_check_peer(flow, flow->words[0], view, why) != 0)
+        return PL_EINVALID;
+    return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s is a global table already: add %.*s from there",
+                         PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]),
+                         PL_SHOWN(flow->regions->options.name));
+}
+
 /* The newcomer checks again. Asking first keeps a local table local if the other cannot join. */
 static void check_and_invite(struct pl_flow *flow)
 {
@@ -231,8 +244,12 @@ static void check_and_invite(struct pl_flow *flow)
     if (rc == 0 && view.exists)
         rc = pl_region_view_check_keys(flow, &view, flow->words[0], &why);
     if (rc == 0 && (view.items > 0 || view.global.own != 0) && !pl_region_is_related(global, &view))
-        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s has items of its own%s", PL_SHOWN(flow->name),
-                           PL_SHOWN(flow->words[0]), view.global.own != 0 ? ", from another founder" : "");
+        rc = refuse_unrelated(flow, &view, &why);
+    if (rc == 0 && !view.has_module && (pl_table_needs_module(flow->table) || flow->table->trigger_count > 0))
+        rc =
+            pl_reason_set(&why, PL_EINVALID,
+                          "%.*s has Lua functions, which clients in %.*s would bypass: load %.*s there first",
+                          PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]), PL_SHOWN(flow->table->module));
     if (rc == 0 && global != NULL)
         rc = check_others(flow, &why);
     if (rc != 0)
@@ -252,6 +269,26 @@ static void probe(struct pl_flow *flow)
          global != NULL && (other = pl_region_next_other(global, other)) != NULL;)
         pl_region_view_exchange(flow, "SYNC", other->region, false);
     pl_flow_then(flow, check_and_invite);
+}
+
+static void refuse_listed(struct pl_flow *flow)
+{
+    struct pl_region_view view;
+    struct pl_reason why;
+
+    if (pl_region_view_of(flow, flow->words[0], &view, NULL) == 0 &&
+        pl_region_check_peer(flow, flow->words[0], &view, &why) != 0)
+        fail(flow, PL_EINVALID, &why);
+    else
+        pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name),
+                     PL_SHOWN(flow->words[0]));
+}
+
+/* The region may have been rebuilt since it joined. */
+static void probe_listed(struct pl_flow *flow)
+{
+    pl_region_view_exchange(flow, "SYNC", flow->words[0], false);
+    pl_flow_then(flow, refuse_listed);
 }
 
 void pl_region_serve_add(struct pl_flow *flow)
@@ -274,8 +311,7 @@ void pl_region_serve_add(struct pl_flow *flow)
     else if (is_listed && command->has_begun)
         pl_flow_end(flow);
     else if (is_listed)
-        pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name),
-                     PL_SHOWN(flow->words[0]));
+        probe_listed(flow);
     else
         probe(flow);
 }
@@ -300,8 +336,9 @@ static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *ca
         pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: add FORCE",
                      pl_region_call_error(call), PL_SHOWN(flow->words[0]));
     else
-        pl_flow_fail(flow, PL_EREGION, "%.*s is missing for %u %s; what only it has would be lost: add FORCE",
-                     PL_SHOWN(flow->words[0]), count,
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s is missing for %s%u %s; what only it has would be lost: add FORCE",
+                     PL_SHOWN(flow->words[0]), link->was_heard ? "" : "at least ", count,
                      s < 120    ? "s"
                      : s < 7200 ? "min"
                                 : "h");
@@ -387,59 +424,109 @@ void pl_region_serve_remove(struct pl_flow *flow)
 
 /* ---- REJOIN and KEEP ---------------------------------------------------------------------------------- */
 
-/* The table's own founder comes first. Another is right only if all regions were lost, and one was kept. */
-static void rejoin(struct pl_flow *flow)
+static void ask_all_regions(struct pl_flow *flow, pl_flow_step *step)
 {
-    const struct pl_regions_options *options = &flow->regions->options;
-    struct pl_region_view chosen = { 0 }, view;
-
-    for (uint32_t i = 0; i < options->name_count; i++)
-        if (pl_region_view_of(flow, options->names[i], &view, NULL) == 0 &&
-            view.global.state == PL_GLOBAL_ACTIVE &&
-            (!chosen.exists || pl_region_is_related(flow->table->global, &view)))
-            chosen = view;
-    if (chosen.exists)
-        pl_region_join(flow, &chosen, PL_REGION_EMPTY, pl_str(""), pl_flow_end);
-    else
-        pl_flow_fail(flow, PL_EREGION, "no region answers in which %.*s is active, so nothing was discarded",
-                     PL_SHOWN(flow->name));
+    for (uint32_t i = 0; i < flow->regions->options.name_count; i++)
+        pl_region_view_exchange(flow, "SYNC", flow->regions->options.names[i], false);
+    pl_flow_then(flow, step);
 }
 
 static void refuse_attached(struct pl_flow *flow)
 {
-    pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s is %s, and not detached: remove this region first",
-                 PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name),
-                 pl_global_state_name(flow->table->global->state));
+    struct pl_bytes here = flow->regions->options.name;
+
+    pl_flow_fail(
+        flow, PL_EINVALID,
+        "%.*s in %.*s is %s, and not detached: first run perilune region remove %.*s %.*s here, with "
+        "--force if no other region can take its writes",
+        PL_SHOWN(flow->name), PL_SHOWN(here), pl_global_state_name(flow->table->global->state),
+        PL_SHOWN(flow->name), PL_SHOWN(here));
 }
 
+/* The table's own founder comes first. Another is right after a split, or if all regions were lost and one was kept. */
+static void rejoin(struct pl_flow *flow)
+{
+    const struct pl_regions_options *options = &flow->regions->options;
+    const struct pl_global *global = flow->table->global;
+    struct pl_region_view chosen = { 0 }, view;
+
+    for (uint32_t i = 0; i < options->name_count; i++)
+        if (pl_region_view_of(flow, options->names[i], &view, NULL) == 0 &&
+            view.global.state == PL_GLOBAL_ACTIVE && (!chosen.exists || pl_region_is_related(global, &view)))
+            chosen = view;
+    if (!chosen.exists)
+        pl_flow_fail(flow, PL_EREGION, "no region answers in which %.*s is active, so nothing was discarded",
+                     PL_SHOWN(flow->name));
+    else if (global->state != PL_GLOBAL_DETACHED && pl_region_is_related(global, &chosen))
+        refuse_attached(flow);
+    else
+        pl_region_join(flow, &chosen, PL_REGION_EMPTY, pl_str(""), pl_flow_end);
+}
+
+/* A table that no other region shares has nobody to hand its writes to, so it need not leave first. */
 void pl_region_serve_rejoin(struct pl_flow *flow)
 {
     if (pl_flow_lacks_global(flow))
         return;
-    if (flow->table->global->state != PL_GLOBAL_DETACHED) {
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && pl_global_has_others(flow->table->global))
         refuse_attached(flow);
-    } else if (!pl_region_is_word(flow->words[0], "DISCARD")) {
+    else if (!pl_region_is_word(flow->words[0], "DISCARD"))
         pl_flow_fail(flow, PL_EINVALID, "all items of %.*s in %.*s would be deleted first: add DISCARD",
                      PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name));
-    } else {
-        for (uint32_t i = 0; i < flow->regions->options.name_count; i++)
-            pl_region_view_exchange(flow, "SYNC", flow->regions->options.names[i], false);
-        pl_flow_then(flow, rejoin);
-    }
+    else
+        ask_all_regions(flow, rejoin);
 }
 
 /* An undecided table would only become undecided again, so it is founded without asking the others. */
-void pl_region_serve_keep(struct pl_flow *flow)
+static void keep_table(struct pl_flow *flow)
 {
-    const struct pl_global *global;
-
-    if (pl_flow_lacks_global(flow))
-        return;
-    global = flow->table->global;
-    if (global->state != PL_GLOBAL_DETACHED && global->own != 0)
-        refuse_attached(flow);
-    else if (global->state != PL_GLOBAL_DETACHED && pl_region_is_wanted(flow->regions, flow->table))
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && pl_region_is_wanted(flow->regions, flow->table))
         pl_region_found(flow, pl_flow_end);
     else
         pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), pl_flow_end);
+}
+
+static void keep_unless_active(struct pl_flow *flow)
+{
+    const struct pl_regions_options *options = &flow->regions->options;
+    const struct pl_bytes *silent = NULL;
+
+    for (uint32_t i = 0; i < options->name_count; i++) {
+        const struct pl_bytes *name = &options->names[i];
+        bool is_expected = pl_region_is_expected(flow->table, *name);
+        struct pl_region_view view;
+
+        if (pl_region_view_of(flow, *name, &view, NULL) != 0) {
+            silent = is_expected ? name : silent;
+        } else if (view.global.state == PL_GLOBAL_ACTIVE &&
+                   (is_expected || pl_region_is_related(flow->table->global, &view))) {
+            pl_flow_fail(
+                flow, PL_EINVALID,
+                "%.*s is active in %.*s, so keeping it here would split it. To copy it from there, run "
+                "perilune region rejoin %.*s --discard. To split it, add FORCE",
+                PL_SHOWN(flow->name), PL_SHOWN(*name), PL_SHOWN(flow->name));
+            return;
+        }
+    }
+    if (silent == NULL)
+        keep_table(flow);
+    else
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s does not answer. If it still has %.*s, keeping the table here would split it. If "
+                     "not, add FORCE",
+                     PL_SHOWN(*silent), PL_SHOWN(flow->name));
+}
+
+void pl_region_serve_keep(struct pl_flow *flow)
+{
+    if (pl_flow_lacks_global(flow))
+        return;
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && flow->table->global->own != 0)
+        refuse_attached(flow);
+    else if (pl_region_is_word(flow->words[0], "FORCE"))
+        keep_table(flow);
+    else if (flow->words[0].len > 0)
+        pl_flow_fail(flow, PL_EINVALID, "expected FORCE after the table");
+    else
+        ask_all_regions(flow, keep_unless_active);
 }

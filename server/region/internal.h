@@ -21,6 +21,7 @@ struct pl_region_link {
     uint64_t due_ms;              /* of the next one */
     uint64_t heard_ms;            /* when one was last answered, or this node started */
     bool is_up, is_paused;
+    bool was_heard; /* since this node started */
     bool clocks_differ;
     int64_t clock_ahead_ms;
     uint32_t window_bytes;               /* that its channels ask for together */
@@ -50,7 +51,8 @@ struct pl_region_watch {
     struct pl_table *table; /* a reference; NULL: it has ended, and waits for its flows */
     uint32_t flows;
     uint64_t since_ms;
-    uint32_t percent; /* of the first copy here */
+    uint32_t percent;                     /* of the first copy here */
+    char obstacle[PL_REGION_PROBLEM_MAX]; /* the last that was logged; see pl_region_find_obstacle() */
     struct pl_region_duty advance;
     struct pl_region_source *sources; /* see channel.h */
     struct pl_region_peer peers[];    /* as `options.names` */
@@ -87,6 +89,9 @@ int pl_regions_refuse_name(const struct pl_regions *regions, struct pl_bytes nam
 /** Store `text` in `problem`, and log it unless it is empty or was there already. */
 void pl_regions_note_problem(const struct pl_regions *regions, struct pl_bytes table, char *problem,
                              const char *text);
+
+/** Whether the table is global, or has `regions` on a server with --regions. */
+bool pl_regions_concern(const struct pl_regions *regions, const struct pl_table *table);
 
 /** Bring the watches up to date with the newest tables. */
 void pl_regions_refresh(struct pl_regions *regions);

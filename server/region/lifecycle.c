@@ -49,10 +49,11 @@ static int check_newcomer(const struct pl_flow *flow, const struct pl_global *gl
         int index = pl_regions_index(regions, other->region);
 
         if (index == PL_REGION_SELF)
-            return pl_reason_set(
-                why, PL_EINVALID,
-                "%.*s still has an earlier %.*s: remove that in another region, and add FORCE",
-                PL_SHOWN(flow->name), PL_SHOWN(other->region));
+            return pl_reason_set(why, PL_EINVALID,
+                                 "%.*s still has an earlier %.*s. If that is lost, run perilune region "
+                                 "remove %.*s %.*s --force in another region",
+                                 PL_SHOWN(flow->name), PL_SHOWN(other->region), PL_SHOWN(flow->name),
+                                 PL_SHOWN(other->region));
         if (index == PL_REGION_UNKNOWN)
             return pl_reason_set(why, PL_EINVALID, "%.*s is in %.*s, which is not in --regions of %.*s",
                                  PL_SHOWN(flow->name), PL_SHOWN(other->region),
@@ -129,7 +130,8 @@ static int check_founding(const struct pl_flow *flow, const struct pl_region_vie
         return pl_reason_set(why, PL_EREGION, "%.*s in %.*s has items of its own, but is not global yet",
                              PL_SHOWN(flow->name), PL_SHOWN(region));
     if (pl_bytes_compare(region, flow->regions->options.name) < 0)
-        return pl_reason_set(why, PL_EREGION, "%.*s waits for %.*s, which comes first by name, to found it",
+        return pl_reason_set(why, PL_EREGION,
+                             "%.*s waits for %.*s, which comes first by name, to make it global",
                              PL_SHOWN(flow->name), PL_SHOWN(region));
     return 0;
 }
@@ -196,14 +198,44 @@ static void begin_undecided(struct pl_flow *flow)
         pl_flow_end(flow);
 }
 
+int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
+                         const struct pl_region_view *view, struct pl_reason *why)
+{
+    const struct pl_global *global = flow->table->global;
+    const struct pl_incarnation *listed = pl_region_find_live(global, region);
+    bool is_detached = view->global.state == PL_GLOBAL_DETACHED;
+
+    if (listed != NULL && listed->id != view->global.own)
+        return pl_reason_set(
+            why, PL_EREGION,
+            "%.*s in %.*s was lost or replaced: run perilune region remove %.*s %.*s --force "
+            "here, then %s",
+            PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name), PL_SHOWN(region),
+            view->global.own != 0 ? "rejoin there" : "it can join again");
+    if (is_detached)
+        return pl_reason_set(why, PL_EREGION,
+                             "%.*s in %.*s is detached: perilune region rejoin %.*s --discard there replaces "
+                             "its items with these",
+                             PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
+    if (view->global.own != 0 && !pl_region_is_related(global, view))
+        return pl_reason_set(
+            why, PL_EREGION,
+            "%.*s in %.*s was made global separately, so nothing is replicated: run perilune "
+            "region rejoin %.*s --discard in the region whose items may be deleted",
+            PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
+    return 0;
+}
+
 int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnation *other,
                           const struct pl_region_view *view, struct pl_reason *why)
 {
     if (view->global.own == other->id && view->global.state != PL_GLOBAL_DETACHED &&
         pl_global_find(&view->global, flow->table->global->own) != NULL)
         return 0;
-    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s is detached or was replaced: rejoin or remove it",
-                         PL_SHOWN(flow->name), PL_SHOWN(other->region));
+    if (pl_region_check_peer(flow, other->region, view, why) != 0)
+        return PL_EREGION;
+    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s does not know this region yet", PL_SHOWN(flow->name),
+                         PL_SHOWN(other->region));
 }
 
 /* Two newcomers learn of each other from the regions that they both ask, and then ask each other too. */
@@ -359,7 +391,7 @@ bool pl_region_refuses_source(struct pl_flow *flow)
 static void log_detached(struct pl_flow *flow)
 {
     pl_log(flow->regions->options.logger, PL_LOG_ERROR, "a global table is detached",
-           "%.*s has lost changes that %.*s knows of, as if its disk was put back: rejoin or keep it",
+           "%.*s has lost changes that %.*s knows of, so this data directory is an old copy",
            PL_SHOWN(flow->name), PL_SHOWN(flow->region));
     pl_flow_end(flow);
 }
@@ -470,23 +502,15 @@ static void note_peer(struct pl_flow *flow, const struct pl_region_view *view)
 }
 
 /* 0: the region is what the list says, or on its way to join. */
-static int check_peer(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_reason *why)
+static int check_member(const struct pl_flow *flow, const struct pl_region_view *view, struct pl_reason *why)
 {
-    const struct pl_global *global = flow->table->global;
-    const struct pl_incarnation *listed = pl_region_find_live(global, flow->region);
-    const char *problem = NULL;
+    int rc = pl_region_check_peer(flow, flow->region, view, why);
 
-    if (view->global.own != 0 && !pl_region_is_related(global, view))
-        problem = "has items of its own, from another founder";
-    else if (listed != NULL && listed->id != view->global.own)
-        problem = "was lost or replaced: remove it, and add FORCE";
-    else if (view->global.state == PL_GLOBAL_DETACHED)
-        problem = "is detached";
-    else if (!view->exists)
-        problem = "does not exist";
-    if (problem != NULL)
-        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s %s", PL_SHOWN(flow->name), PL_SHOWN(flow->region),
-                             problem);
+    if (rc != 0)
+        return rc;
+    if (!view->exists)
+        return pl_reason_set(why, PL_EREGION, "%.*s in %.*s does not exist", PL_SHOWN(flow->name),
+                             PL_SHOWN(flow->region));
     return pl_region_view_check_keys(flow, view, flow->region, why);
 }
 
@@ -513,7 +537,7 @@ static void synchronized(struct pl_flow *flow)
         rc = pl_region_merge(flow, &global, &view, &why);
     }
     if (rc == 0 && global.state != PL_GLOBAL_DETACHED && pl_region_is_same(flow->table->global, &global)) {
-        rc = check_peer(flow, &view, &why);
+        rc = check_member(flow, &view, &why);
         if (rc == 0 && !pl_region_is_removed(&global, view.global.own))
             rc = pl_region_settings_take(flow, &view, &global, &patch, &why);
     }
@@ -554,7 +578,7 @@ static bool must_synchronize(const struct pl_region_watch *watch, const struct p
     if (global == NULL || global->own == 0)
         return false;
     if (global->state != PL_GLOBAL_DETACHED)
-        return pl_region_find_live(global, region) != NULL || pl_region_is_named(watch->table, region);
+        return pl_region_is_expected(watch->table, region);
     return pl_region_find_live(global, region) != NULL && pl_region_is_removed(global, global->own) &&
            !peer->knows_removal && !peer->is_gone;
 }

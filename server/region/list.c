@@ -19,10 +19,18 @@ static void put_problem(struct pl_buf *out, struct pl_bytes problem)
 static bool is_listed(const struct pl_flow *flow, const struct pl_table *table)
 {
     return flow->name.len > 0 ? pl_bytes_equal(flow->name, table->name)
-                              : table->global != NULL || pl_region_is_wanted(flow->regions, table);
+                              : pl_regions_concern(flow->regions, table);
 }
 
 /* ---- one node ----------------------------------------------------------------------------------------- */
+
+/* A metric must be a number. This one is not below the true lag, so an alert still fires after a restart. */
+static uint64_t age_ms(const struct pl_regions *regions, const struct pl_table *table)
+{
+    int64_t ms = pl_clock_wall_ms(&regions->options.clock) - table->created_ms;
+
+    return ms > 0 ? (uint64_t)ms : 0;
+}
 
 uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table, uint32_t first,
                           uint32_t end, struct pl_region_stats out[PL_REGION_STATS_MAX])
@@ -34,14 +42,14 @@ uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *tab
     while (table->global != NULL && table->global->state != PL_GLOBAL_DETACHED &&
            count < PL_REGION_STATS_MAX && (other = pl_region_next_other(table->global, other)) != NULL) {
         int index = pl_regions_index(regions, other->region);
-        struct pl_region_channel_totals totals = { 0 };
+        struct pl_region_channel_totals totals = { .is_lag_unknown = true };
 
         if (pl_region_find_live(table->global, other->region) != other)
             continue;
         if (watch != NULL)
             totals = pl_region_channels_sum(watch, other->id, first, end);
-        if (watch != NULL && index < 0)
-            totals.lag_ms = pl_regions_now_ms(regions) - watch->since_ms;
+        if (totals.is_lag_unknown && (other->state >= PL_GLOBAL_ACTIVE || index < 0))
+            totals.lag_ms = age_ms(regions, table);
         out[count++] = (struct pl_region_stats){ other->region,
                                                  pl_global_state_name(other->state),
                                                  totals.lag_ms,
@@ -69,6 +77,7 @@ static void put_own_part(struct pl_flow *flow, const struct pl_region_watch *wat
     pl_message_open(out, NULL, '{');
     pl_message_put_number(out, "led", totals.led);
     pl_message_put_number(out, "lag_ms", totals.lag_ms);
+    pl_message_put_flag(out, "lag_unknown", totals.is_lag_unknown);
     pl_message_put_number(out, "received", totals.received);
     pl_message_put_number(out, "duplicates", totals.duplicates);
     pl_message_put_number(out, "conflicts", totals.conflicts);
@@ -111,7 +120,7 @@ static void answer_node(struct pl_flow *flow)
 
 struct sum {
     uint64_t led, lag_ms, received, duplicates, conflicts, percent;
-    bool modules_differ, is_paused;
+    bool modules_differ, is_paused, is_lag_unknown;
     struct pl_bytes problem;
 };
 
@@ -139,6 +148,7 @@ static struct sum add_up(struct pl_bytes parts, const struct pl_table *table, st
         keep_largest(&sum.lag_ms, pl_message_number(&part, "lag_ms", UINT64_MAX));
         keep_largest(&sum.percent, pl_message_number(&part, "percent", 100));
         sum.modules_differ = sum.modules_differ || pl_message_flag(&part, "modules_differ");
+        sum.is_lag_unknown = sum.is_lag_unknown || pl_message_flag(&part, "lag_unknown");
         sum.is_paused = sum.is_paused || pl_message_flag(&part, "paused");
         if (sum.problem.len == 0)
             sum.problem = pl_message_text(&part, "problem");
@@ -162,13 +172,16 @@ static void put_region(struct pl_flow *flow, struct pl_bytes parts, const struct
     pl_message_put_text(out, "state", pl_str(other != NULL ? pl_global_state_name(other->state) : "absent"));
     if (other != NULL && other->state == PL_GLOBAL_COPYING)
         pl_message_put_number(out, "percent", sum.percent);
-    pl_message_put_number(out, "lag_ms", sum.lag_ms);
+    if (!sum.is_lag_unknown && sum.led >= regions->options.partition_count)
+        pl_message_put_number(out, "lag_ms", sum.lag_ms);
     pl_message_put_number(out, "received", sum.received);
     pl_message_put_number(out, "duplicates", sum.duplicates);
     pl_message_put_number(out, "conflicts", sum.conflicts);
     pl_buf_append_format(out, ",\"clock_ahead_ms\":%lld", link != NULL ? (long long)link->clock_ahead_ms : 0);
     if (link != NULL && !link->is_up)
         pl_message_put_number(out, "missing_ms", pl_regions_now_ms(regions) - link->heard_ms);
+    if (link != NULL && !link->was_heard)
+        pl_message_put_flag(out, "never_heard", true);
     if (sum.is_paused)
         pl_message_put_flag(out, "paused", true);
     if (sum.modules_differ)
@@ -204,17 +217,21 @@ static void put_table(struct pl_flow *flow, struct pl_bytes parts, const struct 
 {
     const struct pl_global *global = table->global;
     struct sum sum = add_up(parts, table, pl_str(""));
+    bool has_regions = global != NULL ? global->state != PL_GLOBAL_DETACHED
+                                      : pl_region_is_named(table, flow->regions->options.name);
     struct pl_buf *out = &flow->out;
+    struct pl_reason obstacle;
 
+    pl_region_find_obstacle(flow->regions, table, &obstacle);
     pl_message_open(out, NULL, '{');
     pl_message_put_text(out, "table", table->name);
     pl_message_put_text(out, "state", pl_str(global != NULL ? pl_global_state_name(global->state) : "local"));
     if (global != NULL && global->state == PL_GLOBAL_COPYING)
         pl_message_put_number(out, "percent", sum.percent);
-    put_problem(out, sum.problem);
+    put_problem(out, obstacle.text[0] != '\0' ? pl_str(obstacle.text) : sum.problem);
     pl_message_open(out, "regions", '[');
-    for (struct pl_bytes region = pl_str(""); (global == NULL || global->state != PL_GLOBAL_DETACHED) &&
-                                              (region = next_region(flow, table, region)).len > 0;)
+    for (struct pl_bytes region = pl_str("");
+         has_regions && (region = next_region(flow, table, region)).len > 0;)
         put_region(flow, parts, table, region, pl_region_find_live(global, region));
     pl_buf_append_bytes(out, pl_str("]}"));
 }

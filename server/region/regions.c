@@ -133,6 +133,7 @@ static void greeted(struct pl_region_call *call)
             pl_log(options->logger, PL_LOG_INFO, "a region is linked", "%.*s", PL_SHOWN(name));
         link->problem[0] = '\0';
         link->heard_ms = now_ms;
+        link->was_heard = true;
         compare_clocks(link, name, clock_ms, (int64_t)(now_ms - call->begun_ms));
     } else {
         if (set_problem(link->problem, pl_region_call_error(call)) && !link->regions->is_stopped)
@@ -182,9 +183,9 @@ struct pl_region_watch *pl_regions_watch_of(const struct pl_regions *regions, co
     return watch;
 }
 
-static bool needs_watch(const struct pl_regions *regions, const struct pl_table *table)
+bool pl_regions_concern(const struct pl_regions *regions, const struct pl_table *table)
 {
-    return table->global != NULL || pl_region_is_wanted(regions, table);
+    return table->global != NULL || (table->region_count > 0 && regions->options.name_count > 0);
 }
 
 static void log_state(const struct pl_regions *regions, const struct pl_table *table)
@@ -200,12 +201,16 @@ static void log_state(const struct pl_regions *regions, const struct pl_table *t
 static void set_table(struct pl_regions *regions, struct pl_region_watch *watch, struct pl_table *table)
 {
     if (table != NULL && (watch->table == NULL || watch->table->version != table->version)) {
+        struct pl_reason obstacle;
+
         watch->advance.due_ms = 0;
         for (uint32_t i = 0; i < regions->options.name_count; i++)
             watch->peers[i].sync.due_ms = 0;
         if (watch->table == NULL ||
             (table->global != NULL && table->global->state != watch->table->global->state))
             log_state(regions, table);
+        pl_region_find_obstacle(regions, table, &obstacle);
+        pl_regions_note_problem(regions, table->name, watch->obstacle, obstacle.text);
     }
     if (table != NULL)
         pl_table_ref(table);
@@ -241,11 +246,12 @@ void pl_regions_refresh(struct pl_regions *regions)
         struct pl_table *table = watch->table != NULL ? pl_tables_find_id(tables, watch->table->id) : NULL;
 
         set_table(regions, watch,
-                  table != NULL && is_same_life(watch->table, table) && needs_watch(regions, table) ? table
-                                                                                                    : NULL);
+                  table != NULL && is_same_life(watch->table, table) && pl_regions_concern(regions, table)
+                      ? table
+                      : NULL);
     }
     for (uint32_t i = 0; i < tables->count; i++)
-        if (needs_watch(regions, tables->tables[i]) &&
+        if (pl_regions_concern(regions, tables->tables[i]) &&
             pl_regions_watch_of(regions, tables->tables[i]) == NULL)
             is_complete = add_watch(regions, tables->tables[i]) && is_complete;
     pl_tables_unref(is_complete ? regions->tables : tables);

@@ -16,8 +16,8 @@
  *
  *     ADD table region                     {}  The region has begun to join
  *     REMOVE table region [FORCE] [DROP]   {"state":"leaving"} or {"state":"removed"}. It may be this region
- *     REJOIN table DISCARD                 {}  The detached table is empty now, and joins
- *     KEEP table                           {}  The detached table is local now, or founds a new global table if it has `regions`
+ *     REJOIN table DISCARD                 {}  The detached or split table is empty now, and joins
+ *     KEEP table [FORCE]                   {}  The detached table is local now, or founds a new global table if it has `regions`
  *     PAUSE region, RESUME region          {}
  *     WAIT table [seconds]                 {"done":false,"regions":[{"region":"eu","done":false,"problem":".."}]}
  *     VERIFY table [cursor]                {"regions":["eu","us"],"items":16384,"different":1,"next":"cursor",
@@ -29,7 +29,8 @@
  *
  * Each is answered within about 15 s. Repeat a WAIT that is not done. VERIFY covers one page, and the last has no "next". It
  * shows at most 100 differences. LIST shows the other regions, and one that a module names but that has not joined is
- * "absent". "problem", "percent", "missing_ms", "paused" and "modules_differ" appear only where they apply.
+ * "absent". "problem", "percent", "missing_ms", "paused" and "modules_differ" appear only where they apply, and "lag_ms" only
+ * if it is known. With "never_heard", "missing_ms" counts from this node's start.
  *
  * Regions send each other `HELLO {json}`, which says nothing about tables, and `WORD table {json}`: see serve.c.
  */
@@ -111,7 +112,8 @@ void pl_regions_replied(struct pl_region_call *call, int rc, struct pl_bytes tex
 struct pl_region_stats {
     struct pl_bytes region; /* a view into the table */
     const char *state;
-    uint64_t lag_ms; /* of the slowest channel that is led here */
+    uint64_t
+        lag_ms; /* of the slowest channel that is led here. While that is unknown, the age of the table */
     uint64_t received, duplicates, conflicts;
     int64_t clock_ahead_ms;
 };

@@ -38,7 +38,7 @@ static const struct word {
     { "ADD", pl_region_serve_add, 2, 2, "table region" },
     { "REMOVE", pl_region_serve_remove, 2, 4, "table region [FORCE] [DROP]" },
     { "REJOIN", pl_region_serve_rejoin, 1, 2, "table DISCARD" },
-    { "KEEP", pl_region_serve_keep, 1, 1, "table" },
+    { "KEEP", pl_region_serve_keep, 1, 2, "table [FORCE]" },
     { "PAUSE", pl_region_serve_pause, 1, 1, "region" },
     { "RESUME", pl_region_serve_resume, 1, 1, "region" },
     { "WAIT", pl_region_serve_wait, 1, 2, "table [seconds]" },

@@ -55,9 +55,43 @@ bool pl_region_is_named(const struct pl_table *table, struct pl_bytes region)
     return false;
 }
 
+bool pl_region_is_expected(const struct pl_table *table, struct pl_bytes region)
+{
+    return pl_region_find_live(table->global, region) != NULL || pl_region_is_named(table, region);
+}
+
 bool pl_region_is_wanted(const struct pl_regions *regions, const struct pl_table *table)
 {
     return regions->options.name_count > 0 && pl_region_is_named(table, regions->options.name);
+}
+
+/* Empty: --regions has all regions that have joined the table. */
+static struct pl_bytes find_unlinked(const struct pl_regions *regions, const struct pl_global *global)
+{
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;)
+        if (pl_regions_index(regions, other->region) == PL_REGION_UNKNOWN)
+            return other->region;
+    return pl_str("");
+}
+
+void pl_region_find_obstacle(const struct pl_regions *regions, const struct pl_table *table,
+                             struct pl_reason *why)
+{
+    const struct pl_global *global = table->global;
+    struct pl_bytes unlinked = global != NULL ? find_unlinked(regions, global) : pl_str("");
+
+    why->text[0] = '\0';
+    if (global == NULL && table->region_count > 0 && !pl_region_is_named(table, regions->options.name))
+        pl_reason_set(why, 0, "its regions do not include %.*s, so writes here are not replicated",
+                      PL_SHOWN(regions->options.name));
+    else if (global != NULL && global->state == PL_GLOBAL_DETACHED && !global->is_dropped)
+        pl_reason_set(why, 0, "%s: perilune region rejoin %.*s --discard replaces its items with the others'",
+                      pl_region_is_removed(global, global->own) ? "this region was removed"
+                                                                : "it is from a backup or an old directory",
+                      PL_SHOWN(table->name));
+    else if (unlinked.len > 0 && global->state != PL_GLOBAL_DETACHED)
+        pl_reason_set(why, 0, "nothing is replicated with %.*s: restart this server with it in --regions",
+                      PL_SHOWN(unlinked));
 }
 
 /* Others' opinion of the own state is ignored, because `global->state` has it. */
@@ -120,6 +154,11 @@ int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct
     if (!pl_region_is_related(global, view) || global->state == PL_GLOBAL_DETACHED ||
         pl_region_is_removed(global, theirs->own))
         return 0;
+    if (theirs->state != PL_GLOBAL_DETACHED && pl_region_is_removed(theirs, global->own))
+        pl_log(flow->regions->options.logger, PL_LOG_ERROR, "a global table is detached",
+               "%.*s: %.*s says that this region was removed. That was done with --force, or this data "
+               "directory is an old copy",
+               PL_SHOWN(flow->name), PL_SHOWN(pl_global_own_region(theirs)));
     if (theirs->state != PL_GLOBAL_DETACHED)
         return merge_list(flow, global, theirs->incarnations, theirs->incarnation_count, why);
     if (pl_region_is_removed(theirs, theirs->own))

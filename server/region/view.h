@@ -69,6 +69,13 @@ bool pl_region_is_same(const struct pl_global *a, const struct pl_global *b);
 /** Whether the table's `regions` has this name. */
 bool pl_region_is_named(const struct pl_table *table, struct pl_bytes region);
 
+/** Whether that region has joined the table, or its `regions` has the name. */
+bool pl_region_is_expected(const struct pl_table *table, struct pl_bytes region);
+
+/** Say why the table does not replicate, as far as the catalog and this server's flags show it. Empty: they show nothing. */
+void pl_region_find_obstacle(const struct pl_regions *regions, const struct pl_table *table,
+                             struct pl_reason *why);
+
 /** Whether the table's definition asks this server to make it global. */
 bool pl_region_is_wanted(const struct pl_regions *regions, const struct pl_table *table);
 

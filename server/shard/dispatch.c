@@ -110,8 +110,13 @@ static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
         return rc;
     rc = pl_schema_request_apply(&next, op, pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
                                  &change);
+    if (rc == 0)
+        rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next.tables,
+                                     shard->options.settings.region, shard->options.settings.regions,
+                                     pl_operation_why(op));
     if (rc == 0 && shard->options.has_regions)
-        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, &change);
+        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
+                                     &change);
     return pl_shard_adopt_catalog(shard, rc, &next, &change,
                                   pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));

@@ -107,7 +107,10 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, struc
             rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
     }
-    return rc;
+    return rc != 0 ? rc
+                   : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
+                                             shard->options.settings.region, shard->options.settings.regions,
+                                             why);
 }
 
 bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
@@ -150,7 +153,8 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
         return rc;
     rc = define_tables(shard, script, &next, &change, why);
     if (rc == 0 && shard->options.has_regions)
-        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, &change);
+        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
+                                     &change);
     if (rc == 0 && shard->member) {
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);

@@ -39,9 +39,12 @@ static void describe(const cJSON *row, char *text)
     if (cJSON_HasObjectItem(row, "paused"))
         pl_admin_append(text, DETAILS_BYTES, "  paused");
     if (cJSON_HasObjectItem(row, "missing_ms"))
-        add_duration(text, pl_admin_number(row, "missing_ms"), "missing for ", "");
+        add_duration(text, pl_admin_number(row, "missing_ms"),
+                     cJSON_HasObjectItem(row, "never_heard") ? "missing for at least " : "missing for ", "");
     else if (pl_admin_is(row, "state", "active") && cJSON_HasObjectItem(row, "lag_ms"))
         add_duration(text, pl_admin_number(row, "lag_ms"), "", " behind");
+    else if (pl_admin_is(row, "state", "active") && cJSON_HasObjectItem(row, "region"))
+        pl_admin_append(text, DETAILS_BYTES, "  lag unknown");
     if (conflicts > 0)
         pl_admin_append(text, DETAILS_BYTES, "  %.0f %s", conflicts,
                         conflicts == 1 ? "conflict" : "conflicts");

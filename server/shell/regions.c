@@ -123,11 +123,17 @@ static void print_line(FILE *out, struct pl_bytes start, const char *rest)
     fputc('\n', out);
 }
 
+static int refuse_output(struct pl_reason *why)
+{
+    return pl_reason_set(why, PL_EIO, "cannot write to the standard output");
+}
+
 /* ---- changes ------------------------------------------------------------------------------------------ */
 
 static int order(struct command *command, struct pl_reason *why)
 {
-    int rc = ask(command, command->action->verb, command->has_option ? "DISCARD" : command->region, why);
+    const char *word = strcmp(command->action->verb, "KEEP") == 0 ? "FORCE" : "DISCARD";
+    int rc = ask(command, command->action->verb, command->has_option ? word : command->region, why);
 
     if (rc == 0)
         puts("OK");
@@ -247,7 +253,7 @@ static void print_verdict(const struct command *command)
     printf("%s: %llu %s, ", command->table, (unsigned long long)command->items,
            command->items == 1 ? "item" : "items");
     if (command->different == 0)
-        printf("the same in ");
+        printf(first != NULL && first->next == NULL ? "only in " : "the same in ");
     else
         printf("%llu different in ", (unsigned long long)command->different);
     for (const cJSON *region = first; region != NULL; region = region->next) {
@@ -262,6 +268,39 @@ static void print_verdict(const struct command *command)
 static int ask_for_page(struct command *command, struct pl_reason *why)
 {
     return ask(command, "VERIFY", command->cursor.len > 0 ? command->cursor.data : "", why);
+}
+
+static bool has_name(const cJSON *names, const char *name)
+{
+    for (const cJSON *each = cJSON_GetArrayItem(names, 0); each != NULL; each = each->next)
+        if (cJSON_IsString(each) && strcmp(each->valuestring, name) == 0)
+            return true;
+    return false;
+}
+
+static int ask_for_list(struct command *command, struct pl_reason *why)
+{
+    return ask(command, "LIST", "", why);
+}
+
+/* VERIFY compares the regions that have joined. The list also has those that the definition names, and says why they have not. */
+static int check_all_compared(struct command *command, struct pl_reason *why)
+{
+    cJSON *compared = cJSON_DetachItemFromObject(command->reply, "regions");
+    const cJSON *row;
+    int rc;
+
+    start_clock(command);
+    rc = repeat(command, ask_for_list, why);
+    row = first_of(first_of(command->reply, "tables"), "regions");
+    while (row != NULL && has_name(compared, pl_admin_text(row, "region")))
+        row = row->next;
+    cJSON_Delete(compared);
+    if (rc != 0 || row == NULL)
+        return rc;
+    return pl_reason_set(why, PL_EINVALID, "%s was not compared: %s", pl_admin_text(row, "region"),
+                         cJSON_HasObjectItem(row, "problem") ? pl_admin_text(row, "problem")
+                                                             : "it has not joined the table");
 }
 
 /* The timeout applies to each page, so it does not limit the size of the table. */
@@ -285,7 +324,7 @@ static int verify(struct command *command, struct pl_reason *why)
             return PL_ENOMEM;
     } while (command->cursor.len > 1);
     print_verdict(command);
-    return 0;
+    return fflush(stdout) != 0 ? refuse_output(why) : check_all_compared(command, why);
 }
 
 /* ---- arguments ---------------------------------------------------------------------------------------- */
@@ -303,9 +342,9 @@ static const struct action actions[] = {
     { "pause", "PAUSE", REGION, NULL, order, "pause REGION", "cut the links to a region" },
     { "resume", "RESUME", REGION, NULL, order, "resume REGION", "restore them" },
     { "rejoin", "REJOIN", TABLE, "--discard", order, "rejoin TABLE --discard",
-      "delete a detached table's items, and copy those of the other regions" },
-    { "keep", "KEEP", TABLE, NULL, order, "keep TABLE",
-      "keep a detached table's items, and accept writes again" },
+      "delete a detached or split table's items, and copy those of the other regions" },
+    { "keep", "KEEP", TABLE, "--force", order, "keep TABLE [--force]",
+      "keep a detached table's items, when no other region has the table" },
 };
 
 enum { ACTION_COUNT = sizeof actions / sizeof actions[0] };
@@ -425,7 +464,7 @@ static int run(struct command *command, pl_shell_secret_fn configured)
         alarm(0);
     }
     if (rc == 0 && fflush(stdout) != 0)
-        rc = pl_reason_set(&why, PL_EIO, "cannot write to the standard output");
+        rc = refuse_output(&why);
     if (rc != 0)
         print_failure(message_of(rc, &why));
     return rc != 0 || command->different > 0 ? EXIT_FAILED : 0;

@@ -199,7 +199,8 @@ static void tell_result(const struct restore *restore)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
     if (restore->has_global_tables)
         pl_progress_note(
-            "global tables are detached and refuse writes: run perilune region rejoin or keep for each");
+            "global tables are detached and refuse writes: run perilune region rejoin for each, or keep "
+            "if all regions are lost");
 }
 
 int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)

@@ -168,7 +168,8 @@ describe("perilune region with two regions", function()
     for _, action in ipairs { "wait", "verify" } do
       expect(1, "perilune region: Things in eu-west-1 is detached", EU, action, "Things")
     end
-    expect(0, "OK\n", EU, "keep", "Things")
+    expect(1, "keeping it here would split it", EU, "keep", "Things")
+    expect(0, "OK\n", EU, "keep", "Things", "--force")
     must(EU, 'PUT Things {"P":"late"}')
     expect(1, "has items of its own", US, "add", "Things", EU)
   end)
@@ -212,7 +213,7 @@ describe("perilune region with three regions, one of them a ring #long", functio
     server.remove(folder .. "/ap")
     assert(regions.start_node "ap")
     wait_for_list("us", "Things in ap was lost or replaced")
-    expect(1, "already", "us", "add", "Things", "ap")
+    expect(1, "run perilune region remove Things ap --force here", "us", "add", "Things", "ap")
     expect(1, "add --force", "us", "remove", "Things", "ap")
     expect(0, "OK", "us", "remove", "Things", "ap", "--force")
     expect(0, "OK", "us", "add", "Things", "ap")
@@ -220,11 +221,11 @@ describe("perilune region with three regions, one of them a ring #long", functio
     expect(0, "Things: 50 items, the same in ap, eu and us\n", "eu2", "verify", "Things")
   end)
 
-  it("does not merge two tables with different founders", function()
+  it("does not merge two tables that were created separately", function()
     for _, name in ipairs { "us", "ap" } do must(name, "CREATE Twice " .. KEY) end
     expect(0, "OK", "us", "add", "Twice", "eu")
     expect(0, "eu has all", "us", "wait", "Twice")
-    expect(1, "Twice in eu has items of its own, from another founder", "ap", "add", "Twice", "eu")
+    expect(1, "Twice in eu is a global table already: add ap from there", "ap", "add", "Twice", "eu")
   end)
 
   it("restores the ring's backup as a detached table, and lets the ring leave and rejoin", function()

@@ -113,7 +113,7 @@ describe("a global table", function()
     server.remove(folder .. "/us")
     assert(regions.start_node "us")
     restore "eu"
-    region("eu", "keep", "Things")
+    regions.wait_for("eu", "REGION KEEP Things", "OK")
     must("eu", 'PUT Things {"P":"new","K":1}')
     region("eu", "add", "Things", "us")
     region("eu", "wait", "Things")

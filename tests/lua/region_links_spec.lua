@@ -137,6 +137,13 @@ describe("linked regions #direct #threads", function()
     says(ask("ap", "DESCRIBE Things"), "ResourceNotFoundException")
   end)
 
+  it("advise --region-ca for a certificate of an unknown authority", function()
+    folder, nodes = regions.open { us = {}, eu = {} }
+    assert.are.equal(0, select(2, server.execute("tests/certificates " .. folder)))
+    regions.start("--tls-cert", folder .. "/server.pem", "--tls-key", folder .. "/server.key")
+    cluster.wait_for("us", "pass its certificate with --region-ca")
+  end)
+
   it("use TLS and a key that may only replicate, and report a wrong key or certificate", function()
     folder, nodes = regions.open { us = {}, eu = {} }
     assert.are.equal(0, select(2, server.execute("tests/certificates " .. folder)))
@@ -171,7 +178,7 @@ describe("linked regions #direct #threads", function()
     start("eu", "server")
     insist("us", "REGION ADD Things eu", "it refuses the access key sync")
     write_keys("eu", "a", "replicate=Other")
-    insist("us", "REGION ADD Things eu", "replicate")
+    insist("us", "REGION ADD Things eu", "needs replicate on Things for this REGION request")
     write_keys("eu", "a", "replicate=Things")
     insist("us", "REGION ADD Things eu", "{}")
     insist("eu", 'GET Things {"P":"first"}', '{"P":"first"}')

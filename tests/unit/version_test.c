@@ -469,6 +469,18 @@ static void an_index_that_cannot_take_a_received_item_loses_its_entry(void)
 
 /* ---- pages -------------------------------------------------------------------------------------------- */
 
+/* The shards have no module, so a write that asks its before_write is refused. */
+static void a_received_write_skips_before_write(void)
+{
+    begin();
+    things(&eu)->has_before_write = true;
+    CHECK(write_with(&eu, PL_OP_PUT, KEY, NULL) == PL_ESCRIPT);
+    put(&us, KEY);
+    CHECK(carry_to(&eu).received == 1);
+    things(&eu)->has_before_write = false;
+    finish(1);
+}
+
 static uint32_t scan_all(struct rig *r, struct pl_buf *digests)
 {
     struct pl_region_result page = { 0 };
@@ -760,6 +772,7 @@ static void a_new_table_with_regions_waits_only_where_there_are_regions(void)
     CHECK(things(&us)->global == NULL && pl_shard_stats(us.shard).features == PL_FEATURE_GLOBAL_TABLES);
     close_rig(&eu, true);
     eu.options.has_regions = true;
+    eu.options.settings.region = pl_str("eu");
     open_rig(&eu);
     CHECK(pl_shard_stats(eu.shard).features == 0);
     CHECK(schema(&eu, PL_OP_CREATE, "", THINGS(",\"regions\":[\"us\",\"eu\"]")) == 0);
@@ -874,6 +887,7 @@ int main(void)
     RUN(an_expiry_spares_a_newer_version_and_belongs_to_the_last_writer);
     RUN(expiry_pauses_while_the_clocks_differ);
     RUN(an_index_that_cannot_take_a_received_item_loses_its_entry);
+    RUN(a_received_write_skips_before_write);
     RUN(old_items_are_listed_and_copied_and_both_regions_scan_alike);
     RUN(a_pull_is_not_caught_up_before_the_old_items_are_listed);
     RUN(a_page_with_large_effects_takes_several_batches);

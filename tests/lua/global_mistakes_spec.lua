@@ -1,0 +1,236 @@
+--- What operators get wrong with global tables, and that each message names a way out that works.
+local cluster = require "cluster"
+local regions = require "regions"
+local server = require "server"
+local stand_in = require "stand_in"
+
+local ask, says, wait_for = regions.ask, cluster.says, regions.wait_for
+local KEY, IN_BOTH = '{"partition_key":"P:S"}', '{"partition_key":"P:S","regions":["us","eu"]}'
+local folder, nodes
+
+local function must(name, request, ...)
+  local line = ask(name, request, ...)
+  assert(line and not line:find "^ERR", request .. ": " .. tostring(line))
+  return line
+end
+
+local function expect(code, text, name, ...)
+  local said, got = regions.command(name, ...)
+  assert.are.equal(code, got, said)
+  says(said, text)
+  return said
+end
+
+local function write_file(path, text)
+  assert(io.open(folder .. "/new", "w")):write(text):close()
+  assert(os.rename(folder .. "/new", folder .. "/" .. path))
+end
+
+local function share(name)
+  must("us", "CREATE %s %s", name, KEY)
+  must("us", 'PUT %s {"P":"first"}', name)
+  cluster.wait_until("eu is added", function()
+    local said, code = regions.command("us", "add", name, "eu")
+    return code == 0, said
+  end)
+  wait_for("eu", ('GET %s {"P":"first"}'):format(name), '{"P":"first"}')
+  wait_for("us", "REGION LIST " .. name, '"region":"eu","state":"active"')
+end
+
+describe("mistakes with global tables", function()
+  setup(function()
+    folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "2" } }
+    for _, name in ipairs { "us", "eu" } do
+      server.execute(("mkdir %s/%s.tables"):format(folder, name))
+      assert(regions.start_node(name, "--scripts", ("%s/%s.tables"):format(folder, name)))
+    end
+    share "Things"
+  end)
+  teardown(regions.close)
+
+  it("a split table fails verify and wait, until one side rejoins", function()
+    for _, name in ipairs { "us", "eu" } do
+      must(name, "CREATE Split " .. KEY)
+      must(name, 'PUT Split {"P":"%s"}', name)
+      must(name, 'ALTER Split {"regions":["us","eu"]}')
+    end
+    for _, name in ipairs { "us", "eu" } do wait_for(name, "REGION LIST Split", "rejoin Split --discard") end
+    local said = expect(1, "eu was not compared: Split in eu was made global separately", "us", "verify", "Split")
+    says(said, "1 item, only in us")
+    expect(1, "eu has not joined", "us", "wait", "Split", "--timeout", "0")
+    expect(1, "rejoin Split --discard", "us", "add", "Split", "eu")
+    expect(0, "OK", "eu", "rejoin", "Split", "--discard")
+    wait_for("eu", 'GET Split {"P":"us"}', '{"P":"us"}')
+    expect(0, "eu has all", "us", "wait", "Split")
+    expect(0, "1 item, the same in eu and us", "us", "verify", "Split")
+  end)
+
+  it("an unknown name in regions is refused", function()
+    write_file("us.tables/typo.lua", 'return { table = "Typo", partition_key = "P:S", regions = { "us", "eu1" } }')
+    for _, request in ipairs { "RELOAD CHECK", "RELOAD" } do
+      says(ask("us", request), "typo.lua: there is no region eu1 in --regions: did you mean eu?")
+    end
+    os.remove(folder .. "/us.tables/typo.lua")
+    says(ask("us", 'ALTER Things {"regions":["us","mars-1"]}'), "Things: there is no region mars-1 in --regions")
+    says(ask("us", "DESCRIBE Typo"), "ResourceNotFoundException")
+  end)
+
+  it("a table whose regions lack this one is local from the start, and listed as that", function()
+    must("us", 'CREATE Abroad {"partition_key":"P:S","regions":["eu"]}')
+    must("us", 'PUT Abroad {"P":"a"}')
+    assert.matches("Abroad +us %(here%) +local +its regions do not include us", expect(0, "", "us", "list"))
+    cluster.wait_for("us", "Abroad: its regions do not include us")
+    assert.is_nil(nodes.us:read_log():find "Abroad is joining")
+  end)
+
+  it("a table with rules is added only where its module is, and received writes skip them", function()
+    local module = [[return { table = "Ruled", partition_key = "P:S",
+      before_write = function(_, new) new.By = (new.By or "") .. "%s"; return new end }]]
+    write_file("us.tables/ruled.lua", module:format "us")
+    must("us", "RELOAD")
+    must("us", 'PUT Ruled {"P":"a"}')
+    expect(1, "clients in eu would bypass: load ruled.lua there first", "us", "add", "Ruled", "eu")
+    says(ask("eu", "DESCRIBE Ruled"), "ResourceNotFoundException")
+    write_file("eu.tables/ruled.lua", module:format "eu")
+    must("eu", "RELOAD")
+    expect(0, "OK", "us", "add", "Ruled", "eu")
+    wait_for("eu", 'GET Ruled {"P":"a"}', '"By":"us"')
+  end)
+
+  it("a restart without the other region, or without a link to it, shows no small lag", function()
+    local function lag_ms(said) return tonumber(said:match '"eu":{"state":"active","lag_ms":(%d+)') end
+    server.execute "sleep 0.3"
+    cluster.stop "us"
+    local alone = assert(server.start(folder .. "/alone.log", "--data", folder .. "/us", "--region", "us",
+      "--scripts", folder .. "/us.tables"))
+    local list = server.run("region", "list", "Things", "--connect", alone.address)
+    local stats, log = alone:shell("-c", "STATS Things"), alone:read_log()
+    assert.are.equal(0, alone:stop())
+    says(log, "Things: nothing is replicated with eu: restart this server with it in --regions")
+    says(list, "lag unknown")
+    assert.is_true(lag_ms(stats) >= 300, stats)
+
+    regions.set_links("cut", "us")
+    assert(regions.start_node "us")
+    expect(0, "missing for at least", "us", "list", "Things")
+    assert.is_nil(must("us", "REGION LIST Things"):find "lag_ms")
+    assert.is_true(lag_ms(must("us", "STATS Things")) >= 300)
+    regions.set_links("up", "us")
+    wait_for("us", "REGION LIST Things", '"lag_ms":0')
+  end)
+
+  it("a directory from before a rejoin is detached with a reason, and can rejoin #long", function()
+    cluster.stop "eu"
+    server.execute(("cp -a %s/eu %s/old"):format(folder, folder))
+    assert(regions.start_node "eu")
+    wait_for("eu", "REGION LIST Things", '"lag_ms":0')
+    expect(1, "first run perilune region remove Things eu here, with --force", "eu", "rejoin", "Things", "--discard")
+    expect(0, "OK", "eu", "remove", "Things", "eu")
+    expect(0, "OK", "eu", "rejoin", "Things", "--discard")
+    wait_for("eu", 'PUT Things {"P":"second"}', "OK")
+    expect(0, "us has all", "eu", "wait", "Things")
+    assert.is_nil(nodes.eu:read_log():find "a global table is detached")
+    cluster.stop "eu"
+    server.execute(("rm -r %s/eu && mv %s/old %s/eu"):format(folder, folder, folder))
+    assert(regions.start_node "eu")
+    cluster.wait_for("eu", "a global table is detached")
+    wait_for("eu", "REGION LIST Things", "this region was removed: perilune region rejoin Things --discard")
+    wait_for("us", "REGION LIST Things", "run perilune region remove Things eu --force here, then rejoin there")
+    expect(1, "remove Things eu --force in another region", "eu", "rejoin", "Things", "--discard")
+    expect(0, "OK", "us", "remove", "Things", "eu", "--force")
+    expect(0, "OK", "eu", "rejoin", "Things", "--discard")
+    wait_for("eu", 'GET Things {"P":"second"}', '{"P":"second"}')
+  end)
+
+  it("a rebuilt region is not kept while another has the table, or may have it", function()
+    cluster.stop "eu"
+    server.remove(folder .. "/eu")
+    assert(regions.start_node "eu")
+    must("eu", "CREATE Things " .. IN_BOTH)
+    wait_for("eu", "REGION KEEP Things", "Things is active in us, so keeping it here would split it")
+    expect(1, "rejoin Things --discard. To split it, add --force", "eu", "keep", "Things")
+    expect(0, "OK", "eu", "pause", "us")
+    expect(1, "us does not answer", "eu", "keep", "Things")
+    expect(0, "OK", "eu", "resume", "us")
+    says(ask("eu", "REGION KEEP Things PLEASE"), "expected FORCE")
+    wait_for("us", "REGION ADD Things eu", "run perilune region remove Things eu --force here")
+    expect(0, "OK", "us", "remove", "Things", "eu", "--force")
+    wait_for("eu", 'GET Things {"P":"first"}', '{"P":"first"}')
+  end)
+end)
+
+-- It passes requests on to a region, and damages the replies in the way that the file names.
+local DAMAGING = [[
+import base64, re, threading
+region = socket.create_connection(("127.0.0.1", %s))
+def pass_requests():
+    for line in requests:
+        region.sendall(line)
+    region.shutdown(socket.SHUT_RDWR)
+def change_rows(line, change):
+    return re.sub(rb'(?<=binary":")[^"]+', lambda m: base64.b64encode(change(base64.b64decode(m[0]))), line)
+threading.Thread(target=pass_requests, daemon=True).start()
+for line in region.makefile("rb"):
+    damage = open("%s").read()
+    if re.search(rb'binary":"[^"]', line):
+        line = {"syntax": line.replace(b'"pages":[', b'"pages":'), "position": line.replace(b'"to":', b'"from":'),
+                "row": change_rows(line, lambda rows: rows[:-1]),
+                "key": change_rows(line, lambda rows: rows.replace(b"second", b"dnoces")),
+                "none": line}.get(damage, line.replace(b'"to":', b'"from":'))
+    replies.write(line.replace(b'"partitions":16', b'"partitions":3') if damage == "list" else line)]]
+
+describe("malformed input from another region", function()
+  setup(function()
+    folder, nodes = regions.open { us = { "--partitions", "16" }, eu = { "--partitions", "16" } }
+    regions.start()
+    share "Things"
+  end)
+  teardown(regions.close)
+
+  it("is refused in a request, and changes nothing", function()
+    local before = must("eu", "DESCRIBE Things")
+    local view = '"keys":"P:S","state":"active","incarnation":1,"founder":1,"incarnations":'
+    for request, sentence in pairs {
+      ['SYNC Things {"from":"us","to":"eu"'] = "ERR ",
+      ['SYNC Things {"from":"mars","to":"eu"}'] = "there is no region mars",
+      ['KNOW Things {"from":"us","to":"eu",' .. view .. "[]}"] = "is malformed",
+      ['JOIN New {"from":"us","to":"eu",' .. view .. '[{"id":1,"region":"us","partitions":3,"state":"active"}]}'] =
+        "is malformed",
+      ['JOIN New {"from":"us","to":"eu","definition":"{",' .. view ..
+        '[{"id":1,"region":"us","partitions":4,"state":"active"}]}'] = "ERR ",
+      ['LEAVE Things {"from":"us","to":"eu","source":"all"}'] = "was dropped or replaced",
+    } do
+      says(ask("eu", "REGION %s", request), sentence)
+    end
+    assert.are.equal(before, must("eu", "DESCRIBE Things"))
+    says(ask("eu", "DESCRIBE New"), "ResourceNotFoundException")
+  end)
+
+  it("is reported in a reply, and stores nothing #long", function()
+    local address, pipe = stand_in(DAMAGING:format(nodes.us.address:match "%d+$", folder .. "/damage"))
+    write_file("damage", "syntax")
+    regions.set_links("cut", "eu", "us", true)
+    regions.redirect("us", address)
+    regions.set_links("up", "eu", "us", true)
+    finally(function()
+      regions.set_links("cut", "eu")
+      pipe:close()
+    end)
+    must("us", 'PUT Things {"P":"second"}')
+    for _, case in ipairs {
+      { "syntax", "a reply is malformed" },
+      { "position", "a page is malformed" },
+      { "row", "a row cannot be read" },
+      { "key", "a key is outside the arc" },
+      { "list", "what us says about Things is malformed" },
+    } do
+      write_file("damage", case[1])
+      wait_for("eu", "REGION LIST", case[2])
+      cluster.wait_for("eu", case[2])
+      says(must("eu", "COUNT Things"), '"count":1')
+    end
+    write_file("damage", "none")
+    wait_for("eu", 'GET Things {"P":"second"}', '{"P":"second"}')
+    says(must("eu", "COUNT Things"), '"count":2')
+  end)
+end)
