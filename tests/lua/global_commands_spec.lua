@@ -55,7 +55,7 @@ last = '{"regions":["eu","us"],"items":4,"different":1,' \
     '"differences":[{"key":{"S":"\u00e9\u009b"},"problem":"\\u001b[2J"}]}'
 for line in requests:
     page = {b"REGION VERIFY Things": first, b"REGION VERIFY Things c1": last}.get(line.strip(), "{}")
-    replies.write(("OK " + page + "\n").encode())]], 2)
+    replies.write(("OK " + page + "\n").encode())]], 3)
     local said, code = server.run("region", "verify", "Things", "--timeout", "10", "--connect", address)
     pipe:close()
     assert.are.equal('{"N":12345678901234567890123}: missing in eu\n{"S":"é\\u009b"}: \\u001b[2J\n' ..

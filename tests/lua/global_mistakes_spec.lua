@@ -85,7 +85,7 @@ describe("mistakes with global tables", function()
 
   it("a table with rules is added only where its module is, and received writes skip them", function()
     local module = [[return { table = "Ruled", partition_key = "P:S",
-      before_write = function(_, new) new.By = (new.By or "") .. "%s"; return new end }]]
+      before_write = function(_, new) return { P = new.P, By = (new.By or "") .. "%s" } end }]]
     write_file("us.tables/ruled.lua", module:format "us")
     must("us", "RELOAD")
     must("us", 'PUT Ruled {"P":"a"}')
@@ -95,6 +95,24 @@ describe("mistakes with global tables", function()
     must("eu", "RELOAD")
     expect(0, "OK", "us", "add", "Ruled", "eu")
     wait_for("eu", 'GET Ruled {"P":"a"}', '"By":"us"')
+  end)
+
+  it("DROP waits for a link that is down, unless the region is removed by force #long", function()
+    for _, name in ipairs { "Patient", "Hasty" } do share(name) end
+    expect(0, "OK", "us", "pause", "eu")
+    for _, name in ipairs { "Patient", "Hasty" } do must("us", "DROP " .. name) end
+    says(ask("us", 'PUT Patient {"P":"late"}'), "is leaving")
+    expect(0, "OK", "us", "remove", "Hasty", "us", "--force")
+    must("us", "DROP Hasty")
+    says(ask("us", "DESCRIBE Hasty"), "ResourceNotFoundException")
+    expect(0, "OK", "us", "resume", "eu")
+    wait_for("us", "DESCRIBE Patient", "ResourceNotFoundException")
+    wait_for("eu", "REGION LIST Hasty", "run perilune region remove Hasty us --force here")
+    expect(0, "OK", "eu", "remove", "Hasty", "us", "--force")
+    for _, name in ipairs { "Patient", "Hasty" } do
+      must("eu", "DROP " .. name)
+      wait_for("eu", "DESCRIBE " .. name, "ResourceNotFoundException")
+    end
   end)
 
   it("a restart without the other region, or without a link to it, shows no small lag", function()
