@@ -64,7 +64,7 @@ struct machines {
     struct pl_members founders;
     uint32_t partition_count; /* 0: 4 */
     struct pl_engine_settings settings;
-    uint32_t checkpoint_ms; /* 0: 200 */
+    uint32_t checkpoint_ms;   /* 0: 200 */
     uint32_t purge_period_ms; /* of tombstones; 0: the default */
     /* For many replicas: one has a turn only when something has happened to it, and only some states are compared. */
     bool is_lazy;

@@ -32,11 +32,17 @@ enum {
     X(WRITES, "writes")                                                                                      \
     X(TRANSACTIONS, "transactions")                                                                          \
     X(CONFLICTS, "conflicts")                                                                                \
-    X(EXPIRIES, "expiries") X(PURGES, "purged tombstones") X(JOINS, "incarnations that became active")       \
-        X(LEAVES, "regions that have left") X(FORCED, "forced removals") X(RESTORES, "restores")             \
-            X(PUT_BACK, "disks that were put back") X(SCHEMA_CHANGES, "schema changes")                      \
-                X(VERIFIED, "verified pages") X(CRASHES, "crashes") X(LEADS, "elections")                    \
-                    X(MOVES, "partitions that were moved") X(JUMPS, "jumps of a clock")
+    X(EXPIRIES, "expiries")                                                                                  \
+    X(PURGES, "purged tombstones")                                                                           \
+    X(JOINS, "incarnations that became active")                                                              \
+    X(LEAVES, "regions that have left")                                                                      \
+    X(FORCED, "forced removals")                                                                             \
+    X(RESTORES, "restores")                                                                                  \
+    X(PUT_BACK, "disks that were put back")                                                                  \
+    X(SCHEMA_CHANGES, "schema changes")                                                                      \
+    X(VERIFIED, "verified pages")                                                                            \
+    X(CRASHES, "crashes")                                                                                    \
+    X(LEADS, "elections") X(MOVES, "partitions that were moved") X(JUMPS, "jumps of a clock")
 
 enum region_event {
 #define REGION_EVENT_NAME(name, description) REGION_##name,

@@ -283,10 +283,10 @@ static void check_records(struct region *region, struct replica *replica)
 void region_check_end(struct region_world *world)
 {
     for (struct region *region = world->regions; region < world->regions + world->count; region++)
-        for (uint16_t p = 0; p < region->ring.machines.partition_count; p++)
-            if (region_find_owner(region, p) != NULL &&
+        for (uint32_t p = 0; p < region->ring.machines.partition_count; p++)
+            if (region_find_owner(region, (uint16_t)p) != NULL &&
                 region->ring.machines.at[1].local.ring.move_count == 0)
-                check_records(region, region_find_owner(region, p));
+                check_records(region, region_find_owner(region, (uint16_t)p));
     for (uint32_t id = 0; id < world->write_count && !world->may_lose_writes; id++)
         if (world->writes[id].is_acknowledged && world->writes[id].runs != 1)
             REGION_FAIL(world, "no trigger runs for write %u", id);
