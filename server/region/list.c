@@ -24,12 +24,19 @@ static bool is_listed(const struct pl_flow *flow, const struct pl_table *table)
 
 /* ---- one node ----------------------------------------------------------------------------------------- */
 
-/* A metric must be a number. This one is not below the true lag, so an alert still fires after a restart. */
-static uint64_t age_ms(const struct pl_regions *regions, const struct pl_table *table)
+/*
+ * For a lag that is unknown. A metric must be a number, and this one is not below the true lag, so an alert still fires after a
+ * restart. A region that was not active when it was last heard had no writes until then.
+ */
+static uint64_t largest_lag_ms(const struct pl_regions *regions, const struct pl_table *table,
+                               const struct pl_incarnation *other)
 {
-    int64_t ms = pl_clock_wall_ms(&regions->options.clock) - table->created_ms;
+    int index = pl_regions_index(regions, other->region);
+    int64_t age_ms = pl_clock_wall_ms(&regions->options.clock) - table->created_ms;
 
-    return ms > 0 ? (uint64_t)ms : 0;
+    if (other->state < PL_GLOBAL_ACTIVE && index >= 0 && regions->links[index].was_heard)
+        return pl_regions_now_ms(regions) - regions->links[index].heard_ms;
+    return age_ms > 0 ? (uint64_t)age_ms : 0;
 }
 
 uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table, uint32_t first,
@@ -48,8 +55,8 @@ uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *tab
             continue;
         if (watch != NULL)
             totals = pl_region_channels_sum(watch, other->id, first, end);
-        if (totals.is_lag_unknown && (other->state >= PL_GLOBAL_ACTIVE || index < 0))
-            totals.lag_ms = age_ms(regions, table);
+        if (totals.is_lag_unknown)
+            totals.lag_ms = largest_lag_ms(regions, table, other);
         out[count++] = (struct pl_region_stats){ other->region,
                                                  pl_global_state_name(other->state),
                                                  totals.lag_ms,
