@@ -334,7 +334,10 @@ static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_
     if (end == NULL)
         return quote(line, "it answers AUTH with", why);
     c->phase = PROVING;
-    pl_buf_append_format(out, "AUTH %s ", c->options.user);
+    if (c->options.proof_names_user)
+        pl_buf_append_bytes(out, pl_str("AUTH "));
+    else
+        pl_buf_append_format(out, "AUTH %s ", c->options.user);
     rc = c->options.prove(c->options.state, pl_bytes(nonce, (size_t)(end - nonce)), out, why);
     pl_buf_append_byte(out, '\n');
     return rc;

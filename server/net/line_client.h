@@ -32,6 +32,8 @@ struct pl_line_client_options {
     size_t reply_bytes_max;  /* of all incomplete replies together; more ends the connection */
     /** Append the proof for a nonce (codec/access_key.h). Needed only with a `user`. */
     int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
+    bool
+        proof_names_user; /* `prove` appends the key's id and a space first, so that the key can be replaced */
     /** The last call after pl_line_client_close(). The client is freed already. */
     void (*closed)(void *state);
     void *state;

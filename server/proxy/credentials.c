@@ -11,10 +11,10 @@ struct pl_credentials {
     const char *path;    /* NULL: they are from no file */
     const char *profile; /* or, without a file, the id of one of the cache's own keys; may be NULL */
     const struct pl_logger *logger;
+    char first_id[sizeof((struct pl_sigv4_key *)NULL)->id];
 
     pthread_mutex_t lock;
     struct pl_sigv4_key key;
-    struct pl_sigv4_key first; /* the newest key that has the id of the start */
     uint64_t version, checked_ns;
     struct stat loaded;
 };
@@ -34,9 +34,7 @@ static void adopt(struct pl_credentials *c, struct pl_sigv4_key *key)
 {
     c->key = *key;
     if (c->version++ == 0)
-        memcpy(c->first.id, key->id, sizeof key->id);
-    if (strcmp(c->first.id, key->id) == 0)
-        memcpy(c->first.secret, key->secret, sizeof key->secret);
+        memcpy(c->first_id, key->id, sizeof key->id);
     explicit_bzero(key, sizeof *key);
 }
 
@@ -218,7 +216,7 @@ void pl_credentials_renew(struct pl_credentials *c, struct pl_sigv4_signer *sign
 
 const char *pl_credentials_user(const struct pl_credentials *c)
 {
-    return c == NULL ? NULL : c->first.id;
+    return c == NULL ? NULL : c->first_id;
 }
 
 void pl_credentials_prove(struct pl_credentials *c, struct pl_bytes nonce, struct pl_buf *out)
@@ -227,7 +225,8 @@ void pl_credentials_prove(struct pl_credentials *c, struct pl_bytes nonce, struc
 
     pthread_mutex_lock(&c->lock);
     check_file(c);
-    pl_access_proof_make(pl_str(c->first.secret), nonce, proof);
+    pl_buf_append_format(out, "%s ", c->key.id);
+    pl_access_proof_make(pl_str(c->key.secret), nonce, proof);
     pthread_mutex_unlock(&c->lock);
     pl_buf_append(out, proof, sizeof proof);
 }

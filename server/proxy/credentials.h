@@ -26,8 +26,10 @@ void pl_credentials_adopt_keys(struct pl_credentials *credentials, const struct 
 void pl_credentials_renew(struct pl_credentials *credentials, struct pl_sigv4_signer *signer,
                           uint64_t *version);
 
-/** For the line protocol's AUTH. The id is the one that the key had at the start, and lives as long as `credentials`. */
+/** The id that the key had at the start, with which a line connection asks for its nonce. NULL without credentials. */
 const char *pl_credentials_user(const struct pl_credentials *credentials);
+
+/** Append the id of the newest key, a space, and its proof. */
 void pl_credentials_prove(struct pl_credentials *credentials, struct pl_bytes nonce, struct pl_buf *out);
 
 #endif

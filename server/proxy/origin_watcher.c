@@ -103,6 +103,7 @@ static struct link *open_link(struct pl_origin_watcher *watcher, const struct pl
                                               .scratch = &watcher->scratch,
                                               .tls = watcher->options.tls,
                                               .user = watcher->options.user,
+                                              .proof_names_user = true,
                                               .silence_ms = WATCH_TIMEOUT_MS,
                                               .requests_max = REQUESTS_MAX,
                                               .reply_bytes_max = REPLY_BYTES_MAX,

@@ -16,7 +16,7 @@ struct pl_origin_watcher;
 struct pl_origin_watcher_options {
     struct pl_cache *cache;                  /* with a `max_stale_ms` */
     const struct pl_address_list *addresses; /* --origin-line */
-    struct pl_tls_keys *tls;                 /* these three as in net/line_client.h */
+    struct pl_tls_keys *tls; /* these three as in net/line_client.h, with `proof_names_user` */
     const char *user;
     int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
     /** The table was dropped or altered, so its definition must be read again. Until then, its reads are passed through. */

@@ -108,6 +108,7 @@ struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dial
                                             .requests_max = LINE_REQUESTS_MAX,
                                             .reply_bytes_max = LINE_REPLY_BYTES_MAX,
                                             .prove = prove_for_dialer,
+                                            .proof_names_user = true,
                                             .closed = line_closed,
                                             .state = dialer };
 }

@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { makeTable } from "../lib/check.js";
 import { until } from "../lib/keys.js";
 import { BINARY, run, startNode } from "../lib/server.js";
 import { call, startRelay } from "./relay.js";
@@ -114,6 +115,16 @@ describe("perilune cache", () => {
       assert.equal((await list(cache)).status, 200);
       return /kept the origin's old credentials/.test(cache.said.join(""));
     });
+  });
+
+  it("takes a key with another ID to --origin-line too", async (t) => {
+    const file = join(folder, "rotated");
+    writeFileSync(file, "[default]\naws_access_key_id=revoked\naws_secret_access_key=old\n");
+    const cache = await start(t, ["--origin", origin.endpoint, "--origin-line", origin.line, "--origin-credentials", file]);
+    writeFileSync(file, "[default]\naws_access_key_id=two\naws_secret_access_key=second\n");
+    await until(async () => (await list(cache)).status === 200);
+    await makeTable(cache.client, "Rotated");
+    await until(async () => (await call(cache, "GetItem", { TableName: "Rotated", Key: { p: { S: "a" } } })).cache === "hit");
   });
 
   it("trusts only the certificate of --origin-ca", async (t) => {
