@@ -116,6 +116,17 @@ describe("a cache whose origin misbehaves", () => {
     assert.deepEqual([(await early).json.Item.n, (await get(cache, "raced")).json.Item.n], [N(1), N(2)]);
   });
 
+  it("forgets what was read while a write was under way", async () => {
+    relay.next("PutItem", async ({ send }) => {
+      await put(origin, "meanwhile", 1);
+      await get(cache, "meanwhile");
+      await put(origin, "meanwhile", 2); // as if the write took effect only now
+      send();
+    });
+    await put(cache, "meanwhile", 2);
+    assert.deepEqual((await get(cache, "meanwhile")).json.Item.n, N(2));
+  });
+
   it("writes through what the origin has, and not the request's item", async (t) => {
     const through = await startCache(relay, "--io-threads", "1");
     t.after(() => through.stop());
