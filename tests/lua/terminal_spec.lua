@@ -84,7 +84,8 @@ Id  Text    Zero
     assert.is_truthy(look({ columns = 200 }, "TABLES"):find "\ntable +partition_key +sort_key ")
   end)
 
-  it("that an item is missing", function()
+  -- A cache's hit costs no units.
+  it("that an item is missing #uncached", function()
     local said = look({}, 'GET Users {"UserID":"nobody"}', 'GET Users {"UserID":"nobody"} CAPACITY TOTAL',
       'TRANSACT [{"get":"Users","key":{"UserID":"nobody"}}]', 'GET Users {"UserID":"u_ada"} SELECT Nothing')
     has('"}\nthere is no such item\n> ', said)
@@ -93,7 +94,8 @@ Id  Text    Zero
     has("Nothing\n{}\n", said)
   end)
 
-  it("times that are the same in every language", function()
+  -- A cache refuses TAIL.
+  it("times that are the same in every language #uncached", function()
     -- One partition: records of several come in any order.
     prepare('CREATE Steps {"partition_key":"Run:S","sort_key":"Step:N","stream":"keys_only"}',
       'PUT Steps {"Run":"a","Step":1}', 'PUT Steps {"Run":"a","Step":2}', 'PUT Steps {"Run":"a","Step":3}')
@@ -177,7 +179,8 @@ for request in requests:
     has("Größe  [1]\nId     1\n", said)
   end)
 
-  it("completes verbs, tables, indexes, clauses and attributes", function()
+  -- A cache refuses DEADLETTERS.
+  it("completes verbs, tables, indexes, clauses and attributes #uncached", function()
     local said = look({}, { PROMPT, "SCA" .. TAB }, { "SCAN ", "Mes" .. TAB }, { "Messages", " FIL" .. TAB },
       { "FILTER ", "Lik" .. TAB }, { "Likes ", "= 5 SELECT Tex" .. TAB .. "\n" },
       { PROMPT, "COUNT Messages/ByU" .. TAB .. "\n" },
