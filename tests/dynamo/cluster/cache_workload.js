@@ -9,7 +9,7 @@ import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
 import { askOnce, MAX_STALE_MS, pick } from "./cache_origin.js";
 
-const KEYS = 32, READERS = 3, TableName = "Things";
+const KEYS = 32, READERS = 2, TableName = "Things";
 const INTERRUPTED = /ServiceUnavailable|NotLeader|may or may not|TransactionC|the connection ended|fetch failed|terminated|ECONN|EPIPE/;
 const ARRIVAL_MS = 3000; // after this, the write of a trigger, of expiry or of another region counts as one with an unknown outcome
 
@@ -126,6 +126,7 @@ export class Workload {
       meanwhile().finally(() => this.#stop.abort()),
       repeat((client) => this.#add(client)),
       ...all.filter((key) => key % 2 === 0).map((key) => repeat((client) => this.#writeAndRest(client, key))),
+      repeat((client) => this.#read(client, pick(all), "GetItem")), // the others soon wait if the link for lines is silent
       ...all.slice(0, READERS).map(() => repeat((client) => this.#read(client, pick([this.#lastWritten, pick(all)])))),
     ]);
     for (const { reason } of results) if (reason) throw reason;
