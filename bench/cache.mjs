@@ -106,6 +106,7 @@ async function measureLag() {
   const results = [];
   for (let run = 0, value = 0; run < RUNS; run++) {
     const puts = generate(origin, KEYS, "--operation", "put", "--rate", PUTS_PER_SECOND, "--seconds", LAG_SECONDS, "--warmup", 0.5);
+    /** @type {number[]} */
     const lags = [];
     await pause(500);
     for (const endMs = performance.now() + 1000 * LAG_SECONDS; performance.now() < endMs; await pause(2)) {
