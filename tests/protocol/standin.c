@@ -538,6 +538,13 @@ const struct pl_datadir_facts *pl_node_facts(const struct pl_node *node)
     return &facts;
 }
 
+void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_ID_LEN + 1])
+{
+    (void)node;
+    memset(out, '0', PL_NODE_DATABASE_ID_LEN);
+    out[PL_NODE_DATABASE_ID_LEN] = '\0';
+}
+
 bool pl_node_has_newest_state(struct pl_node *node)
 {
     (void)node;
