@@ -267,6 +267,12 @@ void pl_router_release_snapshot(struct pl_router *router)
     (void)router;
 }
 
+int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
+{
+    (void)router, (void)out;
+    return PL_EIO;
+}
+
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
 {
     (void)router;
