@@ -392,6 +392,11 @@ void pl_cache_written(struct pl_cache *cache, const struct pl_cache_key *item, b
     pl_cache_invalidate(cache, item->scope);
 }
 
+void pl_cache_drop_item(struct pl_cache *cache, const struct pl_cache_key *item)
+{
+    invalidate_scope(cache, item->scope);
+}
+
 void pl_cache_invalidate_table(struct pl_cache *cache, const struct pl_table *table, uint64_t now_ns)
 {
     struct pl_cache_generation *generation =

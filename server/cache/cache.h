@@ -131,6 +131,9 @@ bool pl_cache_finish(struct pl_cache_fill *fill, const struct pl_cache_value *va
 void pl_cache_written(struct pl_cache *cache, const struct pl_cache_key *item, bool is_unsure,
                       uint64_t now_ns);
 
+/** Invalidate only the item's own entry. */
+void pl_cache_drop_item(struct pl_cache *cache, const struct pl_cache_key *item);
+
 /** Invalidate all entries of a table and its indexes; with NULL, of all tables. The same second applies. */
 void pl_cache_invalidate_table(struct pl_cache *cache, const struct pl_table *table, uint64_t now_ns);
 
@@ -139,6 +142,9 @@ void pl_cache_invalidate_table(struct pl_cache *cache, const struct pl_table *ta
  * That takes a round trip to each group, and at most the cache lease. Without WATCH, it invalidates all tables.
  */
 void pl_cache_sync(struct pl_cache_thread *thread, uint64_t now_ns, struct pl_cache_waiter *waiter);
+
+/** Has any partition a cache lease? Never without WATCH. */
+bool pl_cache_has_lease(const struct pl_cache *cache, uint64_t now_ns);
 
 /* ---- metrics ---- */
 

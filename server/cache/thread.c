@@ -109,3 +109,11 @@ void pl_cache_measure(struct pl_cache *cache, uint64_t now_ns, struct pl_cache_m
     for (uint32_t i = 0; i < atomic_load(&cache->leases.partition_count); i++)
         out->partitions_without_lease += now_ns >= atomic_load(&cache->leases.partitions[i].until_ns);
 }
+
+bool pl_cache_has_lease(const struct pl_cache *cache, uint64_t now_ns)
+{
+    for (uint32_t i = 0; cache->watch != NULL && i < atomic_load(&cache->leases.partition_count); i++)
+        if (now_ns < atomic_load(&cache->leases.partitions[i].until_ns))
+            return true;
+    return false;
+}

@@ -27,7 +27,7 @@ enum phase { PAUSING, RESOLVING, CONNECTING, ASKING_NONCE, PROVING, GREETING, RE
 struct request {
     struct request *next;
     uint64_t tag, began_ms;
-    uint32_t timeout_ms;
+    uint32_t timeout_ms, repeats_left;
     bool is_write, is_sent;
     pl_line_client_done_fn done;
     void *state;
@@ -49,7 +49,7 @@ struct pl_line_client {
     uint32_t address;              /* the index of the one in use */
     uint32_t failures;             /* of addresses, in this round */
     struct addrinfo *found, *next; /* what it resolves to, and the next of these to try */
-    uint64_t pause_ms, resume_ms, ready_ms, heard_ms, pinged_ms;
+    uint64_t pause_ms, resume_ms, ready_ms, heard_ms, pinged_ms, ticked_ms;
     struct pl_reason failure; /* the last one */
     struct pl_reason refusal; /* the last one in this round from a server that answered, which says more */
 
@@ -143,6 +143,8 @@ int pl_line_client_send_as(struct pl_line_client *c, struct pl_bytes line, unsig
                                  .done = done,
                                  .state = state,
                                  .len = line.len };
+    if ((flags & PL_LINE_CLIENT_REPEATABLE) != 0)
+        request->repeats_left = c->options.addresses->count - 1;
     memcpy(request->line, line.data, line.len);
     *c->requests_end = request;
     c->requests_end = &request->next;
@@ -175,6 +177,26 @@ static void fail_requests(struct pl_line_client *c, const struct pl_reason *why)
 {
     for (uint32_t left = c->request_count; left > 0 && c->requests != NULL; left--)
         finish(c, &c->requests, PL_ECLOSED, why);
+}
+
+/* After a connection has ended: the requests that may be repeated wait for the next one, and the others fail. */
+static void fail_unrepeatable(struct pl_line_client *c, const struct pl_reason *why)
+{
+    struct request **at = &c->requests;
+
+    for (uint32_t left = c->request_count; left > 0 && *at != NULL; left--) {
+        struct request *request = *at;
+
+        if (request->repeats_left == 0) {
+            finish(c, at, PL_ECLOSED, why);
+            continue;
+        }
+        request->repeats_left--;
+        request->is_sent = false;
+        c->reply_bytes -= request->reply.len;
+        pl_buf_clear(&request->reply);
+        at = &request->next;
+    }
 }
 
 static bool is_overdue(const struct pl_line_client *c, const struct request *request)
@@ -237,7 +259,10 @@ static void end_round(struct pl_line_client *c, bool was_ready)
     c->resume_ms = now_ms(c) + c->pause_ms;
     c->failures = 0;
     c->refusal.text[0] = '\0';
-    fail_requests(c, &c->failure);
+    if (was_ready)
+        fail_unrepeatable(c, &c->failure);
+    else
+        fail_requests(c, &c->failure);
 }
 
 static void leave_address(struct pl_line_client *c)
@@ -306,6 +331,10 @@ static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
 {
     char text[QUOTED_BYTES_MAX + 1] = "";
 
+    if (pl_bytes_has_prefix(line, pl_str("HTTP/")))
+        return pl_reason_set(why, PL_ECLOSED, "this is an HTTP port, not that of the line protocol");
+    if (line.len >= 2 && line.data[line.len - 2] == '\r')
+        line.len--;
     for (size_t i = 0; i + 1 < line.len && i < QUOTED_BYTES_MAX; i++)
         text[i] = line.data[i] >= ' ' && line.data[i] <= '~' ? line.data[i] : '?';
     return pl_reason_set(why, PL_ECLOSED, "%s: %s", what, text);
@@ -430,6 +459,8 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
     int rc = 0;
 
     why.text[0] = '\0';
+    if (c->options.witness_bit != 0)
+        atomic_fetch_and(c->options.silent, ~c->options.witness_bit);
     if (c->phase == READY)
         c->heard_ms = now_ms(c);
     while (rc == 0 && bytes.len > 0 && !c->is_closing && !link->closing) {
@@ -526,6 +557,13 @@ static void resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *foun
     connect_to_next(c);
 }
 
+static bool should_avoid_address(const struct pl_line_client *c)
+{
+    unsigned silent = c->options.silent == NULL || c->options.witness_bit != 0 ? 0 : *c->options.silent;
+
+    return (silent >> c->address & 1) != 0 && silent != (1U << c->options.addresses->count) - 1;
+}
+
 /* Each attempt resolves the name again, because a server may have moved. */
 static void resolve(struct pl_line_client *c)
 {
@@ -533,6 +571,8 @@ static void resolve(struct pl_line_client *c)
     char port[8];
     int rc;
 
+    while (should_avoid_address(c))
+        c->address = (c->address + 1) % c->options.addresses->count;
     snprintf(port, sizeof port, "%u", address_of(c)->port);
     c->phase = RESOLVING;
     rc = uv_getaddrinfo(c->options.loop, &c->lookup, resolved, address_of(c)->host, port, &hints);
@@ -549,7 +589,14 @@ static void watch_silence(struct pl_line_client *c)
 
     if (c->phase == READY && c->is_held)
         return;
-    if (silent_ms > c->options.silence_ms && !is_patient) {
+    if (should_avoid_address(c)) {
+        break_off(c, "it does not answer");
+    } else if (silent_ms > c->options.silence_ms && c->phase == PROVING) {
+        break_off(
+            c, "it does not answer the proof of the access key: a server delays that after a wrong secret");
+    } else if (silent_ms > c->options.silence_ms && !is_patient) {
+        if (c->options.witness_bit != 0)
+            atomic_fetch_or(c->options.silent, c->options.witness_bit);
         break_off(c, "it does not answer");
     } else if (c->phase == READY && silent_ms >= ping_ms && now_ms(c) - c->pinged_ms >= ping_ms) {
         c->pinged_ms = now_ms(c);
@@ -583,6 +630,9 @@ static void ticked(uv_timer_t *timer)
 {
     struct pl_line_client *c = pl_container_of(timer, struct pl_line_client, timer);
 
+    if (c->options.witness_bit != 0 && now_ms(c) - c->ticked_ms > c->options.silence_ms / 2)
+        c->heard_ms = now_ms(c); /* this process was paused, which says nothing about the server */
+    c->ticked_ms = now_ms(c);
     fail_overdue(c);
     if (c->is_closing) {
         go_on_closing(c);

@@ -5,6 +5,8 @@
 #include "net/address.h"
 #include "net/link.h"
 
+#include <stdatomic.h>
+
 /**
  * One connection of the line protocol to another database, on a libuv loop. Nothing in it blocks. Requests get tags, so
  * any number may be open, and each reply is handed over in one piece.
@@ -13,8 +15,8 @@
  *       ▴         │          │           │          │       │
  *       └─────────┴──────────┴───────────┴──────────┴───────┘  after a failure, the next address
  *
- * A request that is made while the client is not ready waits until every address has been tried once. No request is ever
- * repeated. An idle connection sends PING, and one that stays silent is closed. Everything happens on the loop's thread.
+ * A request that is made while the client is not ready waits until every address has been tried once. No request is
+ * repeated unless it asks for that. An idle connection sends PING, and one that stays silent is closed. Everything happens on the loop's thread.
  */
 struct pl_line_client;
 struct pl_tls_keys;
@@ -30,6 +32,12 @@ struct pl_line_client_options {
     uint32_t patience_ms;    /* replaces it, if it is longer, while sent requests are open */
     uint32_t requests_max;   /* open at one time */
     size_t reply_bytes_max;  /* of all incomplete replies together; more ends the connection */
+    /**
+     * NULL, or a bit for each address that is silent now, shared between threads. A client with a `witness_bit` has one address and
+     * no requests, and keeps that bit up to date. The others leave a silent address, unless all are silent.
+     */
+    atomic_uint *silent;
+    unsigned witness_bit;
     /** Append the proof for a nonce (codec/access_key.h). Needed only with a `user`. */
     int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
     bool
@@ -65,6 +73,8 @@ enum {
     PL_LINE_CLIENT_IN_ORDER = 1 << 0,
     /* Once it may have reached the server, its failure is PL_EUNSURE. Any other failure means that it was not executed. */
     PL_LINE_CLIENT_WRITE = 1 << 1,
+    /* If its connection ends, it is sent again to the next address. It may then run after requests that followed it. */
+    PL_LINE_CLIENT_REPEATABLE = 1 << 2,
 };
 
 /** As pl_line_client_send(), with a sum of these flags. */

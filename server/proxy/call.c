@@ -226,6 +226,8 @@ static void passed(struct pl_origin_call *sent, const struct pl_origin_answer *r
     bool may_answer = !sent->is_write || reply->rc == PL_ECLOSED || invalidate(run, outcome_of(reply));
     struct pl_cache_value failure = pl_origin_failure(reply);
 
+    if (run->kind == ITEMS && reply->status == 200)
+        pl_proxy_read_past(run->thread, &request_of(run)->op);
     if (reply->rc == 0)
         set_body(request_of(run), reply->status, reply->text, sent->is_write ? PL_EUNSURE : PL_ENOMEM);
     else
@@ -421,7 +423,7 @@ static void begin_operation(struct run *run, const struct pl_dynamo_context *con
     } else if (is_valid && !is_write) {
         read_cached(run, &run->task);
     } else {
-        run->kind = is_write && !is_valid ? UNREAD_WRITE : run->kind;
+        run->kind = is_valid ? WRITE : is_write ? UNREAD_WRITE : OTHER_READ;
         pass(run, is_write);
     }
 }

@@ -149,6 +149,16 @@ static void fail(struct pl_origin_request *request, int rc, const char *what, co
     pl_buf_deinit(&line);
 }
 
+static void deny(struct pl_origin_request *request, struct pl_origin_reply reply)
+{
+    struct pl_buf lines = { 0 };
+
+    if (pl_proxy_reword_denial(reply.lines, &lines))
+        reply = read_reply(pl_buf_view(&lines));
+    request->done(request, &reply);
+    pl_buf_deinit(&lines);
+}
+
 static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
 {
     struct pl_origin_request *request = state;
@@ -166,6 +176,8 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
         fail(request, PL_ECLOSED, "the origin is unavailable", pl_reason_text(why, rc));
     else if (reply.rc == PL_ENEEDAUTH)
         fail(request, PL_ECLOSED, "the origin asks for an access key", "start the cache with --origin-user");
+    else if (reply.rc == PL_EDENIED)
+        deny(request, reply);
     else
         request->done(request, &reply);
 }
@@ -187,8 +199,9 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
     uint32_t timeout_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
     uint32_t index = choose_lane(thread->lines, c);
     struct lane *lane = &thread->lines->lanes[index];
-    unsigned flags =
-        (c != NULL ? PL_LINE_CLIENT_IN_ORDER : 0) | (request->is_write ? PL_LINE_CLIENT_WRITE : 0);
+    unsigned flags = (c != NULL ? PL_LINE_CLIENT_IN_ORDER : 0) |
+                     (request->is_write ? PL_LINE_CLIENT_WRITE : 0) |
+                     (request->is_write || request->travels_with_writes ? 0 : PL_LINE_CLIENT_REPEATABLE);
     int rc = thread->is_closing ? PL_ECLOSED : has_room(thread) ? pl_buf_status(line) : PL_EOVERLOAD;
 
     if (rc == 0 && lane->client == NULL)

@@ -8,7 +8,7 @@
 /**
  * One thread's connections to the origin's line port, which are opened at first use. Requests that need no order share the
  * first, with tags. Each of the others is a *lane*, and carries requests without tags. A client keeps its lane while it has
- * requests there, and shares it only when no lane is free. Nothing is ever sent twice.
+ * requests there, and shares it only when no lane is free. A read whose connection ends is sent to the next address. A write is never sent twice.
  */
 
 /** A failure of the connection has the form of an ERR too. The views are good during the call. */
@@ -23,6 +23,7 @@ struct pl_origin_request {
     struct pl_proxy_thread *thread;
     struct pl_connection *in_order; /* the client among whose requests it keeps its place; NULL: none */
     bool is_write;
+    bool travels_with_writes; /* a read that is not repeated, since it could see its client's later writes */
     void (*done)(struct pl_origin_request *request, const struct pl_origin_reply *reply);
     size_t size_bytes; /* private */
 };

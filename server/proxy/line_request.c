@@ -4,6 +4,7 @@
 #include "cache/cache.h"
 #include "codec/line_authorize.h"
 #include "proxy/line_read.h"
+#include "proxy/tables.h"
 #include "proxy/writes.h"
 
 #include <inttypes.h>
@@ -35,6 +36,12 @@ static bool is_eventual_read(const struct pl_request *request)
 {
     return (request->line.verb->clauses >> PL_CLAUSE_CONSISTENT & 1) != 0 && !request->op.asked.consistent &&
            request->op.name != PL_OP_BATCH_WRITE;
+}
+
+/* The origin's line port delays its answer to a wrong key, so a request would wait for seconds to learn the same. */
+static bool is_locked_out(struct pl_proxy *proxy)
+{
+    return proxy->is_key_refused && !pl_cache_has_lease(proxy->cache, pl_proxy_now_ns());
 }
 
 /* --- replies --- */
@@ -111,7 +118,7 @@ static bool hello(struct pl_request *request)
     char memory[PL_PROXY_DATABASE_ID_MAX];
     struct pl_bytes database = database_of(proxy, memory);
 
-    if (database.len == 0 && pl_proxy_is_watching(proxy))
+    if (database.len == 0 && pl_proxy_is_watching(proxy) && !is_locked_out(proxy))
         return pl_line_request_pass(request);
     write_hello(request, database);
     return pl_line_request_end(request);
@@ -200,6 +207,7 @@ bool pl_line_request_pass(struct pl_request *request)
         .sent = { .thread = thread_of(request),
                   .in_order = needs_lane(request) ? request->owner : NULL,
                   .is_write = is_write(request),
+                  .travels_with_writes = needs_lane(request) && request->op.name != PL_OP_GET,
                   .done = passed },
         .after_write = { .run = write_is_visible },
         .request = request,
@@ -226,6 +234,46 @@ static bool stats(struct pl_request *request)
 #undef PL_STATS_MEMBER
     pl_buf_append_byte(json, '}');
     return true;
+}
+
+struct lookup {
+    struct pl_proxy_task task;
+    struct pl_request *request;
+};
+
+static bool refuse_missing_table(struct pl_request *request)
+{
+    struct pl_bytes name = pl_bytes_shortened(request->line.word, PL_TABLE_NAME_MAX);
+
+    if (pl_proxy_table_is_missing(thread_of(request), request->line.word))
+        request->op.reply.rc = pl_operation_refuse(&request->op, PL_ENOTABLE, "the origin has no table %.*s",
+                                                   (int)name.len, name.data);
+    return true;
+}
+
+static void looked_up(struct pl_proxy_task *task)
+{
+    struct pl_request *request = pl_container_of(task, struct lookup, task)->request;
+
+    refuse_missing_table(request);
+    request->done(request);
+}
+
+/* A table that the cache does not know has no entries. But its name may be a mistake, which only the origin can tell. */
+static bool invalidate(struct pl_request *request)
+{
+    struct pl_proxy_thread *thread = thread_of(request);
+    struct pl_bytes name = request->line.word;
+    struct lookup *lookup;
+
+    pl_proxy_invalidate_table(thread, name);
+    if (name.len == 0 || pl_tables_find(pl_proxy_tables(thread), name) != NULL)
+        return true;
+    lookup = pl_arena_alloc(&request->op.arena, sizeof *lookup);
+    if (lookup == NULL)
+        return pl_line_request_fail(request, PL_ENOMEM);
+    *lookup = (struct lookup){ .task.run = looked_up, .request = request };
+    return !pl_proxy_tables_load(thread, name, &lookup->task) && refuse_missing_table(request);
 }
 
 static bool refuse(struct pl_request *request)
@@ -276,14 +324,19 @@ static bool run(struct pl_request *request)
     struct pl_proxy_thread *thread = thread_of(request);
 
     pl_buf_clear(&request->reply);
-    if (pl_proxy_is_watching(thread->proxy) && verb_of(request) != PL_VERB_STATS && may_pass(request))
-        return is_eventual_read(request) ? pl_line_read_run(request) : pl_line_request_pass(request);
+    if (pl_proxy_is_watching(thread->proxy) && verb_of(request) != PL_VERB_STATS && may_pass(request)) {
+        if (!is_locked_out(thread->proxy))
+            return is_eventual_read(request) ? pl_line_read_run(request) : pl_line_request_pass(request);
+        pl_cache_count_origin_error(thread->cache);
+        request->op.reply.rc =
+            pl_operation_refuse(&request->op, PL_ECLOSED, "the origin refuses the cache's access key");
+        return true;
+    }
     switch (verb_of(request)) {
     case PL_VERB_HELLO:
         return hello(request);
     case PL_VERB_INVALIDATE:
-        pl_proxy_invalidate_table(thread, request->line.word);
-        return true;
+        return invalidate(request);
     case PL_VERB_STATS:
         if (request->line.word.len == 0)
             return stats(request);

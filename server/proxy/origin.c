@@ -15,6 +15,8 @@
 enum {
     TICK_MS = 100,
     CONNECT_MS_MAX = 3000,
+    CHECK_AFTER_MS = 500,
+    CHECK_TICKS = 10,    /* not a time, so that a pause of this process does not count */
     IDLE_MS_MAX = 50000, /* balancers commonly close an idle connection after a minute */
     WAITING_MAX = 10000,
     WAITING_BYTES_MAX = 64 << 20,
@@ -34,8 +36,10 @@ struct connection {
     bool has_link;
     struct pl_tls *tls;
     uint64_t deadline_ms; /* for connecting; once it has answered, for staying idle */
-    uint64_t sent_ms;
+    uint64_t sent_ms;     /* of its call; before the first one, when it was opened */
     bool has_answered;
+    bool is_check; /* it never gets a call */
+    uint32_t check_ticks;
     struct pl_origin_call *call; /* NULL: it is free */
     struct pl_http_response response;
 };
@@ -49,6 +53,8 @@ struct pl_origin {
     uint32_t url;      /* that new connections go to */
     uint32_t failures; /* of URLs, since the last reply */
     uint64_t pause_until_ms;
+    uint64_t heard_ms[PL_ADDRESS_LIST_MAX]; /* the last sign of life of each URL */
+    uint64_t last_silence;                  /* the proxy's, as far as this thread has followed it */
     struct pl_origin_call *waiting, **waiting_end;
     uint32_t waiting_count;
     struct pl_sigv4_signer signer;
@@ -59,6 +65,7 @@ struct pl_origin {
 
 static void ticked(uv_timer_t *timer);
 static void connect_to_next(struct connection *c, const char *last_failure);
+static void write_call(struct connection *c, const struct pl_origin_call *call);
 
 static uint64_t now_ms(const struct pl_origin *origin)
 {
@@ -271,6 +278,11 @@ static void break_off(struct connection *c, const char *sentence)
 
     if (c->phase == CLOSING)
         return;
+    if (c->is_check) { /* even a refusal is a sign of life: a node that stops still finishes its calls */
+        origin->heard_ms[c->url] = now_ms(origin);
+        close_connection(c);
+        return;
+    }
     if (!c->has_answered && !is_established(c)) {
         fail_to_connect(c, sentence);
         return;
@@ -301,7 +313,21 @@ struct pl_cache_value pl_origin_failure_of(int rc)
 
 /* --- replies --- */
 
-enum verdict { USABLE, UNREADABLE, MISCONFIGURED };
+enum verdict { USABLE, UNREADABLE, MISCONFIGURED, KEY_REFUSED };
+
+static bool contains(struct pl_bytes text, const char *part)
+{
+    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
+}
+
+/* A database may deny or throttle a ListTables. Any other complaint about it comes from something else. */
+static bool answers_probe(const struct pl_origin_answer *reply)
+{
+    if (reply->status == 200)
+        return contains(reply->text, "\"TableNames\"");
+    return reply->status >= 500 || reply->error == PL_EDENIED || contains(reply->text, "Throttling") ||
+           contains(reply->text, "Exceeded");
+}
 
 static enum verdict check_body(struct connection *c, struct pl_origin_answer *reply, struct pl_reason *why)
 {
@@ -318,18 +344,23 @@ static enum verdict check_body(struct connection *c, struct pl_origin_answer *re
         return UNREADABLE;
     }
     reply->error = error.rc == PL_EINVALID && reply->status >= 500 ? PL_EIO : error.rc;
+    if (c->tls == NULL && pl_bytes_has_prefix(error.message, pl_str("this port requires TLS"))) {
+        explain(c, "it requires TLS, so --origin must begin with https://", why);
+        return MISCONFIGURED;
+    }
     if (error.rc != PL_EAUTH)
         return USABLE;
     /* The origin's message may quote the signed request, with the session token. */
     error.type = pl_bytes_shortened(error.type, QUOTED_BYTES_MAX);
     pl_reason_set(why, 0, "the origin refuses the cache's access key (%.*s)", (int)error.type.len,
                   error.type.data);
-    return MISCONFIGURED;
+    return KEY_REFUSED;
 }
 
 static enum verdict check_reply(struct connection *c, struct pl_origin_answer *reply, struct pl_reason *why)
 {
     const struct pl_http_response *response = &c->response;
+    enum verdict verdict;
 
     if (response->is_from_cache) {
         explain(c, "it is a cache, and --origin must name the database itself", why);
@@ -348,7 +379,12 @@ static enum verdict check_reply(struct connection *c, struct pl_origin_answer *r
             why);
         return MISCONFIGURED;
     }
-    return check_body(c, reply, why);
+    verdict = check_body(c, reply, why);
+    if (verdict != USABLE || !c->call->is_probe || answers_probe(reply))
+        return verdict;
+    pl_reason_set(why, 0, "the origin %s: it answers ListTables with status %u and no list of tables",
+                  c->origin->urls->hosts[c->url], reply->status);
+    return MISCONFIGURED;
 }
 
 /* A write that meets the origin's closing of an idle connection has an unknown outcome, so the cache closes first. */
@@ -366,6 +402,7 @@ static void conclude(struct connection *c)
     struct pl_origin_answer reply = { .status = c->response.status, .text = pl_buf_view(&c->response.body) };
     struct pl_reason why;
     enum verdict verdict = check_reply(c, &reply, &why);
+    struct pl_buf reworded = { 0 };
     bool is_unavailable = reply.status >= 502 && reply.status <= 504;
 
     c->call = NULL;
@@ -379,7 +416,9 @@ static void conclude(struct connection *c)
         leave_url(origin, c->url);
     if (is_unavailable && repeat(origin, call, origin->urls->addresses.count - 1))
         return;
-    if (verdict == MISCONFIGURED)
+    if (verdict == KEY_REFUSED)
+        origin->thread->proxy->is_key_refused = true;
+    if (verdict == MISCONFIGURED || verdict == KEY_REFUSED)
         pl_origin_report_failure(origin->thread->proxy, &why);
     if (verdict != USABLE) {
         fail(origin, call, verdict == UNREADABLE || reply.status == 200, &why);
@@ -387,9 +426,12 @@ static void conclude(struct connection *c)
     }
     if (reply.status >= 500)
         pl_cache_count_origin_error(origin->thread->cache);
-    else
+    else if (reply.status == 200 || call->is_probe)
         pl_origin_report_success(origin->thread->proxy);
+    if (reply.error == PL_EDENIED && pl_proxy_reword_denial(reply.text, &reworded))
+        reply.text = pl_buf_view(&reworded);
     call->done(call, &reply);
+    pl_buf_deinit(&reworded);
     pl_http_response_begin(&c->response, REPLY_BYTES_MAX); /* frees a long body */
 }
 
@@ -409,6 +451,7 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
     struct connection *c = of_link(link);
     struct pl_reason why;
 
+    c->origin->heard_ms[c->url] = now_ms(c->origin);
     if (c->call == NULL)
         break_off(c, "it sends without being asked");
     else if (pl_http_response_read(&c->response, bytes, &why) != 0)
@@ -493,6 +536,9 @@ static void connected(uv_connect_t *connect, int status)
         return;
     }
     c->phase = OPEN;
+    if (c->is_check)
+        write_call(
+            c, &(struct pl_origin_call){ .call = &pl_dynamo_list_tables, .body = pl_str("{\"Limit\":1}") });
     origin->thread->loop->touched = true;
     flush(&c->link);
 }
@@ -545,9 +591,9 @@ static void resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *foun
 }
 
 /* In a slot that was taken. */
-static bool open_connection(struct pl_origin *origin)
+static bool open_connection(struct pl_origin *origin, uint32_t url, bool is_check)
 {
-    const struct pl_address *address = &origin->urls->addresses.each[origin->url];
+    const struct pl_address *address = &origin->urls->addresses.each[url];
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
     struct connection *c = calloc(1, sizeof *c);
     char port[8];
@@ -560,7 +606,9 @@ static bool open_connection(struct pl_origin *origin)
         return false;
     }
     c->origin = origin;
-    c->url = origin->url;
+    c->url = url;
+    c->is_check = is_check;
+    c->sent_ms = now_ms(origin);
     c->deadline_ms = connect_deadline_ms(origin);
     pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
     c->next = origin->connections;
@@ -574,16 +622,13 @@ static bool open_connection(struct pl_origin *origin)
 
 /* --- sending --- */
 
-static void send_call(struct connection *c, struct pl_origin_call *call)
+static void write_call(struct connection *c, const struct pl_origin_call *call)
 {
     struct pl_origin *origin = c->origin;
     struct pl_buf *out = pl_link_out(&c->link);
     struct pl_clock clock = pl_clock_system();
     char target[96];
 
-    c->call = call;
-    c->sent_ms = now_ms(origin);
-    pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
     snprintf(target, sizeof target, "DynamoDB%s_20120810.%s", call->call->streams ? "Streams" : "",
              call->call->name);
     pl_credentials_renew(origin->thread->proxy->credentials, &origin->signer, &origin->key_version);
@@ -592,23 +637,91 @@ static void send_call(struct connection *c, struct pl_origin_call *call)
     pl_buf_append_format(out, "Content-Length: %zu\r\nX-Perilune-Cache: 1\r\n%s\r\n", call->body.len,
                          call->is_fill ? "X-Perilune-Fill: 1\r\n" : "");
     pl_buf_append_bytes(out, call->body);
+}
+
+static void send_call(struct connection *c, struct pl_origin_call *call)
+{
+    c->call = call;
+    c->sent_ms = now_ms(c->origin);
+    pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
+    write_call(c, call);
     flush(&c->link);
 }
 
 void pl_origin_flush(struct pl_origin *origin)
 {
+    uint64_t silence = origin->thread->proxy->last_silence;
     uint32_t coming = 0;
 
+    if (silence != origin->last_silence)
+        leave_url(origin, (uint32_t)(silence % PL_ADDRESS_LIST_MAX));
+    origin->last_silence = silence;
     for (struct connection *c = origin->connections; c != NULL && origin->waiting != NULL; c = c->next)
-        if (c->phase < OPEN)
+        if (c->is_check)
+            continue;
+        else if (c->phase < OPEN)
             coming += c->url == origin->url;
         else if (c->phase == OPEN && c->call == NULL && c->url != origin->url)
             close_connection(c);
         else if (c->phase == OPEN && c->call == NULL)
             send_call(c, dequeue(origin, &origin->waiting));
     while (coming < origin->waiting_count && now_ms(origin) >= origin->pause_until_ms && take_slot(origin) &&
-           open_connection(origin))
+           open_connection(origin, origin->url, false))
         coming++;
+}
+
+/* --- silent nodes --- */
+
+static void check_if_quiet(const struct connection *waiter, uint64_t now)
+{
+    struct pl_origin *origin = waiter->origin;
+
+    if (origin->urls->addresses.count == 1 || now - waiter->sent_ms < CHECK_AFTER_MS ||
+        now - origin->heard_ms[waiter->url] < CHECK_AFTER_MS)
+        return;
+    for (const struct connection *c = origin->connections; c != NULL; c = c->next)
+        if (c->is_check && c->url == waiter->url && c->phase != CLOSING)
+            return;
+    origin->connection_count++; /* all slots may be stuck at that node */
+    origin->thread->proxy->spare_connections--;
+    open_connection(origin, waiter->url, true);
+}
+
+static void abandon_url(struct pl_origin *origin, uint32_t url, const struct pl_reason *why)
+{
+    origin->thread->proxy->last_silence = now_ms(origin) * PL_ADDRESS_LIST_MAX + url;
+    for (struct connection *c = origin->connections; c != NULL; c = c->next) {
+        bool has_left;
+        struct pl_origin_call *call;
+
+        if (c->url != url || c->phase == CLOSING)
+            continue;
+        has_left = c->has_answered || is_established(c);
+        call = close_connection(c);
+        if (call != NULL && !has_left)
+            enqueue(origin, &origin->waiting, call);
+        else if (call != NULL && !repeat(origin, call, UINT32_MAX))
+            fail(origin, call, true, why);
+    }
+    if (++origin->failures >= origin->urls->addresses.count) {
+        origin->failures = 0;
+        pl_origin_report_failure(origin->thread->proxy, why);
+        fail_waiting(origin, why);
+    }
+}
+
+static void await_check(struct connection *c)
+{
+    struct pl_reason why;
+
+    if (c->origin->heard_ms[c->url] > c->sent_ms) {
+        close_connection(c);
+    } else if (c->phase != RESOLVING && ++c->check_ticks >= CHECK_TICKS) {
+        explain(c, "it does not answer", &why);
+        pl_log(c->origin->thread->proxy->options.logger, PL_LOG_WARN, "left a silent node of the origin",
+               "%s", c->origin->urls->hosts[c->url]);
+        abandon_url(c->origin, c->url, &why);
+    }
 }
 
 /* --- deadlines --- */
@@ -618,6 +731,12 @@ static void check_connection(struct connection *c, uint64_t now)
     struct pl_origin *origin = c->origin;
     struct pl_reason why;
 
+    if (c->is_check) {
+        await_check(c);
+        return;
+    }
+    if (c->call != NULL || c->phase == CONNECTING)
+        check_if_quiet(c, now);
     if (!c->has_answered && !is_established(c)) {
         if (now >= c->deadline_ms && c->phase == CONNECTING)
             fail_address(c, "it does not answer");

@@ -12,6 +12,9 @@
  * New connections go to one URL until it fails, and then to the next. A call that has not left waits until every URL has failed
  * once. A read is sent again if its connection ends before any byte of the reply, or to another URL after status 503. A write
  * that may have left is never sent again.
+ *
+ * With several URLs, one that keeps a call waiting gets a *check*: a ListTables on a connection of its own, beyond the limit. That
+ * tells a slow call from a silent node. All threads leave a silent node, and its reads are sent again.
  */
 struct pl_origin_answer {
     /**
@@ -29,7 +32,8 @@ struct pl_origin_call {
     const struct pl_dynamo_call *call;
     struct pl_bytes body;
     bool is_write;
-    bool is_fill; /* a Perilune origin reads its newest state */
+    bool is_fill;  /* a Perilune origin reads its newest state */
+    bool is_probe; /* a ListTables of the cache's own, so an error is no client's mistake */
     /** `reply` is good during the call. */
     void (*done)(struct pl_origin_call *call, const struct pl_origin_answer *reply);
 

@@ -322,6 +322,8 @@ static cJSON *parse_answer(struct pl_origin_watcher *watcher, int rc, struct pl_
     if (json == NULL && !watcher->search_is_failing && !watcher->is_stopping)
         pl_log(watcher->options.logger, PL_LOG_WARN, "cannot find the origin's leaders", "%.*s",
                (int)pl_bytes_shortened(text, 300).len, text.data);
+    if (!watcher->is_stopping)
+        watcher->options.searched(watcher->options.state, json == NULL ? text : pl_str(""));
     watcher->search_is_failing = json == NULL;
     return json;
 }

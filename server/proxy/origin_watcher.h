@@ -23,6 +23,8 @@ struct pl_origin_watcher_options {
     void (*table_changed)(void *state, struct pl_bytes name);
     /** The origin's id, as in the reply to HELLO: when it is first known, and when it changes. */
     void (*database_found)(void *state, struct pl_bytes id);
+    /** The origin was asked for its leaders. `failure` is empty if it has answered. */
+    void (*searched)(void *state, struct pl_bytes failure);
     void *state;
     const struct pl_logger *logger;
 };

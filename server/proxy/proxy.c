@@ -63,14 +63,28 @@ bool pl_proxy_check_database(struct pl_proxy *proxy, struct pl_bytes id)
         snprintf(proxy->database_id, sizeof proxy->database_id, "%.*s", (int)id.len, id.data);
     is_same = pl_bytes_equal(id, pl_str(proxy->database_id));
     if (!is_same)
-        pl_reason_set(
-            &why, 0,
-            "--origin and --origin-line must name one database, but replies came from %s and from %.*s",
-            proxy->database_id, (int)id.len, id.data);
+        pl_reason_set(&why, 0,
+                      "replies came from the databases %s and %.*s: if the origin's data was replaced, "
+                      "restart the cache; "
+                      "otherwise --origin and --origin-line must name one database",
+                      proxy->database_id, (int)id.len, id.data);
     pthread_mutex_unlock(&proxy->lock);
     if (!is_same)
         pl_proxy_give_up(proxy, &why);
     return is_same;
+}
+
+bool pl_proxy_reword_denial(struct pl_bytes reply, struct pl_buf *out)
+{
+    const char *key = memmem(reply.data, reply.len, "the access key ", strlen("the access key "));
+
+    if (key == NULL)
+        return false;
+    pl_buf_append(out, reply.data, (size_t)(key - reply.data));
+    pl_buf_append_bytes(out, pl_str("at the origin, the cache's "));
+    key += strlen("the ");
+    pl_buf_append(out, key, (size_t)(reply.data + reply.len - key));
+    return pl_buf_status(out) == 0;
 }
 
 /* --- connections of the line protocol --- */
@@ -105,6 +119,7 @@ struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dial
                                             .tls = proxy->origin_tls,
                                             .user = pl_credentials_user(proxy->credentials),
                                             .silence_ms = LINE_SILENCE_MS,
+                                            .silent = &proxy->silent_lines,
                                             .requests_max = LINE_REQUESTS_MAX,
                                             .reply_bytes_max = LINE_REPLY_BYTES_MAX,
                                             .prove = prove_for_dialer,
@@ -240,6 +255,11 @@ static void database_found(void *proxy, struct pl_bytes id)
     pl_proxy_check_database(proxy, id);
 }
 
+static void searched(void *proxy, struct pl_bytes failure)
+{
+    pl_origin_report_line(proxy, failure);
+}
+
 static int open_watcher(struct pl_proxy *proxy, struct pl_reason *why)
 {
     struct pl_origin_watcher_options options = { .cache = proxy->cache,
@@ -249,6 +269,7 @@ static int open_watcher(struct pl_proxy *proxy, struct pl_reason *why)
                                                  .prove = prove,
                                                  .table_changed = table_changed,
                                                  .database_found = database_found,
+                                                 .searched = searched,
                                                  .state = proxy,
                                                  .logger = proxy->options.logger };
 
@@ -284,6 +305,8 @@ static int open_parts(struct pl_proxy *proxy, struct pl_reason *why)
         rc = pl_reason_set(why, PL_ECONFIG, "--origin-ca needs an --origin that begins with https://");
     if (rc == 0 && proxy->urls->is_tls)
         rc = pl_tls_keys_new_client(settings->origin_ca, &proxy->origin_tls, why);
+    if (rc == 0 && proxy->urls->is_tls)
+        pl_tls_keys_set_authority_flag(proxy->origin_tls, "--origin-ca");
     if (rc == 0)
         rc = pl_credentials_open(&proxy->options, &proxy->credentials, why);
     if (rc == 0)

@@ -63,11 +63,18 @@ struct pl_proxy {
     _Atomic uint64_t starved_until_ms; /* a thread lacks its share of them; by uv_now() */
     atomic_int health;                 /* see pl_origin_check_health() */
     atomic_bool wants_probe;
+    atomic_bool is_key_refused; /* by the origin, since its last good reply */
+    atomic_uint silent_lines;   /* a bit for each address of --origin-line (net/line_client.h) */
+    _Atomic uint64_t
+        last_silence; /* when a URL was found silent, times PL_ADDRESS_LIST_MAX, plus its index */
 
     pthread_mutex_t lock;                       /* of what follows */
     char database_id[PL_PROXY_DATABASE_ID_MAX]; /* empty: no reply has named it yet */
     int failure;
     struct pl_reason failure_reason, health_reason;
+    uint64_t bridged_until_ns;    /* how long a cache lease may hide the origin's failure */
+    bool has_reached_line;        /* --origin-line has worked once */
+    struct pl_reason line_reason; /* until then: why it has failed, or empty */
 };
 
 /** PL_ECONFIG, with the flag at fault; PL_ENOMEM. It does not wait for the origin. */
@@ -109,6 +116,9 @@ struct pl_proxy_dialer {
 };
 struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dialer, uv_loop_t *uv,
                                                     struct pl_link_scratch *scratch);
+
+/** Copy the origin's AccessDeniedException so that it says whose key is meant. False: use `reply` as it is. */
+bool pl_proxy_reword_denial(struct pl_bytes reply, struct pl_buf *out);
 
 /** The `now_ns` of cache/cache.h. */
 uint64_t pl_proxy_now_ns(void);

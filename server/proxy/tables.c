@@ -25,6 +25,7 @@ struct question {
     struct pl_proxy_task *tasks, **tasks_end;
     uint64_t expirations;
     uint64_t failed_ms; /* 0: it is under way */
+    bool is_missing;
     char name[PL_TABLE_NAME_MAX + 1];
     char text[PL_TABLE_NAME_MAX + 32];
 };
@@ -191,6 +192,7 @@ static void conclude(struct question *q, int rc, struct pl_table *table)
                rc == PL_EDENIED ? "the cache's access key may not describe it"
                                 : "its description cannot be read");
     q->tasks = NULL;
+    q->is_missing = rc == PL_ENOTABLE;
     q->failed_ms = uv_now(&loop->uv);
     if (rc == 0 && store(q, table))
         forget(q);
@@ -302,6 +304,14 @@ bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, 
     *q->tasks_end = task;
     q->tasks_end = &task->next;
     return true;
+}
+
+bool pl_proxy_table_is_missing(const struct pl_proxy_thread *thread, struct pl_bytes name)
+{
+    for (const struct question *q = thread->tables->questions; q != NULL; q = q->next)
+        if (pl_bytes_equal(name, pl_str(q->name)))
+            return q->is_missing;
+    return !pl_table_name_is_valid(name);
 }
 
 static void refresh(struct pl_proxy_thread *thread, const struct pl_table *table, int64_t age_ms)

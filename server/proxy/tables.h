@@ -25,6 +25,9 @@ struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes 
  */
 bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, struct pl_proxy_task *task);
 
+/** After pl_proxy_tables_load(): has the origin said that there is no such table? */
+bool pl_proxy_table_is_missing(const struct pl_proxy_thread *thread, struct pl_bytes name);
+
 /** A request does not fit the table. Read it again in the background, at most once a second. */
 void pl_proxy_tables_doubt(struct pl_proxy_thread *thread, const struct pl_table *table);
 

@@ -119,6 +119,28 @@ static void invalidate_item(struct pl_proxy_thread *thread, const struct pl_aske
     pl_buf_deinit(&bytes);
 }
 
+static void drop_if_consistent(struct pl_proxy_thread *thread, const struct pl_asked *asked)
+{
+    const struct pl_table *table =
+        asked->consistent ? pl_tables_find(pl_proxy_tables(thread), asked->table_name) : NULL;
+    struct pl_buf bytes = { 0 };
+    struct pl_cache_key key;
+
+    if (table != NULL && make_key(table, asked->item, &bytes, &key))
+        pl_cache_drop_item(thread->proxy->cache, &key);
+    pl_buf_deinit(&bytes);
+}
+
+void pl_proxy_read_past(struct pl_proxy_thread *thread, const struct pl_operation *op)
+{
+    if (pl_proxy_is_watching(thread->proxy))
+        return;
+    if (op->name == PL_OP_GET)
+        drop_if_consistent(thread, &op->asked);
+    for (uint32_t i = 0; op->name == PL_OP_BATCH_GET && i < op->child_count; i++)
+        drop_if_consistent(thread, &op->children[i].asked);
+}
+
 void pl_proxy_changed_table(struct pl_proxy_thread *thread, struct pl_bytes name,
                             enum pl_write_outcome outcome)
 {

@@ -21,6 +21,9 @@ enum pl_write_outcome {
 bool pl_proxy_wrote(struct pl_proxy_thread *thread, struct pl_operation *op, enum pl_write_outcome outcome,
                     struct pl_proxy_task *task);
 
+/** The same after a GET or BATCH_GET that was passed through. Without WATCH, a consistent one may have seen newer items. */
+void pl_proxy_read_past(struct pl_proxy_thread *thread, const struct pl_operation *op);
+
 /** The same after a call that creates, alters or drops a table. An empty name: it is not known which. */
 void pl_proxy_changed_table(struct pl_proxy_thread *thread, struct pl_bytes name,
                             enum pl_write_outcome outcome);

@@ -265,6 +265,12 @@ describe("a cache's line port #direct", function()
     end
   end)
 
+  it("refuses to INVALIDATE a table that the origin does not have", function()
+    for _ = 1, 2 do
+      assert.are.equal("ERR ResourceNotFoundException the origin has no table Thing", c:ask "INVALIDATE Thing")
+    end
+  end)
+
   it("sends the verbs for a server's nodes to the origin", function()
     for _, line in ipairs { "TAIL Things", "BACKUP", "RELOAD", "CHECK", "NODE CHECK", "RING", "JOB x", "REGION LIST",
       "WATCH {}", "DEADLETTERS Things/x", "GET " .. key "a" .. " FILL" } do

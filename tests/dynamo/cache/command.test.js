@@ -2,7 +2,9 @@
 // `perilune cache`: its flags, its credentials, and origins that are not what they should be.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -17,6 +19,10 @@ const PORTS = ["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
 
 const runToEnd = (flags, environment = NO_KEY) =>
   spawnSync(BINARY, ["cache", ...PORTS, ...flags], { encoding: "utf8", env: { ...process.env, ...environment }, timeout: 120_000 });
+const shell = (cache, line) => {
+  const { stdout, stderr } = spawnSync(BINARY, ["shell", "--connect", cache.line, "-c", line], { encoding: "utf8", timeout: 120_000 });
+  return stdout + stderr;
+};
 const list = (cache) => call(cache, "ListTables", {});
 
 async function start(t, flags, environment = NO_KEY) {
@@ -133,10 +139,43 @@ describe("perilune cache", () => {
       "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert], { stdio: "ignore" });
     const relay = await startRelay(origin, { tls: { key: readFileSync(key), cert: readFileSync(cert) } });
     t.after(relay.stop);
-    await assertUnavailable(await start(t, ["--origin", relay.endpoint], KEY), /cannot reach the origin .*certificate/);
+    await assertUnavailable(await start(t, ["--origin", relay.endpoint], KEY), /cannot reach the origin .*certificate.*--origin-ca/);
+    const secure = await startNode("--tls-cert", cert, "--tls-key", key);
+    t.after(() => secure.stop());
+    await assertUnavailable(await start(t, ["--origin", secure.endpoint.replace("https", "http")]), /--origin must begin with https/);
     await assertUnavailable(await start(t, ["--origin", `https://localhost:${relay.port}`, "--origin-ca", cert], KEY), /certificate/);
     assert.equal(relay.calls("ListTables").length, 0);
     assert.equal((await list(await start(t, ["--origin", relay.endpoint, "--origin-ca", cert], KEY))).status, 200);
+  });
+
+  it("is not ready if something else answers at --origin or --origin-line", async (t) => {
+    const other = createServer((_, response) => response.writeHead(400).end('{"__type":"UnknownOperationException"}'));
+    await once(other.listen(0, "127.0.0.1"), "listening");
+    t.after(() => other.close().closeAllConnections());
+    for (const [flags, sentence] of [
+      [["--origin", `http://127.0.0.1:${other.address().port}`], /^unavailable .*status 400 and no list of tables/],
+      [["--origin", origin.endpoint, "--origin-line", new URL(origin.endpoint).host], /^unavailable --origin-line: .*this is an HTTP port/],
+    ]) {
+      const cache = await start(t, flags, KEY);
+      await until(async () => sentence.test(await (await fetch(cache.endpoint)).text()));
+    }
+  });
+
+  it("tells line clients that its key is refused", async (t) => {
+    const cache = await start(t, ["--origin", origin.endpoint, "--origin-line", origin.line], { ...KEY, AWS_ACCESS_KEY_ID: "nobody" });
+    await assertUnavailable(cache, /the origin refuses the cache's access key/);
+    assert.match(shell(cache, "TABLES"), /the origin refuses the cache's access key/);
+  });
+
+  it("says that a denied key is its own", async (t) => {
+    const file = join(folder, "keys");
+    writeFileSync(file, "one first read=Things\n", { mode: 0o600 });
+    const strict = await startNode("--keys-file", file);
+    t.after(() => strict.stop());
+    const cache = await start(t, ["--origin", strict.endpoint, "--origin-line", strict.line], KEY);
+    const sentence = /at the origin, the cache's access key one needs admin on Tmp/;
+    assert.match(JSON.stringify((await call(cache, "DeleteTable", { TableName: "Tmp" })).json), sentence);
+    assert.match(shell(cache, "DROP Tmp"), sentence);
   });
 
   it("refuses a cache as its origin, itself too", async (t) => {

@@ -50,6 +50,7 @@ describe("a cache in front of dynalite", () => {
     assert.deepEqual([(await get(cache, "late")).json, (await get(cache, "late")).cache], [{}, "hit"]);
     const consistent = await get(cache, "late", { ConsistentRead: true });
     assert.deepEqual([consistent.cache, consistent.json.Item], ["pass", key("late")]);
+    assert.deepEqual((await get(cache, "late")).json.Item, key("late"));
   });
 
   it("sees a write that bypasses it after the TTL", async (t) => {
