@@ -191,6 +191,8 @@ static void hand_out(struct pl_driver *driver)
     }
     if (pl_shard_take_streamed(driver->shard))
         driver->callbacks.streamed(driver->callbacks.state);
+    if (pl_shard_take_invalidated(driver->shard))
+        driver->callbacks.invalidated(driver->callbacks.state);
     finished = pl_shard_take(driver->shard);
     if (finished != NULL)
         driver->callbacks.finished(driver->callbacks.state, finished);

@@ -27,6 +27,8 @@ struct pl_driver_callbacks {
     void (*tables)(void *state, struct pl_tables *tables);
     /** Stream records were applied. Called before the operations that made them are finished. */
     void (*streamed)(void *state);
+    /** There are invalidations that a reader waits for. */
+    void (*invalidated)(void *state);
     /** The shard has failed for good. Called once. */
     void (*failed)(void *state, int rc, const char *sentence);
     /** For other members of the cluster, a list that is the callee's now. Called on the shard's thread: it must not wait. */

@@ -31,6 +31,13 @@ static void finished(void *state, struct pl_operation *first)
     r->callbacks.finished(r->callbacks.state, first);
 }
 
+static void invalidated(void *state)
+{
+    struct replica *r = state;
+
+    r->callbacks.invalidated(r->callbacks.state);
+}
+
 static void streamed(void *state)
 {
     struct replica *r = state;
@@ -172,6 +179,7 @@ int pl_replica_start(struct pl_replica *replica, struct pl_reason *why)
     struct pl_driver_callbacks callbacks = { .finished = finished,
                                              .tables = publish_tables,
                                              .streamed = streamed,
+                                             .invalidated = invalidated,
                                              .failed = failed,
                                              .turned = turned,
                                              .messages = send_messages,

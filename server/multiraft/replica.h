@@ -19,6 +19,8 @@ struct pl_replica_callbacks {
     void (*finished)(void *state, struct pl_operation *first);
     /** Stream records were applied, or the tables have changed. */
     void (*changed)(void *state);
+    /** A reader of `invalidations` has asked to be notified, and there are some now. */
+    void (*invalidated)(void *state);
     /** A member's shard has had a turn, which is every few milliseconds. It must not wait. */
     void (*turned)(void *state, struct pl_shard *shard);
     void *state;

@@ -14,13 +14,24 @@ void pl_watchers_deinit(struct pl_watchers *all)
     pthread_mutex_destroy(&all->lock);
 }
 
-void pl_watchers_notify(struct pl_watchers *all)
+static void notify(struct pl_watchers *all, bool includes_workers)
 {
     pthread_mutex_lock(&all->lock);
     for (struct pl_watcher *watcher = all->first; watcher != NULL; watcher = watcher->next)
-        if (!atomic_exchange(&watcher->notified, true) && watcher->wake != NULL)
+        if ((includes_workers || !watcher->is_worker) && !atomic_exchange(&watcher->notified, true) &&
+            watcher->wake != NULL)
             watcher->wake(watcher->state);
     pthread_mutex_unlock(&all->lock);
+}
+
+void pl_watchers_notify(struct pl_watchers *all)
+{
+    notify(all, true);
+}
+
+void pl_watchers_notify_except_workers(struct pl_watchers *all)
+{
+    notify(all, false);
 }
 
 void pl_watcher_init(struct pl_watcher *watcher, struct pl_watchers *all, void (*wake)(void *state),

@@ -33,6 +33,7 @@ struct pl_watcher {
     struct pl_watch *watches;
     struct pl_watcher *next;
     atomic_bool notified;
+    bool is_worker; /* set it before the first watch */
 };
 
 void pl_watchers_init(struct pl_watchers *all);
@@ -41,6 +42,8 @@ void pl_watchers_deinit(struct pl_watchers *all);
 
 /** There is more to read. Any thread. */
 void pl_watchers_notify(struct pl_watchers *all);
+/** The same for news that only clients wait for. */
+void pl_watchers_notify_except_workers(struct pl_watchers *all);
 
 void pl_watcher_init(struct pl_watcher *watcher, struct pl_watchers *all, void (*wake)(void *state),
                      void *state);

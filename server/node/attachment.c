@@ -189,6 +189,7 @@ int pl_attachment_open(const struct pl_attachment_source *source, uint16_t group
     attachment->wake_state = state;
     attachment->set_watch.notified = set_changed;
     pl_watcher_init(&attachment->watcher, source->watchers, wake, state);
+    attachment->watcher.is_worker = source->replica != NULL;
     pl_watcher_init(&attachment->set_watcher, &source->replicas->watchers, wake, state);
     options.callbacks = (struct pl_router_callbacks){ .submit = router_submit,
                                                       .fetch = source->threads ? router_fetch : NULL,

@@ -26,6 +26,11 @@ static void shard_changed(void *state)
     pl_watchers_notify(&host->node->watchers);
 }
 
+static void shard_invalidated(void *state)
+{
+    pl_watchers_notify_except_workers(&((struct pl_host *)state)->node->watchers);
+}
+
 /* A further group learns of a RELOAD from the catalog, and loads the modules only afterwards. */
 static void follow_triggers(struct pl_host *host, struct pl_shard *shard)
 {
@@ -203,6 +208,7 @@ static int open_replica(struct pl_host *host, uint16_t member_id, bool founds, s
         .transport = node->cluster.transport,
         .callbacks = { .finished = shard_finished,
                        .changed = shard_changed,
+                       .invalidated = shard_invalidated,
                        .turned = shard_turned,
                        .state = host },
         .role = pl_node_role_in(node, host->group),

@@ -24,6 +24,7 @@ struct pl_applier {
     struct pl_applied applied;
     bool half_applied; /* memory ran out within a batch: nothing may be frozen before all of it is there */
     bool streamed;     /* stream records were applied since pl_shard_take_streamed() */
+    bool invalidated;  /* the same for invalidations that a cache waits for */
     struct pl_batch *received; /* where a member unpacks entries of the log */
 };
 
@@ -144,7 +145,7 @@ static void report_to_caches(struct pl_shard *shard, const struct pl_batch *batc
     for (size_t i = 0; i < batch->change_count; i++)
         pl_invalidations_add(shard->invalidations, batch->changes[i].bytes);
     if (pl_invalidations_end(shard->invalidations))
-        shard->applier->streamed = true;
+        shard->applier->invalidated = true;
 }
 
 static int apply_changes(struct pl_shard *shard, const struct pl_batch *batch)
@@ -391,6 +392,14 @@ bool pl_shard_take_streamed(struct pl_shard *shard)
 
     shard->applier->streamed = false;
     return streamed;
+}
+
+bool pl_shard_take_invalidated(struct pl_shard *shard)
+{
+    bool invalidated = shard->applier->invalidated;
+
+    shard->applier->invalidated = false;
+    return invalidated;
 }
 
 void pl_shard_wake_stream_readers(struct pl_shard *shard)

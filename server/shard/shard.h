@@ -155,6 +155,8 @@ struct pl_tables *pl_shard_take_tables(struct pl_shard *shard);
 
 /** True when stream records were applied since the last call: readers of streams should be notified. */
 bool pl_shard_take_streamed(struct pl_shard *shard);
+/** The same for invalidations that a reader waits for (partition/invalidations.h). */
+bool pl_shard_take_invalidated(struct pl_shard *shard);
 
 /** Work that depends on time. Call it at least every 100 ms or so while there is work, and after a second without. */
 void pl_shard_tick(struct pl_shard *shard);
