@@ -58,7 +58,13 @@
     X(ENOTLEADER, -60, "NotLeaderException", "- another node leads, and nothing was done here")              \
     X(EMOVED, -61, "ServiceUnavailable",                                                                     \
       "the partition has moved, and nothing was done: send the request again")                               \
-    X(EREGION, -70, "ServiceUnavailable", "the global table does not take this request in this region now")
+    X(EREGION, -70, "ServiceUnavailable", "the global table does not take this request in this region now")  \
+    X(ENOBACKUP, -80, "BackupNotFoundException", "there is no such backup")                                  \
+    X(EBACKUPINUSE, -81, "BackupInUseException", "a table is being restored from the backup")                \
+    X(ENORECOVERY, -82, "PointInTimeRecoveryUnavailableException",                                           \
+      "the table has no point-in-time recovery")                                                             \
+    X(ERESTORETIME, -83, "InvalidRestoreTimeException", "the table cannot be restored to that time")         \
+    X(EEXISTS, -84, "TableAlreadyExistsException", "a table of that name exists")
 
 enum pl_error {
 #define PL_ERROR_NUMBER(name, number, code, sentence) PL_##name = number,

@@ -22,7 +22,8 @@
       "ring") /* replica ids, and nodes without a replica. It is not in the catalog, so backups lack it */   \
     X(INDEX_VERSIONS, 5, "index-versions") /* the index field version */                                     \
     X(GLOBAL_TABLES, 6,                                                                                      \
-      "global-tables") /* versions of items; regions in tables, triggers and stream records */
+      "global-tables")         /* versions of items; regions in tables, triggers and stream records */       \
+    X(RECOVERY, 7, "recovery") /* history records, backups in the catalog, and restored tables */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

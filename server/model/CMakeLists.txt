@@ -17,6 +17,7 @@ add_library(pl_model STATIC
   numeral.c
   operation.c
   record.c
+  recovery.c
   region_request.c
   rows.c
   scope.c

@@ -57,6 +57,9 @@ enum pl_key_kind {
     PL_KIND_VERSION = 31, /* an item's timestamp, by the item's key */
     PL_KIND_CHANGED = 32, /* keys in the order of their last change, by sequence number */
     PL_KIND_REGION = 33,  /* positions in other regions, and how far tombstones are purged */
+    /* Point-in-time recovery and backups: see model/recovery.h. */
+    PL_KIND_HISTORY = 34, /* previous images of items, by sequence number, under the history's id */
+    PL_KIND_RESTORE = 35, /* how far a restore has come in the partition, under its fill id */
 };
 
 struct pl_key {

@@ -45,7 +45,9 @@
     X(DROP, "DROP", SCHEMA)                                                                                  \
     X(REGION_READ, "REGION", READ) /* these three by the server itself: see region_request.h */              \
     X(REGION_WRITE, "REGION", WRITE)                                                                         \
-    X(REGION_ALTER, "REGION", SCHEMA)
+    X(REGION_ALTER, "REGION", SCHEMA)                                                                        \
+    X(BACKUPS, "RECOVERY", READ) /* these two: see recovery.h */                                             \
+    X(RECOVER, "RECOVERY", SCHEMA)
 
 enum pl_operation_name {
 #define PL_OPERATION_NAME(name, verb, kind) PL_OP_##name,
@@ -181,6 +183,8 @@ struct pl_asked {
         struct pl_bytes definition;
         /* DEAD_LETTERS: where to begin. REPLAY_, PURGE_DEAD_LETTERS: which one. Empty: all. */
         struct pl_bytes dead_letter;
+        /* RECOVER */
+        const struct pl_recovery_request *recovery;
         /* RUN_JOB: its name. */
         struct pl_bytes job;
         /* UPDATE_JOB */

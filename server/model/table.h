@@ -6,6 +6,7 @@
 #include "model/global.h"
 #include "model/item.h"
 #include "model/key.h"
+#include "model/recovery.h"
 
 #include <stdatomic.h>
 
@@ -149,6 +150,11 @@ struct pl_table {
     uint32_t versions_id; /* of the keyspaces of versions, and of the count of tombstones; 0: a local table */
     bool versions_filling; /* items from before it was global are still being listed */
 
+    uint32_t recovery_days; /* 0: no point-in-time recovery */
+    struct pl_table_history history;
+    struct pl_table_origin origin;
+    struct pl_table_backup backup;
+
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
 
@@ -170,7 +176,7 @@ enum {
  *     { "table": "Messages", "partition_key": "ChatID:S", "sort_key": "MsgID:S",
  *       "ttl": "ExpiresAt", "stream": "new_and_old_images",
  *       "throughput": { "read": 5, "write": 5 },            (absent: on demand)
- *       "deletion_protection": false,
+ *       "deletion_protection": false, "recovery_days": 35,
  *       "indexes": { "ByUser": { "partition_key": "UserID:S", "sort_key": "ChatID:S",
  *                                "project": "all" | "keys_only" | ["a","b"] | {"$function":true},
  *                                "version": 2, "throughput": {...} } },

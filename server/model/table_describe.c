@@ -215,6 +215,8 @@ static void add_table(struct writer *w, cJSON *json, const struct pl_table *tabl
     add_throughput(w, json, table->throughput);
     if (table->deletion_protection)
         add(w, json, pl_str("deletion_protection"), cJSON_CreateTrue());
+    if (table->recovery_days != 0)
+        add_number(w, json, "recovery_days", table->recovery_days);
     add_indexes(w, json, table);
     if (table->has_before_write)
         add_function(w, json, pl_str("before_write"));

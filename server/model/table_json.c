@@ -60,6 +60,17 @@ static int take_ttl(const struct pl_definition_reader *l, const cJSON *json)
                                    &l->table->ttl_attribute);
 }
 
+static int take_recovery_days(const struct pl_definition_reader *l, const cJSON *definition)
+{
+    int64_t days = 0;
+    int rc = 0;
+
+    if (!cJSON_IsFalse(pl_definition_field(definition, "recovery_days")))
+        rc = pl_definition_take_integer(l, NULL, definition, "recovery_days", 1, PL_RECOVERY_DAYS_MAX, &days);
+    l->table->recovery_days = (uint32_t)days;
+    return rc;
+}
+
 static int take_before_write(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "before_write" };
@@ -130,7 +141,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
     static const char *const known[] = {
         "table",   "partition_key", "sort_key",   "ttl",      "stream",   "throughput", "deletion_protection",
-        "indexes", "before_write",  "conditions", "triggers", "dynamodb", "regions",    NULL
+        "indexes", "before_write",  "conditions", "triggers", "dynamodb", "regions",    "recovery_days",
+        NULL
     };
     struct pl_definition_place protection = { .name = "deletion_protection" };
     struct pl_table *table = l->table;
@@ -150,6 +162,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
     if (rc == 0)
         rc = pl_definition_take_bool(l, &protection, pl_definition_field(json, "deletion_protection"),
                                      &table->deletion_protection);
+    if (rc == 0)
+        rc = take_recovery_days(l, json);
     if (rc == 0)
         rc = pl_definition_take_indexes(l, pl_definition_field(json, "indexes"));
     if (rc == 0)

@@ -22,12 +22,14 @@
  *     regions     count ▸ names ▸ for each trigger: on_conflict u8 ▸ from_all u8 ▸ region; then versions_id u32 ▸
  *                 if that is not 0: versions_filling u8 ▸ length u32 ▸ the state (global.c)
  *     builds      for each index: version u32 ▸ rebuild_id u32 ▸ is_rebuilding u8; absent if all would be 0
+ *     recovery    recovery_days u8 ▸ the members of `history`, `origin` and `backup` (recovery.h), in their order
  *
- * A table that needs PL_FEATURE_GLOBAL_TABLES has format 5, with `regions` before `builds`.
+ * A table that needs PL_FEATURE_GLOBAL_TABLES has format 5, with `regions` before `builds`. One that needs
+ * PL_FEATURE_RECOVERY has format 6, or 7 with regions, and `recovery` just before `builds`.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
-enum { FORMAT = 4, REGIONS_FORMAT = 5 };
+enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2 };
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
@@ -41,10 +43,18 @@ static bool uses_regions(const struct pl_table *table)
     return table->region_count > 0 || table->global != NULL;
 }
 
+static bool uses_recovery(const struct pl_table *table)
+{
+    return table->recovery_days != 0 || table->history.id != 0 || table->origin.source_id != 0 ||
+           table->backup.kind != PL_BACKUP_NONE;
+}
+
 uint32_t pl_table_features(const struct pl_table *table)
 {
     uint32_t features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
 
+    if (uses_recovery(table))
+        features |= PL_FEATURE_RECOVERY;
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
             features |= PL_FEATURE_TASKS;
@@ -176,9 +186,31 @@ static void put_regions(struct pl_buf *out, const struct pl_table *table)
     pl_fields_end_sized(out, begun);
 }
 
+static void put_recovery(struct pl_buf *out, const struct pl_table *table)
+{
+    pl_buf_append_byte(out, (uint8_t)table->recovery_days);
+    put_u32(out, table->history.id);
+    put_u64(out, table->history.since_version);
+    put_u64(out, (uint64_t)table->history.since_ms);
+    put_u64(out, (uint64_t)table->history.floor_ms);
+    put_u32(out, table->origin.fill_id);
+    put_u32(out, table->origin.source_id);
+    put_u64(out, table->origin.cut_version);
+    pl_buf_append_byte(out, table->origin.is_timed);
+    put_u64(out, (uint64_t)table->origin.at_ms);
+    put_u64(out, (uint64_t)table->origin.backup_created_ms);
+    put_text(out, table->origin.table_name);
+    pl_buf_append_byte(out, (uint8_t)table->backup.kind);
+    put_text(out, table->backup.name);
+    put_u32(out, table->backup.table_id);
+    put_u64(out, (uint64_t)table->backup.created_ms);
+    put_u64(out, (uint64_t)table->backup.expires_ms);
+}
+
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
-    pl_buf_append_byte(out, uses_regions(table) ? REGIONS_FORMAT : FORMAT);
+    pl_buf_append_byte(out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) |
+                                (uses_recovery(table) ? WITH_RECOVERY : 0));
     put_text(out, table->name);
     put_u32(out, table->id);
     put_u64(out, table->version);
@@ -206,6 +238,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
     put_text(out, table->dynamodb);
     if (uses_regions(table))
         put_regions(out, table);
+    if (uses_recovery(table))
+        put_recovery(out, table);
 }
 
 void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
@@ -485,9 +519,32 @@ static void take_regions(struct decoder *d, struct pl_table *table)
         fail(d, PL_ECORRUPT);
 }
 
+static void take_recovery(struct decoder *d, struct pl_table *table)
+{
+    table->recovery_days = take_u8(d, PL_RECOVERY_DAYS_MAX);
+    table->history.id = take_u32(d);
+    table->history.since_version = take_u64(d);
+    table->history.since_ms = (int64_t)take_u64(d);
+    table->history.floor_ms = (int64_t)take_u64(d);
+    table->origin.fill_id = take_u32(d);
+    table->origin.source_id = take_u32(d);
+    table->origin.cut_version = take_u64(d);
+    table->origin.is_timed = take_u8(d, 1);
+    table->origin.at_ms = (int64_t)take_u64(d);
+    table->origin.backup_created_ms = (int64_t)take_u64(d);
+    table->origin.table_name = take_text(d);
+    table->backup.kind = take_u8(d, PL_BACKUP_REMAINS);
+    table->backup.name = take_text(d);
+    table->backup.table_id = take_u32(d);
+    table->backup.created_ms = (int64_t)take_u64(d);
+    table->backup.expires_ms = (int64_t)take_u64(d);
+    if (!uses_recovery(table))
+        fail(d, PL_ECORRUPT);
+}
+
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    uint8_t format = take_u8(d, REGIONS_FORMAT);
+    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY);
 
     if (format < FORMAT)
         fail(d, PL_ECORRUPT);
@@ -512,8 +569,10 @@ static void take_table(struct decoder *d, struct pl_table *table)
     take_triggers(d, table);
     table->conditions = take_texts(d, &table->condition_count);
     table->dynamodb = take_text(d);
-    if (format == REGIONS_FORMAT)
+    if ((format & WITH_REGIONS) != 0)
         take_regions(d, table);
+    if ((format & WITH_RECOVERY) != 0)
+        take_recovery(d, table);
     if (d->in.len > 0)
         take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))

@@ -24,6 +24,17 @@ static void insert_sorted(struct pl_tables *tables, struct pl_table *table)
     tables->count++;
 }
 
+static void insert_backup(struct pl_tables *tables, struct pl_table *backup)
+{
+    uint32_t at = tables->backup_count++;
+
+    while (at > 0 && tables->backups[at - 1]->id > backup->id) {
+        tables->backups[at] = tables->backups[at - 1];
+        at--;
+    }
+    tables->backups[at] = backup;
+}
+
 static void insert_closed(struct pl_tables *tables, struct pl_table *table, int64_t closed_ms)
 {
     uint32_t at = tables->closed_stream_count++;
@@ -35,7 +46,7 @@ static void insert_closed(struct pl_tables *tables, struct pl_table *table, int6
     tables->closed_streams[at] = (struct pl_closed_stream){ .table = table, .closed_ms = closed_ms };
 }
 
-/* A copy without the table and the closed stream of these ids, and with room for one more of each. */
+/* A copy without the table or backup and the closed stream of these ids, and with room for one more of each. */
 static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t id, uint32_t stream_id)
 {
     struct pl_tables *copy = pl_tables_new();
@@ -45,7 +56,8 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
     copy->catalog_version = tables->catalog_version;
     copy->tables = calloc(tables->count + 1, sizeof *copy->tables);
     copy->closed_streams = calloc(tables->closed_stream_count + 1, sizeof *copy->closed_streams);
-    if (copy->tables == NULL || copy->closed_streams == NULL) {
+    copy->backups = calloc(tables->backup_count + 1, sizeof *copy->backups);
+    if (copy->tables == NULL || copy->closed_streams == NULL || copy->backups == NULL) {
         pl_tables_unref(copy);
         return NULL;
     }
@@ -57,6 +69,9 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
         if (tables->closed_streams[i].table->stream_id != stream_id)
             insert_closed(copy, pl_table_ref(tables->closed_streams[i].table),
                           tables->closed_streams[i].closed_ms);
+    for (uint32_t i = 0; i < tables->backup_count; i++)
+        if (tables->backups[i]->id != id)
+            insert_backup(copy, pl_table_ref(tables->backups[i]));
     return copy;
 }
 
@@ -67,8 +82,12 @@ struct pl_tables *pl_tables_with(const struct pl_tables *tables, uint32_t id, st
 {
     struct pl_tables *copy = copy_without(tables, id, NO_ID);
 
-    if (copy != NULL && table != NULL)
+    if (copy == NULL || table == NULL)
+        return copy;
+    if (table->backup.kind == PL_BACKUP_NONE)
         insert_sorted(copy, pl_table_ref(table));
+    else
+        insert_backup(copy, pl_table_ref(table));
     return copy;
 }
 
@@ -101,6 +120,9 @@ void pl_tables_unref(struct pl_tables *tables)
         pl_table_unref(tables->tables[i]);
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         pl_table_unref(tables->closed_streams[i].table);
+    for (uint32_t i = 0; i < tables->backup_count; i++)
+        pl_table_unref(tables->backups[i]);
+    free(tables->backups);
     free(tables->tables);
     free(tables->closed_streams);
     free(tables);
@@ -144,5 +166,48 @@ const struct pl_closed_stream *pl_tables_find_closed(const struct pl_tables *tab
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         if (tables->closed_streams[i].table->stream_id == stream_id)
             return &tables->closed_streams[i];
+    return NULL;
+}
+
+struct pl_table *pl_tables_find_stored(const struct pl_tables *tables, uint32_t id)
+{
+    struct pl_table *table;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->id == id)
+            return table;
+    return NULL;
+}
+
+struct pl_table *pl_tables_find_backup(const struct pl_tables *tables, uint32_t id)
+{
+    struct pl_table *table = pl_tables_find_stored(tables, id);
+
+    if (table == NULL || (table->backup.kind != PL_BACKUP_USER && table->backup.kind != PL_BACKUP_SYSTEM))
+        return NULL;
+    return table;
+}
+
+struct pl_table *pl_tables_find_described(const struct pl_tables *tables, struct pl_bytes name)
+{
+    uint64_t id = 0;
+
+    if (!pl_bytes_has_prefix(name, pl_str(PL_BACKUP_PREFIX)))
+        return pl_tables_find(tables, name);
+    for (size_t i = strlen(PL_BACKUP_PREFIX); i < name.len; i++) {
+        id = id * 10 + (uint8_t)(name.data[i] - '0');
+        if (name.data[i] < '0' || name.data[i] > '9' || id > UINT32_MAX)
+            return NULL;
+    }
+    return pl_tables_find_backup(tables, (uint32_t)id);
+}
+
+struct pl_table *pl_tables_find_reader(const struct pl_tables *tables, uint32_t source_id)
+{
+    struct pl_table *table;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->origin.fill_id != 0 && table->origin.source_id == source_id)
+            return table;
     return NULL;
 }

@@ -23,6 +23,8 @@ struct pl_tables {
         int64_t closed_ms;
     } * closed_streams;
     uint32_t closed_stream_count;
+    struct pl_table **backups; /* see recovery.h. Sorted by id; one reference each */
+    uint32_t backup_count;
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
 
@@ -31,7 +33,7 @@ struct pl_tables *pl_tables_new(void);
 
 /**
  * A copy of `tables` with `table` in it (replacing the one with its id), or without
- * the table of id `id` when `table` is NULL. Takes a reference to `table`. NULL: no memory.
+ * the table of id `id` when `table` is NULL. Takes a reference to `table`. Both may be backups. NULL: no memory.
  */
 struct pl_tables *pl_tables_with(const struct pl_tables *tables, uint32_t id, struct pl_table *table);
 
@@ -48,5 +50,23 @@ void pl_tables_unref(struct pl_tables *tables); /* NULL is allowed */
 struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes name);
 struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id);
 const struct pl_closed_stream *pl_tables_find_closed(const struct pl_tables *tables, uint32_t stream_id);
+
+/** The table or the backup, of any kind, whose items have this id. */
+struct pl_table *pl_tables_find_stored(const struct pl_tables *tables, uint32_t id);
+/** A user's backup or a system backup. */
+struct pl_table *pl_tables_find_backup(const struct pl_tables *tables, uint32_t id);
+/** What DESCRIBE means by `name`: a table, or the backup "backup:ID". */
+struct pl_table *pl_tables_find_described(const struct pl_tables *tables, struct pl_bytes name);
+
+/** The tables and then the backups, for `i` from 0. NULL after the last. */
+static inline struct pl_table *pl_tables_stored_at(const struct pl_tables *tables, uint32_t i)
+{
+    if (i < tables->count)
+        return tables->tables[i];
+    return i - tables->count < tables->backup_count ? tables->backups[i - tables->count] : NULL;
+}
+
+/** A table or backup that is still being filled from the one with this id. */
+struct pl_table *pl_tables_find_reader(const struct pl_tables *tables, uint32_t source_id);
 
 #endif

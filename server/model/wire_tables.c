@@ -28,6 +28,11 @@ void pl_wire_write_tables(const struct pl_tables *tables, struct pl_buf *out)
         pl_wire_put_number(out, (uint64_t)tables->closed_streams[i].closed_ms);
         put_table(out, tables->closed_streams[i].table, &scratch);
     }
+    /* Older releases expect nothing more. */
+    if (tables->backup_count > 0)
+        pl_wire_put_number(out, tables->backup_count);
+    for (uint32_t i = 0; i < tables->backup_count; i++)
+        put_table(out, tables->backups[i], &scratch);
     pl_buf_deinit(&scratch);
 }
 
@@ -94,6 +99,23 @@ static void take_closed(struct pl_wire_reader *r, struct pl_tables *tables)
     }
 }
 
+static void take_backups(struct pl_wire_reader *r, struct pl_tables *tables)
+{
+    uint32_t count = pl_wire_take_count(r);
+    struct pl_table *backup;
+
+    tables->backups = calloc((size_t)count + 1, sizeof *tables->backups);
+    if (pl_wire_allocated(r, tables->backups) == NULL ||
+        !pl_wire_require(r, count > 0, "the list of backups is empty"))
+        return;
+    for (uint32_t i = 0; i < count && (backup = take_table(r)) != NULL; i++) {
+        tables->backups[tables->backup_count++] = backup;
+        pl_wire_require(
+            r, backup->backup.kind != PL_BACKUP_NONE && (i == 0 || tables->backups[i - 1]->id < backup->id),
+            "the backups are not in order");
+    }
+}
+
 int pl_wire_read_tables(struct pl_bytes bytes, struct pl_tables **out, struct pl_reason *why)
 {
     struct pl_wire_reader r = { .in = bytes };
@@ -103,6 +125,8 @@ int pl_wire_read_tables(struct pl_bytes bytes, struct pl_tables **out, struct pl
     if (tables != NULL) {
         take_open(&r, tables);
         take_closed(&r, tables);
+        if (r.in.len > 0)
+            take_backups(&r, tables);
     }
     rc = pl_wire_finish(&r, "list of tables", why);
     if (rc == 0)
@@ -159,6 +183,9 @@ uint64_t pl_wire_tables_digest(const struct pl_tables *tables)
             return 0;
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         if (!add_table(&hash, tables->closed_streams[i].table, tables->closed_streams[i].closed_ms))
+            return 0;
+    for (uint32_t i = 0; i < tables->backup_count; i++)
+        if (!add_table(&hash, tables->backups[i], 0))
             return 0;
     return remember(&tables->digest, hash);
 }

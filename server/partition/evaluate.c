@@ -440,7 +440,7 @@ static int write_decided(struct write *w)
 static int write_intent(struct write *w)
 {
     struct pl_buf *intents = w->evaluator->intents;
-    size_t begun = pl_intent_begin(intents, w->op, w->table->id, w->has_new ? &w->new : NULL);
+    size_t begun = pl_intent_begin(intents, w->op, w->table, w->has_new ? &w->new : NULL);
     int rc = changes_nothing(w) ? 0 : write_effects(w);
 
     pl_fields_end_sized(intents, begun);

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "model/operation.h"
+#include "partition/history_clock.h"
 #include "partition/lock.h"
 #include "partition/outbox.h"
 #include "partition/sequence.h"
@@ -25,6 +26,7 @@ struct pl_evaluator {
     uint64_t collection_bytes_max;         /* partition/collection.h */
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
+    struct pl_history_clock history;       /* gives writes their times */
     struct pl_arena arena;                 /* emptied before each write */
     struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;

@@ -109,16 +109,20 @@ void pl_lock_keys_of(const struct pl_operation *op, enum pl_lock_mode read_mode,
 
 /* ---- intents ------------------------------------------------------------------------------------------ */
 
-size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, uint32_t table_id,
+enum { HAS_VERSION = 0x80 };
+
+size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item)
 {
     size_t begun;
 
     pl_fields_put(intents, write->plan.partition, 2);
     begun = pl_fields_begin_sized(intents);
-    pl_fields_put(intents, table_id, 4);
-    pl_fields_put(intents, write->asked.actor, 1);
+    pl_fields_put(intents, table->id, 4);
+    pl_fields_put(intents, write->asked.actor | (table->history.id != 0 ? HAS_VERSION : 0), 1);
     pl_fields_put(intents, write->asked.cascade_depth, 1);
+    if (table->history.id != 0)
+        pl_fields_put(intents, table->version, 8);
     pl_fields_put_sized(intents, write->plan.pk);
     pl_fields_put_sized(intents, write->plan.tail);
     pl_item_field_put(intents, item);
@@ -128,14 +132,18 @@ size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write,
 bool pl_intent_take(struct pl_fields *in, struct pl_intent *out)
 {
     struct pl_fields body = { 0 };
+    uint8_t actor;
 
     if (!pl_fields_remain(in))
         return false;
     out->partition = pl_fields_take_u16(in);
     body.rest = pl_fields_take_sized(in);
     out->table_id = pl_fields_take_u32(&body);
-    out->actor = (enum pl_actor)pl_fields_take(&body, 1, PL_ACTOR_RAW);
+    actor = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
+    pl_fields_require(&body, (actor & ~HAS_VERSION) <= PL_ACTOR_RAW);
+    out->actor = (enum pl_actor)(actor & ~HAS_VERSION);
     out->cascade_depth = (uint8_t)pl_fields_take(&body, 1, UINT8_MAX);
+    out->table_version = (actor & HAS_VERSION) != 0 ? pl_fields_take_u64(&body) : 0;
     out->pk = pl_fields_take_sized(&body);
     out->tail = pl_fields_take_sized(&body);
     out->has_item = pl_item_field_take(&body, &out->item);

@@ -19,6 +19,7 @@
  *                item ▸ for each index with a function: index id u32 ▸ the function's result
  *
  * Numbers after the kind are little-endian, times are milliseconds of the wall clock, and items have the form of item_field.h.
+ * In a table with a history, the actor has its highest bit set, and the table's version u64 follows the cascade depth.
  * An intent holds the new item and no effects, because buckets, counts and sequence numbers change until it is resolved.
  *
  * Writers append, and failures show in pl_buf_status(). Readers return views.
@@ -84,11 +85,12 @@ struct pl_intent {
     struct pl_bytes pk, tail;
     bool has_item;
     struct pl_item item;
+    uint64_t table_version;  /* at the prepare; 0: the table had no history */
     struct pl_bytes results; /* of the indexes' functions */
 };
 
 /** `item` is NULL for a delete. Append the results, and then call pl_fields_end_sized() with what this has returned. */
-size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, uint32_t table_id,
+size_t pl_intent_begin(struct pl_buf *intents, const struct pl_operation *write, const struct pl_table *table,
                        const struct pl_item *item);
 /** False at the end, or if `in` fails. */
 bool pl_intent_take(struct pl_fields *in, struct pl_intent *out);

@@ -12,6 +12,7 @@ struct pl_description {
     /** How far a backfill has come ("items_done"). May be NULL. */
     uint64_t (*filled)(void *state, uint32_t id);
     void *state;
+    int64_t now_ms; /* of the wall clock */
 };
 
 /**
@@ -23,11 +24,25 @@ struct pl_description {
  *       "ttl_state": { "state": "on" | "filling" } }
  *
  * An index that is rebuilt in place is "backfilling" with "readable": true.
- * Incomplete sizes add "counts_incomplete": true. Appended to `out`; PL_ENOMEM.
+ * Incomplete sizes add "counts_incomplete": true. For model/recovery.h there are, where they apply:
+ *
+ *       "recovery": { "earliest_ms": ..., "latest_ms": ... },
+ *       "restored_from": { "table": "Orders", "at_ms": ..., "backup": 12 },     (no "backup" if none was named)
+ *       "backup": { as in the list below }
+ *
+ * Until a restore is complete the state is "restoring", and "items" shows its progress. Appended to `out`; PL_ENOMEM.
  */
 int pl_describe_table(const struct pl_description *description, struct pl_buf *out);
 
 /** TABLES: { "tables": ["A","B"] }. */
 int pl_describe_tables(const struct pl_tables *tables, struct pl_buf *out);
+
+/**
+ * BACKUPS, by id. Those of all tables if `table_name` is empty. Only system backups have the last two members.
+ *
+ *     { "backups": [ { "id": 12, "name": "nightly", "table": "Orders", "type": "user" | "system",
+ *                      "state": "creating" | "available", "created_ms": ..., "expires_ms": ..., "earliest_ms": ... } ] }
+ */
+int pl_describe_backups(const struct pl_tables *tables, struct pl_bytes table_name, struct pl_buf *out);
 
 #endif

@@ -86,7 +86,7 @@ static void a_write_lock_reports_its_item(void)
     struct pl_buf intents = { 0 };
 
     begin();
-    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, TABLE, NULL));
+    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = TABLE }, NULL));
     pl_lock_record_put(&change, &(struct pl_lock_record){ .intents = pl_buf_view(&intents) }, PARTITIONS);
     pl_buf_deinit(&intents);
     apply();

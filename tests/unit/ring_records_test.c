@@ -75,8 +75,8 @@ static void a_lock_record(void)
     pl_lock_key_put(&keys, (struct pl_lock_key){ 0x9000000000000011, 0x21, PL_LOCK_READ });
     pl_lock_key_put(&keys, (struct pl_lock_key){ 0x9000000000000012, 0, PL_LOCK_RESERVE });
     pl_lock_key_put(&keys, (struct pl_lock_key){ 0x9000000000000013, 0x23, PL_LOCK_WRITE });
-    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, 11, &item));
-    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, 12, NULL));
+    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = 11 }, &item));
+    pl_fields_end_sized(&intents, pl_intent_begin(&intents, &write, &(struct pl_table){ .id = 12 }, NULL));
     record.keys = pl_buf_view(&keys);
     record.intents = pl_buf_view(&intents);
     pl_lock_record_put(&change, &record, 16);

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_HISTORY_CLOCK_H
+#define PL_PARTITION_HISTORY_CLOCK_H
+
+#include "base/clock.h"
+
+#include <stdbool.h>
+
+/**
+ * Gives the writes of a group their times in histories (history.h). It follows the wall clock, but never goes back. A new leader
+ * or owner first raises it to the newest stored time, so a write is never older than one that it depends on.
+ */
+struct pl_history_clock {
+    int64_t last_ms;
+    bool is_shared;    /* a transaction is evaluated, whose writes get one time */
+    int64_t shared_ms; /* that time; 0: its first write chooses it */
+};
+
+static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_t at_ms)
+{
+    if (at_ms > clock->last_ms)
+        clock->last_ms = at_ms;
+}
+
+/** The time that a write would get now. */
+static inline int64_t pl_history_clock_now(const struct pl_history_clock *clock, const struct pl_clock *wall)
+{
+    int64_t now_ms = pl_clock_wall_ms(wall);
+
+    return now_ms > clock->last_ms ? now_ms : clock->last_ms;
+}
+
+#endif
