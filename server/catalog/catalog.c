@@ -116,7 +116,7 @@ static int adopt_tables(struct pl_catalog *catalog, struct pl_tables *tables)
 
 static int replace_tables(struct pl_catalog *catalog, uint32_t id, struct pl_table *table)
 {
-    if (table != NULL &&
+    if (table != NULL && table->backup.kind == PL_BACKUP_NONE &&
         (catalog->limiters != NULL ? pl_limiters_share(catalog->limiters, table)
                                    : pl_table_share(table, pl_tables_find_id(catalog->tables, id))) != 0)
         return PL_ENOMEM;

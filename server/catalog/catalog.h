@@ -10,7 +10,7 @@
  * How tables are stored: records of kind CATALOG in partition 0, changed by effects like everything else.
  *
  *     key     partition 0 ▸ CATALOG ▸ id u32
- *     value   01 ▸ code hash u64 ▸ the encoded table    a table, under its id
+ *     value   01 ▸ code hash u64 ▸ the encoded table    a table or backup, under its id
  *             02 ▸ key kind u8                          a keyspace to be swept, under its id
  *             03 ▸ next id u32                          under id 0
  *             04 ▸ closed ms u64 ▸ the encoded table    a closed stream, under its id, and its table as it was

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "catalog/schema.h"
 
+#include "catalog/schema_recovery.h"
 #include "catalog/schema_region.h"
 #include "model/enforcement.h"
 
@@ -292,7 +293,9 @@ int pl_schema_create(struct pl_catalog *catalog, const struct pl_table *definiti
     carry_over_collections(catalog, NULL, table, change);
     carry_over_stream(catalog, NULL, table, now_ms, change);
     carry_over_triggers(catalog, NULL, table, now_ms, change);
-    rc = pl_catalog_set_table(catalog, table, code_hash, change);
+    rc = pl_schema_carry_over_recovery(catalog, NULL, table, now_ms, change);
+    if (rc == 0)
+        rc = pl_catalog_set_table(catalog, table, code_hash, change);
     pl_table_unref(table);
     return rc;
 }
@@ -433,7 +436,9 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     struct pl_table *table;
     int rc;
 
-    rc = pl_schema_check_keys(current, definition, true, why);
+    rc = pl_schema_check_restored(current, why);
+    if (rc == 0)
+        rc = pl_schema_check_keys(current, definition, true, why);
     if (rc == 0)
         rc = pl_table_copy(definition, &table);
     if (rc != 0)
@@ -452,6 +457,8 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     rc = carry_over_metadata(current, table);
     if (rc == 0)
         rc = carry_over_global(current, table);
+    if (rc == 0)
+        rc = pl_schema_carry_over_recovery(catalog, current, table, now_ms, change);
     if (rc == 0)
         rc = pl_schema_compare(current, table, &same);
     if (rc != 0 || (same_code && same)) {
@@ -481,18 +488,15 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
 int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                       struct pl_buf *change)
 {
-    int rc = pl_catalog_add_garbage(catalog, table->id, PL_KIND_ITEM, change);
+    int rc = 0;
 
-    if (rc == 0 && table->versions_id != 0)
+    if (table->versions_id != 0)
         rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
     if (rc == 0)
         rc = discard_companions(catalog, table, NULL, now_ms, change);
-    if (rc != 0)
-        return rc;
-    /* The garbage record replaces the table's record: both have the table's id as their key. */
-    return pl_catalog_forget_table(catalog, table->id);
+    return rc != 0 ? rc : pl_schema_discard_items(catalog, table, now_ms, change);
 }
 
 int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
@@ -514,6 +518,7 @@ int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
                        struct pl_buf *change)
 {
+    struct pl_table_origin origin = table->origin;
     struct pl_table *copy;
     int rc = pl_table_copy(table, &copy);
 
@@ -530,9 +535,11 @@ int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table,
         copy->expiry_filling = false;
     if (copy->versions_id == id)
         copy->versions_filling = false;
+    if (origin.fill_id == id)
+        copy->origin.fill_id = 0;
     rc = pl_catalog_set_table(catalog, copy, pl_catalog_code(catalog, table->id), change);
     pl_table_unref(copy);
-    return rc;
+    return rc != 0 || origin.fill_id != id ? rc : pl_schema_end_restore(catalog, origin, change);
 }
 
 static int rebuild_indexes(struct pl_catalog *catalog, struct pl_table *table, bool refills,

@@ -43,7 +43,7 @@ int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, 
 int pl_schema_drop(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                    struct pl_buf *change, struct pl_reason *why);
 
-/** Record that the backfill or rebuild with this id (pl_index_fill_id(), `expiry_id` or `versions_id`) is complete. */
+/** Record that the work with this id (pl_index_fill_id(), `expiry_id`, `versions_id` or `origin.fill_id`) is complete. */
 int pl_schema_activate(struct pl_catalog *catalog, const struct pl_table *table, uint32_t id,
                        struct pl_buf *change);
 

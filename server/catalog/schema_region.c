@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "catalog/schema.h"
+#include "catalog/schema_recovery.h"
 #include "model/region_request.h"
 
 #include <stdlib.h>
@@ -244,6 +245,8 @@ int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int
         return PL_ENOTABLE;
     if (table->id != a.request.table_id || table->version != a.request.table_version)
         return pl_reason_set(a.why, PL_EINUSE, "%.*s has changed meanwhile", NAME(table->name));
+    if (pl_schema_check_restored(table, a.why) != 0)
+        return PL_EINUSE;
     if (a.request.kind == PL_REGION_KEEP)
         return set_global(next, table, NULL, change);
     if (a.request.kind == PL_REGION_DROP)

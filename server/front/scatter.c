@@ -211,11 +211,12 @@ static int add_sizes(struct walk *walk, const struct pl_leg *leg, struct pl_tabl
     return rc;
 }
 
-static int describe(struct walk *walk, struct pl_operation *op, struct pl_table *table)
+static int describe(struct walk *walk, struct pl_operation *op, struct pl_table *table, int64_t now_ms)
 {
     struct pl_description description = { .table = table,
                                           .sizes = walk->sum.keyspace_sizes,
-                                          .is_incomplete = walk->is_incomplete };
+                                          .is_incomplete = walk->is_incomplete,
+                                          .now_ms = now_ms };
     int rc;
 
     pl_table_unref(op->plan.table);
@@ -241,7 +242,7 @@ static void describe_done(struct pl_leg *leg)
 {
     struct scatter *scatter = leg->owner;
     struct pl_operation *op = scatter->op;
-    struct pl_table *table = pl_tables_find(leg->tables, op->asked.table_name);
+    struct pl_table *table = pl_tables_find_described(leg->tables, op->asked.table_name);
     int rc = op->reply.rc;
     uint32_t next;
 
@@ -254,7 +255,8 @@ static void describe_done(struct pl_leg *leg)
         go_on(scatter, next);
         return;
     }
-    op->reply.rc = rc != 0 ? rc : describe(scatter->walk, op, table);
+    op->reply.rc =
+        rc != 0 ? rc : describe(scatter->walk, op, table, pl_node_wall_ms(scatter->loop->options.node));
     finish(scatter);
 }
 

@@ -3,6 +3,7 @@
 
 #include "catalog/schema.h"
 #include "maintenance/bookmark.h"
+#include "maintenance/restore.h"
 #include "model/json/json.h"
 #include "model/record.h"
 #include "partition/admission.h"
@@ -48,21 +49,34 @@ static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *scr
     return table->expiry_filling && !pl_finished_has(finished, table->expiry_id, true) ? table->expiry_id : 0;
 }
 
+/* The oldest goes first, so a backup is complete in this group before a table is restored from it. NULL: there is none. */
+static const struct pl_table *find_restore(const struct pl_tables *tables, const struct pl_finished *finished)
+{
+    const struct pl_table *table, *oldest = NULL;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->origin.fill_id != 0 && !pl_finished_has(finished, table->origin.fill_id, true) &&
+            (oldest == NULL || table->origin.fill_id < oldest->origin.fill_id))
+            oldest = table;
+    return oldest;
+}
+
 bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options *options,
                        const struct pl_finished *finished, const struct pl_writer *writer)
 {
     const struct pl_tables *tables = writer->catalog->tables;
+    const struct pl_table *table = find_restore(tables, finished);
 
-    for (uint32_t i = 0; i < tables->count; i++) {
-        job->fill_id = find_fill_id(tables->tables[i], writer->script, finished);
-        if (job->fill_id == 0)
-            continue;
-        job->options = *options;
-        job->walk.space =
-            (struct pl_keyspace){ PL_KIND_ITEM, tables->tables[i]->id, writer->partition_count };
-        return true;
+    job->fill_id = table != NULL ? table->origin.fill_id : 0;
+    for (uint32_t i = 0; i < tables->count && job->fill_id == 0; i++) {
+        table = tables->tables[i];
+        job->fill_id = find_fill_id(table, writer->script, finished);
     }
-    return false;
+    if (job->fill_id == 0)
+        return false;
+    job->options = *options;
+    job->walk.space = (struct pl_keyspace){ PL_KIND_ITEM, table->id, writer->partition_count };
+    return true;
 }
 
 /* LAST after the last partition, else 0. */
@@ -366,11 +380,13 @@ static int backfill_from_bookmark(struct pl_backfill *job, const struct pl_table
 /* 1: there is nothing more to fill. */
 static int fill(struct pl_backfill *job, struct pl_writer *writer)
 {
-    const struct pl_table *table = pl_tables_find_id(writer->catalog->tables, job->walk.space.id);
+    const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
     const struct pl_index *index = index_by_fill_id(table, job->fill_id);
 
     if (pl_walk_is_over(&job->walk))
         return 1; /* an earlier step could not change the catalog */
+    if (table != NULL && table->origin.fill_id == job->fill_id)
+        return pl_restore_step(&job->walk, table, writer);
     if (index == NULL &&
         (table == NULL || (table->expiry_id != job->fill_id && table->versions_id != job->fill_id)))
         return 1; /* it was dropped meanwhile, or needs another rebuild */
@@ -393,7 +409,7 @@ static int activate(const struct pl_backfill *job, struct pl_writer *writer)
 
     if (rc != 0)
         return rc;
-    table = pl_tables_find_id(next.tables, job->walk.space.id);
+    table = pl_tables_find_stored(next.tables, job->walk.space.id);
     if (table != NULL)
         rc = pl_schema_activate(&next, table, job->fill_id, &change);
     rc = writer->change_catalog(writer, rc, &next, &change);

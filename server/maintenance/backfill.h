@@ -17,6 +17,8 @@
  * A rebuild is the same walk over a readable index whose function has changed. It replaces each item's entry as a write of
  * that item would, so the index never has two entries for an item, and an entry that stays the same is not written.
  *
+ * A restore (restore.h) is run as a backfill too, and goes before the others.
+ *
  * The first step must wait until all writes from before the index's creation are applied. Later writes update the
  * index themselves.
  */

@@ -27,7 +27,7 @@ bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
 static bool is_counted(enum pl_key_kind kind)
 {
     return kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX ||
-           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION;
+           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION || kind == PL_KIND_HISTORY;
 }
 
 /* Of a trigger's records, only dead letters are counted. */
@@ -50,6 +50,11 @@ static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl
     struct pl_stored_version stored;
 
     pl_change_delete(change, key);
+    if (kind == PL_KIND_HISTORY) {
+        *items -= 1;
+        *size_bytes -= (int64_t)record.len;
+        return;
+    }
     if (kind == PL_KIND_TRIGGER)
         uncount_dead_letter(key, record, items, size_bytes);
     else if (is_counted(kind) && pl_record_open(record, &cursor) == 0)

@@ -227,8 +227,10 @@ static void note_lag(struct step *step)
         reaper->lag_ms = lag_ms;
 }
 
-static bool is_paused(const struct pl_table *table)
+static bool is_paused(const struct pl_table *table, const struct pl_writer *writer)
 {
+    if (table->history.id != 0 && writer->is_full)
+        return true; /* the history would keep the items */
     return table->global != NULL &&
            (table->global->state != PL_GLOBAL_ACTIVE || table->global->pauses_expiry);
 }
@@ -239,7 +241,7 @@ static int visit(struct step *step)
     struct pl_reaper *reaper = step->reaper;
     int rc = 0;
 
-    if (!pl_writer_owns(step->writer, reaper->partition) || is_paused(step->table)) {
+    if (!pl_writer_owns(step->writer, reaper->partition) || is_paused(step->table, step->writer)) {
         reaper->partition++;
         return 1;
     }

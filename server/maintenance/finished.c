@@ -30,25 +30,30 @@ bool pl_finished_has(const struct pl_finished *finished, uint32_t id, bool is_ba
     return false;
 }
 
-/* The table's indexes, and after them its expiries and its versions. 0: that one needs no backfill. */
+enum { OTHER_FILLS = 3 };
+
+/* The table's indexes, and after them its expiries, its versions and its restore. 0: that one needs no backfill. */
 static uint32_t fill_id_at(const struct pl_table *table, uint32_t i)
 {
     if (i < table->index_count)
         return pl_index_fill_id(&table->indexes[i]);
     if (i == table->index_count)
         return table->expiry_filling ? table->expiry_id : 0;
-    return table->versions_filling ? table->versions_id : 0;
+    if (i == table->index_count + 1)
+        return table->versions_filling ? table->versions_id : 0;
+    return table->origin.fill_id;
 }
 
 uint32_t pl_finished_count_missing(const struct pl_finished *finished, const struct pl_catalog *catalog)
 {
+    const struct pl_table *table;
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < catalog->garbage_count; i++)
         count += !pl_finished_has(finished, catalog->garbage[i].id, false);
-    for (uint32_t t = 0; t < catalog->tables->count; t++)
-        for (uint32_t i = 0; i < catalog->tables->tables[t]->index_count + 2; i++) {
-            uint32_t id = fill_id_at(catalog->tables->tables[t], i);
+    for (uint32_t t = 0; (table = pl_tables_stored_at(catalog->tables, t)) != NULL; t++)
+        for (uint32_t i = 0; i < table->index_count + OTHER_FILLS; i++) {
+            uint32_t id = fill_id_at(table, i);
 
             count += id != 0 && !pl_finished_has(finished, id, true);
         }
@@ -57,10 +62,12 @@ uint32_t pl_finished_count_missing(const struct pl_finished *finished, const str
 
 static int activate(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change)
 {
-    for (uint32_t t = 0; t < catalog->tables->count; t++)
-        for (uint32_t i = 0; i < catalog->tables->tables[t]->index_count + 2; i++)
-            if (fill_id_at(catalog->tables->tables[t], i) == id)
-                return pl_schema_activate(catalog, catalog->tables->tables[t], id, change);
+    const struct pl_table *table;
+
+    for (uint32_t t = 0; (table = pl_tables_stored_at(catalog->tables, t)) != NULL; t++)
+        for (uint32_t i = 0; i < table->index_count + OTHER_FILLS; i++)
+            if (fill_id_at(table, i) == id)
+                return pl_schema_activate(catalog, table, id, change);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include "catalog/catalog.h"
 #include "maintenance/cleanup.h"
 #include "maintenance/expiry.h"
+#include "maintenance/history_trim.h"
 #include "maintenance/purge.h"
 #include "maintenance/tokens.h"
 #include "maintenance/trim.h"
@@ -15,11 +16,12 @@ enum {
     RETRY_MS = 1000,
     TOKENS_PERIOD_MS = 1000,
     TRIM_PERIOD_MS = 250,
+    HISTORY_PERIOD_MS = 1000,
     BUSY_MS = 20,  /* clients count as active for this long after their last write */
     BUSY_REST = 9, /* while they are, a step is followed by a pause of this many times its duration */
 };
 
-enum timed_kind { EXPIRY, TOKENS, TRIM, PURGE, TIMED_KINDS };
+enum timed_kind { EXPIRY, TOKENS, TRIM, PURGE, HISTORY, TIMED_KINDS };
 
 struct timed_work {
     const char *what; /* as in "cannot <what>" */
@@ -47,6 +49,7 @@ struct pl_maintenance {
     struct pl_token_sweeper tokens;
     struct pl_trim trim;
     struct pl_purge purge;
+    struct pl_history_trim history;
     enum timed_kind next_timed;
     uint64_t timed_batch; /* the next step waits until this batch is applied */
     bool is_busy;         /* clients are active */
@@ -65,7 +68,9 @@ struct pl_maintenance *pl_maintenance_new(const struct pl_maintenance_options *o
         .timed = { [EXPIRY] = { "delete what has expired", options->expiry_period_ms },
                    [TOKENS] = { "forget the tokens of transactions", TOKENS_PERIOD_MS },
                    [TRIM] = { "trim streams", TRIM_PERIOD_MS },
-                   [PURGE] = { "purge tombstones", options->purge_period_ms } },
+                   [PURGE] = { "purge tombstones", options->purge_period_ms },
+                   [HISTORY] = { "trim histories", HISTORY_PERIOD_MS } },
+        .history.is_due = true,
         .purge.period_ms = options->purge_period_ms,
         .reaper.cursors.partition_count = options->partition_count,
         .trim.retention_ms = options->stream_retention_ms,
@@ -192,6 +197,8 @@ static int run_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl_w
         return rc;
     if (kind == EXPIRY)
         return pl_reaper_step(&m->reaper, writer, m->is_busy);
+    if (kind == HISTORY)
+        return pl_history_trim_step(&m->history, writer);
     if (kind == PURGE)
         return pl_purge_step(&m->purge, writer);
     return kind == TOKENS ? pl_token_sweeper_step(&m->tokens, writer) : pl_trim_step(&m->trim, writer);
@@ -274,7 +281,7 @@ bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
 
 void pl_maintenance_wake(struct pl_maintenance *m)
 {
-    m->is_pending = true;
+    m->is_pending = m->history.is_due = true;
     m->has_finished = false;
 }
 

@@ -9,7 +9,7 @@
  *
  *     background work   backfill.h, cleanup.h           asked for by the catalog; one job at a time
  *     timed work        expiry.h, tokens.h, trim.h,     periodic
- *                       purge.h
+ *                       purge.h, history_trim.h
  *
  * Steps make ordinary changes, so followers and recovery need no clock. A step runs only when the previous one of its
  * kind is applied, because it reads from a snapshot. So the journal sets the pace. Call all functions on the shard's

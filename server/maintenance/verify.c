@@ -421,6 +421,25 @@ static int verify_index(struct walk *walk)
     return has_no_function(walk->index) ? 0 : walk_keyspace(walk, PL_KIND_INDEX_PLACE, walk->index->id);
 }
 
+/* Its indexes are only definitions, and its items are not in the report's totals. */
+static int verify_backup(struct walk *walk, const struct pl_table *backup)
+{
+    struct pl_table bare = { .id = backup->id,
+                             .name = backup->backup.name.len > 0 ? backup->backup.name : backup->name,
+                             .keys = backup->keys };
+    uint64_t size_bytes = walk->verify->size_bytes;
+    int rc;
+
+    walk->index = NULL;
+    walk->table = &bare;
+    rc = walk_keyspace(walk, PL_KIND_ITEM, backup->id);
+    if (rc == 0)
+        compare_counts(walk);
+    walk->verify->size_bytes = size_bytes;
+    walk->table = backup;
+    return rc;
+}
+
 static int verify_table(struct walk *walk)
 {
     int rc;
@@ -506,9 +525,11 @@ int pl_verify(struct pl_verify *verify)
     walk.has_all_entries =
         verify->ownership == NULL || (pl_ownership_is_complete(verify->ownership) &&
                                       (verify->transit.queued == 0 || verify->sums != NULL));
-    for (uint32_t i = 0; i < verify->tables->count && rc == 0; i++) {
-        walk.table = verify->tables->tables[i];
-        rc = verify_table(&walk);
+    for (uint32_t i = 0; rc == 0 && (walk.table = pl_tables_stored_at(verify->tables, i)) != NULL; i++) {
+        rc = walk.table->backup.kind == PL_BACKUP_NONE ? verify_table(&walk)
+                                                       : verify_backup(&walk, walk.table);
+        if (rc == 0 && walk.table->history.id != 0)
+            rc = pl_verify_history(verify, walk.table);
     }
     if (rc == 0)
         rc = verify_tokens(verify, &view);

@@ -10,7 +10,7 @@
  * Compares all stored data with each other, on one snapshot. It checks every value's checksum, every item's
  * form and place, and every item's entry in every index. In the other direction, it checks the item of every
  * index entry, of every expiry and of every stored place of a function's entry. It also checks the size of
- * collections, versions, stream records, what triggers keep, and the counters. It only reads, and may take long, so it
+ * collections, versions, histories, backups, stream records, what triggers keep, and the counters. It only reads, and may take long, so it
  * runs on a worker.
  *
  * The counters are those of the same moment as the snapshot: see pl_shard_on_checkpoint().
@@ -50,6 +50,9 @@ int pl_verify_streams(struct pl_verify *verify);
 /** A global table: each item has one live version, and each version one entry in the list of changes. */
 int pl_verify_versions(struct pl_verify *verify, const struct pl_write_view *view,
                        const struct pl_table *table);
+
+/** A table with a history: its records are readable, in order, in their items' partitions, and counted. */
+int pl_verify_history(struct pl_verify *verify, const struct pl_table *table);
 
 /** Every trigger's positions and dead letters: readable, and as many dead letters as are counted. */
 int pl_verify_triggers(struct pl_verify *verify);

@@ -81,7 +81,7 @@ enum pl_recovery_action {
      * latest. The reply comes when the table exists. Until DESCRIBE calls it "active", its items get PL_ENOTABLE and ALTER gets
      * PL_EINUSE. DROP cancels the restore.
      *
-     * The definition has the source's keys, throughput, "dynamodb", and its indexes except those that a function computes.
+     * The definition has the source's keys, throughput, "dynamodb" without tags, and its indexes except those that a function computes.
      * `patch` changes that as in ALTER, but must not set keys, a TTL, a stream, regions or recovery (PL_EINVALID).
      * PL_ENOTABLE, PL_ENOBACKUP; PL_ENORECOVERY: the source has no recovery; PL_ERESTORETIME; PL_EEXISTS.
      */
@@ -90,7 +90,7 @@ enum pl_recovery_action {
 
 struct pl_recovery_request {
     enum pl_recovery_action action;
-    uint32_t backup_id;
+    uint32_t backup_id; /* it must be a backup of `asked.table_name`, unless that is empty */
     struct pl_bytes name;
     struct pl_bytes patch; /* JSON; may be empty */
     bool has_time;

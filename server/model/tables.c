@@ -188,6 +188,17 @@ struct pl_table *pl_tables_find_backup(const struct pl_tables *tables, uint32_t 
     return table;
 }
 
+struct pl_table *pl_tables_find_recoverable(const struct pl_tables *tables, struct pl_bytes name)
+{
+    struct pl_table *found = pl_tables_find(tables, name);
+
+    for (uint32_t i = tables->backup_count; found == NULL && i-- > 0;)
+        if (tables->backups[i]->backup.kind == PL_BACKUP_SYSTEM &&
+            pl_bytes_equal(tables->backups[i]->name, name))
+            found = tables->backups[i];
+    return found;
+}
+
 struct pl_table *pl_tables_find_described(const struct pl_tables *tables, struct pl_bytes name)
 {
     uint64_t id = 0;

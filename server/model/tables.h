@@ -55,6 +55,8 @@ const struct pl_closed_stream *pl_tables_find_closed(const struct pl_tables *tab
 struct pl_table *pl_tables_find_stored(const struct pl_tables *tables, uint32_t id);
 /** A user's backup or a system backup. */
 struct pl_table *pl_tables_find_backup(const struct pl_tables *tables, uint32_t id);
+/** The table of that name, or else the newest system backup of one. */
+struct pl_table *pl_tables_find_recoverable(const struct pl_tables *tables, struct pl_bytes name);
 /** What DESCRIBE means by `name`: a table, or the backup "backup:ID". */
 struct pl_table *pl_tables_find_described(const struct pl_tables *tables, struct pl_bytes name);
 

@@ -300,7 +300,7 @@ static struct pl_table *find_table(const struct pl_tables *tables, const struct 
     const struct pl_closed_stream *closed =
         op->name == PL_OP_RECORDS ? pl_tables_find_closed(tables, op->asked.records.id) : NULL;
 
-    return closed != NULL ? closed->table : pl_tables_find(tables, op->asked.table_name);
+    return closed != NULL ? closed->table : pl_tables_find_described(tables, op->asked.table_name);
 }
 
 /*

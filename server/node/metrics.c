@@ -185,6 +185,23 @@ static void read_threads(struct pl_replica *replica, double *values)
         values[PL_METRIC_LARGEST_lag_ms] = (double)pl_driver_behind_ms(replica->driver);
 }
 
+static void read_recovery(const struct pl_tables *tables, struct pl_counters *counters, double *values)
+{
+    const struct pl_table *table;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++) {
+        enum pl_backup_kind kind = table->backup.kind;
+
+        if (table->history.id != 0)
+            values[kind == PL_BACKUP_NONE ? PL_METRIC_SUM_history_bytes : PL_METRIC_SUM_backup_bytes] +=
+                (double)pl_counters_total(counters, table->history.id).size_bytes;
+        if (kind != PL_BACKUP_NONE)
+            values[PL_METRIC_SUM_backup_bytes] += (double)pl_counters_total(counters, table->id).size_bytes;
+        values[PL_METRIC_LARGEST_backups] += kind == PL_BACKUP_USER || kind == PL_BACKUP_SYSTEM;
+        values[PL_METRIC_LARGEST_restores] += table->origin.fill_id != 0;
+    }
+}
+
 static void read_store(struct pl_replica *replica, double *values)
 {
     struct pl_tables *tables = pl_replica_tables(replica);
@@ -192,6 +209,7 @@ static void read_store(struct pl_replica *replica, double *values)
     struct pl_store_lag lag = { 0 };
 
     values[PL_METRIC_LARGEST_tables] = tables->count;
+    read_recovery(tables, replica->counters, values);
     pl_tables_unref(tables);
     values[PL_METRIC_SUM_store_bytes] =
         pl_store_room(replica->store, &room) == 0 ? (double)room.file_bytes : NAN;

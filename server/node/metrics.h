@@ -44,6 +44,10 @@ struct pl_host;
     X(store_bytes, GAUGE, SUM, ALWAYS, "Size of the store's file.")                                          \
     X(disk_free_bytes, GAUGE, NODE, ALWAYS, "Free space on the disk of the data directory.")                 \
     X(disk_bytes, GAUGE, NODE, SERVER, "Size of the disk of the data directory.")                            \
+    X(history_bytes, GAUGE, SUM, ALWAYS, "Size of the histories for point-in-time recovery in the replica.") \
+    X(backup_bytes, GAUGE, SUM, ALWAYS, "Size of the backups in the replica, with their histories.")         \
+    X(backups, GAUGE, LARGEST, ALWAYS, "Backups in the catalog.")                                            \
+    X(restores, GAUGE, LARGEST, ALWAYS, "Tables and backups that are still being filled.")                   \
     X(readers, GAUGE, SUM, ALWAYS, "Readers of the store.")                                                  \
     X(oldest_reader_lag, GAUGE, LARGEST, ALWAYS, "Flushes that the slowest reader is behind.")               \
     X(role, ROLE, NODE, CLUSTER, "1 for the node's role in group g0.")                                       \
@@ -97,6 +101,8 @@ struct pl_host;
     X(lag_records, GAUGE, TRIGGER, ALWAYS, "Unprocessed records.")                                           \
     X(lag_ms, GAUGE, TRIGGER, ALWAYS, "Age of the oldest unprocessed record.")                               \
     X(tombstones, GAUGE, TABLE, ALWAYS, "Deletions that a global table keeps until all regions have them.")  \
+    X(history_records, GAUGE, TABLE, ALWAYS, "Writes that the table's history can undo.")                    \
+    X(history_bytes, GAUGE, TABLE, ALWAYS, "Size of the table's history.")                                   \
     X(lag_ms, GAUGE, REGION, ALWAYS, "Time since the node last had all writes of the other region.")         \
     X(received, COUNTER, REGION, ALWAYS, "Writes that the node has stored from the other region.")           \
     X(duplicates, COUNTER, REGION, ALWAYS, "Writes from the other region that were known or outdated.")      \

@@ -203,6 +203,11 @@ void pl_node_tick_log(struct pl_node *node)
     pl_script_log_tick(node->script_log);
 }
 
+int64_t pl_node_wall_ms(const struct pl_node *node)
+{
+    return pl_clock_wall_ms(&node->options.clock);
+}
+
 uint32_t pl_node_partition_count(const struct pl_node *node)
 {
     return node->partition_count;

@@ -337,6 +337,9 @@ struct pl_tables *pl_node_tables(struct pl_node *node);
 
 uint32_t pl_node_partition_count(const struct pl_node *node);
 
+/** The wall clock that its shards use. */
+int64_t pl_node_wall_ms(const struct pl_node *node);
+
 /** Non-zero once a shard has failed for good: the server must exit with status 1 after saying so. */
 int pl_node_failed(struct pl_node *node);
 

@@ -6,6 +6,7 @@ add_library(pl_partition STATIC
   counters.c
   evaluate.c
   expiry.c
+  history.c
   index.c
   inflight.c
   invalidations.c

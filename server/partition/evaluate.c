@@ -5,6 +5,7 @@
 #include "partition/change.h"
 #include "partition/collection.h"
 #include "partition/expiry.h"
+#include "partition/history.h"
 #include "partition/index.h"
 #include "partition/prepare.h"
 #include "partition/region_plan.h"
@@ -28,8 +29,8 @@ void pl_evaluator_deinit(struct pl_evaluator *evaluator)
  *                                                            write_effects ◂─ return_values ◂─┘
  *
  * Each step returns 0 or the reason for a refusal, which ends the write with an empty change. The effects are the
- * item, its count, index entries, the size of its collection, its expiry, its version and the stream record, in this
- * order. A version from another region goes straight from find_old to write_effects.
+ * item, its count, index entries, the size of its collection, its expiry, its history, its version and the stream record,
+ * in this order. A version from another region goes straight from find_old to write_effects.
  */
 struct write {
     struct pl_evaluator *evaluator;
@@ -288,6 +289,25 @@ static void tell_stream(struct write *w, struct pl_stream_origin origin)
     pl_stream_append(&write, &e->change);
 }
 
+/* A transaction that was prepared before the history began has no record in any group, so each restore has all of it. */
+static void write_history(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_history_record record = { .committed.version =
+                                            w->intent != NULL ? w->intent->table_version : w->table->version,
+                                        .has_old = w->has_old,
+                                        .old = w->old,
+                                        .pk = w->op->plan.pk,
+                                        .tail = w->op->plan.tail };
+
+    if (record.committed.version < w->table->history.since_version)
+        return;
+    record.committed.at_ms = pl_history_clock_draw(&e->history, &e->clock);
+    record.stored = (struct pl_history_stamp){ e->history.last_ms, w->table->version };
+    record.sequence = pl_sequences_draw(e->sequences, w->op->plan.partition);
+    pl_history_append(&e->change, w->op->plan.partition, w->table->history.id, &record);
+}
+
 static int locate_version(struct write *w, struct pl_version_work *out)
 {
     struct pl_evaluator *e = w->evaluator;
@@ -403,7 +423,7 @@ static int write_effects(struct write *w)
         return rc;
     pl_change_count(&e->change, w->op->plan.partition, w->table->id,
                     (int64_t)w->has_new - (int64_t)w->has_old, new_bytes - old_bytes);
-    if (w->table->index_count > 0) {
+    if (w->table->index_count > 0 && w->table->backup.kind == PL_BACKUP_NONE) {
         work.left_out = w->received != NULL ? w->received->left_out : NULL;
         rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
                              &w->evaluator->why);
@@ -421,6 +441,8 @@ static int write_effects(struct write *w)
         if (rc != 0)
             return rc;
     }
+    if (w->table->history.id != 0)
+        write_history(w);
     if (w->table->global != NULL)
         return write_version(w);
     if (w->table->stream_id != 0)

@@ -348,6 +348,10 @@ static int find_table(struct pl_operation *op, const struct pl_tables *tables)
 
     if (table == NULL)
         return PL_ENOTABLE;
+    if (table->origin.fill_id != 0)
+        return pl_operation_refuse(op, PL_ENOTABLE,
+                                   "Requested resource not found: the table %.*s is still being restored",
+                                   NAME(table->name));
     op->plan.table = pl_table_ref(table);
     /* The shard decides about writes, with the newest state. */
     if (table->global == NULL || table->global->state >= PL_GLOBAL_ACTIVE)

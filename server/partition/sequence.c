@@ -54,7 +54,8 @@ void pl_sequences_restore(struct pl_sequences *sequences, uint16_t partition, ui
 
 bool pl_sequence_is_in(struct pl_bytes key)
 {
-    return key.len == 2 + 1 + 4 + 8 && (key.data[2] == PL_KIND_STREAM || key.data[2] == PL_KIND_CHANGED);
+    return key.len == 2 + 1 + 4 + 8 && (key.data[2] == PL_KIND_STREAM || key.data[2] == PL_KIND_CHANGED ||
+                                        key.data[2] == PL_KIND_HISTORY);
 }
 
 /* The number 0 is no record: it says how far the stream is trimmed. */

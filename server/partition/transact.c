@@ -200,6 +200,12 @@ void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operatio
     }
 }
 
+static void share_time(struct pl_evaluator *evaluator, int64_t at_ms)
+{
+    evaluator->history.is_shared = true;
+    evaluator->history.shared_ms = at_ms;
+}
+
 int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
                       struct pl_script *script)
 {
@@ -209,7 +215,9 @@ int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluat
     if (rc != 0)
         return rc;
     evaluator->view = staged_view(transact, &view);
+    share_time(evaluator, 0);
     rc = judge_children(transact, evaluator, op, script);
+    evaluator->history.is_shared = false;
     evaluator->view = view;
     if (rc == PL_ECANCELLED && evaluator->intents == NULL)
         pl_transact_charge(evaluator, op);
@@ -231,7 +239,8 @@ int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation
 }
 
 int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
-                        struct pl_bytes *intents, const struct pl_tables *tables, struct pl_script *script)
+                        struct pl_bytes *intents, uint64_t commit_ms, const struct pl_tables *tables,
+                        struct pl_script *script)
 {
     struct pl_write_view view = evaluator->view;
     struct pl_fields in = { .rest = *intents };
@@ -239,15 +248,17 @@ int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evalu
     int rc = clear(transact);
 
     evaluator->view = staged_view(transact, &view);
+    share_time(evaluator, (int64_t)commit_ms);
     while (rc == 0 && transact->change.len < RESOLVE_BYTES && pl_intent_take(&in, &intent)) {
-        const struct pl_table *table = pl_tables_find_id(tables, intent.table_id);
+        const struct pl_table *table = pl_tables_find_stored(tables, intent.table_id);
 
         if (table == NULL)
-            continue; /* it was dropped */
+            continue; /* it was dropped, and left no backup */
         rc = pl_evaluate_intent(evaluator, &intent, table, functions_of(script, table));
         if (rc == 0 && evaluator->change.len > 0)
             rc = stage(transact, pl_buf_view(&evaluator->change));
     }
+    evaluator->history.is_shared = false;
     evaluator->view = view;
     *intents = in.rest;
     return in.failed ? PL_ECORRUPT : rc;

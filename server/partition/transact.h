@@ -50,7 +50,8 @@ int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation
  * if the change gets large. Fails as pl_evaluate_intent().
  */
 int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
-                        struct pl_bytes *intents, const struct pl_tables *tables, struct pl_script *script);
+                        struct pl_bytes *intents, uint64_t commit_ms, const struct pl_tables *tables,
+                        struct pl_script *script);
 
 /** Charge what the children have used to their tables, and add it up in the reply. Call it once, after the commit. */
 void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operation *op);

@@ -26,6 +26,7 @@ struct pl_writer {
         shares_catalog; /* with other groups, so a backfill or cleanup is not over when this group has done its part */
     bool copies_catalog;               /* from the meta group, so it must not change it */
     const struct pl_lock_table *locks; /* NULL: no transaction across groups holds any */
+    bool is_full;                      /* the store must not grow */
     uint64_t last_batch;               /* the batch with this writer's last change; 0: it has made none */
 
     /** Call this before reading `view`. PL_ENOMEM, PL_EIO. */

@@ -4,6 +4,7 @@
 #include "model/json/json.h"
 
 #include <cjson/cJSON.h>
+#include <stdio.h>
 
 /* Counts are far below 2^53, so a double holds them. */
 static bool add_counts(cJSON *to, struct pl_keyspace_size size)
@@ -63,19 +64,72 @@ static bool add_global(cJSON *to, const struct pl_global *global)
            (region.len == 0 || cJSON_AddStringToObject(at, "region", name) != NULL);
 }
 
+static bool add_text(cJSON *to, const char *name, struct pl_bytes text)
+{
+    char ended[2 * PL_TABLE_NAME_MAX];
+
+    snprintf(ended, sizeof ended, "%.*s", (int)text.len, text.len > 0 ? text.data : "");
+    return cJSON_AddStringToObject(to, name, ended) != NULL;
+}
+
+static bool add_time(cJSON *to, const char *name, int64_t at_ms)
+{
+    return cJSON_AddNumberToObject(to, name, (double)at_ms) != NULL;
+}
+
+static bool add_window(cJSON *to, struct pl_recovery_window window)
+{
+    return add_time(to, "earliest_ms", window.earliest_ms) && add_time(to, "latest_ms", window.latest_ms);
+}
+
+static bool add_origin(cJSON *to, const struct pl_table_origin *origin)
+{
+    return add_text(to, "table", origin->table_name) && add_time(to, "at_ms", origin->at_ms) &&
+           (origin->backup_created_ms == 0 ||
+            cJSON_AddNumberToObject(to, "backup", origin->source_id) != NULL);
+}
+
+static bool add_backup(cJSON *to, const struct pl_table *table)
+{
+    const struct pl_table_backup *backup = &table->backup;
+    bool is_system = backup->kind == PL_BACKUP_SYSTEM;
+
+    return cJSON_AddNumberToObject(to, "id", table->id) != NULL && add_text(to, "name", backup->name) &&
+           add_text(to, "table", table->name) &&
+           add_text(to, "type", pl_str(is_system ? "system" : "user")) &&
+           add_text(to, "state", pl_str(table->origin.fill_id != 0 ? "creating" : "available")) &&
+           add_time(to, "created_ms", backup->created_ms) &&
+           (!is_system || (add_time(to, "expires_ms", backup->expires_ms) &&
+                           add_time(to, "earliest_ms", pl_recovery_window(table, 0).earliest_ms)));
+}
+
+/* cJSON fails to add a member to NULL, so a missing object needs no test of its own. */
+static bool add_recovery(cJSON *to, const struct pl_description *d)
+{
+    const struct pl_table *table = d->table;
+
+    if (table->recovery_days != 0 &&
+        !add_window(cJSON_AddObjectToObject(to, "recovery"), pl_recovery_window(table, d->now_ms)))
+        return false;
+    if (table->backup.kind != PL_BACKUP_NONE)
+        return add_backup(cJSON_AddObjectToObject(to, "backup"), table);
+    return table->origin.source_id == 0 ||
+           add_origin(cJSON_AddObjectToObject(to, "restored_from"), &table->origin);
+}
+
 static bool add_state(cJSON *to, const struct pl_description *d)
 {
     const struct pl_table *table = d->table;
     cJSON *indexes;
 
     if (cJSON_AddNumberToObject(to, "id", table->id) == NULL ||
-        cJSON_AddStringToObject(to, "state", "active") == NULL ||
+        cJSON_AddStringToObject(to, "state", table->origin.fill_id != 0 ? "restoring" : "active") == NULL ||
         cJSON_AddNumberToObject(to, "created_ms", (double)table->created_ms) == NULL ||
-        !add_counts(to, d->sizes[0]) || !add_ttl_state(to, d) ||
+        !add_counts(to, d->sizes[0]) || !add_ttl_state(to, d) || !add_recovery(to, d) ||
         (table->global != NULL && !add_global(to, table->global)) ||
         (d->is_incomplete && cJSON_AddTrueToObject(to, "counts_incomplete") == NULL))
         return false;
-    if (table->index_count == 0)
+    if (table->index_count == 0 || table->backup.kind != PL_BACKUP_NONE)
         return true;
     indexes = cJSON_AddObjectToObject(to, "index_state");
     if (indexes == NULL)
@@ -86,14 +140,12 @@ static bool add_state(cJSON *to, const struct pl_description *d)
     return true;
 }
 
-int pl_describe_table(const struct pl_description *description, struct pl_buf *out)
+/* Takes `json`. */
+static int print(cJSON *json, bool is_complete, struct pl_buf *out)
 {
-    cJSON *json = pl_table_to_json(description->table);
-    char *text = NULL;
+    char *text = is_complete ? cJSON_PrintUnformatted(json) : NULL;
     int rc = PL_ENOMEM;
 
-    if (json != NULL && add_state(json, description))
-        text = cJSON_PrintUnformatted(json);
     if (text != NULL) {
         pl_buf_append_bytes(out, pl_str(text));
         rc = pl_buf_status(out);
@@ -101,6 +153,31 @@ int pl_describe_table(const struct pl_description *description, struct pl_buf *o
     cJSON_free(text);
     cJSON_Delete(json);
     return rc;
+}
+
+int pl_describe_table(const struct pl_description *description, struct pl_buf *out)
+{
+    cJSON *json = pl_table_to_json(description->table);
+
+    return print(json, json != NULL && add_state(json, description), out);
+}
+
+int pl_describe_backups(const struct pl_tables *tables, struct pl_bytes table_name, struct pl_buf *out)
+{
+    cJSON *json = cJSON_CreateObject(), *list = cJSON_AddArrayToObject(json, "backups");
+    bool is_complete = list != NULL;
+
+    for (uint32_t i = 0; i < tables->backup_count && is_complete; i++) {
+        const struct pl_table *backup = tables->backups[i];
+        cJSON *entry;
+
+        if (backup->backup.kind == PL_BACKUP_REMAINS ||
+            (table_name.len > 0 && !pl_bytes_equal(backup->name, table_name)))
+            continue;
+        entry = cJSON_CreateObject();
+        is_complete = cJSON_AddItemToArray(list, entry) && add_backup(entry, backup);
+    }
+    return print(json, is_complete, out);
 }
 
 int pl_describe_tables(const struct pl_tables *tables, struct pl_buf *out)

@@ -326,12 +326,15 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
 static int describe_table(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
-    struct pl_table *table = pl_tables_find(pl_router_tables(router), op->asked.table_name);
+    struct pl_table *table = pl_tables_find_described(pl_router_tables(router), op->asked.table_name);
     struct pl_description description = { .table = table,
+                                          .now_ms = pl_clock_wall_ms(&router->options.clock),
                                           .filled = callbacks->filled,
                                           .state = callbacks->state };
     int rc;
 
+    if (table == NULL && pl_bytes_has_prefix(op->asked.table_name, pl_str(PL_BACKUP_PREFIX)))
+        return PL_ENOBACKUP;
     if (table == NULL)
         return pl_operation_refuse(op, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
                                    (int)op->asked.table_name.len, op->asked.table_name.data);
@@ -347,8 +350,12 @@ static int describe(struct pl_router *router, struct pl_operation *op)
     int rc;
 
     pl_buf_clear(&op->bytes);
-    rc = op->name == PL_OP_TABLES ? pl_describe_tables(pl_router_tables(router), &op->bytes)
-                                  : describe_table(router, op);
+    if (op->name == PL_OP_TABLES)
+        rc = pl_describe_tables(pl_router_tables(router), &op->bytes);
+    else if (op->name == PL_OP_BACKUPS)
+        rc = pl_describe_backups(pl_router_tables(router), op->asked.table_name, &op->bytes);
+    else
+        rc = describe_table(router, op);
     op->reply.text = pl_buf_view(&op->bytes);
     return rc;
 }
@@ -592,6 +599,7 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     case PL_OP_SCAN:
         return read_or_wait(router, op);
     case PL_OP_TABLES:
+    case PL_OP_BACKUPS:
     case PL_OP_DESCRIBE:
         return complete(op, describe(router, op));
     case PL_OP_RECORDS:
@@ -672,8 +680,8 @@ static bool run(struct pl_router *router, struct pl_operation *op)
 /* A follower hears of a new table, index, region or state of a global table a moment after its leader. */
 static bool misses_something(const struct pl_operation *op)
 {
-    return op->reply.rc == PL_ENOTABLE || op->reply.rc == PL_EREGION || op->name == PL_OP_REGION_WRITE ||
-           is_unrouted(op, op->reply.rc) ||
+    return op->reply.rc == PL_ENOTABLE || op->reply.rc == PL_ENOBACKUP || op->reply.rc == PL_EREGION ||
+           op->name == PL_OP_REGION_WRITE || is_unrouted(op, op->reply.rc) ||
            (op->reply.rc == PL_EINVALID && op->asked.walk.index_name.len > 0 && op->plan.index == NULL);
 }
 

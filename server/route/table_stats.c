@@ -211,6 +211,12 @@ static bool add_index(cJSON *to, const struct pl_index *index, struct pl_counter
     return !index->global || add_hot_keys(at, index->id, &index->keys, set);
 }
 
+static bool add_history(cJSON *to, struct pl_count count)
+{
+    return cJSON_AddNumberToObject(to, "history_records", (double)count.items) != NULL &&
+           cJSON_AddNumberToObject(to, "history_bytes", (double)count.size_bytes) != NULL;
+}
+
 int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_span span,
                    struct pl_left_out *left_out, struct pl_hot_keys_set *hot_keys,
                    const struct pl_clock *clock, cJSON *to)
@@ -224,6 +230,9 @@ int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, s
         cJSON_AddNumberToObject(
             to, "tombstones",
             (double)pl_counters_sum(counters, table->versions_id, span.first, span.last).items) == NULL)
+        return PL_ENOMEM;
+    if (table->history.id != 0 &&
+        !add_history(to, pl_counters_sum(counters, table->history.id, span.first, span.last)))
         return PL_ENOMEM;
     if (table->index_count == 0)
         return 0;

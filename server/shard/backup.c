@@ -174,7 +174,7 @@ static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const st
 static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct pl_table *table,
                         struct pl_buf *manifest)
 {
-    if (table == NULL)
+    if (table == NULL || table->origin.fill_id != 0)
         return PL_ENOTABLE;
     backup->items = (struct pl_keyspace){ PL_KIND_ITEM, table->id, shard->partition_count };
     return write_manifest(backup, shard, &table, 1, pl_table_features(table), manifest);

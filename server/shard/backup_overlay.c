@@ -3,6 +3,7 @@
 
 #include "maintenance/verify.h"
 #include "partition/change.h"
+#include "partition/history.h"
 #include "partition/transact.h"
 #include "shard/catalog_state.h"
 #include "shard/internal.h"
@@ -65,7 +66,7 @@ struct resolver {
 };
 
 /* Several directories may have the same COMMIT record, so the lock is deleted. PL_ENOTFOUND: it was resolved before. */
-static int resolve_lock(struct resolver *r, uint16_t partition, struct pl_lock_id prepare)
+static int resolve_lock(struct resolver *r, uint16_t partition, struct pl_lock_id prepare, uint64_t commit_ms)
 {
     uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
     struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, partition, prepare), value;
@@ -74,9 +75,11 @@ static int resolve_lock(struct resolver *r, uint16_t partition, struct pl_lock_i
 
     if (rc == 0)
         rc = pl_lock_record_read(key, value, &lock);
+    if (rc == 0)
+        rc = pl_history_load_clock(&r->evaluator.history, r->evaluator.view.snapshot, r->tables, partition);
     r->epochs[partition] = 1;
     while (rc == 0 && lock.intents.len > 0) {
-        rc = pl_transact_resolve(&r->transact, &r->evaluator, &lock.intents, r->tables, NULL);
+        rc = pl_transact_resolve(&r->transact, &r->evaluator, &lock.intents, commit_ms, r->tables, NULL);
         pl_change_delete(&r->transact.change, key);
         if (rc == 0)
             rc = pl_buf_status(&r->transact.change);
@@ -109,9 +112,10 @@ int pl_backup_overlay_resolve(struct pl_backup_overlay *overlay, struct pl_shard
     while ((rc == 0 || rc == PL_ENOTFOUND) && pl_fields_remain(&in)) {
         uint16_t partition = pl_fields_take_u16(&in);
         struct pl_lock_id prepare = pl_lock_id_take(&in);
+        uint64_t commit_ms = pl_fields_take_u64(&in);
 
         if (partition < shard->partition_count && pl_ownership_epoch(ownership, partition) != 0)
-            rc = resolve_lock(&r, partition, prepare);
+            rc = resolve_lock(&r, partition, prepare, commit_ms);
     }
     pl_transact_deinit(&r.transact);
     pl_evaluator_deinit(&r.evaluator);

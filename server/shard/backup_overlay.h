@@ -25,8 +25,8 @@ void pl_backup_overlay_deinit(struct pl_backup_overlay *overlay);
 int pl_backup_overlay_apply(struct pl_backup_overlay *overlay, struct pl_bytes change);
 
 /**
- * Apply the writes of the locks in the owned partitions that `prepares` names, in the form of a COMMIT record
- * (partition/lock.h). Global indexes are left incomplete. Uses the snapshot's walk. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ * Apply the writes of the locks in the owned partitions that `prepares` names, in the form that
+ * backup_survey.h gives. Global indexes are left incomplete. Uses the snapshot's walk. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
  */
 int pl_backup_overlay_resolve(struct pl_backup_overlay *overlay, struct pl_shard *shard,
                               struct pl_snapshot *snapshot, const struct pl_ownership *ownership,

@@ -38,8 +38,11 @@ static int add_prepares(void *prepares, struct pl_bytes key, struct pl_bytes val
     if (key.data[2] != PL_KIND_COMMIT)
         return 0;
     rc = pl_commit_record_read(key, value, &commit);
-    if (rc == 0)
-        pl_buf_append_bytes(prepares, commit.prepares);
+    for (size_t at = 0; rc == 0 && at + PL_COMMIT_PREPARE_BYTES <= commit.prepares.len;
+         at += PL_COMMIT_PREPARE_BYTES) {
+        pl_buf_append(prepares, commit.prepares.data + at, PL_COMMIT_PREPARE_BYTES);
+        pl_fields_put(prepares, commit.time_ms, 8);
+    }
     return rc != 0 ? rc : pl_buf_status(prepares);
 }
 

@@ -15,7 +15,8 @@ struct pl_backup_survey {
 };
 
 /**
- * Shard's thread. Also appends what its COMMIT records list (partition/lock.h) to `prepares`. `out` is zeroed, and is
+ * Shard's thread. Also appends what its COMMIT records list (partition/lock.h) to `prepares`, each
+ * followed by the time of its commit as a u64. `out` is zeroed, and is
  * deinitialized after a failure too. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
  */
 int pl_backup_survey(struct pl_shard *shard, struct pl_buf *prepares, struct pl_backup_survey *out);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/catalog_state.h"
 
+#include "partition/history.h"
 #include "shard/features.h"
 #include "shard/internal.h"
 #include "shard/pipeline.h"
@@ -39,9 +40,10 @@ const struct pl_catalog *pl_shard_catalog(const struct pl_shard *shard)
     return &shard->catalog_state->newest;
 }
 
-/* Set the capacity of all tables as the catalog and the settings say. */
+/* Set the capacity of all tables as the catalog and the settings say, and the floor of later writes' times. */
 static void provision(struct pl_shard *shard)
 {
+    pl_history_follow_tables(&shard->evaluator.history, shard->catalog_state->newest.tables);
     pl_catalog_provision(&shard->catalog_state->newest, shard->options.number,
                          shard->options.settings.provisioned_throughput == PL_THROUGHPUT_ENFORCED,
                          pl_shard_now_ns(shard));

@@ -3,6 +3,7 @@
 
 #include "outbox/receiver.h"
 #include "partition/commit.h"
+#include "partition/history.h"
 #include "shard/catalog_state.h"
 #include "shard/checkpoint.h"
 #include "shard/dispatch.h"
@@ -138,7 +139,12 @@ static int load_partition(struct pl_cross_group *x, const struct pl_leader_turn 
 
 static void load_gained(struct pl_cross_group *x, const struct pl_leader_turn *turn)
 {
-    if (load_partition(x, turn, (uint16_t)(x->unloaded - 1)) != 0)
+    const struct pl_writer *writer = &turn->writer;
+    uint16_t partition = (uint16_t)(x->unloaded - 1);
+
+    if (pl_history_load_clock(&writer->evaluator->history, writer->view->snapshot, writer->catalog->tables,
+                              partition) != 0 ||
+        load_partition(x, turn, partition) != 0)
         return;
     x->unloaded = 0;
     pl_lock_table_set_incomplete(x->locks, false);

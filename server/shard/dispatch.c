@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/dispatch.h"
 
+#include "catalog/schema_recovery.h"
 #include "catalog/schema_region.h"
 #include "catalog/schema_request.h"
 #include "partition/admission.h"
@@ -11,6 +12,9 @@
 #include "shard/internal.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
+
+/* Members accept each other's wall clocks within this distance. */
+enum { CLOCK_TOLERANCE_MS = 10000 };
 
 bool pl_shard_grows(const struct pl_operation *op)
 {
@@ -23,6 +27,8 @@ bool pl_shard_grows(const struct pl_operation *op)
     case PL_OP_TRANSACT_GET:
     case PL_OP_REGION_ALTER: /* so that a region can be removed, and its tombstones purged, on a full disk */
         return false;
+    case PL_OP_RECOVER:
+        return op->asked.recovery->action != PL_RECOVERY_DELETE_BACKUP;
     case PL_OP_TRANSACT_WRITE:
     case PL_OP_CALL:
     case PL_OP_COMMIT:
@@ -95,30 +101,43 @@ static int evaluate_write(struct pl_shard *shard, struct pl_operation *op)
     return rc;
 }
 
+static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct pl_catalog *next,
+                        struct pl_buf *change)
+{
+    int64_t now_ms = pl_clock_wall_ms(&shard->options.clock);
+    int rc = op->name == PL_OP_RECOVER
+                 ? pl_schema_recover(next, op, now_ms, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
+                 : pl_schema_request_apply(next, op, pl_shard_script(shard), now_ms, change);
+
+    if (rc == 0)
+        rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
+                                     shard->options.settings.region, shard->options.settings.regions,
+                                     pl_operation_why(op));
+    if (rc == 0 && shard->options.has_regions)
+        rc = pl_schema_await_regions(next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
+                                     change);
+    return rc;
+}
+
+/* Only its result shows whether an ALTER frees a history, so its room is checked last. */
 static int evaluate_schema(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_catalog next;
     struct pl_buf change = { 0 };
-    int rc;
+    bool grows;
+    int rc = !shard->is_meta ? PL_EMOVED : op->name == PL_OP_ALTER ? 0 : pl_shard_check_room(shard, op);
 
-    rc = shard->is_meta ? pl_shard_check_room(shard, op) : PL_EMOVED;
     if (rc == 0)
         rc = pl_shard_check_groups(shard, pl_operation_why(op));
     if (rc == 0)
         rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
     if (rc != 0)
         return rc;
-    rc = pl_schema_request_apply(&next, op, pl_shard_script(shard), pl_clock_wall_ms(&shard->options.clock),
-                                 &change);
-    if (rc == 0)
-        rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next.tables,
-                                     shard->options.settings.region, shard->options.settings.regions,
-                                     pl_operation_why(op));
-    if (rc == 0 && shard->options.has_regions)
-        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
-                                     &change);
-    return pl_shard_adopt_catalog(shard, rc, &next, &change,
-                                  pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
+    rc = apply_schema(shard, op, &next, &change);
+    grows = pl_shard_grows(op) && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
+    if (rc == 0 && grows)
+        rc = pl_shard_check_space(shard);
+    return pl_shard_adopt_catalog(shard, rc, &next, &change, grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK,
                                   pl_operation_why(op));
 }
 

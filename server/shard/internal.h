@@ -78,6 +78,9 @@ int pl_shard_renew_view(struct pl_shard *shard);
 /** Release that view, which pins old pages of the store. */
 void pl_shard_drop_view(struct pl_shard *shard);
 
+/** Raise the clock of histories to all that is applied. Call it before the first write as a leader. PL_ENOMEM, PL_EIO. */
+int pl_shard_load_history_clock(struct pl_shard *shard);
+
 /** The state of the partitions that is written with a checkpoint. */
 struct pl_heads pl_shard_heads(struct pl_shard *shard);
 

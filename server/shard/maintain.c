@@ -50,6 +50,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .shares_catalog = shard->is_spread,
                                .copies_catalog = !shard->is_meta,
                                .locks = shard->crosses_groups ? pl_shard_locks(shard) : NULL,
+                               .is_full = pl_shard_check_space(shard) != 0,
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,

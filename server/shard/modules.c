@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "catalog/schema.h"
+#include "catalog/schema_recovery.h"
 #include "catalog/schema_region.h"
 #include "script/pack.h"
 #include "shard/catalog_state.h"
@@ -144,6 +145,7 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
 {
     struct pl_catalog next;
     struct pl_buf change = { 0 };
+    bool shrinks;
     int rc;
 
     if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash)
@@ -161,7 +163,9 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
     }
     for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++)
         log_kept_indexes(shard, script, next.tables->tables[i]);
-    return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_GROW, why);
+    shrinks = pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
+    return pl_shard_adopt_catalog(shard, rc, &next, &change, shrinks ? PL_JOURNAL_SHRINK : PL_JOURNAL_GROW,
+                                  why);
 }
 
 static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "partition/change.h"
+#include "partition/history.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
 #include "shard/checkpoint.h"
@@ -181,8 +182,8 @@ static size_t effect_count(struct pl_bytes change)
 }
 
 /* Everything that can fail comes first, because the group cannot take a change back. */
-int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change,
-                    enum pl_journal_use use, struct pl_reason *why)
+static int append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change, enum pl_journal_use use,
+                  struct pl_reason *why)
 {
     struct pl_head *head = &shard->heads[partition];
     struct pl_bytes copy;
@@ -205,6 +206,21 @@ int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes 
         pl_shard_note_queues(shard, copy);
     shard->stats.changes++;
     return 0;
+}
+
+/* A delete whose item goes into a history frees nothing, so it is treated like a put. */
+int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change,
+                    enum pl_journal_use use, struct pl_reason *why)
+{
+    int rc;
+
+    if (use == PL_JOURNAL_GROW || (pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0 ||
+        !pl_history_is_grown_by(change))
+        return append(shard, partition, change, use, why);
+    rc = pl_shard_check_space(shard);
+    if (rc == 0)
+        rc = append(shard, partition, change, PL_JOURNAL_GROW, why);
+    return rc == PL_EFULL ? pl_history_refuse_delete(why) : rc;
 }
 
 uint64_t pl_shard_attach_tables(struct pl_shard *shard, struct pl_tables *tables)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard/internal.h"
 
+#include "partition/history.h"
 #include "shard/applier.h"
 #include "shard/catalog_state.h"
 #include "shard/catalog_sync.h"
@@ -31,6 +32,22 @@ uint64_t pl_shard_now_ns(const struct pl_shard *shard)
 bool pl_shard_doubts_clock(const struct pl_shard *shard)
 {
     return shard->options.clock_in_doubt != NULL && atomic_load(shard->options.clock_in_doubt);
+}
+
+int pl_shard_load_history_clock(struct pl_shard *shard)
+{
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
+    int rc;
+
+    if ((catalog->features & PL_FEATURE_RECOVERY) == 0)
+        return 0;
+    pl_shard_drop_view(shard);
+    rc = pl_shard_renew_view(shard);
+    for (uint32_t p = 0; p < shard->partition_count && rc == 0; p++)
+        rc = pl_history_load_clock(&shard->evaluator.history, shard->evaluator.view.snapshot, catalog->tables,
+                                   (uint16_t)p);
+    pl_shard_drop_view(shard);
+    return rc;
 }
 
 int pl_shard_renew_view(struct pl_shard *shard)
@@ -178,6 +195,8 @@ static int open_parts(struct pl_shard *shard, struct pl_reason *why)
         rc = open_evaluator(shard);
     if (rc == 0)
         rc = pl_shard_load_catalog(shard, why);
+    if (rc == 0 && !shard->member)
+        rc = pl_shard_load_history_clock(shard);
     if (rc != 0)
         return rc;
     pl_shard_set_applied(shard, shard->stored.index);

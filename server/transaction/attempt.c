@@ -272,6 +272,7 @@ int pl_attempt_restore(struct pl_attempt *attempt, const struct pl_commit_record
 {
     struct pl_fields in = { .rest = record->prepares };
 
+    attempt->time_ms = record->time_ms;
     attempt->shares = calloc(1 + record->prepares.len / PL_COMMIT_PREPARE_BYTES, sizeof *attempt->shares);
     if (attempt->shares == NULL)
         return PL_ENOMEM;

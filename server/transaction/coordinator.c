@@ -234,9 +234,11 @@ static void pause_before_retry(struct pl_coordinator *c, struct transaction *t, 
 static void send_resolve(struct pl_coordinator *c, const struct pl_leader_turn *turn,
                          const struct transaction *t, const struct pl_attempt_share *share)
 {
-    struct pl_resolution resolution = {
-        .attempt = t->attempt.id, .partition = share->partition, .prepare = share->prepare, .commits = true
-    };
+    struct pl_resolution resolution = { .attempt = t->attempt.id,
+                                        .partition = share->partition,
+                                        .prepare = share->prepare,
+                                        .commits = true,
+                                        .time_ms = t->attempt.time_ms };
 
     pl_resolution_send(c->rpcs, pl_rpc_queue_owner(c->rpcs, turn->writer.epochs, share->partition),
                        PL_MESSAGE_RESOLVE, &resolution, turn->newest_batch(turn));
@@ -326,6 +328,7 @@ static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *
         (t != NULL && t->state < RESOLVING))
         return;
     inquiry->commits = share != NULL && pl_lock_id_equal(share->prepare, inquiry->prepare);
+    inquiry->time_ms = share != NULL ? t->attempt.time_ms : 0;
     pl_resolution_send(c->rpcs, from, PL_MESSAGE_RESOLVE, inquiry, turn->newest_batch(turn));
 }
 

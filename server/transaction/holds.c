@@ -163,7 +163,7 @@ static bool has_puts(struct pl_bytes intents)
 
 /* Puts wait for disk space, with their locks. In the journal's reserve they would leave nothing for deletes. */
 static int write_intents(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes key,
-                         bool *is_complete)
+                         uint64_t commit_ms, bool *is_complete)
 {
     struct pl_writer *writer = &turn->writer;
     struct pl_buf *change = &holds->transact->change;
@@ -177,8 +177,8 @@ static int write_intents(struct pl_holds *holds, struct pl_leader_turn *turn, st
     grows = has_puts(record.intents);
     rc = grows ? turn->space_error : 0;
     if (rc == 0)
-        rc = pl_transact_resolve(holds->transact, writer->evaluator, &record.intents, writer->catalog->tables,
-                                 writer->script);
+        rc = pl_transact_resolve(holds->transact, writer->evaluator, &record.intents, commit_ms,
+                                 writer->catalog->tables, writer->script);
     if (rc != 0)
         return rc;
     *is_complete = record.intents.len == 0;
@@ -204,13 +204,14 @@ static int delete_record(struct pl_leader_turn *turn, uint16_t partition, struct
 }
 
 /* False: the hold stays. */
-static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_hold **at, bool commits)
+static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_hold **at,
+                    const struct pl_resolution *resolution)
 {
     uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
     struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, (*at)->partition, (*at)->prepare);
-    bool is_complete = !commits;
-    int rc =
-        commits ? write_intents(holds, turn, key, &is_complete) : delete_record(turn, (*at)->partition, key);
+    bool is_complete = !resolution->commits;
+    int rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
+                                 : delete_record(turn, (*at)->partition, key);
 
     if (rc != 0 || !is_complete)
         return false;
@@ -272,7 +273,7 @@ void pl_holds_resolve(struct pl_holds *holds, struct pl_leader_turn *turn, uint1
     for (struct pl_hold **at = &holds->buckets[bucket_of(resolution->attempt)]; *at != NULL;) {
         if (!is_meant(*at, resolution))
             at = &(*at)->next;
-        else if (resolve(holds, turn, at, resolution->commits))
+        else if (resolve(holds, turn, at, resolution))
             was_held = true;
         else
             return;

@@ -172,6 +172,8 @@ void pl_resolution_send(struct pl_rpc_queue *rpcs, uint16_t group, enum pl_group
         pl_fields_put(out, resolution->coordinator, 2);
     else
         pl_fields_put(out, kind == PL_MESSAGE_RESOLVE ? resolution->commits : resolution->is_owner, 1);
+    if (kind == PL_MESSAGE_RESOLVE && resolution->commits && resolution->time_ms != 0)
+        pl_fields_put(out, resolution->time_ms, 8);
     pl_rpc_queue_send(rpcs, group, kind, batch);
 }
 
@@ -188,5 +190,7 @@ bool pl_resolution_read(struct pl_bytes body, enum pl_group_message_kind kind, u
         out->coordinator = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
     else
         *(kind == PL_MESSAGE_RESOLVE ? &out->commits : &out->is_owner) = pl_fields_take_bool(&in);
+    if (out->commits && pl_fields_remain(&in))
+        out->time_ms = pl_fields_take_u64(&in);
     return !in.failed;
 }

@@ -12,7 +12,7 @@
  *     PREPARE    attempt ▸ part u16 ▸ priority ▸ coordinator u16 ▸ catalog version u64 ▸ purpose u8 ▸ holds nothing u8 ▸ seed u64 ▸
  *                read set ▸ request (model/wire.h) ▸ for each child: is final u8 ▸ pk ▸ tail
  *     PREPARED   attempt ▸ part u16 ▸ result u8 ▸ partition u16 ▸ prepare id ▸ out of time u8 ▸ time u64 ▸ reply (model/wire.h)
- *     RESOLVE    attempt ▸ partition u16 ▸ prepare id ▸ commits u8
+ *     RESOLVE    attempt ▸ partition u16 ▸ prepare id ▸ commits u8 ▸ if it does: time u64, which older releases omit and ignore
  *     RESOLVED   attempt ▸ partition u16 ▸ is owner u8
  *     INQUIRE    attempt ▸ partition u16 ▸ prepare id ▸ coordinator u16
  *
@@ -78,6 +78,7 @@ struct pl_resolution {
     struct pl_lock_id prepare;
     bool commits, is_owner;
     uint16_t coordinator;
+    uint64_t time_ms; /* of the commit; 0: unknown */
 };
 
 /** As pl_rpc_queue_send(). */

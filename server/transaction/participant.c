@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "catalog/catalog.h"
 #include "model/wire.h"
+#include "partition/history.h"
 #include "transaction/holds.h"
 
 #include <stdlib.h>
@@ -140,7 +141,7 @@ static void answer(struct pl_participant *participant, const struct pl_leader_tu
 
     prepared.attempt = waiter->prepare->attempt;
     prepared.part = waiter->prepare->part;
-    prepared.time_ms = (uint64_t)pl_clock_wall_ms(turn->writer.clock);
+    prepared.time_ms = (uint64_t)pl_history_clock_now(&turn->writer.evaluator->history, turn->writer.clock);
     pl_prepared_write(&prepared, &rpcs->message);
     if (was_evaluated)
         pl_wire_write_reply(&waiter->prepare->op, &rpcs->message);
@@ -153,6 +154,14 @@ static bool grows(const struct pl_operation *op)
 {
     for (uint32_t i = 0; i < op->child_count; i++)
         if (op->children[i].name == PL_OP_PUT || op->children[i].name == PL_OP_UPDATE)
+            return true;
+    return false;
+}
+
+static bool deletes_into_history(const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].name == PL_OP_DELETE && op->children[i].plan.table->history.id != 0)
             return true;
     return false;
 }
@@ -170,6 +179,8 @@ static int evaluate(struct pl_participant *participant, struct pl_leader_turn *t
     rc = pl_read_set_validate(prepare->commit.reads, prepare->commit.seed, writer->view);
     if (rc == 0 && grows(op))
         rc = turn->space_error;
+    if (rc == 0 && turn->space_error == PL_EFULL && deletes_into_history(op))
+        rc = pl_history_refuse_delete(pl_operation_why(op));
     if (rc != 0)
         return rc;
     writer->evaluator->intents = &participant->intents;
@@ -224,7 +235,8 @@ static int store_locks(struct pl_participant *participant, struct pl_leader_turn
             &prepare->op, PL_ELIMIT,
             "the transaction writes more than %d MB of items in one group: change fewer items",
             LOCK_BYTES_MAX >> 20);
-    return pl_holds_append(&participant->holds, turn, pl_buf_view(change), grows(&prepare->op));
+    return pl_holds_append(&participant->holds, turn, pl_buf_view(change),
+                           grows(&prepare->op) || deletes_into_history(&prepare->op));
 }
 
 /* While it waited, a partition may have left, or the catalog changed. */
