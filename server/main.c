@@ -229,8 +229,10 @@ static const struct command commands[] = {
       "load rows from a file into a table", import_table },
     { "backup", "perilune backup [--connect HOST:PORT | --data DIR] FOLDER",
       "save a consistent snapshot of the database", backup },
-    { "restore", "perilune restore [--connect HOST:PORT --table NAME [--as NAME]] FOLDER [DATA]",
-      "restore a data directory or one table from a backup", restore },
+    { "restore",
+      "perilune restore [--connect HOST:PORT --table NAME [--as NAME]] FOLDER [DATA] | --table NAME --at "
+      "TIME --as NAME",
+      "restore a data directory or one table from a backup, or a table to an earlier time", restore },
     { "check", "perilune check [--cut-journal] DATA",
       "verify a backup, or a data directory that is not in use", check },
     { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",

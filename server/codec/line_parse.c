@@ -350,7 +350,7 @@ static int take_from(struct pl_line_parser *p)
     return p->line->word.len > 0 ? 0 : pl_line_expected(p, "oldest, latest or a position after FROM");
 }
 
-static bool take_this(struct pl_line_parser *p, const char *what)
+bool pl_line_take_keyword(struct pl_line_parser *p, const char *what)
 {
     struct pl_bytes word = pl_line_word_at(p->at, p->end);
 
@@ -370,17 +370,17 @@ static int take_dead_letters(struct pl_line_parser *p)
         p->at = op->asked.table_name.data;
         return pl_line_expected(p, "table/trigger");
     }
-    if (take_this(p, "REPLAY")) {
+    if (pl_line_take_keyword(p, "REPLAY")) {
         op->name = PL_OP_REPLAY_DEAD_LETTERS;
-    } else if (take_this(p, "PURGE")) {
+    } else if (pl_line_take_keyword(p, "PURGE")) {
         op->name = PL_OP_PURGE_DEAD_LETTERS;
     } else {
         op->name = PL_OP_DEAD_LETTERS;
-        from = take_this(p, "FROM");
+        from = pl_line_take_keyword(p, "FROM");
         if (!from)
             return 0;
     }
-    if (!from && take_this(p, "ALL"))
+    if (!from && pl_line_take_keyword(p, "ALL"))
         return p->at == p->end ? 0 : pl_line_expected(p, "the end of the line");
     op->asked.dead_letter = pl_line_word_at(p->at, p->end);
     if (op->asked.dead_letter.len == 0)
@@ -391,10 +391,10 @@ static int take_dead_letters(struct pl_line_parser *p)
 
 static int take_node(struct pl_line_parser *p)
 {
-    if (take_this(p, "CHECK"))
+    if (pl_line_take_keyword(p, "CHECK"))
         return 0;
-    p->line->removes = take_this(p, "REMOVE");
-    if (!p->line->removes && !take_this(p, "LEAD"))
+    p->line->removes = pl_line_take_keyword(p, "REMOVE");
+    if (!p->line->removes && !pl_line_take_keyword(p, "LEAD"))
         return pl_line_expected(p, "LEAD or REMOVE, or CHECK");
     take_word(p);
     return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a node's name");
@@ -402,11 +402,11 @@ static int take_node(struct pl_line_parser *p)
 
 static int take_order(struct pl_line_parser *p)
 {
-    if (take_this(p, "KEY"))
+    if (pl_line_take_keyword(p, "KEY"))
         p->line->order = PL_LINE_ORDER_KEY;
-    else if (take_this(p, "ITEM"))
+    else if (pl_line_take_keyword(p, "ITEM"))
         p->line->order = PL_LINE_ORDER_ITEM;
-    else if (take_this(p, "ALL"))
+    else if (pl_line_take_keyword(p, "ALL"))
         p->line->order = PL_LINE_ORDER_ALL;
     else
         return pl_line_expected(p, "ALL, KEY or ITEM");
@@ -456,21 +456,21 @@ static int take_ring(struct pl_line_parser *p)
     };
     struct pl_line_ring *ring = &p->line->ring;
 
-    if (take_this(p, "LEADERS")) {
+    if (pl_line_take_keyword(p, "LEADERS")) {
         ring->is_for_cache = true;
         return 0;
     }
     ring->action = PL_LINE_RING_GROUPS;
-    while (ring->action != PL_LINE_RING_SHOW && !take_this(p, words[ring->action]))
+    while (ring->action != PL_LINE_RING_SHOW && !pl_line_take_keyword(p, words[ring->action]))
         ring->action--;
     if (ring->action == PL_LINE_RING_WHERE)
         return take_where(p);
     if (ring->action == PL_LINE_RING_MOVE)
         return take_move(p);
-    if (ring->action == PL_LINE_RING_GROUPS && !take_this(p, "AUTO"))
+    if (ring->action == PL_LINE_RING_GROUPS && !pl_line_take_keyword(p, "AUTO"))
         return take_number(p, "", 1, "AUTO, or a number of groups from 1 on", &ring->count);
     if (ring->action == PL_LINE_RING_ON)
-        (void)take_this(p, "EXPERIMENTAL"); /* older clients send this word */
+        (void)pl_line_take_keyword(p, "EXPERIMENTAL"); /* older clients send this word */
     return 0;
 }
 
@@ -492,7 +492,7 @@ static int take_region(struct pl_line_parser *p)
     };
     size_t i = 0;
 
-    while (!take_this(p, actions[i].word))
+    while (!pl_line_take_keyword(p, actions[i].word))
         if (++i == sizeof actions / sizeof actions[0])
             return pl_line_expected(p, "what to do, such as LIST");
     p->line->region = actions[i].kind;
@@ -540,7 +540,7 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         p->at += p->op->asked.job.len;
         return p->op->asked.job.len > 0 ? 0 : pl_line_expected(p, "a job's name");
     case PL_ARGUMENT_RELOAD:
-        p->line->only_checks = take_this(p, "CHECK");
+        p->line->only_checks = pl_line_take_keyword(p, "CHECK");
         return p->line->only_checks || p->at == p->end ? 0
                                                        : pl_line_expected(p, "CHECK or the end of the line");
     case PL_ARGUMENT_ORDER:
@@ -549,6 +549,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return take_ring(p);
     case PL_ARGUMENT_REGION:
         return take_region(p);
+    case PL_ARGUMENT_RECOVERY:
+        return pl_line_take_recovery(p);
     case PL_ARGUMENT_WATCH:
         return take_object_text(p, "request", &p->line->word);
     case PL_ARGUMENT_NODE:
@@ -619,7 +621,7 @@ static void choose_count(struct pl_line_parser *p)
 static void take_fill(struct pl_line_parser *p)
 {
     if (*p->at == 'F' && (p->verb->clauses >> PL_CLAUSE_CONSISTENT & 1) != 0 && !p->batch_write)
-        p->op->asked.is_fill = p->op->asked.waits_for_locks = take_this(p, "FILL");
+        p->op->asked.is_fill = p->op->asked.waits_for_locks = pl_line_take_keyword(p, "FILL");
 }
 
 int pl_line_parse(struct pl_line *line, struct pl_operation *op, struct pl_reason *why)

@@ -59,6 +59,9 @@ const char *pl_line_found(const char *at, const char *end, char text[PL_LINE_FOU
 /** PL_ESYNTAX: `what` was expected where p->at stands; what was found; the verb's grammar. */
 int pl_line_expected(struct pl_line_parser *p, const char *what);
 
+/** True if the word at p->at is `what`. Then p->at moves to the next word. */
+bool pl_line_take_keyword(struct pl_line_parser *p, const char *what);
+
 /** Put the argument's name before a JSON error's sentence. Other failures, and 0, pass unchanged. */
 int pl_line_in_argument(struct pl_line_parser *p, const char *argument, int rc);
 
@@ -90,5 +93,8 @@ int pl_line_take_batch(struct pl_line_parser *p);
 
 /** Everything after the word CALL. */
 int pl_line_take_call(struct pl_line_parser *p);
+
+/** Everything after the word RECOVERY. */
+int pl_line_take_recovery(struct pl_line_parser *p);
 
 #endif

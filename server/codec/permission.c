@@ -170,6 +170,17 @@ __attribute__((noinline)) static int require_definition(struct pl_access *access
     return rc;
 }
 
+/* The new table shows the source's items to whoever may read it. */
+static int require_recovery(struct pl_access *access, const struct pl_asked *asked)
+{
+    int rc;
+
+    if (asked->recovery->action != PL_RECOVERY_RESTORE)
+        return pl_access_require(access, PL_PERMISSION_ADMIN, asked->table_name);
+    rc = pl_access_require(access, PL_PERMISSION_READ, asked->table_name);
+    return rc != 0 ? rc : pl_access_require(access, PL_PERMISSION_ADMIN, asked->recovery->name);
+}
+
 int pl_access_require_operation(struct pl_access *access, struct pl_operation *op)
 {
     switch (op->name) {
@@ -190,8 +201,16 @@ int pl_access_require_operation(struct pl_access *access, struct pl_operation *o
         return require_children(access, op);
     case PL_OP_CALL:
         return pl_access_require(access, PL_PERMISSION_CALL, op->asked.procedure);
-    case PL_OP_DESCRIBE:
-        return pl_access_require(access, PL_PERMISSION_DESCRIBE, op->asked.table_name);
+    case PL_OP_DESCRIBE: /* a backup's id does not tell whose it is */
+        return pl_access_require(access, PL_PERMISSION_DESCRIBE,
+                                 pl_bytes_has_prefix(op->asked.table_name, pl_str(PL_BACKUP_PREFIX))
+                                     ? PL_EVERYTHING
+                                     : op->asked.table_name);
+    case PL_OP_BACKUPS: /* without a name, of everything */
+        return pl_access_require(access, PL_PERMISSION_DESCRIBE,
+                                 op->asked.table_name.len > 0 ? op->asked.table_name : PL_EVERYTHING);
+    case PL_OP_RECOVER:
+        return require_recovery(access, &op->asked);
     case PL_OP_CREATE:
     case PL_OP_ALTER:
         return require_definition(access, op);

@@ -146,6 +146,14 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "delete a table and all its items",
         .example = "DROP Carts",
     },
+    [PL_VERB_RECOVERY] = {
+        .word = "RECOVERY", .kind = PL_VERB_OPERATION, .operation = PL_OP_RECOVER,
+        .arguments = { PL_ARGUMENT_RECOVERY },
+        .grammar = "RECOVERY LIST [table] | BACKUP table name | DELETE table id | "
+                   "RESTORE table AS name [BACKUP id] [AT milliseconds]",
+        .summary = "manage the backups inside the database, or restore a backup or an earlier time as a new table",
+        .example = "RECOVERY LIST",
+    },
     [PL_VERB_TAIL] = {
         .word = "TAIL", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_FROM },
         .grammar = "TAIL table [FROM oldest|latest|position]",

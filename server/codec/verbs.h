@@ -24,6 +24,7 @@ enum pl_verb_name {
     PL_VERB_CREATE,
     PL_VERB_ALTER,
     PL_VERB_DROP,
+    PL_VERB_RECOVERY,
     PL_VERB_TAIL,
     PL_VERB_DEADLETTERS,
     PL_VERB_JOB,
@@ -67,6 +68,7 @@ enum pl_argument {
     PL_ARGUMENT_ORDER,        /* KEY or ALL */
     PL_ARGUMENT_RING,         /* what RING is to do; may be left out */
     PL_ARGUMENT_REGION,       /* what REGION is to do, and the rest of the line */
+    PL_ARGUMENT_RECOVERY,     /* what RECOVERY is to do, and the rest of the line */
     PL_ARGUMENT_WATCH,        /* a JSON object, which front/watch.h reads */
     PL_ARGUMENT_ACCESS_KEY,   /* an access key's id */
     PL_ARGUMENT_PROOF,        /* that the client has its secret; may be left out */

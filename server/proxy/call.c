@@ -62,6 +62,8 @@ static enum kind kind_of(const struct pl_dynamo_call *call)
         { &pl_dynamo_create_table, TABLE_CHANGE },
         { &pl_dynamo_update_table, TABLE_CHANGE },
         { &pl_dynamo_delete_table, TABLE_CHANGE },
+        { &pl_dynamo_restore_table_from_backup, TABLE_CHANGE },
+        { &pl_dynamo_restore_table_to_point_in_time, TABLE_CHANGE },
         { &pl_dynamo_describe_endpoints, OWN }, /* the origin's answer would lead clients past the cache */
     };
     static const char *const reads[] = { "Describe", "List", "Get" };
@@ -203,7 +205,9 @@ static bool invalidate(struct run *run, enum pl_write_outcome outcome)
     case STATEMENTS:
         return wrote_statements(run, outcome);
     case TABLE_CHANGE:
-        table = pl_dynamo_get_text(request->input, "TableName");
+        table = pl_dynamo_get_text(request->input, pl_dynamo_has(request->input, "TargetTableName")
+                                                       ? "TargetTableName"
+                                                       : "TableName");
         if (pl_dynamo_arn_is(table))
             (void)pl_dynamo_arn_table(table, &table);
         pl_proxy_changed_table(run->thread, table, outcome);

@@ -311,6 +311,7 @@ static bool may_pass(const struct pl_request *request)
     case PL_VERB_CREATE:
     case PL_VERB_ALTER:
     case PL_VERB_DROP:
+    case PL_VERB_RECOVERY:
     case PL_VERB_NODES:
     case PL_VERB_STATS:
         return !request->op.asked.is_fill; /* another cache would take this one for its origin */

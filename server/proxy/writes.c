@@ -208,6 +208,10 @@ bool pl_proxy_wrote(struct pl_proxy_thread *thread, struct pl_operation *op, enu
     case PL_OP_DROP:
         pl_proxy_changed_table(thread, op->asked.table_name, outcome);
         break;
+    case PL_OP_RECOVER:
+        if (op->asked.recovery->action == PL_RECOVERY_RESTORE)
+            pl_proxy_changed_table(thread, op->asked.recovery->name, outcome);
+        break;
     case PL_OP_CALL:
         return called(thread, op, task);
     default:

@@ -12,5 +12,6 @@ add_library(pl_transfer STATIC
   preview.c
   progress.c
   restore.c
-  restore_table.c)
+  restore_table.c
+  restore_time.c)
 target_link_libraries(pl_transfer PUBLIC pl_format pl_front pl_shell)

@@ -47,6 +47,7 @@ enum flag_name {
     PROGRESS,
     TABLE,
     AS,
+    AT,
     FLAG_COUNT
 };
 
@@ -80,6 +81,7 @@ static const struct flag {
     [PROGRESS] = { "--progress", "FILE", IMPORT, "save the position for resuming here [FILE.progress]" },
     [TABLE] = { "--table", "NAME", RESTORE, "restore only this table, into an existing database" },
     [AS] = { "--as", "NAME", RESTORE, "the name of the restored table" },
+    [AT] = { "--at", "TIME", RESTORE, "from the table's history: 2026-01-31T12:00:00Z, 10m (ago) or latest" },
 };
 
 struct arguments {
@@ -211,6 +213,15 @@ static int assign_words(struct arguments *a)
     transfer->table = a->values[TABLE];
     transfer->path = a->words[0];
     transfer->destination = a->words[1];
+    if (a->values[AT] != NULL && (transfer->table == NULL || a->values[AS] == NULL || a->word_count > 0))
+        return pl_reason_set(&a->why, PL_EINVALID, "--at needs --table and --as, and takes no FOLDER");
+    if (a->values[AT] != NULL)
+        return pl_transfer_read_time(a->values[AT], &transfer->at_ms)
+                   ? 0
+                   : pl_reason_set(
+                         &a->why, PL_EINVALID,
+                         "expected a time after --at: one with its zone, such as 2026-01-31T12:00:00Z or "
+                         "2026-01-31T13:00:00+01:00; an age, such as 90s, 10m, 2h or 3d; or latest");
     if (a->command->bit == RESTORE && transfer->table == NULL)
         return a->word_count == 2 && a->flag_count == 0 ? 0 : wrong_words(a);
     return a->word_count == 1 ? 0 : wrong_words(a);
@@ -327,7 +338,7 @@ static int run(struct arguments *a)
         return pl_transfer_restore(&a->transfer, &a->why);
     rc = pl_database_open(&db, &a->transfer.database, &a->why);
     if (rc == 0)
-        rc = a->command->run(&a->transfer, &db, &a->why);
+        rc = (a->values[AT] != NULL ? pl_transfer_restore_time : a->command->run)(&a->transfer, &db, &a->why);
     pl_database_close(&db);
     return rc;
 }

@@ -48,7 +48,7 @@ static int error_of(struct pl_bytes code, struct pl_bytes sentence)
 {
     static const int known[] = { PL_EINVALID,  PL_ESYNTAX,   PL_EREJECTED, PL_ESCRIPT,    PL_ECOLLECTION,
                                  PL_ENOTABLE,  PL_EINUSE,    PL_ENEEDAUTH, PL_ENOTLEADER, PL_ETHROUGHPUT,
-                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED };
+                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED,   PL_EEXISTS };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
         if (pl_bytes_equal(code, pl_str(pl_error_code(known[i]))))

@@ -69,8 +69,9 @@ static void remove_functions(cJSON *definition)
 
 static void remove_settings(cJSON *definition)
 {
-    static const char *const members[] = { "table",   "ttl", "stream", "throughput", "deletion_protection",
-                                           "dynamodb" };
+    static const char *const members[] = {
+        "table", "ttl", "stream", "throughput", "deletion_protection", "recovery_days", "dynamodb"
+    };
     cJSON *indexes = cJSON_GetObjectItem(definition, "indexes");
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)

@@ -454,7 +454,8 @@ static void what_is_not_here_is_said_to_be_empty(void)
     CHECK_SAYS(&w, "ListBackups", "{}", "{\"BackupSummaries\":[]}");
     CHECK_SAYS(&w, "DescribeKinesisStreamingDestination", "{\"TableName\":\"Things\"}",
                "{\"TableName\":\"Things\",\"KinesisDataStreamDestinations\":[]}");
-    CHECK_FAILS(&w, "StartBulkPutItems", "{}", "UnknownOperationException", "{\"__type\":");
+    CHECK_FAILS(&w, "StartBulkPutItems", "{}", "UnknownOperationException", "use perilune import");
+    CHECK_FAILS(&w, "StartNothing", "{}", "UnknownOperationException", "{\"__type\":");
     CHECK(strstr(w.text, "essage") == NULL);
     CHECK_HOLDS(&w, "DescribeLimits", "{}", "\"TableMaxWriteCapacityUnits\":40000");
     CHECK_SAYS(&w, "DescribeEndpoints", "{}",

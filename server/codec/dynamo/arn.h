@@ -26,6 +26,16 @@ struct pl_bytes pl_dynamo_arn_field(struct pl_bytes arn, enum pl_dynamo_arn_fiel
 /** The table of `arn:aws..:dynamodb:<region>:<account>:table/<name>`. False for any other form. Views of `arn`. */
 bool pl_dynamo_arn_table(struct pl_bytes arn, struct pl_bytes *name);
 
+/** `<table's ARN>/backup/<creation time in ms, 14 digits>-<id, 8 hex digits>` */
+struct pl_dynamo_backup_arn {
+    struct pl_bytes table;
+    int64_t created_ms;
+    uint32_t id; /* 0: the last part has another form, so there is no such backup */
+};
+
+/** False if `arn` is not the ARN of a backup. */
+bool pl_dynamo_arn_backup(struct pl_bytes arn, struct pl_dynamo_backup_arn *out);
+
 /** True when it is of this server's account. The region is not checked. */
 bool pl_dynamo_arn_is_own(const struct pl_dynamo_request *request, struct pl_bytes arn);
 

@@ -76,6 +76,26 @@ static int resource_arn(struct pl_dynamo_request *request, enum pl_permission pe
     return require(request, permission, pl_dynamo_get_text(request->input, "ResourceArn"));
 }
 
+/* The call refuses a malformed ARN, and one whose backup is of another table. */
+static int backup_arn(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    struct pl_dynamo_backup_arn arn;
+    bool is_valid = pl_dynamo_arn_backup(pl_dynamo_get_text(request->input, "BackupArn"), &arn);
+
+    return require(request, permission, is_valid ? arn.table : PL_EVERYTHING);
+}
+
+/* `permission` is for the source, whose items the new table shows. */
+static int restored_table(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    const struct pl_dynamo_node *in = request->input;
+    const char *source = pl_dynamo_has(in, "SourceTableArn") ? "SourceTableArn" : "SourceTableName";
+    int rc = pl_dynamo_has(in, "BackupArn") ? backup_arn(request, permission)
+                                            : require(request, permission, pl_dynamo_get_text(in, source));
+
+    return rc != 0 ? rc : require(request, PL_PERMISSION_ADMIN, pl_dynamo_get_text(in, "TargetTableName"));
+}
+
 static int require_stream(struct pl_dynamo_request *request, enum pl_permission permission,
                           struct pl_bytes arn)
 {
@@ -229,13 +249,17 @@ static const struct rule {
     { &pl_dynamo_update_continuous_backups, table_name, PL_PERMISSION_ADMIN },
     { &pl_dynamo_tag_resource, resource_arn, PL_PERMISSION_ADMIN },
     { &pl_dynamo_untag_resource, resource_arn, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_delete_backup, all_tables, PL_PERMISSION_ADMIN },
+
+    { &pl_dynamo_create_backup, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_delete_backup, backup_arn, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_describe_backup, backup_arn, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_list_backups, listed_tables, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_restore_table_from_backup, restored_table, PL_PERMISSION_READ },
+    { &pl_dynamo_restore_table_to_point_in_time, restored_table, PL_PERMISSION_READ },
 
     /* Their answers do not depend on the database. */
     { &pl_dynamo_describe_endpoints, no_table },
     { &pl_dynamo_describe_limits, no_table },
-    { &pl_dynamo_describe_backup, no_table },
-    { &pl_dynamo_list_backups, no_table },
     { &pl_dynamo_list_exports, no_table },
     { &pl_dynamo_list_imports, no_table },
     { &pl_dynamo_list_global_tables, no_table },

@@ -36,6 +36,9 @@ int pl_dynamo_check_absent(struct pl_dynamo_request *request, const char *const 
 /** NULL: there is none. `target` is the header's value, prefix and all. */
 const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
 
+/** For a target that DynamoDB has and this server lacks, a message that names the alternative. Otherwise NULL. */
+const char *pl_dynamo_unsupported_message(struct pl_bytes target);
+
 /**
  * All calls, as they are searched: the frequent ones first. Each is defined in the file for its subject, as pl_dynamo_<name>.
  */
@@ -51,6 +54,7 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
     X(transact_write_items)                                                                                  \
     X(scan)                                                                                                  \
     X(batch_execute_statement)                                                                               \
+    X(create_backup)                                                                                         \
     X(create_global_table)                                                                                   \
     X(create_table)                                                                                          \
     X(delete_backup)                                                                                         \
@@ -79,6 +83,8 @@ const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
     X(list_streams)                                                                                          \
     X(list_tables)                                                                                           \
     X(list_tags_of_resource)                                                                                 \
+    X(restore_table_from_backup)                                                                             \
+    X(restore_table_to_point_in_time)                                                                        \
     X(tag_resource)                                                                                          \
     X(untag_resource)                                                                                        \
     X(update_continuous_backups)                                                                             \

@@ -330,6 +330,10 @@ int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct p
 {
     struct violations v = { .rules = pl_dynamo_rules_of(call), .rank = LAST };
 
+    if (v.rules->table_name.absence_alone && pl_dynamo_get(input, "TableName") == NULL) {
+        *out = pl_str("The parameter 'TableName' is required but was not present in the request");
+        return PL_EINVALID;
+    }
     if (input->very_deep && v.rules->very_deep_order != NULL)
         check_as_older(&v, input, v.rules->very_deep_order);
     else if (v.rules->keyless_order != NULL && pl_dynamo_get(input, "Key") == NULL)

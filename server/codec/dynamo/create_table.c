@@ -298,7 +298,6 @@ static int check_settings(struct pl_dynamo_request *request)
 static int check(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
-        pl_dynamo_check_table_named,
         check_throughput,
         check_keys,
         check_index_keys,

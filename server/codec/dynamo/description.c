@@ -35,7 +35,7 @@ static bool is_recent(int64_t at_ms, const struct pl_dynamo_context *context)
 enum pl_dynamo_table_state pl_dynamo_table_state(const struct pl_table *table,
                                                  const struct pl_dynamo_context *context)
 {
-    if (is_recent(table->created_ms, context))
+    if (table->origin.fill_id != 0 || is_recent(table->created_ms, context))
         return PL_DYNAMO_TABLE_CREATING;
     if (is_recent(table->changed_ms, context))
         return PL_DYNAMO_TABLE_UPDATING;
@@ -55,6 +55,14 @@ void pl_dynamo_arn_write(struct pl_buf *out, const struct pl_dynamo_context *con
     pl_buf_append_bytes(out, context->account);
     pl_buf_append_bytes(out, pl_str(":table/"));
     pl_buf_append_bytes(out, table);
+}
+
+void pl_dynamo_backup_arn_write(struct pl_buf *out, const struct pl_dynamo_context *context,
+                                struct pl_dynamo_backup_arn arn)
+{
+    pl_buf_append_byte(out, '"');
+    pl_dynamo_arn_write(out, context, arn.table);
+    pl_buf_append_format(out, "/backup/%014lld-%08x\"", (long long)arn.created_ms, arn.id);
 }
 
 void pl_dynamo_time_write(struct pl_buf *out, int64_t ms)
@@ -77,6 +85,19 @@ static void write_text(struct pl_buf *out, const char *before, struct pl_bytes t
 {
     pl_buf_append_bytes(out, pl_str(before));
     pl_json_write_string(out, text);
+}
+
+static void write_time(struct pl_buf *out, const char *member, int64_t ms)
+{
+    pl_buf_append_format(out, ",\"%s\":", member);
+    pl_dynamo_time_write(out, ms);
+}
+
+static void write_table_arn(const struct description *d, const char *member, struct pl_bytes table)
+{
+    pl_buf_append_format(d->out, ",\"%s\":\"", member);
+    pl_dynamo_arn_write(d->out, d->context, table);
+    pl_buf_append_byte(d->out, '"');
 }
 
 static const cJSON *note(const struct description *d, const char *name)
@@ -233,7 +254,8 @@ static void write_projection(struct pl_buf *out, const struct pl_index *index)
 
 static void write_index_state(const struct description *d, const struct pl_index *index)
 {
-    bool is_new = index->state == PL_INDEX_BACKFILLING || d->state == PL_DYNAMO_TABLE_CREATING;
+    bool is_new = index->state == PL_INDEX_BACKFILLING || d->state == PL_DYNAMO_TABLE_CREATING ||
+                  d->table->origin.fill_id != 0;
 
     pl_buf_append_format(d->out, ",\"IndexStatus\":\"%s\"",
                          is_new                 ? "CREATING"
@@ -252,6 +274,14 @@ static void write_index(const struct description *d, uint32_t i)
     pl_buf_append_byte(d->out, ',');
     pl_dynamo_key_schema_write(d->out, &index->keys);
     write_projection(d->out, index);
+    if (d->table->backup.kind != PL_BACKUP_NONE) {
+        if (index->global) {
+            write_throughput(d->out, metadata, index->throughput);
+            write_on_demand(d->out, metadata);
+        }
+        pl_buf_append_byte(d->out, '}');
+        return;
+    }
     pl_buf_append_format(d->out, ",\"IndexSizeBytes\":%lld,\"ItemCount\":%lld,\"IndexArn\":\"",
                          (long long)d->keyspace_sizes[1 + i].size_bytes,
                          (long long)d->keyspace_sizes[1 + i].items);
@@ -286,15 +316,19 @@ static void write_indexes(const struct description *d, bool global)
 
 /* ---- settings --------------------------------------------------------------------------------------- */
 
+static void write_stream_view(const struct description *d, const char *member)
+{
+    pl_buf_append_format(d->out, ",\"%s\":{\"StreamEnabled\":true,\"StreamViewType\":\"%s\"}", member,
+                         pl_dynamo_view_type(d->table->stream));
+}
+
 static void write_stream(const struct description *d)
 {
     bool on = d->table->stream != PL_STREAM_OFF;
     int64_t ms = on ? d->table->stream_created_ms : number_in(d->metadata, "stream_ms", 0);
 
     if (on)
-        pl_buf_append_format(d->out,
-                             ",\"StreamSpecification\":{\"StreamEnabled\":true,\"StreamViewType\":\"%s\"}",
-                             pl_dynamo_view_type(d->table->stream));
+        write_stream_view(d, "StreamSpecification");
     if (ms == 0)
         return;
     pl_buf_append_bytes(d->out, pl_str(",\"LatestStreamLabel\":\""));
@@ -449,13 +483,38 @@ static const char *status_of(const struct description *d)
 /* A UUID that only tells this table from an earlier one with the same name. */
 static void write_table_id(const struct description *d)
 {
-    uint64_t mixed =
-        ((uint64_t)d->table->created_ms ^ (uint64_t)d->table->id << 44) * UINT64_C(0x9E3779B97F4A7C15);
+    uint32_t id = d->table->backup.kind != PL_BACKUP_NONE ? d->table->backup.table_id : d->table->id;
+    uint64_t mixed = ((uint64_t)d->table->created_ms ^ (uint64_t)id << 44) * UINT64_C(0x9E3779B97F4A7C15);
 
-    pl_buf_append_format(d->out, ",\"TableId\":\"%08x-%04x-4%03x-8%03x-%012llx\"", d->table->id,
+    pl_buf_append_format(d->out, ",\"TableId\":\"%08x-%04x-4%03x-8%03x-%012llx\"", id,
                          (unsigned)(mixed >> 48), (unsigned)(mixed >> 36 & 0xFFF),
                          (unsigned)(mixed >> 24 & 0xFFF),
                          (unsigned long long)d->table->created_ms & 0xFFFFFFFFFFFFULL);
+}
+
+static void write_restore_summary(const struct description *d)
+{
+    const struct pl_table_origin *origin = &d->table->origin;
+
+    if (origin->table_name.len == 0)
+        return;
+    pl_buf_append_format(d->out, ",\"RestoreSummary\":{\"RestoreInProgress\":%s",
+                         origin->fill_id != 0 || d->state == PL_DYNAMO_TABLE_CREATING ? "true" : "false");
+    write_table_arn(d, "SourceTableArn", origin->table_name);
+    write_time(d->out, "RestoreDateTime", origin->at_ms);
+    if (origin->backup_created_ms != 0) {
+        pl_buf_append_bytes(d->out, pl_str(",\"SourceBackupArn\":"));
+        pl_dynamo_backup_arn_write(d->out, d->context,
+                                   (struct pl_dynamo_backup_arn){
+                                       origin->table_name, origin->backup_created_ms, origin->source_id });
+    }
+    pl_buf_append_byte(d->out, '}');
+}
+
+static void write_size(const struct description *d)
+{
+    pl_buf_append_format(d->out, ",\"TableSizeBytes\":%lld,\"ItemCount\":%lld",
+                         (long long)d->keyspace_sizes[0].size_bytes, (long long)d->keyspace_sizes[0].items);
 }
 
 static void write_whole(const struct description *d)
@@ -473,15 +532,11 @@ static void write_whole(const struct description *d)
         pl_buf_append_byte(out, ',');
     }
     pl_buf_append_format(out, "\"TableStatus\":\"%s\"", status_of(d));
-    if (!deleting) {
-        pl_buf_append_bytes(out, pl_str(",\"CreationDateTime\":"));
-        pl_dynamo_time_write(out, d->table->created_ms);
-    }
+    if (!deleting)
+        write_time(out, "CreationDateTime", d->table->created_ms);
     write_throughput(out, d->metadata, d->table->throughput);
-    pl_buf_append_format(out, ",\"TableSizeBytes\":%lld,\"ItemCount\":%lld,\"TableArn\":\"",
-                         (long long)d->keyspace_sizes[0].size_bytes, (long long)d->keyspace_sizes[0].items);
-    pl_dynamo_arn_write(out, d->context, d->table->name);
-    pl_buf_append_byte(out, '"');
+    write_size(d);
+    write_table_arn(d, "TableArn", d->table->name);
     write_table_id(d);
     write_billing(d);
     if (!deleting) {
@@ -490,6 +545,7 @@ static void write_whole(const struct description *d)
         write_stream(d);
         write_sse(d);
         write_class(out, d->metadata, "TableClassSummary");
+        write_restore_summary(d);
         write_replicas(d);
         write_on_demand(out, d->metadata);
         write_warm(out, d->metadata, d->table->throughput);
@@ -498,7 +554,92 @@ static void write_whole(const struct description *d)
                          d->table->deletion_protection ? "true" : "false");
 }
 
-void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dynamo_table_state state)
+/* ---- a backup --------------------------------------------------------------------------------------- */
+
+/* The object is left open. */
+static void write_backup_details(const struct description *d)
+{
+    const struct pl_table *table = d->table;
+
+    write_text(d->out, "{\"BackupName\":", table->backup.name);
+    pl_buf_append_format(
+        d->out, ",\"BackupSizeBytes\":%lld,\"BackupStatus\":\"%s\",\"BackupType\":\"%s\",\"BackupArn\":",
+        (long long)d->keyspace_sizes[0].size_bytes,
+        d->state == PL_DYNAMO_TABLE_DELETING ? "DELETED"
+        : table->origin.fill_id != 0         ? "CREATING"
+                                             : "AVAILABLE",
+        table->backup.kind == PL_BACKUP_USER ? "USER" : "SYSTEM");
+    pl_dynamo_backup_arn_write(
+        d->out, d->context,
+        (struct pl_dynamo_backup_arn){ table->name, table->backup.created_ms, table->id });
+    write_time(d->out, "BackupCreationDateTime", table->backup.created_ms);
+    if (table->backup.expires_ms != 0)
+        write_time(d->out, "BackupExpiryDateTime", table->backup.expires_ms);
+}
+
+static void write_source_names(const struct description *d, const char *before)
+{
+    pl_buf_append_bytes(d->out, pl_str(before));
+    write_text(d->out, "\"TableName\":", d->table->name);
+    write_table_id(d);
+    write_table_arn(d, "TableArn", d->table->name);
+}
+
+static void write_backup_alone(const struct description *d)
+{
+    write_backup_details(d);
+    pl_buf_append_byte(d->out, '}');
+}
+
+static void write_backup_summary(const struct description *d)
+{
+    write_backup_details(d);
+    write_source_names(d, ",");
+    pl_buf_append_byte(d->out, '}');
+}
+
+static void write_source_features(const struct description *d)
+{
+    size_t start = d->out->len;
+
+    write_indexes(d, false);
+    write_indexes(d, true);
+    write_sse(d);
+    if (d->table->stream != PL_STREAM_OFF)
+        write_stream_view(d, "StreamDescription");
+    if (d->table->ttl_attribute.len > 0) {
+        write_text(d->out, ",\"TimeToLiveDescription\":{\"TimeToLiveStatus\":\"ENABLED\",\"AttributeName\":",
+                   d->table->ttl_attribute);
+        pl_buf_append_byte(d->out, '}');
+    }
+    if (d->out->len == start)
+        pl_buf_append_byte(d->out, '{');
+    else
+        d->out->data[start] = '{'; /* in place of the first member's comma */
+    pl_buf_append_byte(d->out, '}');
+}
+
+static void write_backup_description(const struct description *d)
+{
+    pl_buf_append_bytes(d->out, pl_str("{\"BackupDetails\":"));
+    write_backup_alone(d);
+    write_source_names(d, ",\"SourceTableDetails\":{");
+    write_size(d);
+    write_time(d->out, "TableCreationDateTime", d->table->created_ms);
+    write_throughput(d->out, d->metadata, d->table->throughput);
+    write_on_demand(d->out, d->metadata);
+    pl_buf_append_format(d->out, ",\"BillingMode\":\"%s\",",
+                         d->table->throughput.provisioned ? "PROVISIONED" : "PAY_PER_REQUEST");
+    pl_dynamo_key_schema_write(d->out, &d->table->keys);
+    pl_buf_append_bytes(d->out, pl_str("},\"SourceTableFeatureDetails\":"));
+    write_source_features(d);
+    pl_buf_append_byte(d->out, '}');
+}
+
+/* ---- after a DESCRIBE ------------------------------------------------------------------------------- */
+
+static void write_described(struct pl_dynamo_request *request, enum pl_dynamo_table_state state,
+                            void (*write)(const struct description *d))
 {
     const struct pl_operation *op = &request->op;
     cJSON *metadata = pl_dynamo_metadata_read(op->plan.table);
@@ -512,6 +653,20 @@ void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dyna
     if (metadata == NULL || !pl_dynamo_metadata_override(metadata, request->context->region))
         request->body.failed = true;
     else
-        write_whole(&d);
+        write(&d);
     cJSON_Delete(metadata);
+}
+
+void pl_dynamo_description_write(struct pl_dynamo_request *request, enum pl_dynamo_table_state state)
+{
+    write_described(request, state, write_whole);
+}
+
+void pl_dynamo_backup_write(struct pl_dynamo_request *request, enum pl_dynamo_backup_form form)
+{
+    write_described(request,
+                    form == PL_DYNAMO_BACKUP_DELETED ? PL_DYNAMO_TABLE_DELETING : PL_DYNAMO_TABLE_AS_IT_IS,
+                    form == PL_DYNAMO_BACKUP_DETAILS   ? write_backup_alone
+                    : form == PL_DYNAMO_BACKUP_SUMMARY ? write_backup_summary
+                                                       : write_backup_description);
 }

@@ -81,6 +81,17 @@ static int check_constraints(struct pl_dynamo_request *request)
     return pl_dynamo_constraint_check(request->call, request->input, &request->arena, &request->sentence);
 }
 
+/* DynamoDB gives no message for a target that it does not know. */
+static int refuse_target(struct pl_dynamo_request *request, struct pl_bytes target)
+{
+    const char *message = pl_dynamo_unsupported_message(target);
+
+    if (message != NULL)
+        request->sentence = pl_str(message);
+    request->untold = message == NULL;
+    return PL_EUNKNOWN;
+}
+
 static int check_call(struct pl_dynamo_request *request, struct pl_bytes target, struct pl_bytes body)
 {
     struct pl_reason why;
@@ -88,9 +99,8 @@ static int check_call(struct pl_dynamo_request *request, struct pl_bytes target,
 
     request->call = pl_dynamo_call_find(target);
     if (request->call == NULL) {
-        rc = body.len > 0 && !pl_dynamo_input_is_json(body) ? PL_ESYNTAX : PL_EUNKNOWN;
         request->untold = true;
-        return rc;
+        return body.len > 0 && !pl_dynamo_input_is_json(body) ? PL_ESYNTAX : refuse_target(request, target);
     }
     why.text[0] = '\0';
     rc = pl_dynamo_input_read(request->call->input, body, &request->arena, &request->bytes, &request->input,
@@ -165,7 +175,7 @@ void pl_dynamo_refuse(struct pl_dynamo_request *request, struct pl_bytes target,
 
     if (!is_json || pl_dynamo_call_find(target) == NULL) {
         request->untold = true;
-        pl_dynamo_failure_write(request, is_json ? PL_EUNKNOWN : PL_ESYNTAX);
+        pl_dynamo_failure_write(request, is_json ? refuse_target(request, target) : PL_ESYNTAX);
         return;
     }
     request->sentence = pl_str(sentence);

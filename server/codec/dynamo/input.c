@@ -91,7 +91,9 @@ static int take_integer(struct input *in, struct pl_dynamo_node *out)
     rc = take_number(in, out->shape->kind == PL_DYNAMO_LONG ? "Long" : "Date", text, &number);
     if (rc != 0 || (out->shape->kind == PL_DYNAMO_LONG && is_exact(text, &out->number)))
         return rc;
-    out->number = clamp(out->shape->kind == PL_DYNAMO_TIMESTAMP ? number * 1000 : number, -9e18, 9e18);
+    /* The product can fall just short of a whole millisecond, so half a microsecond is added before it is cut. */
+    out->number =
+        clamp(out->shape->kind == PL_DYNAMO_TIMESTAMP ? number * 1000 + 0.0005 : number, -9e18, 9e18);
     return 0;
 }
 

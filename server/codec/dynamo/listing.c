@@ -17,6 +17,8 @@ struct form {
 static const struct form of_tables = { "TableNames", "LastEvaluatedTableName", "ExclusiveStartTableName" };
 static const struct form of_streams = { "Streams", "LastEvaluatedStreamArn", "ExclusiveStartStreamArn",
                                         "TableName", "StreamArn" };
+static const struct form of_backups = { "BackupSummaries", "LastEvaluatedBackupArn",
+                                        "ExclusiveStartBackupArn", "TableName", "BackupArn" };
 
 struct pl_dynamo_listing {
     const struct form *form;
@@ -25,7 +27,24 @@ struct pl_dynamo_listing {
     int limit;
     cJSON *answer, *entries; /* the entries are a member of the answer */
     struct pl_buf next;
+    size_t filters_len; /* of the beginning of `next`, which all further requests share */
 };
+
+/* The members of ListBackups that select entries. The type's text is one of a few words. */
+static void write_filters(struct pl_buf *out, const struct pl_dynamo_node *input)
+{
+    static const char *const members[] = { "TimeRangeLowerBound", "TimeRangeUpperBound", "BackupType" };
+
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+        const struct pl_dynamo_node *node =
+            pl_dynamo_has(input, members[i]) ? pl_dynamo_get(input, members[i]) : NULL;
+        const char *quote = node != NULL && node->shape->kind == PL_DYNAMO_STRING ? "\"" : "";
+
+        if (node != NULL)
+            pl_buf_append_format(out, "\"%s\":%s%.*s%s,", members[i], quote, (int)node->text.len,
+                                 node->text.data, quote);
+    }
+}
 
 struct pl_dynamo_listing *pl_dynamo_listing_new(const struct pl_dynamo_request *request,
                                                 struct pl_key_set *keys)
@@ -35,13 +54,18 @@ struct pl_dynamo_listing *pl_dynamo_listing_new(const struct pl_dynamo_request *
 
     if (listing == NULL)
         return NULL;
-    listing->form = request->call->streams ? &of_streams : &of_tables;
+    listing->form = request->call == &pl_dynamo_list_backups ? &of_backups
+                    : request->call->streams                 ? &of_streams
+                                                             : &of_tables;
     listing->keys = pl_key_set_ref(keys);
     listing->key = request->access.key;
     listing->limit = limit != NULL ? (int)limit->number : LIMIT_MAX;
     listing->answer = cJSON_CreateObject();
     listing->entries = cJSON_AddArrayToObject(listing->answer, listing->form->list);
-    if (listing->entries != NULL)
+    pl_buf_append_byte(&listing->next, '{');
+    write_filters(&listing->next, request->input);
+    listing->filters_len = listing->next.len;
+    if (listing->entries != NULL && pl_buf_status(&listing->next) == 0)
         return listing;
     pl_dynamo_listing_free(listing);
     return NULL;
@@ -96,7 +120,7 @@ static int write_answer(struct pl_dynamo_listing *listing, bool has_more, struct
 
 static int write_next(struct pl_dynamo_listing *listing, const char *start)
 {
-    pl_buf_append_format(&listing->next, "{\"%s\":", listing->form->start);
+    pl_buf_append_format(&listing->next, "\"%s\":", listing->form->start);
     pl_json_write_string(&listing->next, pl_str(start));
     pl_buf_append_byte(&listing->next, '}');
     return pl_buf_status(&listing->next);
@@ -109,10 +133,10 @@ int pl_dynamo_listing_add(struct pl_dynamo_listing *listing, struct pl_buf *body
     int rc = page == NULL ? PL_ENOMEM : take_visible(listing, page);
 
     pl_buf_clear(body);
-    pl_buf_clear(&listing->next);
+    listing->next.len = listing->filters_len;
     if (rc >= 0)
         rc = rc == 0 && *last != '\0' ? write_next(listing, last) : write_answer(listing, rc == 1, body);
     cJSON_Delete(page);
-    *next = pl_buf_view(&listing->next);
+    *next = pl_bytes(listing->next.data, listing->next.len > listing->filters_len ? listing->next.len : 0);
     return rc;
 }

@@ -130,6 +130,12 @@ static void write_pair(struct pl_dynamo_metadata *metadata, const char *name,
     pl_buf_append_byte(metadata->out, '}');
 }
 
+void pl_dynamo_metadata_write_on_demand(struct pl_dynamo_metadata *metadata,
+                                        const struct pl_dynamo_node *given)
+{
+    write_pair(metadata, "on_demand", given, "MaxReadRequestUnits", "MaxWriteRequestUnits");
+}
+
 /* The limits of one billing mode are removed when the table changes to the other. */
 static bool ends_limits(const struct pl_dynamo_metadata *metadata, const struct pl_dynamo_node *given)
 {
@@ -175,7 +181,7 @@ void pl_dynamo_metadata_write_limits(struct pl_dynamo_metadata *metadata, const 
         pl_buf_append_bytes(metadata->out, pl_str("null"));
         write_change(metadata, given);
     } else if (on_demand != NULL) {
-        write_pair(metadata, "on_demand", on_demand, "MaxReadRequestUnits", "MaxWriteRequestUnits");
+        pl_dynamo_metadata_write_on_demand(metadata, on_demand);
     }
     if (warm != NULL)
         write_pair(metadata, "warm", warm, "ReadUnitsPerSecond", "WriteUnitsPerSecond");

@@ -55,6 +55,10 @@ struct pl_dynamo_metadata {
  */
 void pl_dynamo_metadata_write_limits(struct pl_dynamo_metadata *metadata, const struct pl_dynamo_node *given);
 
+/** "on_demand" of an OnDemandThroughput. */
+void pl_dynamo_metadata_write_on_demand(struct pl_dynamo_metadata *metadata,
+                                        const struct pl_dynamo_node *given);
+
 /** "indexes": the limits of each index in a list of indexes or index actions. */
 void pl_dynamo_metadata_write_indexes(struct pl_dynamo_metadata *metadata,
                                       const struct pl_dynamo_node *indexes);

@@ -16,7 +16,7 @@ static const char *const very_deep_delete[] = { RETURNS, OPERATOR, ON_FAILURE, C
 static const char *const keyless_update[]   = { CAPACITY, "TableName", RETURNS, OPERATOR, "Key", NULL };
 
 #define DATA_NAME    .table_name = { .length_first = true, .first_alone = true, .empty_is_newer = true }
-#define CONTROL_NAME .table_name = { .length_first = true, .in_utf16 = true }
+#define CONTROL_NAME .table_name = { .length_first = true, .in_utf16 = true, .absence_alone = true }
 #define WRITE        .counts_mistakes = true, .conditional_operator = PL_DYNAMO_OPERATOR_OWN_TEXT
 
 static const struct pl_dynamo_rules rules[] = {

@@ -14,6 +14,7 @@ struct pl_dynamo_name_rules {
     bool length_first;   /* before the pattern */
     bool first_alone;    /* only the first broken rule is reported */
     bool empty_is_newer; /* an empty name is reported in the newer form */
+    bool absence_alone;  /* a missing TableName has a message of its own, whatever else is wrong */
 };
 
 /** How a wrong ConditionalOperator is reported. */

@@ -9,14 +9,6 @@
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
-int pl_dynamo_check_table_named(struct pl_dynamo_request *request)
-{
-    if (pl_dynamo_get(request->input, "TableName") != NULL)
-        return 0;
-    return pl_dynamo_invalid(request,
-                             "The parameter 'TableName' is required but was not present in the request");
-}
-
 int pl_dynamo_find_table(struct pl_dynamo_request *request, const struct pl_table **out)
 {
     struct pl_bytes name;

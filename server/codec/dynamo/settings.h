@@ -36,9 +36,6 @@ bool pl_dynamo_has_members(const struct pl_dynamo_node *structure);
 /** The name of a stream's view in a definition: "new_image" for NEW_IMAGE. */
 struct pl_bytes pl_dynamo_stream_view(struct pl_bytes view_type);
 
-/** 0, or the failure that TableName is missing. It has another sentence than other missing parameters. */
-int pl_dynamo_check_table_named(struct pl_dynamo_request *request);
-
 /** The table that TableName names. PL_EINVALID when there is none, with the sentence that calls about tables use. */
 int pl_dynamo_find_table(struct pl_dynamo_request *request, const struct pl_table **out);
 

@@ -12,10 +12,8 @@ static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("DescribeTabl
 static int begin(struct pl_dynamo_request *request)
 {
     struct pl_bytes name;
-    int rc = pl_dynamo_check_table_named(request);
+    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
 
-    if (rc == 0)
-        rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
     return rc != 0 ? rc : pl_dynamo_describe(request, name);
 }
 

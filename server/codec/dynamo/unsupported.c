@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/dynamo/arn.h"
 #include "codec/dynamo/call.h"
 #include "codec/dynamo/key_schema.h"
 #include "codec/dynamo/params.h"
@@ -11,7 +10,7 @@
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 /*
- * Features of AWS that this server does not have: backups in its store, streams to Kinesis, exports to S3,
+ * Features of AWS that this server does not have: streams to Kinesis, exports to S3,
  * policies. Tools ask for them after they have created a table. The answer is that there are none.
  */
 static const struct pl_dynamo_shape nothing = { .kind = PL_DYNAMO_STRUCTURE, .name = "Input" };
@@ -24,130 +23,51 @@ static int say(struct pl_dynamo_request *request, const char *body)
     return 0;
 }
 
-/* ---- backups ---------------------------------------------------------------------------------------- */
+/* ---- calls that are refused ------------------------------------------------------------------------- */
 
-/* Check that the table exists, with the sentence of the calls about backups. */
-static int check_table(struct pl_dynamo_request *request)
+#define NO_EXPORT                                                                                            \
+    "exports to S3 are not supported. Use perilune export --format s3, which writes that format to a folder"
+#define NO_IMPORT "imports from S3 are not supported. Download the files, and use perilune import"
+#define NO_KINESIS                                                                                           \
+    "Kinesis destinations are not supported. Read the table's stream, or use a trigger with deliver"
+#define NO_POLICY  "resource policies are not supported. Give each access key its permissions in --keys-file"
+#define NO_SCALING "auto scaling is not supported. Use BillingMode PAY_PER_REQUEST, which has no limit"
+#define REFUSAL(call, text)                                                                                  \
+    {                                                                                                        \
+        "DynamoDB_20120810." call, call ": " text                                                            \
+    }
+
+const char *pl_dynamo_unsupported_message(struct pl_bytes target)
 {
-    struct pl_bytes name;
-    int rc = pl_dynamo_take_table(request, pl_dynamo_get_text(request->input, "TableName"), &name);
+    static const struct {
+        const char *target, *message;
+    } refusals[] = {
+        REFUSAL("ExportTableToPointInTime", NO_EXPORT),
+        REFUSAL("DescribeExport", NO_EXPORT),
+        REFUSAL("ImportTable", NO_IMPORT),
+        REFUSAL("DescribeImport", NO_IMPORT),
+        REFUSAL("StartBulkPutItems", NO_IMPORT),
+        REFUSAL("CancelBulkOperation", NO_IMPORT),
+        REFUSAL("DescribeBulkOperation", NO_IMPORT),
+        REFUSAL("ListBulkOperations", NO_IMPORT),
+        REFUSAL("EnableKinesisStreamingDestination", NO_KINESIS),
+        REFUSAL("DisableKinesisStreamingDestination", NO_KINESIS),
+        REFUSAL("UpdateKinesisStreamingDestination", NO_KINESIS),
+        REFUSAL("PutResourcePolicy", NO_POLICY),
+        REFUSAL("DeleteResourcePolicy", NO_POLICY),
+        REFUSAL("DescribeTableReplicaAutoScaling", NO_SCALING),
+        REFUSAL("UpdateTableReplicaAutoScaling", NO_SCALING),
+        REFUSAL("UpdateContributorInsights",
+                "Contributor Insights is not supported. STATS with a table's name shows its hot keys"),
+        REFUSAL("SearchVectors", "vector indexes are not supported. Copy the vectors to a search engine "
+                                 "from the table's stream, or with a trigger"),
+    };
 
-    if (rc != 0 || pl_tables_find(request->context->tables, name) != NULL)
-        return rc;
-    return pl_dynamo_error(request, "TableNotFoundException", "Table not found: %.*s", NAME(name));
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
+        if (pl_bytes_equal(target, pl_str(refusals[i].target)))
+            return refusals[i].message;
+    return NULL;
 }
-
-static int describe_continuous_backups(struct pl_dynamo_request *request)
-{
-    int rc = check_table(request);
-
-    if (rc != 0)
-        return rc;
-    return say(request, "{\"ContinuousBackupsDescription\":{\"ContinuousBackupsStatus\":\"ENABLED\","
-                        "\"PointInTimeRecoveryDescription\":{\"PointInTimeRecoveryStatus\":\"DISABLED\"}}}");
-}
-
-const struct pl_dynamo_call pl_dynamo_describe_continuous_backups = { .name = "DescribeContinuousBackups",
-                                                                      .input = &table_input,
-                                                                      .begin = describe_continuous_backups };
-
-static const struct pl_dynamo_shape days = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = 35
-};
-static const struct pl_dynamo_member recovery_members[] = {
-    { "PointInTimeRecoveryEnabled", &pl_dynamo_boolean, true },
-    { "RecoveryPeriodInDays", &days, false },
-};
-static const struct pl_dynamo_shape recovery =
-    PL_DYNAMO_STRUCTURE_OF("PointInTimeRecoverySpecification", recovery_members);
-static const struct pl_dynamo_member update_members[] = {
-    { "TableName", &pl_dynamo_table_name, true },
-    { "PointInTimeRecoverySpecification", &recovery, true },
-};
-static const struct pl_dynamo_shape update_input =
-    PL_DYNAMO_STRUCTURE_OF("UpdateContinuousBackupsInput", update_members);
-
-static int update_continuous_backups(struct pl_dynamo_request *request)
-{
-    const struct pl_dynamo_node *asked = pl_dynamo_get(request->input, "PointInTimeRecoverySpecification");
-    bool enables = pl_dynamo_get_bool(asked, "PointInTimeRecoveryEnabled");
-    int rc;
-
-    if (!enables && pl_dynamo_get(asked, "RecoveryPeriodInDays") != NULL)
-        return pl_dynamo_invalid(request,
-                                 "Invalid Request: Cannot specify RecoveryPeriodInDays when disabling "
-                                 "point-in-time recovery.");
-    if (!enables)
-        return describe_continuous_backups(request);
-    rc = check_table(request);
-    return rc != 0 ? rc
-                   : pl_dynamo_error(request, "ContinuousBackupsUnavailableException",
-                                     "Backups are not available in this region");
-}
-
-const struct pl_dynamo_call pl_dynamo_update_continuous_backups = { .name = "UpdateContinuousBackups",
-                                                                    .input = &update_input,
-                                                                    .begin = update_continuous_backups };
-
-static const struct pl_dynamo_member backup_members[] = { { "BackupArn", &pl_dynamo_string, true } };
-static const struct pl_dynamo_shape backup_input = PL_DYNAMO_STRUCTURE_OF("Input", backup_members);
-
-/* `<table's ARN>/backup/<id>` */
-static bool is_backup(struct pl_bytes arn)
-{
-    static const char mark[] = "/backup/";
-    const char *at = memmem(arn.data, arn.len, mark, sizeof mark - 1);
-    struct pl_bytes table;
-
-    return at != NULL && at + sizeof mark - 1 < arn.data + arn.len &&
-           pl_dynamo_arn_table(pl_bytes(arn.data, (size_t)(at - arn.data)), &table);
-}
-
-static int refuse_backup(struct pl_dynamo_request *request)
-{
-    if (!is_backup(pl_dynamo_get_text(request->input, "BackupArn")))
-        return pl_dynamo_invalid(request, "Invalid Backup ARN");
-    return pl_dynamo_error(request, "BackupNotFoundException", "Backup not found: %.*s",
-                           NAME(pl_dynamo_get_text(request->input, "BackupArn")));
-}
-
-const struct pl_dynamo_call pl_dynamo_describe_backup = { .name = "DescribeBackup",
-                                                          .input = &backup_input,
-                                                          .begin = refuse_backup };
-const struct pl_dynamo_call pl_dynamo_delete_backup = { .name = "DeleteBackup",
-                                                        .input = &backup_input,
-                                                        .begin = refuse_backup };
-
-static const struct pl_dynamo_shape limit = {
-    .kind = PL_DYNAMO_INTEGER, .has_min = true, .min = 1, .max = 100
-};
-static const char *const backup_types[] = { "USER", "SYSTEM", "AWS_BACKUP", "ALL", NULL };
-static const struct pl_dynamo_shape backup_type = { .kind = PL_DYNAMO_STRING, .words = backup_types };
-static const struct pl_dynamo_member list_backups_members[] = {
-    { "TableName", &pl_dynamo_table_name, false },
-    { "Limit", &limit, false },
-    { "TimeRangeLowerBound", &pl_dynamo_timestamp, false },
-    { "TimeRangeUpperBound", &pl_dynamo_timestamp, false },
-    { "ExclusiveStartBackupArn", &pl_dynamo_string, false },
-    { "BackupType", &backup_type, false },
-};
-static const struct pl_dynamo_shape list_backups_input =
-    PL_DYNAMO_STRUCTURE_OF("ListBackupsInput", list_backups_members);
-
-static int list_backups(struct pl_dynamo_request *request)
-{
-    const struct pl_dynamo_node *from = pl_dynamo_get(request->input, "TimeRangeLowerBound");
-    const struct pl_dynamo_node *to = pl_dynamo_get(request->input, "TimeRangeUpperBound");
-
-    if (from != NULL && to != NULL && from->number > to->number)
-        return pl_dynamo_invalid(request,
-                                 P "Time range lower bound must be less than or equal to upper bound");
-    return say(request, "{\"BackupSummaries\":[]}");
-}
-
-const struct pl_dynamo_call pl_dynamo_list_backups = { .name = "ListBackups",
-                                                       .input = &list_backups_input,
-                                                       .begin = list_backups };
 
 /* ---- lists with nothing in them --------------------------------------------------------------------- */
 

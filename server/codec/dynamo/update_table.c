@@ -255,17 +255,8 @@ static int check_settings(struct pl_dynamo_request *request)
 static int check_request(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
-        pl_dynamo_check_table_named,
-        check_supported,
-        check_something_asked,
-        check_alone,
-        check_consistency,
-        check_indexes,
-        check_together,
-        check_units,
-        check_view,
-        check_settings,
-        NULL,
+        check_supported, check_something_asked, check_alone, check_consistency, check_indexes,
+        check_together,  check_units,           check_view,  check_settings,    NULL,
     };
 
     return pl_dynamo_check_each(request, checks);

@@ -12,6 +12,7 @@ await Promise.all(
     "partiql/call",
     "partiql/transaction",
     "query/query",
+    "tables/recovery",
     "tables/tags",
     "protocol/access_keys",
   ].slice(0, process.env.PL_QUICK ? 1 : Infinity).map((name) => import(`../${name}.test.js`)),

@@ -3,7 +3,7 @@
 process.env.PL_SPARE = "1";
 
 await Promise.all(
-  ["items/update_item", "query/query"]
+  ["items/update_item", "query/query", "tables/recovery"]
     .slice(0, process.env.PL_QUICK ? 1 : Infinity)
     .map((name) => import(`../${name}.test.js`)),
 );

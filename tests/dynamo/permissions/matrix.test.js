@@ -36,6 +36,8 @@ const FAILED = { fails: "ConditionalCheckFailedException" };
 const CANCELLED = { fails: "TransactionCanceledException" };
 const NO_CLUSTER = { fails: "ValidationException" };
 const NO_REGIONS = { fails: "ValidationException" };
+const NO_BACKUP = { fails: "BackupNotFoundException" };
+const NO_RECOVERY = { fails: "PointInTimeRecoveryUnavailableException" };
 const NEW = '{"partition_key":"p:S"}';
 const STAGED = "Mine.incomplete-restore-1";
 const transact = (...actions) => `TRANSACT ${JSON.stringify(actions)}`;
@@ -84,6 +86,13 @@ const LINES = [
   ['ALTER Mine {"deletion_protection":true}', [A], { undo: 'ALTER Mine {"deletion_protection":false}' }],
   [`ALTER ${STAGED} {"table":"OtherNew"}`, [`admin ${STAGED}`, "admin OtherNew"], { undo: ["DROP OtherNew", `CREATE ${STAGED} ${NEW}`] }],
   ["DROP MineOld", ["admin MineOld"], { undo: `CREATE MineOld ${NEW}` }],
+  ["RECOVERY LIST Mine", [SEE]],
+  ["RECOVERY LIST", ["see *"]],
+  ["DESCRIBE backup:9999", ["see *"], NO_BACKUP],
+  ["RECOVERY BACKUP Other copy", ["admin Other"]],
+  ["RECOVERY DELETE Mine 9999", [A], NO_BACKUP],
+  ["RECOVERY RESTORE Mine AS OtherNew BACKUP 9999", [R, "admin OtherNew"], NO_BACKUP],
+  ["RECOVERY RESTORE Other AS MineNew", ["read Other", "admin MineNew"], NO_RECOVERY],
   ["TAIL Mine FROM latest", [R], { lasts: true }],
   ["DEADLETTERS MineLua/audit", ["read MineLua"]],
   ["DEADLETTERS MineLua/audit REPLAY ALL", ["admin MineLua"]],
@@ -201,8 +210,13 @@ const CALLS = [
   ["UpdateContinuousBackups", { TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: false } }, [A]],
   ["TagResource", { ResourceArn, Tags: [{ Key: "k", Value: "@" }] }, [A]],
   ["UntagResource", { ResourceArn, TagKeys: ["k"] }, [A]],
-  ["DescribeBackup", { BackupArn }, [], { fails: "BackupNotFoundException" }],
-  ["DeleteBackup", { BackupArn }, [SERVER], { fails: "BackupNotFoundException" }],
+  ["DescribeBackup", { BackupArn }, [SEE], NO_BACKUP],
+  ["DeleteBackup", { BackupArn }, [A], NO_BACKUP],
+  ["CreateBackup", { TableName: arn("MineMissing"), BackupName: "copy" }, ["admin MineMissing"], { fails: "TableNotFoundException" }],
+  ["ListBackups", { TableName }, [SEE]],
+  ["RestoreTableFromBackup", { BackupArn: `${arn("Other")}/backup/1`, TargetTableName: "MineNew" }, ["read Other", "admin MineNew"], NO_BACKUP],
+  ...[{ SourceTableName: "Other" }, { SourceTableArn: arn("Other") }].map((source) =>
+    ["RestoreTableToPointInTime", { ...source, TargetTableName: "MineNew", UseLatestRestorableTime: true }, ["read Other", "admin MineNew"], NO_RECOVERY]),
   ...["ListTables", "ListContributorInsights", "ListBackups", "ListExports", "ListImports", "ListGlobalTables", "DescribeEndpoints", "DescribeLimits"]
     .map((name) => [name, {}, []]),
 ];
@@ -322,6 +336,25 @@ for (const [what, start] of Object.entries(SERVERS)) {
       const client = clients["write-mine"];
       client.send(['PUT Mine {"p":"c"}', `GET Mine ${KEY}`, `PUT Other ${KEY}`, 'DEL Mine {"p":"c"}', `DEL Other ${KEY}`, "PING"].join("\n"));
       for (const expected of ["OK", "ERR Access", "ERR Access", "OK", "ERR Access", "OK"]) assert.ok((await client.next()).startsWith(expected));
+    });
+
+    it("lists only the backups that a key may see, and applies the filters to all pages", { skip: what.includes("older") }, async () => {
+      const create = async (name) => (await clients.root.call("CreateBackup", { TableName: name, BackupName: "listed" })).BackupDetails;
+      await prepare(`CREATE MineGone {"partition_key":"p:S"}`);
+      const first = await create("MineGone");
+      await prepare(`CREATE MineSystem {"partition_key":"p:S","recovery_days":1}`, "DROP MineSystem", "RECOVERY BACKUP Other hidden");
+      const second = await create("MineGone");
+      await prepare("DROP MineGone");
+      const list = async (id, input) => {
+        const page = await clients[id].call("ListBackups", input);
+        return [page.BackupSummaries.map((summary) => summary.TableName), page.LastEvaluatedBackupArn];
+      };
+      assert.deepEqual(await list("write-mine", { Limit: 1 }), [["MineGone"], first.BackupArn]);
+      assert.deepEqual(await list("write-mine", { Limit: 1, ExclusiveStartBackupArn: first.BackupArn }), [["MineGone"], undefined]);
+      assert.deepEqual(await list("write-mine", { Limit: 2, BackupType: "ALL", TimeRangeLowerBound: first.BackupCreationDateTime,
+        ExclusiveStartBackupArn: first.BackupArn }), [["MineSystem", "MineGone"], undefined]);
+      assert.deepEqual(await list("call-all", {}), [[], undefined]);
+      await assert.rejects(clients["read-other"].call("DescribeBackup", { BackupArn: second.BackupArn }), { name: "AccessDeniedException" });
     });
 
     // Right after a change of the tables, a node without data forwards these lists.

@@ -116,9 +116,9 @@ describe("a constraint", () => {
     assert.match(json.message, /^10 validation errors detected: /);
     assert.equal(json.message.split("; ").length, 10);
   });
-  for (const call of ["DescribeTable", "DeleteTable", "UpdateTable"])
-    it(`has words of its own for ${call} without a table`, async () =>
-      assert.equal((await db.post(call, {})).json.message, "The parameter 'TableName' is required but was not present in the request"));
+  for (const call of ["CreateTable", "DescribeTable", "DeleteTable", "UpdateTable"])
+    it(`has words of its own for ${call} without a table, whatever else is wrong`, async () =>
+      assert.equal((await db.post(call, { BillingMode: "FREE" })).json.message, "The parameter 'TableName' is required but was not present in the request"));
 
   describe("of CreateTable:", () => {
     const table = (more) => ({ TableName: "Fresh", BillingMode: "PAY_PER_REQUEST", AttributeDefinitions: [{ AttributeName: "p", AttributeType: "S" }], KeySchema: [{ AttributeName: "p", KeyType: "HASH" }], ...more });

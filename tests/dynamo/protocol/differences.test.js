@@ -6,9 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
+import { gzipSync } from "node:zlib";
+import * as sdk from "@aws-sdk/client-dynamodb";
 import { DescribeStreamCommand } from "@aws-sdk/client-dynamodb-streams";
-import { ask, makeTable, refuses } from "../lib/check.js";
+import { ask, makeTable, post, refuses } from "../lib/check.js";
 import { startServer } from "../lib/server.js";
 import { attribute, index } from "../lib/suite.js";
 
@@ -34,7 +35,7 @@ describe("what differs", () => {
   after(() => server.stop());
 
   it("every region and key sees the same tables", async () => {
-    const other = new DynamoDBClient({ endpoint: server.endpoint, region: "eu-west-1", credentials: { accessKeyId: "B", secretAccessKey: "c" } });
+    const other = new sdk.DynamoDBClient({ endpoint: server.endpoint, region: "eu-west-1", credentials: { accessKeyId: "B", secretAccessKey: "c" } });
     const { TableNames } = await ask(other, "ListTables");
     assert.ok(TableNames.includes("Things"));
     other.destroy();
@@ -159,8 +160,20 @@ describe("what differs", () => {
     assert.equal((await ask(client, "DescribeContributorInsights", { TableName: "Things" })).ContributorInsightsStatus, "DISABLED");
     await refuses(client, "UpdateTable", { TableName: "Things", ReplicaUpdates: [{ Create: { RegionName: "eu-west-1" } }] }, "ValidationException");
     await refuses(client, "CreateTable", { TableName: "Vectors", BillingMode: "PAY_PER_REQUEST", AttributeDefinitions: [{ AttributeName: "p", AttributeType: "S" }], KeySchema: [{ AttributeName: "p", KeyType: "HASH" }], ResourcePolicy: "{}" }, "ValidationException");
-    await refuses(client, "CreateBackup", { TableName: "Things", BackupName: "abc" }, "UnknownOperationException");
-    await refuses(client, "ExportTableToPointInTime", { TableArn: "arn:aws:dynamodb:us-east-1:000000000000:table/Things", S3Bucket: "b" }, "UnknownOperationException");
+    await refuses(client, "ExportTableToPointInTime", { TableArn: "arn:aws:dynamodb:us-east-1:000000000000:table/Things", S3Bucket: "b" }, "UnknownOperationException", /perilune export/);
+  });
+  it("every call of the SDK is either known, or refused with an alternative", async () => {
+    const calls = Object.keys(sdk).flatMap((name) => /^([A-Z]\w+)Command$/.exec(name)?.[1] ?? []);
+    assert.ok(calls.length > 50);
+    for (const call of calls) {
+      const { json } = await post(server.endpoint, `DynamoDB_20120810.${call}`, "{}");
+      if (json?.__type?.endsWith("#UnknownOperationException")) assert.match(json.message ?? call, new RegExp(`^${call}: .* not supported\\. \\w`));
+    }
+  });
+  it("x-gzip is gzip, and an unknown encoding gets 415", async () => {
+    const send = (encoding) => post(server.endpoint, "DynamoDB_20120810.DescribeLimits", gzipSync("{}"), { "content-encoding": encoding });
+    assert.equal((await send("x-gzip")).status, 200);
+    assert.equal((await send("br")).status, 415);
   });
   it("a module's table keeps its module's definition", async () => {
     await refuses(client, "UpdateTable", { TableName: "Guarded", DeletionProtectionEnabled: true }, "ValidationException", /guarded\.lua/);
