@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What the simulator of the ring shows seldom, or is too small to show. Group 0 coordinates, and group 1 has the item. */
+#include "maintenance/restore.h"
+#include "partition/history.h"
 #include "partition/ownership.h"
 #include "partition/region_read.h"
 
@@ -410,6 +412,86 @@ static void a_page_waits_for_the_locks_on_its_items(void)
     pl_operation_deinit(&page);
 }
 
+/* ---- histories ---------------------------------------------------------------------------------------- */
+
+enum { HISTORY_ID = 98 };
+
+static struct pl_table *items_of(struct rig *rig)
+{
+    return rig->catalog.tables->tables[0];
+}
+
+static void begin_history(void)
+{
+    struct pl_table *table = items_of(&participant);
+
+    pl_sequences_deinit(&sequences);
+    CHECK(pl_sequences_init(&sequences, RIG_PARTITIONS) == 0);
+    participant.evaluator.sequences = &sequences;
+    table->history = (struct pl_table_history){ HISTORY_ID, ++table->version };
+}
+
+static struct pl_history_record newest_record(void)
+{
+    struct pl_history_walk walk = { participant.evaluator.view.snapshot, HISTORY_ID, 1 };
+
+    CHECK(pl_history_seek_before(&walk, UINT64_MAX) == 0);
+    return walk.record;
+}
+
+static void a_resolve_has_the_time_of_its_commit_and_the_version_of_its_prepare(void)
+{
+    begin();
+    begin_history();
+    rig_pass_ms(&coordinator, 500);
+    lock_the_item("ADD V 1");
+    items_of(&participant)->version++;
+    carry(&participant, &coordinator);
+    carry(&coordinator, NULL);
+    pl_coordinator_lose_lead(coordinator.coordinator);
+    CHECK(pl_coordinator_load(coordinator.coordinator, &coordinator.turn, 0) == 0);
+    exchange();
+    CHECK(newest_record().committed.at_ms == 501 && newest_record().committed.version == 2);
+    CHECK(newest_record().stored.version == 3);
+    CHECK(write_item("ADD V 1") == 0 && newest_record().committed.at_ms == 501);
+}
+
+static void a_commit_is_not_older_than_the_writes_that_it_has_seen(void)
+{
+    begin();
+    begin_history();
+    pl_history_clock_raise(&participant.evaluator.history, 7000);
+    lock_the_item("ADD V 1");
+    carry(&participant, &coordinator);
+    carry(&coordinator, NULL);
+    rig_pass_ms(&participant, 9000); /* so it inquires */
+    exchange();
+    CHECK(newest_record().committed.at_ms == 7000);
+}
+
+static void a_transaction_from_before_the_history_has_no_record(void)
+{
+    begin();
+    lock_the_item("ADD V 1");
+    begin_history();
+    exchange();
+    CHECK(has_item() && count(&participant, 1, PL_KIND_HISTORY) == 0);
+}
+
+static void a_restore_waits_only_for_the_locks_from_before_its_cut(void)
+{
+    struct pl_table target = { .origin = { .fill_id = 97, .cut_version = 3 } };
+    struct pl_walk walk = { .space.partition_count = RIG_PARTITIONS };
+
+    begin();
+    begin_history();
+    lock_the_item("ADD V 1");
+    target.origin.source_id = items_of(&participant)->id;
+    CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == PL_ETHROUGHPUT);
+    target.origin.cut_version = 2;
+    CHECK(pl_restore_step(&walk, &target, &participant.turn.writer) == 0 && pl_walk_is_over(&walk));
+}
+
 int main(void)
 {
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
@@ -433,6 +515,10 @@ int main(void)
     RUN(nobody_waits_for_a_queue_that_lags);
     RUN(a_write_gets_its_version_when_it_is_resolved_even_if_it_changes_nothing);
     RUN(a_page_waits_for_the_locks_on_its_items);
+    RUN(a_resolve_has_the_time_of_its_commit_and_the_version_of_its_prepare);
+    RUN(a_commit_is_not_older_than_the_writes_that_it_has_seen);
+    RUN(a_transaction_from_before_the_history_has_no_record);
+    RUN(a_restore_waits_only_for_the_locks_from_before_its_cut);
     end();
     pl_sequences_deinit(&sequences);
     pl_buf_deinit(&messages);
