@@ -688,6 +688,44 @@ return {
       ]])
     end,
   },
+  {
+    name = "recovery", format = 4, -- a history, a user's backup, a system backup and a restored table
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Kept {"partition_key":"Id:N","recovery_days":7,
+          "indexes":{"ByMark":{"partition_key":"Mark:S","project":"all"}}}
+        CREATE Gone {"partition_key":"Id:N","recovery_days":7}
+        PUT Kept {"Id":1,"Mark":"first"}
+        PUT Kept {"Id":2,"Mark":"first"}
+        PUT Gone {"Id":1,"Mark":"first"}
+        RECOVERY BACKUP Kept early
+        RECOVERY RESTORE Kept AS Restored
+      ]])
+      await(stage, "DESCRIBE Restored", '"state":"active","created_ms"')
+      stage:stop()
+      stage:serve(BEGIN_MS + HOUR_MS)
+      tell(stage, [[
+        PUT Kept {"Id":1,"Mark":"second"}
+        DEL Kept {"Id":2}
+        PUT Kept {"Id":3,"Mark":"second"}
+        PUT Gone {"Id":1,"Mark":"second"}
+        DROP Gone
+      ]])
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + 2 * HOUR_MS)
+      local early = say("RECOVERY LIST")[1]:match '"id":(%d+),"name":"early"'
+      all(say, ([[
+        RECOVERY RESTORE Kept AS Past AT %d
+        RECOVERY RESTORE Kept AS Early BACKUP %s
+        RECOVERY RESTORE Gone AS Back AT %d
+      ]]):format(BEGIN_MS + MINUTE_MS, early, BEGIN_MS + MINUTE_MS))
+      say.await("SCAN Back", "^END")
+      all(say, "SCAN Past/ByMark\nSCAN Early\nSCAN Restored\nSCAN Kept\ncheck")
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

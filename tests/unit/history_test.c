@@ -4,6 +4,7 @@
 
 #include "model/wire.h"
 #include "partition/prepare_transaction.h"
+#include "shard/health.h"
 
 #include "failing_allocation.h"
 #include "shard_rig.h"
@@ -20,7 +21,6 @@ enum { PARTITIONS = 4, MANY = 6000, HOUR_MS = 3600 * 1000, TIMES = 40 };
 static struct rig r;
 static struct pl_buf dumps[TIMES], found;
 static uint64_t seed;
-static bool is_full;
 
 static uint32_t below(uint32_t limit)
 {
@@ -38,20 +38,10 @@ static int64_t counted(uint32_t id)
     return pl_counters_total(pl_shard_counters(r.shard), id).items;
 }
 
-static int free_bytes(void *state, const char *path, uint64_t *bytes, struct pl_reason *why)
-{
-    if (!is_full)
-        return pl_disk_system().free_bytes(state, path, bytes, why);
-    *bytes = 0;
-    return 0;
-}
-
 static void begin(const char *definition)
 {
-    is_full = false;
     seed = 1;
     start(&r);
-    r.disk.free_bytes = free_bytes;
     r.wall_ms = BEGIN_MS;
     CHECK(schema(&r, PL_OP_CREATE, "", definition) == 0);
     r.wall_ms += 10;
@@ -519,10 +509,10 @@ static void a_restore_holds_back_trimming(void)
     at_ms = r.wall_ms++;
     put_many(2);
     CHECK(begin_restore("Copy", 0, at_ms) == 0);
-    is_full = true;
+    pl_shard_set_starved(r.shard, PL_EFULL);
     pass_time(3 * PL_DAY_MS);
     CHECK(table("Copy")->origin.fill_id != 0);
-    is_full = false;
+    pl_shard_set_starved(r.shard, 0);
     pass_time(0);
     CHECK(equals("Copy", &dumps[0]) && has_none(PL_KIND_HISTORY));
     finish();
@@ -533,7 +523,7 @@ static void a_full_disk_refuses_deletes_until_recovery_is_switched_off(void)
     begin(RECOVERABLE);
     CHECK(write_item(1, 1) == 0);
     put(&r, "{\"P\":1,\"K\":\"k\",\"T\":1767225605}");
-    is_full = true;
+    pl_shard_set_starved(r.shard, PL_EFULL);
     pass_time(10000);
     CHECK(write_item(1, -1) == PL_EFULL && strstr(r.why.text, "switch off its recovery") != NULL);
     CHECK(counted(table("Things")->id) == 2 && begin_restore("Copy", 0, 0) == PL_EFULL);
@@ -549,7 +539,7 @@ static void a_system_backup_is_deleted_on_a_full_disk(void)
 {
     begin(RECOVERABLE);
     write_at_random(20, 20);
-    is_full = true;
+    pl_shard_set_starved(r.shard, PL_EFULL);
     pass_time(0);
     CHECK(schema(&r, PL_OP_DROP, "Things", "") == 0 && delete_backup(newest_backup()) == 0);
     run_until_idle(&r);
@@ -567,7 +557,6 @@ static void without_memory_a_restore_is_refused_or_goes_on_later(void)
     dump(&dumps[0]);
     request.at_ms = r.wall_ms++;
     write_at_random(6, 6);
-    pl_shard_defer_syncs(r.shard, true);
     for (long n = 0; allocation_failing(n, false); n++) {
         pl_operation_init(&op, PL_OP_RECOVER);
         op.asked.table_name = pl_str("Things");
