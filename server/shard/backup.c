@@ -70,8 +70,11 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
     if (backup->is_mixed)
         pl_buf_append_bytes(out, pl_str("\"mixed\":true,"));
     pl_buf_append_bytes(out, pl_str("\"tables\":["));
-    for (uint32_t i = 0; i < count && rc == 0; i++) {
-        if (i > 0)
+    for (uint32_t i = 0, listed = 0; i < count && rc == 0; i++) {
+        /* Its items are incomplete, so it cannot be restored by itself. In the whole database its restore goes on. */
+        if (tables[i]->origin.fill_id != 0)
+            continue;
+        if (listed++ > 0)
             pl_buf_append_byte(out, ',');
         rc = describe_table(backup, tables[i], out);
     }
