@@ -38,7 +38,7 @@ static cJSON *part_of(const struct pl_table *table, enum extent extent)
 {
     cJSON *json = pl_table_to_json(table);
 
-    delete_members(json, (const char *const[]){ "regions", "deletion_protection", NULL });
+    delete_members(json, (const char *const[]){ "regions", "deletion_protection", "recovery_days", NULL });
     if (extent == OF_MODULE) {
         cJSON_DeleteItemFromObjectCaseSensitive(json, "dynamodb");
         return json;
@@ -168,7 +168,7 @@ static int make_patch(struct pl_flow *flow, struct pl_bytes settings, struct pl_
     char *text;
 
     delete_members(rc == 0 ? to : NULL,
-                   (const char *const[]){ "table", "regions", "deletion_protection", NULL });
+                   (const char *const[]){ "table", "regions", "deletion_protection", "recovery_days", NULL });
     if (rc == 0 && !(keep_objects(to, from) && add_removals(to, from)))
         rc = PL_ENOMEM;
     cJSON_Delete(from);

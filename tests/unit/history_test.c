@@ -4,6 +4,7 @@
 
 #include "model/wire.h"
 #include "partition/prepare_transaction.h"
+#include "shard/backup.h"
 #include "shard/health.h"
 
 #include "failing_allocation.h"
@@ -371,6 +372,22 @@ static void a_restore_continues_after_crashes_while_the_source_changes(void)
     finish();
 }
 
+static void a_backup_file_does_not_offer_a_half_restored_table(void)
+{
+    struct pl_backup *backup;
+
+    begin(RECOVERABLE);
+    put_many(1);
+    CHECK(begin_restore("Copy", 0, 0) == 0);
+    pl_buf_clear(&found);
+    CHECK(pl_backup_open(r.shard, pl_str("Copy"), &found, &backup, NULL) == PL_ENOTABLE);
+    CHECK(pl_backup_open(r.shard, pl_str(""), &found, &backup, NULL) == 0);
+    pl_backup_close(backup);
+    pl_buf_append_byte(&found, 0);
+    CHECK(strstr(found.data, "\"tables\":[{") != NULL && strstr(found.data, "Copy") == NULL);
+    finish();
+}
+
 static void a_restore_takes_overrides_and_refuses_what_it_cannot_do(void)
 {
     struct pl_recovery_request request = { PL_RECOVERY_RESTORE, .name = pl_str("Copy") };
@@ -414,7 +431,8 @@ static void a_backup_needs_a_history_only_while_it_is_filled(void)
     crash();
     CHECK(restores_to(id, 0, &dumps[0]) && begin_restore("Copy", id, r.wall_ms) == PL_ERESTORETIME);
     CHECK(recover("Other", (struct pl_recovery_request){ PL_RECOVERY_DELETE_BACKUP, id }) == PL_ENOBACKUP);
-    CHECK(delete_backup(id) == 0 && delete_backup(id) == PL_ENOBACKUP);
+    CHECK(delete_backup(id) == 0);
+    CHECK(delete_backup(id) == PL_ENOBACKUP);
     run_until_idle(&r);
     CHECK(counted(id) == 0);
     finish();
@@ -602,6 +620,7 @@ int main(void)
     RUN(times_do_not_go_back_with_the_clock_even_after_a_crash);
     RUN(no_later_write_gets_a_time_that_was_restored);
     RUN(a_restore_continues_after_crashes_while_the_source_changes);
+    RUN(a_backup_file_does_not_offer_a_half_restored_table);
     RUN(a_restore_takes_overrides_and_refuses_what_it_cannot_do);
     RUN(a_backup_needs_a_history_only_while_it_is_filled);
     RUN(a_backup_in_progress_outlives_its_table_and_can_be_restored);
