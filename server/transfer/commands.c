@@ -294,6 +294,8 @@ static const char *find_conflict(const struct arguments *a)
         return "--data goes with neither --connect nor --user";
     if (a->values[DATA] != NULL && has_any(a, TLS, TLS_CA))
         return "--tls and --tls-ca apply to a server, not to --data";
+    if (a->values[DATA] != NULL && a->values[AT] != NULL) /* a directory at rest does no background work */
+        return "--at needs a running server: start one with perilune serve --data, and use --connect";
     if (a->values[SCRIPTS] != NULL && a->values[DATA] == NULL)
         return "--scripts requires --data: a running server uses its own modules";
     if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)

@@ -50,7 +50,8 @@ describe("recovery", function()
     end
     at:expect(2, RESTORE .. "--at latest", "--at needs --table and --as")
     at:expect(2, RESTORE .. "--at latest --as New folder", "takes no FOLDER")
-    at:fails(RESTORE .. "--at 2h --as New", "Things")
+    at:expect(2, "perilune restore --data data --table Things --at latest --as New", "needs a running server")
+    at:fails(RESTORE .. "--at 2h --as New", "the table Things can be restored to times from ")
     at:fails(RESTORE .. "--at latest --as Plain", "the table Plain already exists")
     at:fails("perilune restore $AT --table Plain --at latest --as New", "recovery")
     assert.matches("ResourceNotFoundException", refusal "DESCRIBE New")
@@ -80,11 +81,5 @@ describe("recovery", function()
     } do
       assert.matches("RECOVERY expected " .. expected, refusal("RECOVERY " .. request), 1, true)
     end
-  end)
-
-  it("restores in a directory that no server has open #direct", function()
-    at:stop()
-    at:run(("perilune restore --data data --table Things --at %s --as AtRest"):format(written("#FT#T.%03dZ", 0)))
-    at:run("perilune export --data data AtRest", FIRST)
   end)
 end)
