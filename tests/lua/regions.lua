@@ -9,6 +9,7 @@ local assert = require "luassert"
 local cluster = require "cluster"
 local line_client = require "line_client"
 local server = require "server"
+local surroundings = require "surroundings"
 
 local regions = {}
 local folder, nodes, plans, links, wan, control
@@ -24,9 +25,7 @@ end
 ---@param name string
 ---@param ahead_s integer
 function regions.set_clock(name, ahead_s)
-  local path = ("%s/%s.clock"):format(folder, name)
-  local file <close> = io.open(path, "r+b") or assert(io.open(path, "wb"))
-  file:write(("i8"):pack(ahead_s * 1000))
+  surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s)
 end
 
 --- Open the links. No node runs yet.
@@ -102,10 +101,7 @@ function regions.start_node(name, ...)
   add(plan.flags)
   add(plan.more)
   for i, word in ipairs(words) do words[i] = server.quote(word) end
-  local clock = ("%s/%s.clock"):format(folder, name)
-  -- The preloaded library takes no memory, so that it may come before the sanitizer's.
-  local environment = not os.rename(clock, clock) and "" or ('ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" ' ..
-    'PL_SURROUNDINGS=%s LD_PRELOAD="$PL_BUILD/tests/cluster/surroundings.so"'):format(clock)
+  local environment = surroundings.environment(("%s/%s.clock"):format(folder, name))
   local log_path = ("%s/%s.log"):format(folder, name)
   local node, code =
     server.start_by(("echo $$; exec env %s %s 2>>%s"):format(environment, table.concat(words, " "), log_path))

@@ -3,6 +3,7 @@ local assert = require "luassert"
 local cluster = require "cluster"
 local line_client = require "line_client"
 local server = require "server"
+local surroundings = require "surroundings"
 local trio = require "trio"
 
 local ring = {}
@@ -17,7 +18,7 @@ ring.disks = {}
 ---@type string the client that ring.start_writers() starts. ring.open() resets it
 ring.writer = nil
 
---- Begin anew.
+--- Begin anew. A node has the `surroundings` of the file NAME.clock in the folder, if that exists.
 ---@param ... string words for all nodes
 ---@return string folder
 ---@return table nodes
@@ -26,7 +27,8 @@ function ring.open(...)
   ring.writer = "ring_writer"
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
-    local command, disk = "exec " .. server.quote(ring.programs[name] or server.program) .. flags, ring.disks[name]
+    local environment, disk = surroundings.environment(("%s/%s.clock"):format(folder, name)), ring.disks[name]
+    local command = ("exec env %s %s%s"):format(environment, server.quote(ring.programs[name] or server.program), flags)
     return disk and "exec " .. disk:command(("%s --data %s/%s"):format(command, disk.path, name)) or command
   end)
   return folder, nodes

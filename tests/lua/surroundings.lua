@@ -1,0 +1,31 @@
+--- The wall clock and the disk of a real server, through a file that it maps. See tests/cluster/surroundings.h.
+local surroundings = {}
+
+---@param path string
+---@param offset integer in struct surroundings
+---@param bytes string
+local function write(path, offset, bytes)
+  local file <close> = io.open(path, "r+b") or assert(io.open(path, "wb"))
+  file:seek("set", offset)
+  file:write(bytes)
+end
+
+--- Move the wall clock. The file must exist before the server starts, and may be changed while it runs.
+---@param path string
+---@param ahead_s integer
+function surroundings.set_clock(path, ahead_s) write(path, 0, ("i8"):pack(ahead_s * 1000)) end
+
+---@param path string
+---@param ms integer how much longer each sync takes
+function surroundings.delay_syncs(path, ms) write(path, 8, ("I4"):pack(ms * 1000)) end
+
+--- The arguments of `env` for a server. They are empty if the file does not exist.
+---@param path string
+---@return string
+function surroundings.environment(path)
+  -- The preloaded library takes no memory, so that it may come before the sanitizer's.
+  return not os.rename(path, path) and "" or ('ASAN_OPTIONS="$ASAN_OPTIONS:verify_asan_link_order=0" ' ..
+    'PL_SURROUNDINGS=%s LD_PRELOAD="$PL_BUILD/tests/cluster/surroundings.so"'):format(path)
+end
+
+return surroundings
