@@ -107,8 +107,10 @@ static void measure_space(struct pl_shard *shard)
         return;
     pl_shard_set_memory_limits(shard, &room);
     /* What is in memory will need room in the store, and so will copies of the pages around it. */
-    full_here = room.low || room.disk_free_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
-                pl_journal_full(shard->files.journal) || health->starved != 0;
+    full_here =
+        room.low ||
+        room.disk_free_bytes + room.reusable_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
+        pl_journal_full(shard->files.journal) || health->starved != 0;
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
     if (full != health->is_full)

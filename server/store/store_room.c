@@ -59,26 +59,28 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
     MDB_stat tree;
     mdb_filehandle_t fd;
     uint64_t most = store->map_bytes_max / 10 * 9;
+    uint64_t reserve;
     int rc = pl_store_usable(store);
 
     if (rc != 0)
         return rc;
     if (mdb_env_get_fd(store->env, &fd) != 0 || fstat(fd, &file) != 0 || fstatvfs(fd, &disk) != 0)
         return PL_EIO;
+    room.file_bytes = (uint64_t)file.st_size;
+    room.disk_free_bytes = free_bytes_of(&disk, room.file_bytes);
+    reserve = reserve_bytes(store, &disk);
     pl_store_enter(store);
     room.used_bytes = pl_store_used_bytes(store);
     if (mdb_env_stat(store->env, &tree) == 0)
         room.live_bytes =
             (tree.ms_branch_pages + tree.ms_leaf_pages + tree.ms_overflow_pages) * tree.ms_psize;
-    if (room.used_bytes >= most) {
-        uint64_t free_bytes = free_list_bytes(store);
-
-        room.used_bytes -= free_bytes < room.used_bytes ? free_bytes : room.used_bytes;
+    if (room.used_bytes >= most || room.disk_free_bytes < reserve) {
+        room.reusable_bytes = free_list_bytes(store);
+        room.used_bytes -= room.reusable_bytes < room.used_bytes ? room.reusable_bytes : room.used_bytes;
     }
     pl_store_leave(store);
-    room.file_bytes = (uint64_t)file.st_size;
-    room.disk_free_bytes = free_bytes_of(&disk, room.file_bytes);
-    room.low = room.used_bytes >= most || room.disk_free_bytes < reserve_bytes(store, &disk);
+    /* The file never shrinks, so its free pages are room too. They count half, because readers may still hold some. */
+    room.low = room.used_bytes >= most || room.disk_free_bytes + room.reusable_bytes / 2 < reserve;
     *out = room;
     return 0;
 }
