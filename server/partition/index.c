@@ -191,7 +191,8 @@ static int entry_item(const struct pl_index_work *work, const struct pl_index *i
 
 /* ---- the entry's place ------------------------------------------------------------------------------ */
 
-static int update_failure(enum pl_key_found found, const struct pl_key_attribute *bad, struct pl_reason *why)
+int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
+                            struct pl_reason *why)
 {
     switch (found) {
     case PL_KEY_WRONG_TYPE:
@@ -222,7 +223,7 @@ static int key_failure(const struct pl_index_work *work, const struct pl_index *
                              (int)index->name.len, index->name.data, (int)bad->name.len, bad->name.data,
                              pl_type_name(bad->type));
     if (work->by_update)
-        return update_failure(found, bad, why);
+        return pl_index_update_failure(found, bad, why);
     return pl_prepare_index_key_failure(found, index, bad, entry, why);
 }
 

@@ -88,4 +88,8 @@ int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *i
 int pl_index_entry_stored(const struct pl_index_work *work, const struct pl_index *index,
                           const struct pl_item *item, struct pl_index_entry *out);
 
+/** The message for an update that gives an index's key attribute a value that cannot be a key. Returns PL_EINVALID. */
+int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
+                            struct pl_reason *why);
+
 #endif

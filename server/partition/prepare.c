@@ -238,6 +238,23 @@ static bool is_index_key(const struct pl_table *table, struct pl_bytes name)
     return false;
 }
 
+static bool is_empty_key(const struct pl_value *value)
+{
+    return value != NULL && (value->type == PL_TYPE_S || value->type == PL_TYPE_B) && value->payload.len == 0;
+}
+
+bool pl_prepare_empties_index_key(const struct pl_operation *op)
+{
+    struct pl_path_list targets = pl_update_targets(op->plan.update);
+
+    for (uint32_t i = 0; i < targets.count; i++)
+        if (targets.paths[i]->step_count == 1 &&
+            is_index_key(op->plan.table, targets.paths[i]->steps[0].name) &&
+            is_empty_key(pl_update_constant(op->plan.update, i)))
+            return true;
+    return false;
+}
+
 /*
  * The update sets an index's key attribute to a value that cannot be a key, on any state. Only a before_write
  * may still correct it.
@@ -249,10 +266,14 @@ static int check_constant(struct pl_operation *op, struct pl_bytes name, const s
         const struct pl_index *index = &op->plan.table->indexes[i];
         const struct pl_key_attribute *key = pl_key_schema_find(&index->keys, name);
 
-        if (index->projection != PL_PROJECT_FUNCTION && key != NULL && key->type != value->type)
+        if (index->projection == PL_PROJECT_FUNCTION || key == NULL)
+            continue;
+        if (key->type != value->type)
             return pl_operation_refuse(
                 op, PL_EINVALID, P "Type mismatch for Index Key %.*s Expected: %s Actual: %s IndexName: %.*s",
                 NAME(name), pl_type_name(key->type), pl_type_name(value->type), NAME(index->name));
+        if (is_empty_key(value))
+            return pl_index_update_failure(PL_KEY_EMPTY, key, pl_operation_why(op));
     }
     return 0;
 }

@@ -39,4 +39,7 @@ int pl_prepare_walk(struct pl_operation *op);
 /** Refuse a PUT whose item is too large. */
 int pl_prepare_check_size(struct pl_operation *op);
 
+/** True if `op`, which has an update, sets a key attribute of an index to an empty constant. */
+bool pl_prepare_empties_index_key(const struct pl_operation *op);
+
 #endif

@@ -39,7 +39,7 @@ static bool has_empty_key(const struct pl_operation *child)
             empty = finds_empty(&table->indexes[i].keys, child->asked.item, &pk, &tail);
     pl_buf_deinit(&pk);
     pl_buf_deinit(&tail);
-    return empty;
+    return empty || (child->plan.update != NULL && pl_prepare_empties_index_key(child));
 }
 
 /* `*cancelled`: a child does not fit its table, and its reply says why. */

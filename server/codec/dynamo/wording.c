@@ -22,8 +22,6 @@ static const struct {
     { &pl_dynamo_query, ONE_CONDITION, "Invalid KeyConditionExpression: " ONE_CONDITION },
     { &pl_dynamo_query, WRONG_KEY, PL_DYNAMO_BAD_START },
     { &pl_dynamo_query, PL_DYNAMO_BAD_START ": " WRONG_KEY, PL_DYNAMO_BAD_START },
-    { &pl_dynamo_scan, NO_EXPRESSION,
-      NO_EXPRESSION ": FilterExpression and KeyConditionExpression are null" },
     { &pl_dynamo_scan, WRONG_KEY, PL_DYNAMO_BAD_START ": " WRONG_KEY },
     { &pl_dynamo_scan, "The Segment parameter is zero-based and must be less than parameter TotalSegments",
       NULL },

@@ -114,6 +114,11 @@ describe("a key", () => {
       await put("OfS", { p: S("u"), s: S("u"), n: N(1) });
       await db.invalid("UpdateItem", update("SET g = n"), "The update expression attempted to update the secondary index key to unsupported type");
     });
+    it("is not set to an empty string, which refuses a whole transaction before its conditions", async () => {
+      const Update = { ...update("SET g = :v", { ":v": S("") }), ConditionExpression: "attribute_exists(never)" };
+      await db.invalid("UpdateItem", Update, /attempted to update a secondary index key .* empty string value/);
+      await db.invalid("TransactWriteItems", { TransactItems: [{ Update }] }, /attempted to update a secondary index key .* empty string value/);
+    });
     it("is not copied from an empty string", async () => {
       await put("OfS", { p: S("u"), s: S("u"), e: S("") });
       await db.invalid("UpdateItem", update("SET g = e"),

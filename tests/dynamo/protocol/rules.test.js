@@ -76,7 +76,7 @@ describe("the rules of", () => {
     ["TransactWriteItems", "an action's expression before its item", actions({ ...BAD_VALUE, ...BAD_TEXT }), /^Invalid ConditionExpression/],
     ["TransactWriteItems", "an empty name before a value that is too deep", actions({ Item: { v: nested(33), "": S("x") } }), /Empty attribute name$/],
     ["TransactWriteItems", "an expression before the size of an item", actions({ Item: { ...Key, v: S("x".repeat(409600)) } }, BAD_TEXT), /^Invalid ConditionExpression/],
-    ["Scan", "values without an expression", { ...T, ExpressionAttributeValues: { ":v": S("a") } }, /: FilterExpression and KeyConditionExpression are null$/],
+    ["Scan", "values without an expression", { ...T, ExpressionAttributeValues: { ":v": S("a") } }, /: FilterExpression is null$/],
     ...Object.entries({ VectorIndexUpdates: [{}], GlobalTableSettingsReplicationMode: "ENABLED", DisassociationProtectionEnabled: true, MultiAccountReplicaReady: true, ReplicaTransitRoleArn: "arn:" })
       .map(([member, value]) => ["UpdateTable", member, { ...T, BillingMode: "PAY_PER_REQUEST", [member]: value }, `${P}${member} is not available here`]),
   ])
