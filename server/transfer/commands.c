@@ -215,13 +215,11 @@ static int assign_words(struct arguments *a)
     transfer->destination = a->words[1];
     if (a->values[AT] != NULL && (transfer->table == NULL || a->values[AS] == NULL || a->word_count > 0))
         return pl_reason_set(&a->why, PL_EINVALID, "--at needs --table and --as, and takes no FOLDER");
-    if (a->values[AT] != NULL)
-        return pl_transfer_read_time(a->values[AT], &transfer->at_ms)
-                   ? 0
-                   : pl_reason_set(
-                         &a->why, PL_EINVALID,
-                         "expected a time after --at: one with its zone, such as 2026-01-31T12:00:00Z or "
-                         "2026-01-31T13:00:00+01:00; an age, such as 90s, 10m, 2h or 3d; or latest");
+    if (a->values[AT] != NULL) {
+        const char *problem = pl_transfer_read_time(a->values[AT], &transfer->at_ms);
+
+        return problem == NULL ? 0 : pl_reason_set(&a->why, PL_EINVALID, "%s", problem);
+    }
     if (a->command->bit == RESTORE && transfer->table == NULL)
         return a->word_count == 2 && a->flag_count == 0 ? 0 : wrong_words(a);
     return a->word_count == 1 ? 0 : wrong_words(a);

@@ -41,54 +41,70 @@ static bool read_age(const char *text, int64_t *at_ms)
     return true;
 }
 
+/* Z, UTC, +01, +0100 or +01:00. */
 static bool read_zone(const char *text, int64_t *offset_ms)
 {
-    int64_t hours, minutes;
+    const char *minutes;
+    int64_t hours;
 
     *offset_ms = 0;
     if (strcmp(text, "Z") == 0 || strcmp(text, " UTC") == 0)
         return true;
-    if ((*text != '+' && *text != '-') || !starts_like(text + 1, "00:00") || text[6] != '\0')
+    if ((*text != '+' && *text != '-') || !starts_like(text + 1, "00"))
         return false;
-    hours = strtoll(text + 1, NULL, 10);
-    minutes = strtoll(text + 4, NULL, 10);
-    *offset_ms = (*text == '-' ? -1 : 1) * (hours * 60 + minutes) * 60000;
-    return hours < 24 && minutes < 60;
-}
-
-/* RFC 3339. A date that does not exist, such as February 30, comes back changed when it is formatted again. */
-static bool read_date(const char *text, int64_t *at_ms)
-{
-    enum { DATE_LEN = 10, SECONDS_END = 19 };
-    char given[PL_TIMESTAMP_BYTES], again[PL_TIMESTAMP_BYTES];
-    const char *zone;
-    int64_t offset_ms;
-
-    if (!starts_like(text, "0000-00-00T00:00:00") && !starts_like(text, "0000-00-00 00:00:00"))
+    hours = 10 * (text[1] - '0') + text[2] - '0';
+    minutes = text[3] == '\0' ? "00" : text + 3 + (text[3] == ':');
+    if (hours > 23 || !starts_like(minutes, "00") || minutes[0] > '5' || minutes[2] != '\0')
         return false;
-    snprintf(given, sizeof given, "%.*sT%.12s", DATE_LEN, text, text + DATE_LEN + 1);
-    *at_ms = pl_timestamp_parse(given);
-    pl_timestamp_format(*at_ms, again);
-    zone = text + SECONDS_END;
-    if (starts_like(zone, ".0"))
-        zone += 1 + strspn(zone + 1, "0123456789");
-    if (memcmp(given, again, SECONDS_END) != 0 || !read_zone(zone, &offset_ms))
-        return false;
-    *at_ms -= offset_ms;
+    *offset_ms = (*text == '-' ? -1 : 1) * (hours * 60 + strtoll(minutes, NULL, 10)) * 60000;
     return true;
 }
 
-bool pl_transfer_read_time(const char *text, int64_t *at_ms)
+static const char EXPECTED[] =
+    "expected a time after --at: one with its zone, such as 2026-01-31T12:00:00Z or "
+    "2026-01-31T13:00+01:00; an age, such as 90s, 10m, 2h or 3d; or latest";
+
+/* ISO 8601. A date that does not exist, such as February 30, comes back changed when it is formatted again. */
+static const char *read_date(const char *text, int64_t *at_ms)
 {
+    enum { DATE_LEN = 10, MINUTES_END = 16, SECONDS_END = 19 };
+    char given[PL_TIMESTAMP_BYTES], again[PL_TIMESTAMP_BYTES];
+    const char *seconds, *zone;
+    int64_t offset_ms;
+
+    if (!starts_like(text, "0000-00-00T00:00") && !starts_like(text, "0000-00-00 00:00"))
+        return EXPECTED;
+    seconds = text + MINUTES_END;
+    zone = starts_like(seconds, ":00") ? text + SECONDS_END : seconds;
+    if (zone > seconds && starts_like(zone, ".0"))
+        zone += 1 + strspn(zone + 1, "0123456789");
+    if (!read_zone(zone, &offset_ms))
+        return EXPECTED;
+    snprintf(given, sizeof given, "%.10sT%.5s%.7s", text, text + DATE_LEN + 1,
+             zone > seconds ? seconds : ":00");
+    *at_ms = pl_timestamp_parse(given);
+    pl_timestamp_format(*at_ms, again);
+    *at_ms -= offset_ms;
+    return memcmp(given, again, SECONDS_END) == 0 ? NULL
+                                                  : "the date or time of day after --at does not exist";
+}
+
+const char *pl_transfer_read_time(const char *text, int64_t *at_ms)
+{
+    const char *problem;
+
     *at_ms = PL_TRANSFER_LATEST;
-    return strcmp(text, "latest") == 0 || ((read_age(text, at_ms) || read_date(text, at_ms)) && *at_ms >= 0);
+    if (strcmp(text, "latest") == 0)
+        return NULL;
+    problem = read_age(text, at_ms) ? NULL : read_date(text, at_ms);
+    return problem == NULL && *at_ms < 0 ? "the time after --at is before 1970" : problem;
 }
 
 /* ---- the restore ------------------------------------------------------------------------------------ */
 
 struct target {
-    bool
-        is_requested; /* it is restored from the requested table, and to the requested time if there is one */
+    bool is_of_source; /* it is restored from the requested table */
+    bool is_requested; /* and to the requested time, if there is one */
     bool is_restoring;
     int64_t at_ms;
     uint64_t item_count;
@@ -123,19 +139,32 @@ static int describe(const struct pl_transfer *transfer, struct pl_database *db, 
         return PL_ENOMEM;
     origin = cJSON_GetObjectItem(description, "restored_from");
     out->at_ms = number_in(origin, "at_ms");
-    out->is_requested = has_text(origin, "table", transfer->table) &&
-                        (transfer->at_ms == PL_TRANSFER_LATEST || transfer->at_ms == out->at_ms);
+    out->is_of_source = has_text(origin, "table", transfer->table);
+    out->is_requested =
+        out->is_of_source && (transfer->at_ms == PL_TRANSFER_LATEST || transfer->at_ms == out->at_ms);
     out->is_restoring = has_text(description, "state", "restoring");
     out->item_count = (uint64_t)number_in(description, "items");
     cJSON_Delete(description);
     return 0;
 }
 
-static int refuse_name(const struct pl_transfer *transfer, struct pl_reason *why)
+static int refuse_name(const struct pl_transfer *transfer, const struct target *target, struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_EEXISTS,
-                         "the table %s already exists: give the restored one another name with --as",
-                         transfer->new_name);
+    char at[PL_TIMESTAMP_BYTES];
+
+    pl_timestamp_format(target->at_ms, at);
+    if (!target->is_of_source)
+        return pl_reason_set(why, PL_EEXISTS,
+                             "the table %s already exists: give the restored one another name with --as",
+                             transfer->new_name);
+    if (target->is_restoring)
+        return pl_reason_set(why, PL_EEXISTS,
+                             "the table %s is already being restored from %s: to wait for it, use --at %s",
+                             transfer->new_name, transfer->table, at);
+    return pl_reason_set(
+        why, PL_EEXISTS,
+        "the table %s was already restored from %s as of %s: for another copy, use another name with --as",
+        transfer->new_name, transfer->table, at);
 }
 
 /* A command that is run again continues to wait for the restore that it has started. */
@@ -147,7 +176,7 @@ static int start(const struct pl_transfer *transfer, struct pl_database *db, str
     int rc = describe(transfer, db, &target, why);
 
     if (rc == 0)
-        return target.is_requested && target.is_restoring ? 0 : refuse_name(transfer, why);
+        return target.is_requested && target.is_restoring ? 0 : refuse_name(transfer, &target, why);
     if (rc != PL_ENOTABLE)
         return rc;
     why->text[0] = '\0';
@@ -157,8 +186,9 @@ static int start(const struct pl_transfer *transfer, struct pl_database *db, str
                          at);
     /* After a failover the request is sent again, and the first one may have created the table. */
     if (rc == PL_EEXISTS)
-        return describe(transfer, db, &target, why) == 0 && target.is_requested ? 0
-                                                                                : refuse_name(transfer, why);
+        return describe(transfer, db, &target, why) == 0 && target.is_requested
+                   ? 0
+                   : refuse_name(transfer, &target, why);
     return rc;
 }
 

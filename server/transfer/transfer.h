@@ -21,8 +21,8 @@ struct pl_transfer {
 
 enum { PL_TRANSFER_LATEST = -1 };
 
-/** The value of --at: "latest", an age such as "10m", or an RFC 3339 time. False: it is none of these. */
-bool pl_transfer_read_time(const char *text, int64_t *at_ms);
+/** The value of --at: "latest", an age such as "10m", or an ISO 8601 time. Returns NULL, or an error message. */
+const char *pl_transfer_read_time(const char *text, int64_t *at_ms);
 
 /* Each reports its progress and its result (progress.h). The caller prints a failure. */
 int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);

@@ -33,21 +33,25 @@ describe("recovery", function()
   it("restores a time in each form", function()
     local utc = written("#FT#T.%03dZ", 0)
     local forms = { utc, written("#F #T.%03d UTC", 0), written("#FT#T.%03d999+05:30", 19800),
-      written("#FT#T.%03d-08:00", -28800) }
+      written("#FT#T.%03d-0800", -28800), written("#FT#T.%03d+01", 3600) }
     for i, time in ipairs(forms) do
       local said = at:run(RESTORE .. ("--at '%s' --as Then%d"):format(time, i), "restored 1 item to Then" .. i)
       assert.is_truthy(said:find("Things had at " .. utc, 1, true), said)
       assert.are.equal(FIRST, at:items("Then" .. i))
     end
+    at:fails(RESTORE .. "--at 1s --as Then1", "was already restored from Things as of " .. utc)
     at:run(RESTORE .. "--at latest --as Latest", "restored 2 items to Latest")
     assert.are.equal(at:items "Things", at:items "Latest")
   end)
 
   it("explains what is wrong with the command", function()
-    for _, time in ipairs { "yesterday", "2026-01-31T12:00:00", "2026-02-30T12:00:00Z", "2026-01-31", "10", "10w",
-      "2026-01-31T12:00:00+25:00", "2026-01-31T12:00:00.Z", "999999999d" } do
+    for _, time in ipairs { "yesterday", "2026-01-31T12:00:00", "2026-01-31", "10", "10w",
+      "2026-01-31T12:00:00+25:00", "2026-01-31T12:00:00.Z", "2026-01-31T12:00+01:", "2026-01-31T12:00.5Z" } do
       at:expect(2, RESTORE .. "--as New --at " .. time, "expected a time after --at")
     end
+    at:expect(2, RESTORE .. "--as New --at 2026-02-30T12:00:00Z", "does not exist")
+    at:expect(2, RESTORE .. "--as New --at 999999999d", "before 1970")
+    at:fails(RESTORE .. "--as New --at 2001-01-31T12:00Z", "can be restored to times from")
     at:expect(2, RESTORE .. "--at latest", "--at needs --table and --as")
     at:expect(2, RESTORE .. "--at latest --as New folder", "takes no FOLDER")
     at:expect(2, "perilune restore --data data --table Things --at latest --as New", "needs a running server")
@@ -70,6 +74,22 @@ describe("recovery", function()
     assert.are.equal(at:items "Things", at:items "Copy")
     at:ask("RECOVERY DELETE Things " .. id)
     assert.are.equal('OK {"backups":[]}\n', at:ask "RECOVERY LIST")
+  end)
+
+  it("puts a module's table back into service #direct", function()
+    local own = workbench.open()
+    finally(function() own:close() end)
+    own:run "mkdir tables"
+    own:write("tables/kept.lua", 'return { table = "Kept", partition_key = "Id:N", recovery_days = 1 }')
+    own:serve("data", "--scripts", own.folder .. "/tables")
+    own:ask('PUT Kept ' .. FIRST)
+    local time = own:run "sleep 0.05; date +%FT%T.%3N%z; sleep 0.05":match "%S+"
+    own:ask 'DEL Kept {"Id":1}'
+    own:run "mv tables/kept.lua . && perilune shell $AT -c RELOAD -c 'DROP Kept'"
+    own:run("perilune restore $AT --table Kept --as Kept --at " .. time)
+    own:run "mv kept.lua tables && perilune shell $AT -c RELOAD"
+    assert.are.equal(FIRST, own:items "Kept")
+    assert.matches('"recovery_days":1', own:ask "DESCRIBE Kept")
   end)
 
   it("says what the verb expected", function()
