@@ -467,7 +467,7 @@ function database:tail(table, options) end
 ---@field stream? "keys_only"|"new_image"|"old_image"|"new_and_old_images"|false
 ---@field throughput? { read: integer, write: integer }
 ---@field deletion_protection? boolean
----@field recovery_days? integer|false 1 to 35: the table can be restored to any time of that period
+---@field recovery_days? integer|false 1 to 35: the period to which the table can be restored. If omitted, it is kept
 ---@field regions? string[]           makes it a global table on servers with --regions
 ---@field dynamodb? table<string, perilune.value> kept for DynamoDB's API and returned unchanged
 ---@field indexes? table<string, perilune.index_definition>

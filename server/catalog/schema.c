@@ -4,6 +4,7 @@
 #include "catalog/schema_recovery.h"
 #include "catalog/schema_region.h"
 #include "model/enforcement.h"
+#include "model/recovery_off.h"
 
 #include <cjson/cJSON.h>
 
@@ -479,10 +480,20 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
                               struct pl_reason *why)
 {
     const struct pl_table *current = pl_tables_find(catalog->tables, definition->name);
+    struct pl_table *completed;
+    int rc;
 
     if (current == NULL)
         return pl_schema_create(catalog, definition, code_hash, now_ms, change, why);
-    return pl_schema_alter(catalog, current, definition, code_hash, now_ms, change, why);
+    rc = pl_table_copy(definition, &completed);
+    if (rc != 0)
+        return rc;
+    /* A rollback to an older module must not discard the history, which is needed most after a bad deployment. */
+    if (!pl_definition_mentions_recovery(definition))
+        completed->recovery_days = current->recovery_days;
+    rc = pl_schema_alter(catalog, current, completed, code_hash, now_ms, change, why);
+    pl_table_unref(completed);
+    return rc;
 }
 
 int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,

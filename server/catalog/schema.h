@@ -30,7 +30,7 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
 int pl_schema_check_keys(const struct pl_table *current, const struct pl_table *definition, bool has_items,
                          struct pl_reason *why);
 
-/** Create the table, or alter it when it exists. */
+/** Create the table, or alter it when it exists. It keeps its `recovery_days` if `definition` does not mention them. */
 int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table *definition,
                               uint64_t code_hash, int64_t now_ms, struct pl_buf *change,
                               struct pl_reason *why);

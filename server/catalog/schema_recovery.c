@@ -11,6 +11,7 @@
 enum {
     TRIM_STEP_MS = 10 * 60 * 1000, /* each step is a change of the catalog */
     TIME_TEXT_BYTES = 64,
+    HINT_BYTES = 128,
 };
 
 /* ---- tables that nobody has seen yet ------------------------------------------------------------------ */
@@ -380,14 +381,35 @@ static int delete_backup(const struct recovery *r)
 
 static const char *write_time(char text[TIME_TEXT_BYTES], int64_t at_ms)
 {
-    time_t second = (time_t)(at_ms / 1000);
+    int ms = (int)(at_ms % 1000);
+    time_t second = (time_t)(at_ms / 1000 - (ms < 0));
     struct tm utc = { 0 };
     size_t len;
 
     gmtime_r(&second, &utc);
     len = strftime(text, TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(text + len, TIME_TEXT_BYTES - len, ".%03dZ", (int)(at_ms % 1000));
+    snprintf(text + len, TIME_TEXT_BYTES - len, ".%03dZ", (ms + 1000) % 1000);
     return text;
+}
+
+/* The end of an error's sentence. It is empty unless a dropped table with the same name has the time that was asked for. */
+static const char *point_to_dropped(char hint[HINT_BYTES], const struct recovery *r, struct pl_bytes name)
+{
+    const struct pl_tables *tables = r->catalog->tables;
+
+    for (uint32_t i = tables->backup_count; r->request->has_time && i-- > 0;) {
+        const struct pl_table *backup = tables->backups[i];
+        struct pl_recovery_window window = pl_recovery_window(backup, r->now_ms);
+
+        if (backup->backup.kind != PL_BACKUP_SYSTEM || !pl_bytes_equal(backup->name, name) ||
+            r->request->at_ms < window.earliest_ms || r->request->at_ms > window.latest_ms)
+            continue;
+        snprintf(hint, HINT_BYTES,
+                 ". A dropped table of that name has this time: use RECOVERY RESTORE with BACKUP %u AT %lld",
+                 backup->id, (long long)r->request->at_ms);
+        return hint;
+    }
+    return "";
 }
 
 static int check_time(const struct recovery *r, const struct pl_table *source)
@@ -395,7 +417,7 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
     const struct pl_recovery_request *request = r->request;
     struct pl_recovery_window window = pl_recovery_window(source, r->now_ms);
     int64_t beyond_ms = source->backup.kind == PL_BACKUP_NONE ? 1 + r->tolerance_ms : 0;
-    char earliest[TIME_TEXT_BYTES], latest[TIME_TEXT_BYTES];
+    char earliest[TIME_TEXT_BYTES], latest[TIME_TEXT_BYTES], asked[TIME_TEXT_BYTES], hint[HINT_BYTES];
 
     if (source->backup.kind == PL_BACKUP_USER)
         return request->has_time
@@ -404,14 +426,15 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
                    : 0;
     if (source->recovery_days == 0)
         return pl_operation_refuse(r->op, PL_ENORECOVERY,
-                                   "Point in time recovery is not enabled for table '%.*s'",
-                                   NAME(source->name));
+                                   "Point in time recovery is not enabled for table '%.*s'%s",
+                                   NAME(source->name), point_to_dropped(hint, r, source->name));
     if (!request->has_time ||
         (request->at_ms >= window.earliest_ms && request->at_ms <= window.latest_ms + beyond_ms))
         return 0;
     return pl_operation_refuse(
-        r->op, PL_ERESTORETIME, "the table %.*s can be restored to times from %s to %s", NAME(source->name),
-        write_time(earliest, window.earliest_ms), write_time(latest, window.latest_ms));
+        r->op, PL_ERESTORETIME, "the table %.*s can be restored to times from %s to %s, but not to %s%s",
+        NAME(source->name), write_time(earliest, window.earliest_ms), write_time(latest, window.latest_ms),
+        write_time(asked, request->at_ms), point_to_dropped(hint, r, source->name));
 }
 
 /* These would take the restore's writes for those of clients. */

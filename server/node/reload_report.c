@@ -124,9 +124,9 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
     compare_keyspace(r, "stream", after, before->stream_id, after->stream_id);
     if (after->recovery_days != before->recovery_days)
         add_change(r,
-                   before->recovery_days == 0  ? "create"
-                   : after->recovery_days == 0 ? "discard"
-                                               : "alter",
+                   before->recovery_days == 0                     ? "create"
+                   : after->recovery_days < before->recovery_days ? "discard"
+                                                                  : "alter",
                    "recovery", after, pl_str(""));
     compare_triggers(r, before, after);
     compare_regions(r, before, after);

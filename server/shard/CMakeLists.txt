@@ -24,6 +24,7 @@ add_library(pl_shard STATIC
   rebalance.c
   region.c
   replay.c
+  restores.c
   ring.c
   shard.c
   state_receiver.c

@@ -5,6 +5,7 @@
 #include "shard/features.h"
 #include "shard/internal.h"
 #include "shard/pipeline.h"
+#include "shard/restores.h"
 #include "shard/state_receiver.h"
 
 #include <stdlib.h>
@@ -78,6 +79,8 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
     struct pl_catalog_state *state = shard->catalog_state;
     uint64_t version = state->newest.tables->catalog_version;
 
+    if (rc == 0 && shard->is_meta)
+        rc = pl_shard_take_over_restored(shard, next, change, why);
     if (rc == 0)
         rc = pl_buf_status(change);
     if (rc == 0)
@@ -91,6 +94,8 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
         pl_catalog_deinit(next);
         return rc;
     }
+    if (shard->is_meta)
+        pl_shard_log_recovery(shard, next);
     pl_catalog_deinit(&state->newest);
     state->newest = *next;
     state->batch = pl_shard_attach_tables(shard, next->tables);

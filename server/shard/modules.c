@@ -94,6 +94,14 @@ static int check_keys(struct pl_shard *shard, const struct pl_table_script *modu
         (unsigned)pl_table_script_line(module, changed_key(&current->keys, &definition->keys)), problem.text);
 }
 
+/* A restore's writes must not reach streams and triggers, so its table is defined when it ends: see shard/restores.h. */
+static bool is_being_restored(const struct pl_catalog *catalog, struct pl_bytes name)
+{
+    const struct pl_table *table = pl_tables_find(catalog->tables, name);
+
+    return table != NULL && table->origin.fill_id != 0;
+}
+
 static int define_tables(struct pl_shard *shard, struct pl_script *script, struct pl_catalog *next,
                          struct pl_buf *change, struct pl_reason *why)
 {
@@ -104,7 +112,7 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, struc
         const struct pl_table_script *module = pl_script_table(script, definition->name);
 
         rc = check_keys(shard, module, why);
-        if (rc == 0)
+        if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
     }
