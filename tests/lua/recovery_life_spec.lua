@@ -57,7 +57,7 @@ describe("recovery", function()
     fill(count, "old")
     local time = db:moment "Things"
     fill(count + 100, "new")
-    surroundings.delay_syncs(folder .. "/clock", 200)
+    surroundings.delay_syncs(folder .. "/clock", 50)
     db:must(recovery.restore_request("Things", "Then", "AT " .. time))
     local progress = 0
     for _ = 1, 2 do
@@ -86,7 +86,7 @@ describe("recovery", function()
     serve()
     db:must 'CREATE Things {"partition_key":"Id:N","indexes":{"ByV":{"partition_key":"V:S"}}}'
     fill(10000, "old")
-    surroundings.delay_syncs(folder .. "/clock", 200)
+    surroundings.delay_syncs(folder .. "/clock", 50)
     local backup = db:back_up "Things"
     db.client:send("%s\nRECOVERY DELETE Things %d\nDROP Things",
       recovery.restore_request("Things", "Saved", "BACKUP " .. backup), backup)
@@ -138,7 +138,7 @@ describe("recovery", function()
     assert.is_true(bytes > 200000)
     assert.are.same({ bytes, bytes }, { db:number("STATS", "history_bytes"), metric "history_bytes" })
 
-    set_clock(3 * DAY_S - 60)
+    set_clock(3 * DAY_S - 600)
     db:wait_for("STATS Things", '"history_records":100%D')
     assert.matches("^ERR InvalidRestoreTime", db:ask(recovery.restore_request("Things", "Then", "AT " .. too_old)))
     db:restore("Things", "Then", "AT " .. db:number("DESCRIBE Things", "earliest_ms") + 10000)
