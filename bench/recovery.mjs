@@ -1,5 +1,5 @@
 // What point-in-time recovery costs, and how fast it restores: node bench/recovery.mjs DIRECTORY [--quick] [puts] [restore] [large]
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, load, VALUE_BYTES } from "./contenders.mjs";
 import { client, memory, PROGRAM, until } from "./nodes.mjs";
 import { measurePairs, untilIdle } from "./pairs.mjs";
@@ -87,6 +87,7 @@ async function measureRestore(items, runs) {
 }
 
 rmSync(directory, { recursive: true, force: true });
+mkdirSync(directory, { recursive: true });
 console.log(`values of ${VALUE_BYTES} bytes; ${CONNECTIONS} connections\n`);
 const measures = { puts: measurePuts, restore: () => measureRestore(RESTORED, RUNS), large: () => measureRestore(4 * RESTORED, 1) };
 for (const [name, measure] of Object.entries(measures))
