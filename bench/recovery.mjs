@@ -9,7 +9,7 @@ const [place, ...words] = process.argv.slice(2);
 if (!place) throw new Error("usage: recovery.mjs DIRECTORY [--quick] [puts] [restore] [large]");
 const directory = `${place}/recovery`;
 const parts = words.filter((word) => word !== "--quick");
-const [RESTORED, KEYS, RUNS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 3, 0.1] : [500000, 100000, 3, 9, 0.5];
+const [RESTORED, KEYS, RUNS, PAIRS, SECONDS] = words.includes("--quick") ? [20000, 10000, 1, 3, 0.1] : [500000, 100000, 3, 15, 0.5];
 
 /** @param {number} number */
 const thousands = (number) => Math.round(number).toLocaleString("en-US");
