@@ -57,7 +57,7 @@ describe("recovery", function()
     fill(count, "old")
     local time = db:moment "Things"
     fill(count + 100, "new")
-    surroundings.delay_syncs(folder .. "/clock", 50)
+    surroundings.delay_syncs(folder .. "/clock", 100)
     db:must(recovery.restore_request("Things", "Then", "AT " .. time))
     local progress = 0
     for _ = 1, 2 do
