@@ -551,6 +551,12 @@ void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_I
     out[PL_NODE_DATABASE_ID_LEN] = '\0';
 }
 
+int64_t pl_node_wall_ms(const struct pl_node *node)
+{
+    (void)node;
+    return 0;
+}
+
 bool pl_node_has_newest_state(struct pl_node *node)
 {
     (void)node;
