@@ -77,6 +77,7 @@ int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
         op->children[i].reply = (struct pl_reply){ 0 };
     op->reply.why = NULL;
     attempt->repeats = 0;
+    attempt->catalog_version = turn->writer.catalog->tables->catalog_version;
     attempt->failure = 0;
     attempt->out_of_time = false;
     return 0;
@@ -122,15 +123,15 @@ static int write_prepare(const struct pl_attempt *attempt, struct pl_prepare_mes
     return rc;
 }
 
-static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, const struct pl_leader_turn *turn,
-                     struct pl_operation *op, uint32_t part)
+static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, struct pl_operation *op,
+                     uint32_t part)
 {
     struct pl_prepare_message prepare = {
         .attempt = attempt->id,
         .part = (uint16_t)part,
         .priority = attempt->priority,
         .coordinator = attempt->coordinator,
-        .catalog_version = turn->writer.catalog->tables->catalog_version,
+        .catalog_version = attempt->catalog_version,
         .holds_nothing = !attempt->has_reservation && (attempt->part_count == 1 || attempt->first != 0),
     };
     int rc;
@@ -186,7 +187,7 @@ int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
     for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++)
         if ((first == NULL || part == first->part) && (attempt->parts[part].state == PL_PART_UNSENT ||
                                                        (again && attempt->parts[part].state == PL_PART_SENT)))
-            rc = send_part(attempt, rpcs, turn, op, part);
+            rc = send_part(attempt, rpcs, op, part);
     return rc;
 }
 

@@ -35,6 +35,9 @@ struct pl_attempt {
 
     uint32_t repeats; /* of its prepares or resolves */
 
+    /* All parts are prepared with this version, so that a backup has all of the transaction or nothing. */
+    uint64_t catalog_version;
+
     /* From the answers. */
     int failure;
     bool out_of_time;

@@ -136,6 +136,22 @@ static void a_prepare_is_answered_when_its_locks_are_committed(void)
     CHECK(locks() == 1 && !carry(&participant, NULL));
 }
 
+static void a_repeated_prepare_keeps_the_catalog_version_of_its_attempt(void)
+{
+    begin();
+    rig_begin(&coordinator, &transaction, HERE, "ADD V 1");
+    CHECK(carry(&coordinator, NULL));
+    coordinator.catalog.tables->catalog_version++;
+    participant.catalog.tables->catalog_version++;
+    rig_pass_ms(&coordinator, 1100);
+    CHECK(carry(&coordinator, &participant) && locks() == 0);
+    for (int i = 0; i < 4 && coordinator.replies == 0; i++) {
+        exchange();
+        rig_pass_ms(&coordinator, 100);
+    }
+    CHECK(has_item() && coordinator.replies == 1 && transaction.reply.rc == 0);
+}
+
 static void a_lock_stays_while_its_attempt_runs(void)
 {
     begin();
@@ -497,6 +513,7 @@ int main(void)
     RUN(a_late_second_prepare_of_a_committed_attempt_is_aborted);
     RUN(nobody_hears_of_a_commit_that_is_still_in_flight);
     RUN(a_prepare_is_answered_when_its_locks_are_committed);
+    RUN(a_repeated_prepare_keeps_the_catalog_version_of_its_attempt);
     RUN(a_lock_stays_while_its_attempt_runs);
     RUN(a_lock_stays_until_the_owner_of_its_coordinator_answers);
     RUN(a_prepared_attempt_does_not_commit_during_a_barrier);
