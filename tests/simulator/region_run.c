@@ -378,7 +378,7 @@ static void open_region(struct run *run, uint32_t index, uint16_t nodes, const c
 
     region->world = &run->world;
     region->name = pl_str(names[index]);
-    for (uint32_t i = 0; i + 1 < run->world.count; i++)
+    for (uint32_t i = 0; i + 1 < REGION_COUNT; i++)
         region->others[i] = pl_str(names[i + (i >= index)]);
     machines->random = chance(run, UINT64_MAX) | 1;
     machines->wall_ms = NEW_YEAR_2026_MS;
