@@ -49,6 +49,7 @@ void pl_shard_start_checkpoints(struct pl_shard *shard)
 
     (void)pl_store_room(shard->files.store, &room); /* without it, the limits are those of a small store */
     pl_shard_set_memory_limits(shard, &room);
+    pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state));
     shard->checkpointer->begun_ns = shard->checkpointer->changed_ns = pl_shard_now_ns(shard);
     /* The replayed records still need a checkpoint: otherwise each restart would have more to replay. */
     shard->checkpointer->position = shard->files.replay_from;
@@ -253,7 +254,11 @@ int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
         return rc;
     rc = pl_checkpoint_run(shard->files.checkpoint, why);
     /* After a failed sync nobody knows what the disk has. */
-    return rc == 0 ? 0 : PL_EIO;
+    if (rc != 0)
+        return PL_EIO;
+    /* The next checkpoint will probably be as large as this one. */
+    pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_frozen_bytes(shard->state));
+    return 0;
 }
 
 /* The journal has all the data. Puts stop until there is room, and the next tick tries the checkpoint again. */

@@ -2,6 +2,7 @@
 #include "shard/health.h"
 
 #include "base/deadline.h"
+#include "shard/applier.h"
 #include "shard/checkpoint.h"
 #include "shard/internal.h"
 #include "shard/pipeline.h"
@@ -12,7 +13,7 @@
 
 enum {
     SPACE_INTERVAL_MS = 250,
-    FLUSH_FACTOR = 2,
+    SPACE_INTERVAL_BYTES = 1 << 20,
     CHECK_FILES_MS = 200,
     READ_ERROR_MS =
         10000, /* a follower rarely reads its journal, so it cannot tell when an error has passed */
@@ -24,7 +25,8 @@ struct pl_health {
     bool is_stuck;
     int starved; /* PL_EFULL, PL_ENOMEM or 0 */
     bool is_full;
-    uint64_t space_ns; /* when the free space was last measured */
+    uint64_t space_ns;       /* when a tick last measured the free space */
+    uint64_t space_position; /* how much of the journal was applied at the last measurement */
 
     enum pl_shard_health disk;
     uint64_t read_failed_ns; /* when reading the journal last gave an I/O error; 0: never */
@@ -103,14 +105,14 @@ static void measure_space(struct pl_shard *shard)
     struct pl_store_room room = { .low = true }; /* deleted files can keep nothing */
     bool full_here, full;
 
+    health->space_position = pl_shard_applied(shard)->position;
     if (!health->files_missing && pl_store_room(shard->files.store, &room) != 0)
         return;
     pl_shard_set_memory_limits(shard, &room);
-    /* What is in memory will need room in the store, and so will copies of the pages around it. */
-    full_here =
-        room.low ||
-        room.disk_free_bytes + room.reusable_bytes < FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
-        pl_journal_full(shard->files.journal) || health->starved != 0;
+    full_here = room.low ||
+                room.disk_free_bytes + room.headroom_bytes + room.reusable_bytes <
+                    PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state) ||
+                pl_journal_full(shard->files.journal) || health->starved != 0;
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
     if (full != health->is_full)
@@ -129,6 +131,12 @@ void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns)
         return;
     shard->health->space_ns = now_ns;
     measure_space(shard);
+}
+
+void pl_shard_watch_growth(struct pl_shard *shard)
+{
+    if (pl_shard_applied(shard)->position - shard->health->space_position >= SPACE_INTERVAL_BYTES)
+        measure_space(shard);
 }
 
 void pl_shard_set_starved(struct pl_shard *shard, int rc)

@@ -23,6 +23,9 @@
  */
 struct pl_health;
 
+/** What is in memory needs about so many times its bytes in the store, with the copies of the pages around it. */
+enum { PL_FLUSH_FACTOR = 2 };
+
 /** NULL: no memory. */
 struct pl_health *pl_health_new(void);
 /** NULL is allowed. */
@@ -49,6 +52,8 @@ int pl_shard_check_space(const struct pl_shard *shard);
 
 /** Measure the free space, if that is due. Call it on each tick. */
 void pl_shard_watch_space(struct pl_shard *shard, uint64_t now_ns);
+/** The same after each MiB of writes, because a fast client writes many between two ticks. Call it on each turn. */
+void pl_shard_watch_growth(struct pl_shard *shard);
 
 /** Update a member's health, log a change, and tell the group. Call it on each tick. */
 void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns);

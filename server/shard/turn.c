@@ -138,6 +138,7 @@ bool pl_shard_turn(struct pl_shard *shard)
     bool more;
 
     pl_shard_seal(shard);
+    pl_shard_watch_growth(shard);
     if (shard->member) {
         pl_shard_rebalance(shard);
         pl_shard_step_cross_group(shard);

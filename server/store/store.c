@@ -336,6 +336,7 @@ void pl_store_close(struct pl_store *store)
     if (store == NULL || atomic_load(&store->forked))
         return;
     PL_ASSERT(store->readers == NULL && store->writing->mdb == NULL);
+    pl_store_release_headroom(store);
     pthread_mutex_lock(&registry_lock);
     for (at = &registry; *at != store; at = &(*at)->next)
         ;

@@ -204,12 +204,21 @@ struct pl_store_room {
     uint64_t live_bytes;    /* the pages that have records: a copy of the store needs no more */
     uint64_t file_bytes;    /* it never shrinks */
     uint64_t disk_free_bytes; /* usable by us, on the file's disk */
-    uint64_t reusable_bytes;  /* free pages in the file; 0 while there is room without them */
-    bool low;                 /* stop puts now, so that deletes still find room */
+    uint64_t
+        headroom_bytes; /* allocated behind the file's end, and so not free: see pl_store_keep_headroom() */
+    uint64_t reusable_bytes; /* free pages in the file; 0 while there is room without them */
+    bool low;                /* stop puts now, so that deletes still find room */
 };
 
 /** Cheap enough to ask every second. It calls statvfs(), and walks the free list only when the map or the disk is nearly full. */
 int pl_store_room(struct pl_store *store, struct pl_store_room *out);
+
+/**
+ * Allocate disk space behind the file's end, so that writes of `expected_bytes` and some deletes still fit if another
+ * program fills the disk. The file's size stays, and pl_store_close() gives the space back. It takes less, or nothing,
+ * from a disk that is nearly full or cannot do this. Call it on the writing thread.
+ */
+void pl_store_keep_headroom(struct pl_store *store, uint64_t expected_bytes);
 
 /**
  * Double the map, if map_bytes_max and the machine allow. Call it between transactions, on the writing

@@ -28,6 +28,7 @@ struct pl_store {
     uint64_t map_bytes_max;
     uint64_t disk_reserve_bytes;
     bool read_only;
+    bool has_headroom; /* the writing thread's */
 
     atomic_uint holders;
     atomic_bool growing;
@@ -102,6 +103,9 @@ void pl_store_leave(struct pl_store *store);
 
 /* Of the file, up to its last page. Inside the gate, or on the writing thread. */
 uint64_t pl_store_used_bytes(struct pl_store *store);
+
+/* Give back what pl_store_keep_headroom() took. Nobody may be writing. */
+void pl_store_release_headroom(struct pl_store *store);
 
 int pl_store_error_from_mdb(int rc);
 

@@ -189,7 +189,9 @@ describe("recovery", function()
       db = recovery.connect(assert(disk:serve()))
     end)
 
+    --- The first puts are still in memory when the disk is full, so they need room in the store before any delete frees some.
     local function fill_disk()
+      for id = 1, 300 do db:must('PUT Other {"Id":%d,"W":"%s"}', -id, PADDING) end
       disk:fill()
       for id = 1, 20000 do
         if db:ask('PUT Other {"Id":%d,"W":"%s"}', id, PADDING):find "^ERR StorageFull" then return end
@@ -197,10 +199,10 @@ describe("recovery", function()
       error "the disk never became full"
     end
 
-    --- Half of what the history took can be written again.
+    --- Free pages count half, and a reserve stays free. So a quarter of what the history took can surely be written again.
     local function expect_space()
       for _, name in ipairs { "history_bytes", "backup_bytes" } do db:wait_for("STATS", '"' .. name .. '":0') end
-      for id = 1, 2000 do db:wait_for(('PUT Other {"Id":%d,"W":"%s"}'):format(id, PADDING), "^OK") end
+      for id = 1, 1000 do db:wait_for(('PUT Other {"Id":%d,"W":"%s"}'):format(id, PADDING), "^OK") end
       assert.matches('"ok":true', db:must "CHECK")
     end
 

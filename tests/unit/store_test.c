@@ -2,6 +2,7 @@
 #include "fresh_store.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <pthread.h>
@@ -10,6 +11,7 @@
 #include <stddef.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -203,6 +205,26 @@ static void a_reader_that_was_reset_lets_pages_be_used_again(void)
     CHECK(file_bytes_after(store, 500) > before + 400 * 4096); /* and one that was not, does not */
     pl_reader_close(reader);
     pl_store_close(store);
+}
+
+static void headroom_is_allocated_behind_the_file_until_it_is_closed(void)
+{
+    enum { HEADROOM = 4 << 20, BLOCK = 512 };
+    struct pl_store *store = fresh_store("headroom", (struct pl_store_options){ 0 });
+    struct pl_store_room room;
+    struct stat before, kept, closed;
+    char path[PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", pl_store_path(store));
+    CHECK(put_one(store, "k", pl_str("v")) == 0 && stat(path, &before) == 0);
+    pl_store_keep_headroom(store, HEADROOM);
+    pl_store_keep_headroom(store, HEADROOM);
+    CHECK(stat(path, &kept) == 0 && kept.st_size == before.st_size);
+    CHECK(kept.st_blocks * BLOCK >= HEADROOM && kept.st_blocks * BLOCK < 2 * HEADROOM);
+    CHECK(pl_store_room(store, &room) == 0 && room.headroom_bytes >= HEADROOM);
+    pl_store_close(store);
+    CHECK(stat(path, &closed) == 0 && closed.st_size == before.st_size);
+    CHECK(closed.st_blocks * BLOCK < HEADROOM / 4);
 }
 
 static void readers_are_counted_and_their_slots_come_back(void)
@@ -729,6 +751,7 @@ int main(void)
     RUN(a_cursor_of_a_write_sees_its_own_changes);
     RUN(a_snapshot_stays_as_it_was);
     RUN(a_reader_that_was_reset_lets_pages_be_used_again);
+    RUN(headroom_is_allocated_behind_the_file_until_it_is_closed);
     RUN(readers_are_counted_and_their_slots_come_back);
     RUN(the_same_file_is_opened_once);
     RUN(a_store_that_is_not_there_is_not_made_unasked);
