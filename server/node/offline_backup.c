@@ -4,6 +4,7 @@
 #include "base/fields.h"
 #include "node/internal.h"
 #include "node/snapshot_sum.h"
+#include "shard/applier.h"
 #include "shard/backup.h"
 #include "shard/backup_survey.h"
 
@@ -16,6 +17,7 @@ struct source {
     struct pl_host *host; /* held */
     struct pl_driver_job job;
     struct pl_shard *shard;
+    struct pl_backup_log log;
     struct pl_backup_survey survey;
     struct pl_buf epochs;   /* not 0 for the partitions that are read here */
     bool is_chosen;         /* for any */
@@ -29,7 +31,7 @@ struct pl_offline_backup {
     uint64_t chain;
 };
 
-/* ---- choosing copies ---------------------------------------------------------------------------------- */
+/* ---- the replicas ------------------------------------------------------------------------------------- */
 
 /* Without threads, the shard's thread is the caller's. */
 static void take_shard(struct pl_shard *shard, struct pl_driver_job *job)
@@ -49,7 +51,8 @@ static int add_source(struct pl_offline_backup *backup, struct pl_host *host)
     *source = (struct source){ .next = backup->sources, .host = host, .job.body = take_shard };
     backup->sources = source;
     pl_driver_run(host->replica->driver, &source->job);
-    return pl_backup_survey(source->shard, &backup->prepares, &source->survey);
+    source->log = pl_backup_survey_log(source->shard);
+    return 0;
 }
 
 static int add_node(struct pl_offline_backup *backup, struct pl_node *node)
@@ -66,21 +69,68 @@ static int add_node(struct pl_offline_backup *backup, struct pl_node *node)
     return rc;
 }
 
+static bool is_in_group(const struct source *source, uint16_t group)
+{
+    return source->log.member_id != 0 && source->host->group == group;
+}
+
+/* Logs are compared as in an election. */
+static bool has_newest_log(const struct pl_offline_backup *backup, const struct source *source)
+{
+    const struct pl_backup_log *own = &source->log;
+
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
+        if (is_in_group(s, source->host->group) &&
+            (s->log.last_term != own->last_term ? s->log.last_term > own->last_term
+                                                : s->log.last_entry > own->last_entry))
+            return false;
+    return own->member_id != 0;
+}
+
+/*
+ * A write is acknowledged before the journal records its commit, so the newest log of each group is applied to its end. The
+ * other logs may end with entries that a later leader has replaced.
+ */
+static int add_sources(struct pl_offline_backup *backup, struct pl_node *node, struct pl_reason *why)
+{
+    int rc = add_node(backup, node);
+
+    for (uint32_t i = 0; i < node->options.companion_count && rc == 0; i++)
+        rc = add_node(backup, node->options.companions[i]);
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        if (has_newest_log(backup, s))
+            rc = pl_shard_apply_whole_log(s->shard, why);
+        if (rc == 0)
+            rc = pl_backup_survey(s->shard, &backup->prepares, &s->survey);
+    }
+    return rc;
+}
+
+/* ---- choosing copies ---------------------------------------------------------------------------------- */
+
 static bool is_newer(const struct pl_backup_survey *a, const struct pl_backup_survey *b, uint32_t partition)
 {
     return a->ranks[partition] != b->ranks[partition] ? a->ranks[partition] > b->ranks[partition]
                                                       : a->applied_entry > b->applied_entry;
 }
 
-/* False: there is no copy. */
-static bool choose_copy(struct pl_offline_backup *backup, uint32_t partition)
+/* NULL: there is no copy. */
+static const struct source *find_copy(const struct pl_offline_backup *backup, uint32_t partition)
 {
-    struct source *best = NULL;
+    const struct source *best = NULL;
 
-    for (struct source *s = backup->sources; s != NULL; s = s->next)
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
         if (s->survey.ranks[partition] != 0 &&
             (best == NULL || is_newer(&s->survey, &best->survey, partition)))
             best = s;
+    return best;
+}
+
+/* False: there is no copy. */
+static bool choose_copy(struct pl_offline_backup *backup, uint32_t partition)
+{
+    const struct source *best = find_copy(backup, partition);
+
     for (struct source *s = backup->sources; s != NULL; s = s->next) {
         pl_fields_put(&s->epochs, s == best, 4);
         s->is_chosen = s->is_chosen || s == best;
@@ -118,6 +168,52 @@ static int choose_copies(struct pl_offline_backup *backup, const struct pl_node 
             names.len > NAMED_BYTES_MAX ? NAMED_BYTES_MAX : (int)names.len, names.data,
             names.len > NAMED_BYTES_MAX ? "..." : "");
     pl_buf_deinit(&names);
+    return rc;
+}
+
+/* ---- what may be missing ------------------------------------------------------------------------------ */
+
+/* Then every majority includes one of the sources. */
+static bool has_half_of(const struct pl_offline_backup *backup, uint16_t group, const uint16_t *voters,
+                        uint32_t count)
+{
+    uint32_t found = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct source *s = backup->sources;
+
+        while (s != NULL && !(is_in_group(s, group) && s->log.member_id == voters[i]))
+            s = s->next;
+        found += s != NULL;
+    }
+    return 2 * found >= count;
+}
+
+static bool has_all_writes(const struct pl_offline_backup *backup, const struct source *source,
+                           uint32_t partition)
+{
+    const struct pl_members *members = &source->log.members;
+    bool is_handed_off = source->survey.ranks[partition] % 2 == 1;
+
+    return !is_handed_off && has_newest_log(backup, source) &&
+           has_half_of(backup, source->host->group, members->voters, members->voter_count) &&
+           has_half_of(backup, source->host->group, members->old_voters, members->old_voter_count);
+}
+
+int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struct pl_reason *why)
+{
+    struct pl_offline_backup *backup = calloc(1, sizeof *backup);
+    int rc = backup == NULL ? PL_ENOMEM : add_sources(backup, node, why);
+    bool is_refused = false, is_complete = true;
+
+    for (uint32_t p = 0; rc == 0 && p < pl_node_partition_count(node) && !is_refused; p++) {
+        const struct source *source = find_copy(backup, p);
+
+        is_refused = source == NULL;
+        is_complete = is_complete && !is_refused && has_all_writes(backup, source, p);
+    }
+    *may_lack_writes = !is_complete && !is_refused;
+    pl_offline_backup_close(backup);
     return rc;
 }
 
@@ -169,10 +265,8 @@ int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct p
                            struct pl_offline_backup **out, struct pl_reason *why)
 {
     struct pl_offline_backup *backup = calloc(1, sizeof *backup);
-    int rc = backup == NULL ? PL_ENOMEM : add_node(backup, node);
+    int rc = backup == NULL ? PL_ENOMEM : add_sources(backup, node, why);
 
-    for (uint32_t i = 0; i < node->options.companion_count && rc == 0; i++)
-        rc = add_node(backup, node->options.companions[i]);
     if (rc == 0)
         rc = choose_copies(backup, node, why);
     if (rc == 0)

@@ -14,6 +14,15 @@
 struct pl_offline_backup;
 
 /**
+ * Call this before any backup of a member at rest. It applies the newest log of each group to its end, in memory only, so the
+ * replicas have every acknowledged write that is in the directories, and perhaps some that were still under way.
+ *
+ * `may_lack_writes`: a backup can be made, but nodes whose directories are not here may have acknowledged more.
+ * PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ */
+int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struct pl_reason *why);
+
+/**
  * As pl_backup_open(); `table` must last until it is closed. PL_EINVALID, with the partitions in `why`: no replica has those.
  */
 int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct pl_buf *manifest,

@@ -419,6 +419,18 @@ void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry)
         shard->member ? pl_group_position(shard->group, entry) : pl_journal_end(shard->files.journal);
 }
 
+int pl_shard_apply_whole_log(struct pl_shard *shard, struct pl_reason *why)
+{
+    for (uint64_t next = shard->applier->applied.entry + 1; next <= pl_group_last(shard->group); next++) {
+        int rc = apply_entry(shard, next, why);
+
+        if (rc != 0)
+            return rc;
+        pl_shard_set_applied(shard, next);
+    }
+    return pl_shard_reload_catalog(shard, why);
+}
+
 void pl_shard_count_applied_page(struct pl_shard *shard)
 {
     shard->applier->applied.changes++;

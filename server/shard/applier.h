@@ -28,6 +28,12 @@ const struct pl_applied *pl_shard_applied(const struct pl_shard *shard);
 /** The state was loaded or replaced, and is as of `entry`. A single server ignores that, and has its whole journal. */
 void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry);
 
+/**
+ * Apply the rest of a member's log, committed or not, and however much memory that takes. Only for a complete replica at rest:
+ * no checkpoint may follow. PL_ENOMEM, PL_EIO, PL_ECORRUPT.
+ */
+int pl_shard_apply_whole_log(struct pl_shard *shard, struct pl_reason *why);
+
 /** A state transfer has changed the state. */
 void pl_shard_count_applied_page(struct pl_shard *shard);
 

@@ -10,6 +10,19 @@
 
 #include <stdlib.h>
 
+struct pl_backup_log pl_backup_survey_log(const struct pl_shard *shard)
+{
+    struct pl_group_head last;
+
+    if (pl_shard_is_receiving(shard))
+        return (struct pl_backup_log){ 0 };
+    last = pl_group_head_at(shard->group, pl_group_last(shard->group));
+    return (struct pl_backup_log){ .member_id = shard->options.member_id,
+                                   .last_term = last.term,
+                                   .last_entry = last.index,
+                                   .members = last.members };
+}
+
 /* A copy that was handed off is newer than any of its own epoch, and older than the target's. */
 static int rank_copies(const struct pl_shard *shard, struct pl_snapshot *snapshot,
                        const struct pl_ownership *ownership, uint64_t *ranks)

@@ -4,9 +4,22 @@
 
 #include "shard/shard.h"
 
+/** Where the log of a replica at rest ends. */
+struct pl_backup_log {
+    uint16_t member_id; /* 0: its state is incomplete, and the rest is not set */
+    uint64_t last_term, last_entry;
+    struct pl_members members; /* as of that entry */
+};
+
+/** Shard's thread. */
+struct pl_backup_log pl_backup_survey_log(const struct pl_shard *shard);
+
 /** What a replica at rest can give to a backup that is made from several (node/offline_backup.h). */
 struct pl_backup_survey {
-    /** By partition; 0: it has no complete copy. Of two copies the one with the higher rank is newer, then by `applied_entry`. */
+    /**
+     * By partition; 0: it has no complete copy. Of two copies the one with the higher rank is newer, then by `applied_entry`.
+     * An odd rank is that of a copy that was handed off.
+     */
     uint64_t *ranks;
     uint64_t applied_entry;
     uint64_t catalog_version;

@@ -2,6 +2,8 @@
 #include "transfer/directory.h"
 
 #include "front/connection.h"
+#include "node/offline_backup.h"
+#include "transfer/progress.h"
 
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -107,6 +109,20 @@ static int compare_clusters(const struct pl_directory *directory, const struct p
     return 0;
 }
 
+/* A member's directory is only opened for a backup or an export. */
+static int prepare_member(const struct pl_directory *directory, struct pl_reason *why)
+{
+    bool may_lack_writes;
+    int rc = pl_offline_backup_prepare(directory->node, &may_lack_writes, why);
+
+    if (rc == 0 && may_lack_writes)
+        pl_progress_note(
+            "warning: acknowledged writes may be missing, because other nodes of the cluster may have "
+            "newer data. Start the nodes and use --connect, or give perilune backup a --data for "
+            "each node that is left");
+    return rc;
+}
+
 static int serve(struct pl_directory *directory, int *fd)
 {
     struct pl_loop_options options = { .node = directory->node,
@@ -139,6 +155,8 @@ int pl_directory_open(const struct pl_directory_options *options, struct pl_dire
         rc = open_node(directory, options, why);
     if (rc == 0)
         rc = compare_clusters(directory, options, why);
+    if (rc == 0 && pl_node_facts(directory->node)->node != 0)
+        rc = prepare_member(directory, why);
     if (rc == 0)
         rc = serve(directory, fd);
     if (rc != 0) {
