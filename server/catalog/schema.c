@@ -4,7 +4,6 @@
 #include "catalog/schema_recovery.h"
 #include "catalog/schema_region.h"
 #include "model/enforcement.h"
-#include "model/recovery_off.h"
 
 #include <cjson/cJSON.h>
 
@@ -489,7 +488,7 @@ int pl_schema_create_or_alter(struct pl_catalog *catalog, const struct pl_table 
     if (rc != 0)
         return rc;
     /* A rollback to an older module must not discard the history, which is needed most after a bad deployment. */
-    if (!pl_definition_mentions_recovery(definition))
+    if (definition->recovery_days == 0 && !definition->switches_recovery_off)
         completed->recovery_days = current->recovery_days;
     rc = pl_schema_alter(catalog, current, completed, code_hash, now_ms, change, why);
     pl_table_unref(completed);

@@ -151,6 +151,7 @@ struct pl_table {
     bool versions_filling; /* items from before it was global are still being listed */
 
     uint32_t recovery_days; /* 0: no point-in-time recovery */
+    bool switches_recovery_off; /* the JSON has "recovery_days": false. Copies and stored tables lack this */
     struct pl_table_history history;
     struct pl_table_origin origin;
     struct pl_table_backup backup;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/definition_reader.h"
 #include "model/json/json.h"
-#include "model/recovery_off.h"
 
 #include <stdlib.h>
 
@@ -63,14 +62,14 @@ static int take_ttl(const struct pl_definition_reader *l, const cJSON *json)
 
 static int take_recovery_days(const struct pl_definition_reader *l, const cJSON *definition)
 {
+    bool is_off = cJSON_IsFalse(pl_definition_field(definition, "recovery_days"));
     int64_t days = 0;
     int rc = 0;
 
-    if (cJSON_IsFalse(pl_definition_field(definition, "recovery_days")))
-        pl_definition_switch_recovery_off(l->table);
-    else
+    if (!is_off)
         rc = pl_definition_take_integer(l, NULL, definition, "recovery_days", 1, PL_RECOVERY_DAYS_MAX, &days);
     l->table->recovery_days = (uint32_t)days;
+    l->table->switches_recovery_off = is_off;
     return rc;
 }
 
