@@ -39,6 +39,7 @@ int pl_describe_tables(const struct pl_tables *tables, struct pl_buf *out);
 
 /**
  * BACKUPS, by id. Those of all tables if `table_name` is empty. Only system backups have the last two members.
+ * PL_ENOTABLE: there is neither a table nor a backup of a table with that name.
  *
  *     { "backups": [ { "id": 12, "name": "nightly", "table": "Orders", "type": "user" | "system",
  *                      "state": "creating" | "available", "created_ms": ..., "expires_ms": ..., "earliest_ms": ... } ] }

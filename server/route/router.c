@@ -336,8 +336,7 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
     if (table == NULL && pl_bytes_has_prefix(op->asked.table_name, pl_str(PL_BACKUP_PREFIX)))
         return PL_ENOBACKUP;
     if (table == NULL)
-        return pl_operation_refuse(op, PL_ENOTABLE, "Requested resource not found: Table: %.*s not found",
-                                   (int)op->asked.table_name.len, op->asked.table_name.data);
+        return PL_ENOTABLE;
     pl_table_unref(op->plan.table);
     op->plan.table = pl_table_ref(table);
     rc = measure(router, op, table);
@@ -356,6 +355,9 @@ static int describe(struct pl_router *router, struct pl_operation *op)
         rc = pl_describe_backups(pl_router_tables(router), op->asked.table_name, &op->bytes);
     else
         rc = describe_table(router, op);
+    if (rc == PL_ENOTABLE)
+        return pl_operation_refuse(op, rc, "Requested resource not found: Table: %.*s not found",
+                                   (int)op->asked.table_name.len, op->asked.table_name.data);
     op->reply.text = pl_buf_view(&op->bytes);
     return rc;
 }

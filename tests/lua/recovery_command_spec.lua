@@ -65,6 +65,7 @@ describe("recovery", function()
     local id = at:ask "RECOVERY BACKUP Things nightly":match '^OK {"backup":(%d+)}'
     assert.matches('"id":' .. id .. ',"name":"nightly","table":"Things"', at:ask "RECOVERY LIST")
     assert.are.equal('OK {"backups":[]}\n', at:ask "RECOVERY LIST Plain")
+    assert.matches("ResourceNotFoundException.*Thigns", refusal "RECOVERY LIST Thigns")
     assert.matches("BackupNotFoundException", refusal("RECOVERY DELETE Plain " .. id))
     assert.matches("BackupNotFoundException", refusal("RECOVERY RESTORE Plain AS Copy BACKUP " .. id))
     at:ask("RECOVERY RESTORE Things AS Copy BACKUP " .. id)
