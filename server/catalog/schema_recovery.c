@@ -1,16 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "catalog/schema_recovery.h"
 
+#include "base/timestamp.h"
 #include "catalog/schema.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
 enum {
     TRIM_STEP_MS = 10 * 60 * 1000, /* each step is a change of the catalog */
-    TIME_TEXT_BYTES = 64,
     HINT_BYTES = 128,
 };
 
@@ -379,19 +378,6 @@ static int delete_backup(const struct recovery *r)
     return erase_when_unread(r->catalog, backup, r->change);
 }
 
-static const char *write_time(char text[TIME_TEXT_BYTES], int64_t at_ms)
-{
-    int ms = (int)(at_ms % 1000);
-    time_t second = (time_t)(at_ms / 1000 - (ms < 0));
-    struct tm utc = { 0 };
-    size_t len;
-
-    gmtime_r(&second, &utc);
-    len = strftime(text, TIME_TEXT_BYTES, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(text + len, TIME_TEXT_BYTES - len, ".%03dZ", (ms + 1000) % 1000);
-    return text;
-}
-
 /* The end of an error's sentence. It is empty unless a dropped table with the same name has the time that was asked for. */
 static const char *point_to_dropped(char hint[HINT_BYTES], const struct recovery *r, struct pl_bytes name)
 {
@@ -417,7 +403,8 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
     const struct pl_recovery_request *request = r->request;
     struct pl_recovery_window window = pl_recovery_window(source, r->now_ms);
     int64_t beyond_ms = source->backup.kind == PL_BACKUP_NONE ? 1 + r->tolerance_ms : 0;
-    char earliest[TIME_TEXT_BYTES], latest[TIME_TEXT_BYTES], asked[TIME_TEXT_BYTES], hint[HINT_BYTES];
+    char earliest[PL_TIMESTAMP_BYTES], latest[PL_TIMESTAMP_BYTES], asked[PL_TIMESTAMP_BYTES],
+        hint[HINT_BYTES];
 
     if (source->backup.kind == PL_BACKUP_USER)
         return request->has_time
@@ -431,10 +418,12 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
     if (!request->has_time ||
         (request->at_ms >= window.earliest_ms && request->at_ms <= window.latest_ms + beyond_ms))
         return 0;
+    pl_timestamp_format(window.earliest_ms, earliest);
+    pl_timestamp_format(window.latest_ms, latest);
+    pl_timestamp_format(request->at_ms, asked);
     return pl_operation_refuse(
         r->op, PL_ERESTORETIME, "the table %.*s can be restored to times from %s to %s, but not to %s%s",
-        NAME(source->name), write_time(earliest, window.earliest_ms), write_time(latest, window.latest_ms),
-        write_time(asked, request->at_ms), point_to_dropped(hint, r, source->name));
+        NAME(source->name), earliest, latest, asked, point_to_dropped(hint, r, source->name));
 }
 
 /* These would take the restore's writes for those of clients. */

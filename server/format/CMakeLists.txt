@@ -20,6 +20,5 @@ add_library(pl_format STATIC
   output.c
   s3_manifest.c
   s3_read.c
-  s3_write.c
-  timestamp.c)
+  s3_write.c)
 target_link_libraries(pl_format PUBLIC pl_model PkgConfig::ZLIB PkgConfig::NETTLE ${CSV_LIBRARY})

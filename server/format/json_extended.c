@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "format/json_extended.h"
 
+#include "base/timestamp.h"
 #include "format/json_scan.h"
-#include "format/timestamp.h"
 #include "model/json/json.h"
 
 /* The text is validated, translated to Perilune's plain JSON, and parsed. Validation also limits the recursion. */

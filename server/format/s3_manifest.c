@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "format/s3_manifest.h"
 
+#include "base/timestamp.h"
 #include "format/cancel.h"
-#include "format/timestamp.h"
 
 #include <cjson/cJSON.h>
 #include <nettle/base64.h>

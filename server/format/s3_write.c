@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
+#include "base/timestamp.h"
 #include "format/formats.h"
 #include "format/json_lines.h"
 #include "format/output.h"
 #include "format/s3_manifest.h"
-#include "format/timestamp.h"
 
 #include <inttypes.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "transfer/export_order.h"
 
+#include "base/timestamp.h"
 #include "format/output.h"
-#include "format/timestamp.h"
 #include "transfer/progress.h"
 
 #include <inttypes.h>

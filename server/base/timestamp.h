@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_TIMESTAMP_H
-#define PL_FORMAT_TIMESTAMP_H
+#ifndef PL_BASE_TIMESTAMP_H
+#define PL_BASE_TIMESTAMP_H
 
 #include <stdint.h>
 

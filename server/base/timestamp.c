@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "format/timestamp.h"
+#include "base/timestamp.h"
 
 #include <ctype.h>
 #include <stdio.h>
