@@ -150,7 +150,7 @@ struct pl_table {
     uint32_t versions_id; /* of the keyspaces of versions, and of the count of tombstones; 0: a local table */
     bool versions_filling; /* items from before it was global are still being listed */
 
-    uint32_t recovery_days; /* 0: no point-in-time recovery */
+    uint32_t recovery_days;     /* 0: no point-in-time recovery */
     bool switches_recovery_off; /* the JSON has "recovery_days": false. Copies and stored tables lack this */
     struct pl_table_history history;
     struct pl_table_origin origin;

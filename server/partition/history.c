@@ -134,6 +134,25 @@ int pl_history_prev(struct pl_history_walk *walk)
     return read_record(walk, pl_snapshot_prev(walk->snapshot, &walk->key, &walk->value));
 }
 
+/* A binary search for the sequence number of the first later record. It stays between `low` and `high`. */
+int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms)
+{
+    uint64_t low = 0, high = UINT64_MAX;
+
+    while (low < high) {
+        uint64_t before = high - (high - low) / 2;
+        int rc = pl_history_seek_before(walk, before);
+
+        if (rc == 0 && walk->record.stored.at_ms > at_ms)
+            high = walk->record.sequence;
+        else if (rc == 0 || rc == PL_ENOTFOUND)
+            low = before;
+        else
+            return rc;
+    }
+    return pl_history_seek_before(walk, high);
+}
+
 /* ---- the clock ---------------------------------------------------------------------------------------- */
 
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall)

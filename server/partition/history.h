@@ -56,6 +56,8 @@ int pl_history_first(struct pl_history_walk *walk);
 int pl_history_next(struct pl_history_walk *walk);
 int pl_history_seek_before(struct pl_history_walk *walk, uint64_t sequence);
 int pl_history_prev(struct pl_history_walk *walk);
+/** Go to the newest record that was stored at `at_ms` or earlier. */
+int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms);
 
 /** The time of the write that is being evaluated. It raises the clock. */
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall);

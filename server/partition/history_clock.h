@@ -16,6 +16,9 @@ struct pl_history_clock {
     int64_t shared_ms; /* that time; 0: its first write chooses it */
 };
 
+/** A stored time that is further ahead of the wall clock shows that a clock was wrong. Members may differ by a little less. */
+enum { PL_HISTORY_AHEAD_MS_MAX = 15000 };
+
 static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_t at_ms)
 {
     if (at_ms > clock->last_ms)

@@ -177,7 +177,8 @@ int pl_describe_backups(const struct pl_tables *tables, struct pl_bytes table_na
         entry = cJSON_CreateObject();
         is_complete = cJSON_AddItemToArray(list, entry) && add_backup(entry, backup);
     }
-    if (is_complete && list->child == NULL && table_name.len > 0 && pl_tables_find(tables, table_name) == NULL) {
+    if (is_complete && list->child == NULL && table_name.len > 0 &&
+        pl_tables_find(tables, table_name) == NULL) {
         cJSON_Delete(json);
         return PL_ENOTABLE;
     }
