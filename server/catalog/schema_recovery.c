@@ -3,6 +3,7 @@
 
 #include "base/timestamp.h"
 #include "catalog/schema.h"
+#include "partition/history.h"
 
 #include <stdio.h>
 
@@ -249,6 +250,7 @@ int pl_schema_age_recovery(struct pl_catalog *catalog, int64_t now_ms, struct pl
 
 struct recovery {
     struct pl_catalog *catalog;
+    const struct pl_writer *writer;
     struct pl_operation *op;
     const struct pl_recovery_request *request;
     int64_t now_ms, tolerance_ms;
@@ -426,6 +428,51 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
         NAME(source->name), earliest, latest, asked, point_to_dropped(hint, r, source->name));
 }
 
+/* A later time in the source's history comes from a wrong clock. */
+static int64_t newest_possible_ms(const struct recovery *r, const struct pl_table *source)
+{
+    const struct pl_history_clock *clock = &r->writer->evaluator->history;
+    bool is_ahead = clock->ahead_since_ms != 0 && pl_history_clock_is_ahead(clock, r->now_ms);
+    int64_t at_ms = is_ahead && clock->ahead_since_ms < r->now_ms ? clock->ahead_since_ms : r->now_ms;
+
+    return source->backup.kind == PL_BACKUP_SYSTEM && source->backup.created_ms < at_ms
+               ? source->backup.created_ms
+               : at_ms;
+}
+
+/*
+ * After a clock was far ahead, the history has times that have not come yet, and all later writes get such times too. A restore
+ * would undo them all. They began at an unknown moment after the last write with a plausible time.
+ */
+static int check_clock(const struct recovery *r, const struct pl_table *source)
+{
+    int64_t limit_ms = newest_possible_ms(r, source) + PL_HISTORY_AHEAD_MS_MAX;
+    int64_t plausible_ms = source->history.since_ms, ahead_ms = 0;
+    char plausible[PL_TIMESTAMP_BYTES], ahead[PL_TIMESTAMP_BYTES];
+
+    for (uint32_t p = 0; p < r->writer->partition_count; p++) {
+        struct pl_history_walk walk = { r->writer->view->snapshot, source->history.id, (uint16_t)p };
+        int rc = pl_history_seek_before(&walk, UINT64_MAX);
+
+        if (rc == 0 && walk.record.stored.at_ms > limit_ms) {
+            ahead_ms = walk.record.stored.at_ms > ahead_ms ? walk.record.stored.at_ms : ahead_ms;
+            rc = pl_history_seek_time(&walk, limit_ms);
+        }
+        if (rc == 0 && walk.record.stored.at_ms > plausible_ms)
+            plausible_ms = walk.record.stored.at_ms;
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+    }
+    if (ahead_ms == 0 || r->request->at_ms <= plausible_ms)
+        return 0;
+    pl_timestamp_format(plausible_ms, plausible);
+    pl_timestamp_format(ahead_ms, ahead);
+    return pl_operation_refuse(r->op, PL_ERESTORETIME,
+                               "a clock was wrong, and writes to the table %.*s have times up to %s: restore "
+                               "the latest state, or a time up to %s",
+                               NAME(source->name), ahead, plausible);
+}
+
 /* These would take the restore's writes for those of clients. */
 static int check_patched(const struct recovery *r, const struct pl_table *source,
                          const struct pl_table *target)
@@ -494,6 +541,8 @@ static int restore(const struct recovery *r)
     if (source == NULL)
         return r->request->backup_id != 0 ? refuse_backup(r) : refuse_table(r);
     rc = check_time(r, source);
+    if (rc == 0 && r->request->has_time)
+        rc = check_clock(r, source);
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
         rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
     if (rc == 0)
@@ -508,10 +557,11 @@ static int restore(const struct recovery *r)
     return rc;
 }
 
-int pl_schema_recover(struct pl_catalog *catalog, struct pl_operation *op, int64_t now_ms,
+int pl_schema_recover(struct pl_catalog *catalog, const struct pl_writer *writer, struct pl_operation *op,
                       int64_t tolerance_ms, struct pl_buf *change)
 {
-    struct recovery r = { catalog, op, op->asked.recovery, now_ms, tolerance_ms, change };
+    struct recovery r = { catalog,      writer, op, op->asked.recovery, pl_clock_wall_ms(writer->clock),
+                          tolerance_ms, change };
 
     if (r.request->action == PL_RECOVERY_CREATE_BACKUP)
         return create_backup(&r);

@@ -4,6 +4,7 @@
 
 #include "catalog/catalog.h"
 #include "model/operation.h"
+#include "partition/writer.h"
 
 /**
  * The catalog's side of model/recovery.h: histories, backups, and the cuts of restores. The functions work as those of
@@ -14,8 +15,11 @@
  * clock. For a restore to a time, the same version raises the floor of later writes' times.
  */
 
-/** Carry out a RECOVER. A time may be `tolerance_ms` after `now_ms`, because another node's clock may have offered it. */
-int pl_schema_recover(struct pl_catalog *catalog, struct pl_operation *op, int64_t now_ms,
+/**
+ * Carry out a RECOVER. `writer` has a renewed view, and is only read. A time may be `tolerance_ms` in the future,
+ * because another node's clock may have offered it.
+ */
+int pl_schema_recover(struct pl_catalog *catalog, const struct pl_writer *writer, struct pl_operation *op,
                       int64_t tolerance_ms, struct pl_buf *change);
 
 /** True if `after` has a shorter recovery period for a table than `before`, and nothing new to be stored. */

@@ -67,6 +67,7 @@ bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options
     const struct pl_tables *tables = writer->catalog->tables;
     const struct pl_table *table = find_restore(tables, finished);
 
+    job->is_restore = table != NULL;
     job->fill_id = table != NULL ? table->origin.fill_id : 0;
     for (uint32_t i = 0; i < tables->count && job->fill_id == 0; i++) {
         table = tables->tables[i];

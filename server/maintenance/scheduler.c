@@ -2,6 +2,7 @@
 #include "maintenance/scheduler.h"
 
 #include "base/deadline.h"
+#include "base/timestamp.h"
 #include "catalog/catalog.h"
 #include "maintenance/cleanup.h"
 #include "maintenance/expiry.h"
@@ -129,8 +130,9 @@ static void fail_background_work(struct pl_maintenance *m, int rc, uint64_t now_
 {
     if (rc != m->background_failure && rc != PL_ETHROUGHPUT)
         pl_log(m->options.logger, PL_LOG_WARN,
-               m->background == PL_BACKGROUND_FILLING ? "an index cannot be filled for now"
-                                                      : "what was dropped cannot be swept for now",
+               m->background != PL_BACKGROUND_FILLING ? "what was dropped cannot be swept for now"
+               : m->backfill.is_restore               ? "a restore or backup cannot continue for now"
+                                                      : "an index cannot be filled for now",
                "%s", pl_reason_text(NULL, rc));
     m->background_failure = rc;
     m->failed_ns = now_ns;
@@ -188,6 +190,26 @@ void pl_maintenance_tick(struct pl_maintenance *m, uint64_t now_ns)
 
 /* ---- timed work --------------------------------------------------------------------------------------- */
 
+/* Once a future time has come, the history no longer shows that it was wrong. Only the log does. */
+static void watch_history_clock(const struct pl_maintenance *m, const struct pl_writer *writer)
+{
+    struct pl_history_clock *clock = &writer->evaluator->history;
+    int64_t now_ms = pl_clock_wall_ms(writer->clock);
+    char ahead[PL_TIMESTAMP_BYTES];
+
+    if (!pl_history_clock_is_ahead(clock, now_ms)) {
+        clock->ahead_since_ms = 0;
+        return;
+    }
+    if (clock->ahead_since_ms != 0)
+        return;
+    clock->ahead_since_ms = now_ms;
+    pl_timestamp_format(clock->last_ms, ahead);
+    pl_log(m->options.logger, PL_LOG_WARN, "writes get a time in the future",
+           "a clock was wrong: for point-in-time recovery, all writes until %s count as made at that time",
+           ahead);
+}
+
 /* 1: there is more to do. 0: nothing until the next period. */
 static int run_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl_writer *writer)
 {
@@ -197,8 +219,10 @@ static int run_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl_w
         return rc;
     if (kind == EXPIRY)
         return pl_reaper_step(&m->reaper, writer, m->is_busy);
-    if (kind == HISTORY)
+    if (kind == HISTORY) {
+        watch_history_clock(m, writer);
         return pl_history_trim_step(&m->history, writer);
+    }
     if (kind == PURGE)
         return pl_purge_step(&m->purge, writer);
     return kind == TOKENS ? pl_token_sweeper_step(&m->tokens, writer) : pl_trim_step(&m->trim, writer);

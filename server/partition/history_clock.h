@@ -12,8 +12,9 @@
  */
 struct pl_history_clock {
     int64_t last_ms;
-    bool is_shared;    /* a transaction is evaluated, whose writes get one time */
-    int64_t shared_ms; /* that time; 0: its first write chooses it */
+    int64_t ahead_since_ms; /* the wall time at which maintenance first found it ahead; 0: it is not */
+    bool is_shared;         /* a transaction is evaluated, whose writes get one time */
+    int64_t shared_ms;      /* that time; 0: its first write chooses it */
 };
 
 /** A stored time that is further ahead of the wall clock shows that a clock was wrong. Members may differ by a little less. */
@@ -23,6 +24,11 @@ static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_
 {
     if (at_ms > clock->last_ms)
         clock->last_ms = at_ms;
+}
+
+static inline bool pl_history_clock_is_ahead(const struct pl_history_clock *clock, int64_t now_ms)
+{
+    return clock->last_ms > now_ms + PL_HISTORY_AHEAD_MS_MAX;
 }
 
 /** The time that a write would get now. */

@@ -10,6 +10,7 @@
 #include "shard/cross_group.h"
 #include "shard/health.h"
 #include "shard/internal.h"
+#include "shard/maintain.h"
 #include "shard/modules.h"
 #include "shard/pipeline.h"
 
@@ -104,10 +105,10 @@ static int evaluate_write(struct pl_shard *shard, struct pl_operation *op)
 static int apply_schema(struct pl_shard *shard, struct pl_operation *op, struct pl_catalog *next,
                         struct pl_buf *change)
 {
-    int64_t now_ms = pl_clock_wall_ms(&shard->options.clock);
+    struct pl_writer writer = pl_shard_writer(shard);
     int rc = op->name == PL_OP_RECOVER
-                 ? pl_schema_recover(next, op, now_ms, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
-                 : pl_schema_request_apply(next, op, pl_shard_script(shard), now_ms, change);
+                 ? pl_schema_recover(next, &writer, op, shard->member ? CLOCK_TOLERANCE_MS : 0, change)
+                 : pl_schema_request_apply(next, op, writer.script, pl_clock_wall_ms(writer.clock), change);
 
     if (rc == 0)
         rc = pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,

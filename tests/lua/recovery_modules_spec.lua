@@ -14,9 +14,12 @@ local function write_module(fields)
 end
 
 local function expect_log(pattern)
-  local file = assert(io.open(folder .. "/log"))
-  local text = file:read "a"
-  file:close()
+  local text
+  for _ in polling() do
+    local file <close> = assert(io.open(folder .. "/log"))
+    text = file:read "a"
+    if text:find(pattern) then break end
+  end
   assert.matches(pattern, text)
 end
 
@@ -58,7 +61,7 @@ describe("recovery", function()
   end)
 
   it("starts with the module of a table that is being restored, which takes it over as it becomes active", function()
-    local count = 5000
+    local count = 10000
     serve()
     db:must 'CREATE Things {"partition_key":"Id:N","recovery_days":1}'
     for id = 1, count do db.client:send('PUT Things {"Id":%d,"V":"old"}', id) end
@@ -87,6 +90,26 @@ describe("recovery", function()
     serve()
     assert.are.equal(3, db:number("DESCRIBE Things", "recovery_days"))
     assert.matches('"ok":true', db:must "CHECK")
+  end)
+
+  it("warns after a clock was far ahead, and has exact times again after it was switched off", function()
+    serve()
+    db:must 'CREATE Things {"partition_key":"Id:N","recovery_days":1}'
+    surroundings.set_clock(folder .. "/clock", 36000)
+    db:must 'PUT Things {"Id":1}'
+    surroundings.set_clock(folder .. "/clock", 0)
+    db:must 'PUT Things {"Id":2}'
+    expect_log "writes get a time in the future"
+    assert.matches("^ERR InvalidRestoreTime.*a clock was wrong",
+      db:ask(recovery.restore_request("Things", "Then", "AT " .. db:moment "Things")))
+
+    db:must 'ALTER Things {"recovery_days":null}'
+    db:stop()
+    serve()
+    db:must 'ALTER Things {"recovery_days":1}'
+    db:must 'PUT Things {"Id":3}'
+    db:restore("Things", "Then", "AT " .. db:moment "Things")
+    assert.are.equal(3, #db:rows "Then")
   end)
 
   it("names the time that it refuses, and the dropped table that has it", function()

@@ -130,6 +130,12 @@ describe("a bank in a ring with recovery", function()
       states[table.concat(again)] = true
     end
     assert.is_truthy(next(states, (next(states))), "all times had the same items")
+    for i = 1, NODES do
+      cluster.wait_until("an unknown table is refused", function()
+        local said = nodes["n" .. i]:shell("-c", "RECOVERY LIST Unknown")
+        return said:find "ResourceNotFound.*Unknown", said
+      end)
+    end
     cluster.says(must("n1", "CHECK"), '"ok":true')
   end)
 end)

@@ -328,6 +328,48 @@ static void times_do_not_go_back_with_the_clock_even_after_a_crash(void)
     finish();
 }
 
+static void a_time_that_would_omit_writes_after_a_wrong_clock_is_refused(void)
+{
+    begin(RECOVERABLE);
+    for (int i = 0; i < TIMES; i++, r.wall_ms++)
+        write_at_random(3, 80);
+    dump(&dumps[0]);
+    r.wall_ms = BEGIN_MS + HOUR_MS;
+    write_at_random(20, 80);
+    r.wall_ms = BEGIN_MS + 1000;
+    crash();
+    write_at_random(20, 80);
+    dump(&dumps[1]);
+    r.wall_ms = BEGIN_MS + 2000;
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 1500) == PL_ERESTORETIME && table("Copy") == NULL);
+    CHECK_MSG(strstr(r.why.text, "up to 2026-01-01T01:00:00.000Z: ") != NULL &&
+                  strstr(r.why.text, "a time up to 2026-01-01T00:00:00.049Z") != NULL,
+              "%s", r.why.text);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 50) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + 49, &dumps[0]) && restores_to(0, 0, &dumps[1]));
+    CHECK(schema(&r, PL_OP_DROP, "Things", "") == 0);
+    r.wall_ms = BEGIN_MS + 2 * (int64_t)HOUR_MS;
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 1500) == PL_ERESTORETIME && restores_to(0, 0, &dumps[1]));
+    finish();
+}
+
+static void a_time_stays_refused_while_the_clock_passes_the_wrong_times(void)
+{
+    begin(RECOVERABLE);
+    for (int i = 1; i <= 4; i++) {
+        r.wall_ms = BEGIN_MS + i * (int64_t)HOUR_MS;
+        CHECK(write_item(1, i) == 0);
+    }
+    pass_time(-2 * (int64_t)HOUR_MS);
+    CHECK(write_item(2, 1) == 0);
+    pass_time(HOUR_MS + 1000);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2 * (int64_t)HOUR_MS + 1000) == PL_ERESTORETIME);
+    pass_time(HOUR_MS);
+    dump(&dumps[0]);
+    CHECK(restores_to(0, r.wall_ms, &dumps[0]));
+    finish();
+}
+
 static void no_later_write_gets_a_time_that_was_restored(void)
 {
     begin(RECOVERABLE);
@@ -369,6 +411,20 @@ static void a_restore_continues_after_crashes_while_the_source_changes(void)
     }
     CHECK(rounds > 1 && equals("Copy", &dumps[0]));
     CHECK(schema(&r, PL_OP_ALTER, "Copy", "{\"ttl\":\"T\"}") == 0 && table("Copy")->origin.at_ms == at_ms);
+    finish();
+}
+
+static void an_old_item_that_a_newer_index_cannot_take_is_restored_without_an_entry(void)
+{
+    int64_t at_ms;
+
+    begin(RECOVERABLE);
+    put(&r, "{\"P\":1,\"K\":\"k\",\"W\":\"text\"}");
+    dump(&dumps[0]);
+    at_ms = r.wall_ms++;
+    put(&r, "{\"P\":1,\"K\":\"k\",\"W\":1}");
+    CHECK(schema(&r, PL_OP_ALTER, "Things", "{\"indexes\":{\"ByW\":{\"partition_key\":\"W:N\"}}}") == 0);
+    CHECK(restores_to(0, at_ms, &dumps[0]));
     finish();
 }
 
@@ -618,8 +674,11 @@ int main(void)
     RUN(an_expiry_is_undone_and_the_copy_does_not_expire);
     RUN(the_writes_of_a_transaction_share_one_time);
     RUN(times_do_not_go_back_with_the_clock_even_after_a_crash);
+    RUN(a_time_that_would_omit_writes_after_a_wrong_clock_is_refused);
+    RUN(a_time_stays_refused_while_the_clock_passes_the_wrong_times);
     RUN(no_later_write_gets_a_time_that_was_restored);
     RUN(a_restore_continues_after_crashes_while_the_source_changes);
+    RUN(an_old_item_that_a_newer_index_cannot_take_is_restored_without_an_entry);
     RUN(a_backup_file_does_not_offer_a_half_restored_table);
     RUN(a_restore_takes_overrides_and_refuses_what_it_cannot_do);
     RUN(a_backup_needs_a_history_only_while_it_is_filled);
