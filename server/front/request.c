@@ -479,21 +479,29 @@ static bool sum_stats(struct pl_request *request)
     return pl_ring_walk_run(request->loop, op, request->link);
 }
 
+static bool refuse_table(struct pl_request *request, struct pl_bytes table)
+{
+    return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
+                                                 "Requested resource not found: Table: %.*s not found",
+                                                 (int)pl_bytes_shortened(table, 256).len, table.data));
+}
+
 /* A table's figures are the leader's, where its writes and triggers run. */
 static bool run_stats(struct pl_request *request)
 {
     const struct pl_role *role = request->loop->role;
     struct pl_bytes table = request->line.word;
 
+    /* The walk would find a backup by this name, and the permission is not that of the backup's table. */
+    if (pl_bytes_has_prefix(table, pl_str(PL_BACKUP_PREFIX)))
+        return refuse_table(request, table);
     if (table.len > 0 && request->loop->is_spread)
         return sum_stats(request);
     if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
         !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
         return end_with(request, PL_ENOTLEADER);
     if (table.len > 0 && pl_tables_find(pl_loop_tables(request->loop), table) == NULL)
-        return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
-                                                     "Requested resource not found: Table: %.*s not found",
-                                                     (int)pl_bytes_shortened(table, 256).len, table.data));
+        return refuse_table(request, table);
     pl_node_stats(request->loop->attachment, table, &request->answer);
     return true;
 }

@@ -357,6 +357,11 @@ for (const [what, start] of Object.entries(SERVERS)) {
       await assert.rejects(clients["read-other"].call("DescribeBackup", { BackupArn: second.BackupArn }), { name: "AccessDeniedException" });
     });
 
+    it("does not take a backup for a table in STATS", { skip: what.includes("older") }, async () => {
+      const { backup } = JSON.parse((await clients.root.ask("RECOVERY BACKUP Other measured")).slice(3));
+      assert.match(await clients.root.ask(`STATS backup:${backup}`), /^ERR ResourceNotFoundException/);
+    });
+
     // Right after a change of the tables, a node without data forwards these lists.
     it("lists only the tables and streams that a key may see, in full pages", async () => {
       const hidden = Array.from({ length: 105 }, (_, i) => `Nobody${i}`), visible = ["Other", "Other1", "Other2"];
