@@ -165,7 +165,10 @@ static bool is_status_query(const struct pl_line *line)
            (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0);
 }
 
-/* A raw import gets one line in the log, and not one for each item. */
+/*
+ * A raw import gets one line in the log, and not one for each item. A table's definition is left out, but RECOVERY keeps its
+ * arguments, because only they say what it does.
+ */
 static void audit_action(struct pl_connection *c, const struct pl_line *line, const struct pl_operation *op,
                          const struct pl_access *access)
 {
@@ -178,7 +181,8 @@ static void audit_action(struct pl_connection *c, const struct pl_line *line, co
         (void)remember(&c->auth.raw_table, access->name); /* without memory, the next one is logged too */
         request = "RAW";
         subject = access->name;
-    } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA) {
+    } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA &&
+               op->name != PL_OP_RECOVER) {
         subject = access->name;
     }
     if (!is_status_query(line))

@@ -130,12 +130,14 @@ for (const [what, start] of [["one node", (flags) => startNode(...flags, "--io-t
       for (let i = 0; i < 25; i++) await ops.ask(`DROP MineMissing${i}`);
       for (let i = 0; i < 3; i++) await ops.ask('PUT Mine {"p":"private"} RAW');
       await assert.rejects(ops.call("DeleteTable", { TableName: "MineMissing" }));
+      await ops.ask("RECOVERY RESTORE Mine AS MineCopy");
       await root.ask("RELOAD CHECK");
       await root.ask("BACKUP Mine");
       await until(() => log().includes("allowed an administrative request: id=root address=127.0.0.1 BACKUP Mine\n"));
       for (const [id, details] of [["app", "DROP needs admin on Mine"], ["app", "PUT needs write on Other"], ["app", "Scan needs read on Other"]])
         assert.ok(log().includes(`denied a request: id=${id} address=127.0.0.1 ${details}\n`), details);
-      for (const [id, details] of [["ops", "DROP MineMissing24"], ["ops", "RAW Mine"], ["ops", "DeleteTable MineMissing"], ["root", "RELOAD CHECK"]])
+      for (const [id, details] of [["ops", "DROP MineMissing24"], ["ops", "RAW Mine"], ["ops", "DeleteTable MineMissing"],
+        ["ops", "RECOVERY RESTORE Mine AS MineCopy"], ["root", "RELOAD CHECK"]])
         assert.equal(log().split(`allowed an administrative request: id=${id} address=127.0.0.1 ${details}\n`).length, 2, details);
       assert.doesNotMatch(log(), /private/);
     });
