@@ -208,14 +208,14 @@ void pl_flow_sleep(struct pl_flow *flow, pl_flow_step *step)
     flow->due_ms = pl_regions_after(flow->regions, 1);
 }
 
-static bool is_late(const struct pl_flow *flow)
+bool pl_flow_is_late(const struct pl_flow *flow)
 {
     return pl_regions_now_ms(flow->regions) >= flow->deadline_ms;
 }
 
 void pl_flow_retry(struct pl_flow *flow)
 {
-    if (is_late(flow))
+    if (pl_flow_is_late(flow))
         pl_flow_fail(flow, PL_EREGION, "%.*s is being changed: try again", PL_SHOWN(flow->name));
     else
         pl_flow_sleep(flow, pl_flow_begin);
@@ -355,7 +355,7 @@ static void check_survey(struct pl_flow *flow)
     }
     if (is_complete)
         flow->after(flow);
-    else if (is_late(flow))
+    else if (pl_flow_is_late(flow))
         pl_flow_fail(flow, PL_EREGION, "%.*s waits for a transaction or a change of its definition",
                      PL_SHOWN(flow->name));
     else
@@ -392,7 +392,7 @@ static void await_table(struct pl_flow *flow)
     take_table(flow);
     if (flow->table == NULL ? id != 0 : flow->table->id != id || flow->table->version != version)
         flow->after(flow);
-    else if (is_late(flow))
+    else if (pl_flow_is_late(flow))
         pl_flow_fail(flow, PL_EUNSURE, "the change of %.*s has not reached this node", PL_SHOWN(flow->name));
     else
         pl_flow_sleep(flow, await_table);

@@ -55,6 +55,9 @@ void *pl_flow_state(struct pl_flow *flow, size_t size);
 /** Continue the flows that have slept long enough, or after pl_regions_stop() end them. */
 void pl_flow_tick(struct pl_regions *regions);
 
+/** Whether ten times `hello_ms` have passed since the flow was made. */
+bool pl_flow_is_late(const struct pl_flow *flow);
+
 /* Calls. They belong to the flow, and have their outcome in the next step. NULL: there will be no next step. */
 
 /** `request` gets the table's name, id, version and incarnation. */

@@ -330,7 +330,26 @@ void pl_region_leave(struct pl_flow *flow, bool is_forced, bool drops, pl_flow_s
         fail(flow, rc, &why);
 }
 
-/* An active region passes on what it has. If none is left, all the others need everything themselves. */
+static void ask_for_handover(struct pl_flow *flow);
+
+/*
+ * The next run of the duty would take new marks. Those move on with each write that is received, so while clients write in
+ * another region, that region would never reach them in time.
+ */
+static void keep_asking(struct pl_flow *flow)
+{
+    const struct pl_table *newest = flow->watch->table;
+
+    if (newest != NULL && newest->version == flow->table->version && !pl_flow_is_late(flow))
+        pl_flow_sleep(flow, ask_for_handover);
+    else
+        pl_flow_end(flow);
+}
+
+/*
+ * An active region passes on what it has. If all the others are leaving too, each needs everything itself. One that is copying
+ * must become active first, because it cannot do so once its source is removed.
+ */
 static void check_handover(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
@@ -340,7 +359,7 @@ static void check_handover(struct pl_flow *flow)
     for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
         bool is_active = false, has_all = pl_region_has_all(flow, other, &is_active, &why);
 
-        all_have_it = all_have_it && has_all;
+        all_have_it = all_have_it && has_all && other->state == PL_GLOBAL_LEAVING;
         is_safe = is_safe || (has_all && is_active);
     }
     if (is_safe || all_have_it)
@@ -348,7 +367,7 @@ static void check_handover(struct pl_flow *flow)
     else if (why.text[0] != '\0')
         fail(flow, PL_EREGION, &why);
     else
-        pl_flow_end(flow);
+        keep_asking(flow);
 }
 
 static void ask_for_handover(struct pl_flow *flow)
