@@ -147,15 +147,22 @@ void pl_region_serve_join(struct pl_flow *flow)
         refuse_items(flow);
 }
 
-/* The request may be repeated after the table has left. */
+/* The request may be repeated after the table has left. A region that was removed by force may not know that yet. */
 void pl_region_serve_leave(struct pl_flow *flow)
 {
     const struct pl_global *global = has_incarnation(flow->table) ? flow->table->global : NULL;
 
     if (global != NULL && global->own == pl_message_number(&flow->request, "source", UINT64_MAX) &&
-        pl_region_is_removed(global, global->own))
+        pl_region_is_removed(global, global->own)) {
         answer_view(flow);
-    else if (!pl_region_refuses_source(flow))
+        return;
+    }
+    if (pl_region_refuses_source(flow))
+        return;
+    if (pl_region_find_live(global, flow->region) == NULL)
+        pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s does not count %.*s among its regions",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+    else
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
 }
 
