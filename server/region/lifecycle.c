@@ -223,6 +223,12 @@ int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
             "%.*s in %.*s was made global separately, so nothing is replicated: run perilune "
             "region rejoin %.*s --discard in the region whose items may be deleted",
             PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
+    if (pl_region_is_removed(global, view->global.own) && pl_region_is_removed(&view->global, global->own))
+        return pl_reason_set(
+            why, PL_EREGION,
+            "%.*s and this region have removed each other, so nothing is replicated: run perilune "
+            "region rejoin %.*s --discard in the region whose items may be deleted",
+            PL_SHOWN(region), PL_SHOWN(flow->name));
     return 0;
 }
 

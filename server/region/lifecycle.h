@@ -23,7 +23,7 @@ void pl_region_lifecycle_tick(struct pl_regions *regions, struct pl_region_watch
 int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view,
                             struct pl_reason *why);
 
-/** PL_EREGION, with the command that helps, if the table in `region` was replaced, is detached, or is another global table. */
+/** PL_EREGION, with the command that helps, if the table in `region` was replaced, is detached, or is split from this one. */
 int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
                          const struct pl_region_view *view, struct pl_reason *why);
 

@@ -1,5 +1,6 @@
 --- What operators get wrong with global tables, and that each message names a way out that works.
 local cluster = require "cluster"
+local line_client = require "line_client"
 local regions = require "regions"
 local server = require "server"
 local stand_in = require "stand_in"
@@ -113,6 +114,60 @@ describe("mistakes with global tables", function()
       must("eu", "DROP " .. name)
       wait_for("eu", "DESCRIBE " .. name, "ResourceNotFoundException")
     end
+  end)
+
+  it("a region leaves while clients keep writing in the other", function()
+    share "Busy"
+    local client <close> = line_client.connect(nodes.eu.address)
+    local count, deadline = 0, os.time() + 20
+    local function write() count = count + 1; assert.are.equal("OK", client:ask('PUT Busy {"P":"%d"}', count)) end
+    repeat write() until ask("us", 'GET Busy {"P":"10"}'):find "10"
+    must("us", "REGION REMOVE Busy us")
+    repeat
+      write()
+      assert(os.time() < deadline, "us is still leaving")
+    until must("us", "REGION LIST Busy"):find "detached"
+  end)
+
+  it("a table that is dropped during its first copy becomes active in the new region", function()
+    local names = { "Moved1", "Moved2", "Moved3", "Moved4", "Moved5", "Moved6" }
+    regions.set_links("cut", "eu", "us", true)
+    finally(function() regions.set_links("up", "eu") end)
+    for _, name in ipairs(names) do
+      must("us", "CREATE %s %s", name, KEY)
+      must("us", 'PUT %s {"P":"first"}', name)
+      must("us", "REGION ADD %s eu", name)
+      must("us", "DROP " .. name)
+    end
+    regions.set_links("up", "eu")
+    for _, name in ipairs(names) do
+      wait_for("us", "DESCRIBE " .. name, "ResourceNotFoundException")
+      wait_for("eu", ('GET %s {"P":"first"}'):format(name), '{"P":"first"}')
+    end
+  end)
+
+  it("a region that was removed by force cannot make the other leave and drop the table", function()
+    share "Shared"
+    local source = must("us", 'REGION SYNC Shared {"from":"eu","to":"us"}'):match '"incarnation":(%d+)'
+    expect(0, "OK", "us", "remove", "Shared", "eu", "--force")
+    says(ask("us", 'REGION LEAVE Shared {"from":"eu","to":"us","source":%s,"drop":true}', source),
+      "Shared in us does not count eu among its regions")
+    must("us", 'PUT Shared {"P":"second"}')
+  end)
+
+  it("regions that have removed each other by force report the split, until one rejoins", function()
+    must("eu", "CREATE Mutual " .. IN_BOTH)
+    must("us", "CREATE Mutual " .. IN_BOTH)
+    wait_for("eu", "REGION LIST Mutual", '"region":"us","state":"active"')
+    expect(0, "OK", "us", "pause", "eu")
+    expect(0, "OK", "us", "remove", "Mutual", "eu", "--force")
+    expect(0, "OK", "eu", "remove", "Mutual", "us", "--force")
+    expect(0, "OK", "us", "resume", "eu")
+    must("us", 'PUT Mutual {"P":"kept"}')
+    for _, name in ipairs { "us", "eu" } do wait_for(name, "REGION LIST Mutual", "have removed each other") end
+    expect(0, "OK", "eu", "remove", "Mutual", "eu")
+    wait_for("eu", "REGION REJOIN Mutual DISCARD", "OK")
+    wait_for("eu", 'GET Mutual {"P":"kept"}', '{"P":"kept"}')
   end)
 
   it("a restart without the other region, or without a link to it, shows no small lag", function()
