@@ -369,7 +369,7 @@ static int add_stats(void *state, const struct pl_table *table, cJSON *json)
     uint32_t count;
 
     enter(driver);
-    count = pl_regions_stats(driver->machine, table, 0, pl_node_partition_count(driver->options.node), stats);
+    count = pl_regions_stats(driver->machine, table, stats);
     for (uint32_t i = 0; i < count && is_whole; i++)
         is_whole = add_region(regions, &stats[i]);
     pthread_mutex_unlock(&driver->machine_lock);

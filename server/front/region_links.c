@@ -12,8 +12,8 @@ enum {
     REFUSING_MS = 5000,
 };
 
-struct pl_region_link {
-    struct pl_region_link *next;
+struct pl_region_connection {
+    struct pl_region_connection *next;
     struct pl_region_links *links;
     struct pl_line_client *client;
     uint32_t region;
@@ -21,7 +21,7 @@ struct pl_region_link {
 };
 
 struct request {
-    struct pl_region_link *link;
+    struct pl_region_connection *link;
     void *call;
     bool is_hello;
 };
@@ -29,7 +29,7 @@ struct request {
 /* The secret is looked up each time, so a reload of the keys file rotates it. */
 static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why)
 {
-    const struct pl_region_links *links = ((struct pl_region_link *)state)->links;
+    const struct pl_region_links *links = ((struct pl_region_connection *)state)->links;
     const struct pl_access_key *key =
         pl_access_key_find(&links->loop->options.settings.access_keys, pl_str(links->user));
     char proof[PL_ACCESS_PROOF_LEN];
@@ -44,16 +44,16 @@ static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct 
 
 static void closed(void *state)
 {
-    struct pl_region_link *link = state;
+    struct pl_region_connection *link = state;
 
     link->links->open--;
     uv_async_send(&link->links->loop->wake);
     free(link);
 }
 
-static int open_link(struct pl_region_links *links, uint32_t region, struct pl_region_link **out)
+static int open_link(struct pl_region_links *links, uint32_t region, struct pl_region_connection **out)
 {
-    struct pl_region_link *link = malloc(sizeof *link);
+    struct pl_region_connection *link = malloc(sizeof *link);
     struct pl_line_client_options options = { .loop = &links->loop->uv,
                                               .scratch = &links->loop->scratch->wire,
                                               .addresses = &links->peers->each[region].addresses,
@@ -68,7 +68,7 @@ static int open_link(struct pl_region_links *links, uint32_t region, struct pl_r
 
     if (link == NULL)
         return PL_ENOMEM;
-    *link = (struct pl_region_link){ .links = links, .region = region };
+    *link = (struct pl_region_connection){ .links = links, .region = region };
     if (pl_line_client_open(&options, &link->client) != 0) {
         free(link);
         return PL_ENOMEM;
@@ -79,7 +79,7 @@ static int open_link(struct pl_region_links *links, uint32_t region, struct pl_r
 }
 
 /* A node that is cut off from its cluster still answers, but only with errors. Another node of its region may do better. */
-static void judge_address(struct pl_region_link *link, bool is_error)
+static void judge_address(struct pl_region_connection *link, bool is_error)
 {
     uint64_t now_ms = uv_now(&link->links->loop->uv);
 
@@ -137,7 +137,7 @@ static void done(void *state, int rc, const struct pl_reason *why, struct pl_byt
 static int send_line(struct pl_region_links *links, uint32_t region, uint32_t timeout_ms,
                      struct request *request)
 {
-    struct pl_region_link **at = &links->first;
+    struct pl_region_connection **at = &links->first;
     int rc = PL_EOVERLOAD;
 
     for (uint32_t tried = 0; rc == PL_EOVERLOAD && tried < LINKS_MAX; at = &(*at)->next) {

@@ -16,7 +16,7 @@ struct pl_region_links {
     /** `text` is the JSON after "OK ", or an error message. `rc` is PL_EINVALID for a ValidationException. */
     void (*replied)(struct pl_region_links *links, void *call, int rc, struct pl_bytes text);
 
-    struct pl_region_link *first;
+    struct pl_region_connection *first;
     uint32_t open; /* when it falls, the loop is woken */
     bool is_closing;
     struct pl_buf line;

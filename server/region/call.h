@@ -18,7 +18,7 @@ struct pl_region_call {
     struct pl_region_call *link; /* the driver's */
     struct pl_regions *regions;
     uint64_t begun_ms;
-    int region;  /* that was asked */
+    int region;  /* that was asked: see pl_regions_index() */
     bool is_raw; /* the reply is not one object, and stays in `memory` as it came */
 
     int rc;
@@ -33,7 +33,7 @@ struct pl_region_call {
 struct pl_region_call *pl_region_call_run(struct pl_regions *regions,
                                           const struct pl_region_request *request);
 
-/** `region` may be this one, or PL_REGION_UNKNOWN. It fails if `request` lacks memory, or the link is paused. */
+/** `region` may be this one. The call fails if it is not in --regions, its link is paused, or `request` lacks memory. */
 struct pl_region_call *pl_region_call_send(struct pl_regions *regions, struct pl_bytes region,
                                            const struct pl_buf *request, uint32_t timeout_tenths);
 

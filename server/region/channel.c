@@ -10,7 +10,7 @@
  *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"bytes":..,"waits":true,"acknowledges":..}
  *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"clock_floor_us":..,"caught_up":true}]}
  *
- * model/version.h has the form of the rows.
+ * model/version.h describes the rows.
  */
 enum {
     REPLY_BYTES_MIN = 4 << 10,
@@ -38,7 +38,7 @@ struct arrival {
 };
 
 struct channel {
-    struct pl_region_source *source;
+    struct pl_channel_source *source;
     struct pl_arc arc;
     uint16_t partition;
     bool is_led, is_loaded;
@@ -64,8 +64,8 @@ struct channel {
     uint64_t received, duplicates, conflicts;
 };
 
-struct pl_region_source {
-    struct pl_region_source *next;
+struct pl_channel_source {
+    struct pl_channel_source *next;
     struct pl_regions *regions;
     struct pl_region_watch *watch;
     uint64_t id;
@@ -77,7 +77,7 @@ struct pl_region_source {
 
 static void advance(struct channel *channel);
 
-static struct pl_bytes region_of(const struct pl_region_source *source)
+static struct pl_bytes region_of(const struct pl_channel_source *source)
 {
     return source->regions->options.names[source->region];
 }
@@ -105,7 +105,7 @@ static void reset(struct channel *channel)
 /* A purge or an election makes one attempt fail, so only later failures pause for long, and are reported. */
 static void fail(struct channel *channel, const char *message)
 {
-    struct pl_region_source *source = channel->source;
+    struct pl_channel_source *source = channel->source;
     uint32_t steps = channel->failures < BACKOFF_STEPS ? channel->failures : BACKOFF_STEPS;
     struct pl_reason why;
 
@@ -134,7 +134,7 @@ static struct pl_region_call *await(struct channel *channel, struct pl_region_ca
 static void run(struct channel *channel, struct pl_region_request request,
                 void (*done)(struct pl_region_call *call))
 {
-    const struct pl_region_source *source = channel->source;
+    const struct pl_channel_source *source = channel->source;
 
     request.table = source->watch->table->name;
     request.own = source->watch->table->global->own;
@@ -281,7 +281,7 @@ static uint64_t bytes_to_ask(const struct channel *channel)
 /* Only the stored position is acknowledged, and not `after`, whose pages may still be lost. */
 static void pull(struct channel *channel)
 {
-    struct pl_region_source *source = channel->source;
+    struct pl_channel_source *source = channel->source;
     struct pl_regions *regions = source->regions;
     uint64_t now_ms = pl_regions_now_ms(regions);
     struct pl_buf request = { 0 };
@@ -370,14 +370,14 @@ static void add_source(struct pl_regions *regions, struct pl_region_watch *watch
                        const struct pl_incarnation *other)
 {
     uint32_t partitions = regions->options.partition_count;
-    uint32_t count = other->partition_count > partitions ? other->partition_count : partitions;
+    uint32_t count = pl_regions_arc_count(regions, other);
     int region = pl_regions_index(regions, other->region);
-    struct pl_region_source *source =
+    struct pl_channel_source *source =
         region >= 0 ? calloc(1, sizeof *source + count * sizeof source->channels[0]) : NULL;
 
     if (source == NULL)
         return;
-    *source = (struct pl_region_source){ watch->sources, regions, watch, other->id, region, .count = count };
+    *source = (struct pl_channel_source){ watch->sources, regions, watch, other->id, region, .count = count };
     for (uint32_t i = 0; i < count; i++) {
         struct pl_arc arc = { i, count };
 
@@ -387,9 +387,9 @@ static void add_source(struct pl_regions *regions, struct pl_region_watch *watch
     watch->sources = source;
 }
 
-static struct pl_region_source *find_source(const struct pl_region_watch *watch, uint64_t id)
+static struct pl_channel_source *find_source(const struct pl_region_watch *watch, uint64_t id)
 {
-    struct pl_region_source *source = watch->sources;
+    struct pl_channel_source *source = watch->sources;
 
     while (source != NULL && source->id != id)
         source = source->next;
@@ -410,7 +410,7 @@ void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watc
 {
     const struct pl_global *global = watch->table != NULL ? watch->table->global : NULL;
 
-    for (struct pl_region_source **at = &watch->sources, *source; (source = *at) != NULL;) {
+    for (struct pl_channel_source **at = &watch->sources, *source; (source = *at) != NULL;) {
         if (pulls_from(watch, source->id)) {
             at = &source->next;
             continue;
@@ -433,7 +433,7 @@ static bool is_waiting(const struct channel *channel)
            channel->source->regions->links[channel->source->region].is_up;
 }
 
-static void follow_leaders(struct pl_region_source *source)
+static void follow_leaders(struct pl_channel_source *source)
 {
     const struct pl_regions_driver *driver = &source->regions->options.driver;
     struct pl_region_link *link = &source->regions->links[source->region];
@@ -464,20 +464,20 @@ void pl_region_channels_tick(struct pl_regions *regions)
         regions->links[i].channels = regions->links[i].channels_behind = 0;
     for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next) {
         pl_region_channels_follow(regions, watch);
-        for (struct pl_region_source *source = watch->sources; source != NULL; source = source->next)
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
             follow_leaders(source);
     }
     for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
-        for (struct pl_region_source *source = watch->sources; source != NULL; source = source->next)
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
             for (uint32_t i = 0; i < source->count; i++)
                 if (source->channels[i].is_led)
                     advance(&source->channels[i]);
 }
 
 struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
-                                                       uint64_t incarnation, uint32_t first, uint32_t end)
+                                                       uint64_t incarnation)
 {
-    const struct pl_region_source *source = find_source(watch, incarnation);
+    const struct pl_channel_source *source = find_source(watch, incarnation);
     struct pl_region_channel_totals totals = { .is_lag_unknown = source == NULL };
     uint32_t arcs;
     uint64_t now_ms;
@@ -486,7 +486,7 @@ struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_wa
         return totals;
     arcs = source->count / source->regions->options.partition_count;
     now_ms = pl_regions_now_ms(source->regions);
-    for (uint32_t i = first * arcs; i < end * arcs && i < source->count; i++) {
+    for (uint32_t i = 0; i < source->count; i++) {
         const struct channel *channel = &source->channels[i];
 
         totals.led += channel->is_led && i % arcs == 0;

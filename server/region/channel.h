@@ -27,9 +27,9 @@ struct pl_region_channel_totals {
     const char *problem; /* of a channel that keeps failing; NULL: none does */
 };
 
-/** Of the channels from one incarnation to the partitions from `first` up to `end`. */
+/** Of the channels from one incarnation. */
 struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
-                                                       uint64_t incarnation, uint32_t first, uint32_t end);
+                                                       uint64_t incarnation);
 
 /** The first step of PULL. */
 void pl_region_serve_pull(struct pl_flow *flow);

@@ -11,11 +11,6 @@ struct command {
     bool is_forced, drops;
 };
 
-static void fail(struct pl_flow *flow, int rc, const struct pl_reason *why)
-{
-    pl_flow_fail(flow, rc, "%s", why->text);
-}
-
 static bool has_incarnation(const struct pl_table *table)
 {
     return table != NULL && table->global != NULL && table->global->own != 0;
@@ -35,7 +30,7 @@ static struct command *take_view(struct pl_flow *flow)
     rc = pl_region_view_read(flow, &flow->request, flow->region, &command->view, &why);
     if (rc == 0)
         return command;
-    fail(flow, rc, &why);
+    pl_flow_refuse(flow, rc, &why);
     return NULL;
 }
 
@@ -77,7 +72,7 @@ static void merge_and_answer(struct pl_flow *flow, bool always_stores)
     global = *flow->table->global;
     rc = pl_region_merge(flow, &global, &command->view, &why);
     if (rc != 0)
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
     else if (always_stores)
         pl_flow_change(flow, PL_REGION_SET, &global, pl_str(""), count_and_answer);
     else
@@ -135,7 +130,7 @@ void pl_region_serve_join(struct pl_flow *flow)
     else if (!has_incarnation(flow->table))
         rc = pl_region_check_joining(flow, &command->view, &why);
     if (rc != 0)
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
     else if (flow->table == NULL)
         pl_region_join(flow, &command->view, PL_REGION_CREATE, pl_message_text(&flow->request, "definition"),
                        answer_view);
@@ -184,7 +179,7 @@ static void store_reply(struct pl_flow *flow, pl_flow_step *step)
     if (rc == 0)
         pl_flow_store(flow, &global, step);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 static void joined(struct pl_flow *flow)
@@ -260,7 +255,7 @@ static void check_and_invite(struct pl_flow *flow)
     if (rc == 0 && global != NULL)
         rc = check_others(flow, &why);
     if (rc != 0)
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
     else if (global == NULL)
         pl_region_found(flow, invite);
     else
@@ -285,7 +280,7 @@ static void refuse_listed(struct pl_flow *flow)
 
     if (pl_region_view_of(flow, flow->words[0], &view, NULL) == 0 &&
         pl_region_check_peer(flow, flow->words[0], &view, &why) != 0)
-        fail(flow, PL_EINVALID, &why);
+        pl_flow_refuse(flow, PL_EINVALID, &why);
     else
         pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name),
                      PL_SHOWN(flow->words[0]));
@@ -310,7 +305,7 @@ void pl_region_serve_add(struct pl_flow *flow)
     index = pl_regions_index(flow->regions, flow->words[0]);
     is_listed = pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
     if (index == PL_REGION_UNKNOWN)
-        fail(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
+        pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
     else if (index == PL_REGION_SELF)
         pl_flow_fail(flow, PL_EINVALID, "%.*s is this region: name another one", PL_SHOWN(flow->words[0]));
     else if (flow->table->global != NULL && flow->table->global->state != PL_GLOBAL_ACTIVE)
@@ -371,7 +366,7 @@ static void remove_by_force(struct pl_flow *flow)
     if (rc == 0)
         pl_flow_store(flow, &global, answer_removal);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 static void tell_to_leave(struct pl_flow *flow, struct command *command, const struct pl_incarnation *other)
@@ -412,7 +407,7 @@ void pl_region_serve_remove(struct pl_flow *flow)
     else if (entry == NULL && command->has_begun)
         answer_removal(flow);
     else if (entry == NULL && index == PL_REGION_UNKNOWN)
-        fail(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
+        pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
     else if (entry == NULL)
         pl_flow_fail(flow, PL_EINVALID, "%.*s was not found among the regions of %.*s",
                      PL_SHOWN(flow->words[0]), PL_SHOWN(flow->name));

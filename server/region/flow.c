@@ -32,7 +32,7 @@ void *pl_flow_state(struct pl_flow *flow, size_t size)
     void *state = flow->state != NULL ? flow->state : pl_arena_zalloc(&flow->arena, 1, size);
 
     if (state == NULL)
-        pl_flow_fail(flow, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         flow->state = state;
     return state;
@@ -89,9 +89,9 @@ static void finish(struct pl_flow *flow, int rc, struct pl_bytes text)
     free(flow);
 }
 
-static void fail_plainly(struct pl_flow *flow, int rc)
+void pl_flow_refuse(struct pl_flow *flow, int rc, const struct pl_reason *why)
 {
-    finish(flow, rc, pl_str(pl_error_sentence(rc)));
+    finish(flow, rc, pl_str(pl_reason_text(why, rc)));
 }
 
 struct pl_buf *pl_flow_begin_reply(struct pl_flow *flow)
@@ -105,7 +105,7 @@ void pl_flow_reply(struct pl_flow *flow)
 {
     pl_buf_append_byte(&flow->out, '}');
     if (flow->out.failed)
-        fail_plainly(flow, PL_ENOMEM);
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         finish(flow, 0, pl_buf_view(&flow->out));
 }
@@ -138,9 +138,8 @@ int pl_flow_explain(const struct pl_region_call *call, struct pl_bytes region, s
 void pl_flow_fail_with(struct pl_flow *flow, const struct pl_region_call *call, struct pl_bytes region)
 {
     struct pl_reason why;
-    int rc = pl_flow_explain(call, region, &why);
 
-    finish(flow, rc, pl_str(why.text));
+    pl_flow_refuse(flow, pl_flow_explain(call, region, &why), &why);
 }
 
 bool pl_flow_lacks_table(struct pl_flow *flow)
@@ -197,7 +196,7 @@ void pl_flow_then(struct pl_flow *flow, pl_flow_step *step)
     if (flow->pending > 0)
         return;
     if (flow->regions->is_stopped || flow->lacks_memory)
-        fail_plainly(flow, flow->lacks_memory ? PL_ENOMEM : PL_ECLOSED);
+        pl_flow_refuse(flow, flow->lacks_memory ? PL_ENOMEM : PL_ECLOSED, NULL);
     else
         step(flow);
 }

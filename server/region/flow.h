@@ -55,7 +55,7 @@ void *pl_flow_state(struct pl_flow *flow, size_t size);
 /** Continue the flows that have slept long enough, or after pl_regions_stop() end them. */
 void pl_flow_tick(struct pl_regions *regions);
 
-/** Whether ten times `hello_ms` have passed since the flow was made. */
+/** Whether the flow's deadline has passed, which is ten times `hello_ms` after its start. */
 bool pl_flow_is_late(const struct pl_flow *flow);
 
 /* Calls. They belong to the flow, and have their outcome in the next step. NULL: there will be no next step. */
@@ -104,6 +104,8 @@ void pl_flow_reply(struct pl_flow *flow);
 void pl_flow_end(struct pl_flow *flow);
 void pl_flow_fail(struct pl_flow *flow, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/** With the text of `why`. If that is NULL or empty, with the standard message of `rc`. */
+void pl_flow_refuse(struct pl_flow *flow, int rc, const struct pl_reason *why);
 /** With the error of `call`, which was sent to `region` or is an operation. */
 void pl_flow_fail_with(struct pl_flow *flow, const struct pl_region_call *call, struct pl_bytes region);
 

@@ -54,8 +54,8 @@ struct pl_region_watch {
     uint32_t percent;                     /* of the first copy here */
     char obstacle[PL_REGION_PROBLEM_MAX]; /* the last that was logged; see pl_region_find_obstacle() */
     struct pl_region_duty advance;
-    struct pl_region_source *sources; /* see channel.h */
-    struct pl_region_peer peers[];    /* as `options.names` */
+    struct pl_channel_source *sources; /* see channel.h */
+    struct pl_region_peer peers[];     /* as `options.names` */
 };
 
 struct pl_regions {
@@ -78,6 +78,15 @@ static inline uint64_t pl_regions_now_ms(const struct pl_regions *regions)
 static inline uint64_t pl_regions_after(const struct pl_regions *regions, uint32_t tenths)
 {
     return pl_regions_now_ms(regions) + (uint64_t)regions->options.limits.hello_ms * tenths / 10;
+}
+
+/** The number of arcs, and so of channels, between this region and `other`. */
+static inline uint32_t pl_regions_arc_count(const struct pl_regions *regions,
+                                            const struct pl_incarnation *other)
+{
+    uint32_t partitions = regions->options.partition_count;
+
+    return other->partition_count > partitions ? other->partition_count : partitions;
 }
 
 /** An index into `options.names`, PL_REGION_SELF or PL_REGION_UNKNOWN. */

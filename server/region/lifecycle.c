@@ -7,11 +7,6 @@
 /* In tenths of `hello_ms`. */
 enum { PERIOD = 10, BUSY_PERIOD = 2, JOIN_REQUEST_MAX = 150 };
 
-static void fail(struct pl_flow *flow, int rc, const struct pl_reason *why)
-{
-    pl_flow_fail(flow, rc, "%s", why->text);
-}
-
 static struct pl_incarnation new_incarnation(const struct pl_regions *regions, enum pl_global_state state)
 {
     return (struct pl_incarnation){ .id = pl_random_next(&regions->options.random) | 1,
@@ -28,7 +23,7 @@ void pl_region_found(struct pl_flow *flow, pl_flow_step *step)
     struct pl_global global = { PL_GLOBAL_ACTIVE, own.id, own.id, &own, 1 };
 
     if (pl_region_settings_stamp(flow, &global) != 0)
-        pl_flow_fail(flow, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         pl_flow_store(flow, &global, step);
 }
@@ -112,7 +107,7 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
     if (rc == 0)
         pl_flow_change(flow, kind, &global, definition, step);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 /* 0: nothing in `region` keeps this one from founding the table. */
@@ -161,7 +156,7 @@ static void join_or_found(struct pl_flow *flow)
     if (rc == 0)
         pl_region_found(flow, pl_flow_end);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 /* The table is local or undecided, and its items are counted. */
@@ -268,7 +263,7 @@ static void known(struct pl_flow *flow)
     if (rc == 0 || !pl_region_is_same(asked, &global))
         pl_flow_store(flow, &global, pl_flow_end);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 static void begin_joining(struct pl_flow *flow)
@@ -282,15 +277,15 @@ static void begin_joining(struct pl_flow *flow)
 
 static bool has_copy_of(const struct pl_flow *flow, const struct pl_incarnation *other)
 {
-    uint32_t partitions = flow->regions->options.partition_count, complete = 0;
+    uint32_t complete = 0;
 
-    for (uint32_t p = 0; p < partitions; p++) {
+    for (uint32_t p = 0; p < flow->regions->options.partition_count; p++) {
         struct pl_fields in = { .rest = flow->partitions[p]->result.rows };
 
         for (struct pl_region_channel channel; pl_region_channel_take(&in, &channel);)
             complete += channel.other == other->id && channel.complete > 0;
     }
-    return complete == (other->partition_count > partitions ? other->partition_count : partitions);
+    return complete == pl_regions_arc_count(flow->regions, other);
 }
 
 static void check_copy(struct pl_flow *flow)
@@ -333,7 +328,7 @@ void pl_region_leave(struct pl_flow *flow, bool is_forced, bool drops, pl_flow_s
     if (rc == 0)
         pl_flow_store(flow, &global, step);
     else
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
 }
 
 static void ask_for_handover(struct pl_flow *flow);
@@ -371,7 +366,7 @@ static void check_handover(struct pl_flow *flow)
     if (is_safe || all_have_it)
         pl_region_leave(flow, true, false, pl_flow_end);
     else if (why.text[0] != '\0')
-        fail(flow, PL_EREGION, &why);
+        pl_flow_refuse(flow, PL_EREGION, &why);
     else
         keep_asking(flow);
 }
@@ -488,7 +483,7 @@ static void advance(struct pl_flow *flow)
     if (global.own == 0)
         begin_undecided(flow);
     else if (pl_region_settings_stamp(flow, &global) != 0)
-        pl_flow_fail(flow, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else if (global.state == PL_GLOBAL_ACTIVE || !pl_region_is_same(flow->table->global, &global))
         pl_flow_store(flow, &global, pl_flow_end);
     else if (global.state == PL_GLOBAL_JOINING)
@@ -567,7 +562,7 @@ static void synchronized(struct pl_flow *flow)
             rc = pl_region_settings_take(flow, &view, &global, &patch, &why);
     }
     if (rc != 0)
-        fail(flow, rc, &why);
+        pl_flow_refuse(flow, rc, &why);
     else if (patch.len > 0)
         pl_flow_change(flow, PL_REGION_SET, &global, patch, was_changed_here ? log_replaced : pl_flow_end);
     else

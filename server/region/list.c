@@ -39,8 +39,8 @@ static uint64_t largest_lag_ms(const struct pl_regions *regions, const struct pl
     return age_ms > 0 ? (uint64_t)age_ms : 0;
 }
 
-uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table, uint32_t first,
-                          uint32_t end, struct pl_region_stats out[PL_REGION_STATS_MAX])
+uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table,
+                          struct pl_region_stats out[PL_REGION_STATS_MAX])
 {
     const struct pl_region_watch *watch = pl_regions_watch_of(regions, table);
     const struct pl_incarnation *other = NULL;
@@ -54,7 +54,7 @@ uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *tab
         if (pl_region_find_live(table->global, other->region) != other)
             continue;
         if (watch != NULL)
-            totals = pl_region_channels_sum(watch, other->id, first, end);
+            totals = pl_region_channels_sum(watch, other->id);
         if (totals.is_lag_unknown)
             totals.lag_ms = largest_lag_ms(regions, table, other);
         out[count++] = (struct pl_region_stats){ other->region,
@@ -76,8 +76,7 @@ static void put_own_part(struct pl_flow *flow, const struct pl_region_watch *wat
     const struct pl_region_link *link = &regions->links[index];
     const struct pl_incarnation *other =
         pl_region_find_live(watch->table->global, regions->options.names[index]);
-    struct pl_region_channel_totals totals =
-        pl_region_channels_sum(watch, other != NULL ? other->id : 0, 0, regions->options.partition_count);
+    struct pl_region_channel_totals totals = pl_region_channels_sum(watch, other != NULL ? other->id : 0);
     struct pl_buf *out = &flow->out;
 
     pl_message_put_name(out, regions->options.names[index]);
@@ -322,7 +321,7 @@ static void set_paused(struct pl_flow *flow, bool is_paused)
             pl_reason_set(&why, 0, "%.*s is this region: name another one", PL_SHOWN(flow->name));
         else
             pl_regions_refuse_name(flow->regions, flow->name, &why);
-        pl_flow_fail(flow, PL_EINVALID, "%s", why.text);
+        pl_flow_refuse(flow, PL_EINVALID, &why);
         return;
     }
     link = &flow->regions->links[index];

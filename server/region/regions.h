@@ -17,7 +17,7 @@
  *     ADD table region                     {}  The region has begun to join
  *     REMOVE table region [FORCE] [DROP]   {"state":"leaving"} or {"state":"removed"}. It may be this region
  *     REJOIN table DISCARD                 {}  The detached or split table is empty now, and joins
- *     KEEP table [FORCE]                   {}  The detached table is local now, or founds a new global table if it has `regions`
+ *     KEEP table [FORCE]                   {}  The detached or undecided table is local now, or founds a global table if it has `regions`
  *     PAUSE region, RESUME region          {}
  *     WAIT table [seconds]                 {"done":false,"regions":[{"region":"eu","done":false,"problem":".."}]}
  *     VERIFY table [cursor]                {"regions":["eu","us"],"items":16384,"different":1,"next":"cursor",
@@ -69,8 +69,7 @@ enum { PL_REGION_REPLY_BYTES_MAX = 8 << 20 };
 
 /** Zeroes are the defaults. The simulator makes them small. */
 struct pl_regions_limits {
-    uint32_t
-        hello_ms; /* 1000: how often clocks and states are exchanged. The other waits are multiples of it */
+    uint32_t hello_ms;     /* 1000: how often clocks and states are exchanged, and the unit of other waits */
     uint32_t round_ms;     /* 30,000: how often a channel acknowledges, so that tombstones can be purged */
     uint32_t page_rows;    /* 2,048 in one page. A reply has up to eight pages */
     uint64_t memory_bytes; /* 64 MiB for all pages that wait to be applied */
@@ -112,16 +111,15 @@ void pl_regions_replied(struct pl_region_call *call, int rc, struct pl_bytes tex
 struct pl_region_stats {
     struct pl_bytes region; /* a view into the table */
     const char *state;
-    uint64_t
-        lag_ms; /* of the slowest channel that is led here. While that is unknown, the age of the table */
+    uint64_t lag_ms; /* of the slowest channel led here. While that is unknown, the age of the table */
     uint64_t received, duplicates, conflicts;
     int64_t clock_ahead_ms;
 };
 
 enum { PL_REGION_STATS_MAX = 16 };
 
-/** For the partitions from `first` up to, but not including, `end`. Returns how many regions there are. */
-uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table, uint32_t first,
-                          uint32_t end, struct pl_region_stats out[PL_REGION_STATS_MAX]);
+/** Returns how many regions there are. */
+uint32_t pl_regions_stats(struct pl_regions *regions, const struct pl_table *table,
+                          struct pl_region_stats out[PL_REGION_STATS_MAX]);
 
 #endif

@@ -136,7 +136,7 @@ static bool serve(struct pl_regions *regions, struct pl_bytes rest, const struct
     if (rc == 0)
         pl_flow_begin(flow);
     else
-        pl_flow_fail(flow, rc, "%s", pl_reason_text(&why, rc));
+        pl_flow_refuse(flow, rc, &why);
     return true;
 }
 

@@ -362,7 +362,7 @@ static void compare_scans(struct pl_flow *flow)
     }
     c->suspects = pl_arena_copy(&flow->arena, pl_buf_view(&flow->out));
     if (flow->out.failed || c->suspects.data == NULL)
-        pl_flow_fail(flow, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
         ask_all(flow, "DIGESTS", "keys", c->suspects, wait_for_suspects);
 }
@@ -391,7 +391,7 @@ void pl_region_serve_verify(struct pl_flow *flow)
     if (global->state != PL_GLOBAL_ACTIVE && global->state != PL_GLOBAL_LEAVING) {
         pl_flow_fail_state(flow);
     } else if (bytes == NULL) {
-        pl_flow_fail(flow, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+        pl_flow_refuse(flow, PL_ENOMEM, NULL);
     } else if (flow->words[0].len > 0 && !pl_base64_decode(flow->words[0], bytes, &start.len)) {
         pl_flow_fail(flow, PL_EINVALID, "expected the \"next\" of the last page after the table");
     } else {

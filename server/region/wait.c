@@ -10,13 +10,6 @@
 
 enum { SECONDS_MAX = 15 };
 
-static uint32_t arc_count(const struct pl_flow *flow, const struct pl_incarnation *other)
-{
-    uint32_t partitions = flow->regions->options.partition_count;
-
-    return other->partition_count > partitions ? other->partition_count : partitions;
-}
-
 /* ---- the region that is asked ------------------------------------------------------------------------- */
 
 /* A region that leaves relies on "active", so that must be as new as the positions. */
@@ -25,7 +18,7 @@ static void answer_positions(struct pl_flow *flow)
     const struct pl_global *global = flow->table->global;
     const struct pl_incarnation *other =
         pl_global_find(global, pl_message_number(&flow->request, "incarnation", UINT64_MAX));
-    uint32_t count = other != NULL && !other->is_removed ? arc_count(flow, other) : 0;
+    uint32_t count = other != NULL && !other->is_removed ? pl_regions_arc_count(flow->regions, other) : 0;
     uint64_t *complete = pl_arena_zalloc(&flow->arena, count + 1, sizeof *complete);
     struct pl_buf *out = pl_flow_begin_reply(flow);
 
@@ -84,7 +77,7 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
 {
     struct pl_region_call *call = pl_flow_call_to(flow, other->region);
     struct pl_bytes list = pl_message_list(&call->reply, "complete");
-    struct pl_arc arc = { 0, arc_count(flow, other) };
+    struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
 
     *is_active = pl_message_flag(&call->reply, "active");
     if (call->rc != 0)
