@@ -11,13 +11,14 @@ enum {
     LOCK_ID_BYTES = PL_LOCK_RECORD_KEY_BYTES - ORDER_AT,
     SCAN_ROWS_MAX = 1024,
     ATTEMPTS_MAX = 64,
+    GROUP_KEYS = PL_STORE_PREFETCH_MAX / 2, /* each has an item and a version */
 };
 
 struct reader {
     const struct pl_region_source *source;
     struct pl_operation *op;
     const struct pl_region_request *request;
-    struct pl_version_work work; /* its arena is emptied for each row of a pull */
+    struct pl_version_work work; /* its arena is emptied for each group of a pull */
     struct pl_stream_walk list;
     struct pl_buf rows, locks, scratch;
     struct pl_bytes order; /* of the last digest; in the arena */
@@ -85,23 +86,47 @@ static int read_head(struct reader *r)
 
 /* ---- a pull ------------------------------------------------------------------------------------------- */
 
-/* A key that has changed since the walk began is sent in its newer version, so a page that reaches the end lacks no key. */
-static int add_version(struct reader *r, const struct pl_changed *entry)
+/* The next keys of the list that the other region needs. They lie anywhere in the store, so their pages are read together. */
+struct group {
+    struct pl_version_work keys[GROUP_KEYS];
+    uint64_t sequences[GROUP_KEYS];
+    size_t count;
+    uint64_t to; /* the last entry that was looked at */
+};
+
+static int add_key(struct reader *r, const struct pl_changed *entry, struct group *group)
 {
     const struct pl_region_request *request = r->request;
-    struct pl_version_row row;
-    int rc;
 
+    group->to = entry->sequence;
     if (entry->source == request->other ||
         pl_key_partition(pl_key_hash(entry->pk), request->arc.count) != request->arc.index)
         return 0;
-    pl_arena_reset(r->work.arena);
-    rc = pl_version_locate(&r->work, entry->pk, entry->tail);
-    if (rc == 0)
-        rc = read_key(r, entry->sequence, &row);
+    group->keys[group->count] = r->work;
+    group->sequences[group->count] = entry->sequence;
+    return pl_version_locate(&group->keys[group->count++], entry->pk, entry->tail);
+}
+
+static void prefetch(struct reader *r, const struct group *group)
+{
+    struct pl_bytes keys[2 * GROUP_KEYS];
+
+    for (size_t i = 0; i < group->count; i++) {
+        keys[2 * i] = group->keys[i].item_place.key;
+        keys[2 * i + 1] = group->keys[i].place.key;
+    }
+    pl_snapshot_prefetch(r->source->snapshot, keys, 2 * group->count);
+}
+
+/* A key that has changed since the walk began is sent in its newer version, so a page that reaches the end lacks no key. */
+static int add_version(struct reader *r, uint64_t sequence)
+{
+    struct pl_version_row row;
+    int rc = read_key(r, sequence, &row);
+
     if (rc != 0)
         return rc == PL_ENOTFOUND ? 0 : rc; /* a tombstone was purged meanwhile */
-    if (row.version.at.incarnation == request->other && !row.version.at.is_expired)
+    if (row.version.at.incarnation == r->request->other && !row.version.at.is_expired)
         return 0; /* it was written there, and has come through a third region */
     rc = row.version.is_deleted ? decode_key(r, &row.item) : 0;
     if (rc == 0)
@@ -110,22 +135,44 @@ static int add_version(struct reader *r, const struct pl_changed *entry)
     return rc;
 }
 
-static int walk_list(struct reader *r)
+static bool has_room(const struct reader *r)
 {
     uint32_t rows_max = r->request->rows_max != 0 ? r->request->rows_max : PL_REGION_PAGE_ROWS_MAX;
     uint32_t bytes_max = r->request->bytes_max != 0 ? r->request->bytes_max : PL_REGION_PAGE_BYTES;
+
+    return r->result.row_count < rows_max && r->rows.len < bytes_max;
+}
+
+static int walk_list(struct reader *r)
+{
     struct pl_changed entry;
     int rc = pl_changed_seek(&r->list, r->request->after + 1, &entry);
 
     r->result.to = r->request->after;
-    for (int i = 0; rc == 0 && i < PL_REGION_PAGE_ENTRIES_MAX && r->result.row_count < rows_max &&
-                    r->rows.len < bytes_max;
-         i++) {
-        rc = add_version(r, &entry);
-        if (rc != 0)
+    for (int left = PL_REGION_PAGE_ENTRIES_MAX; rc == 0 && left > 0 && has_room(r);) {
+        struct group group = { 0 };
+
+        pl_arena_reset(r->work.arena);
+        for (; rc == 0 && left > 0 && group.count < GROUP_KEYS; left--) {
+            rc = add_key(r, &entry, &group);
+            if (rc == 0)
+                rc = pl_changed_next(&r->list, &entry);
+        }
+        if (rc != 0 && rc != PL_ENOTFOUND)
             return rc;
-        r->result.to = entry.sequence;
-        rc = pl_changed_next(&r->list, &entry);
+        prefetch(r, &group);
+        for (size_t i = 0; i < group.count; i++) {
+            int row_rc;
+
+            if (!has_room(r))
+                return 0;
+            r->work = group.keys[i];
+            row_rc = add_version(r, group.sequences[i]);
+            if (row_rc != 0)
+                return row_rc;
+            r->result.to = group.sequences[i];
+        }
+        r->result.to = group.to;
     }
     r->result.is_at_end = rc == PL_ENOTFOUND;
     return rc == PL_ENOTFOUND ? 0 : rc;
