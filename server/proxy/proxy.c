@@ -233,9 +233,10 @@ static int attach(struct pl_backend *backend, struct pl_loop *loop)
     return rc;
 }
 
+/* DAX requests get the names of their keys from these, so a table that may have been made again must be missing. */
 static const struct pl_tables *tables(struct pl_loop *loop)
 {
-    return pl_proxy_tables(pl_proxy_thread_of(loop));
+    return pl_proxy_current_tables(pl_proxy_thread_of(loop));
 }
 
 static int check_health(const struct pl_loop *loop, struct pl_reason *why)

@@ -89,6 +89,11 @@ const struct pl_tables *pl_proxy_tables(struct pl_proxy_thread *thread)
     return newest(thread)->known;
 }
 
+const struct pl_tables *pl_proxy_current_tables(struct pl_proxy_thread *thread)
+{
+    return newest(thread)->current;
+}
+
 /* A copy in which `table`, or with NULL nothing, has this name. A set that is NULL is empty. NULL: no memory. */
 static struct pl_tables *with(const struct pl_tables *set, struct pl_bytes name, struct pl_table *table)
 {
@@ -322,7 +327,7 @@ static void refresh(struct pl_proxy_thread *thread, const struct pl_table *table
 
 struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes name)
 {
-    const struct pl_tables *current = newest(thread)->current;
+    const struct pl_tables *current = pl_proxy_current_tables(thread);
     struct pl_table *table = current == NULL ? NULL : pl_tables_find(current, name);
 
     if (table != NULL && !pl_proxy_is_watching(thread->proxy))

@@ -12,8 +12,11 @@
  * so that writes find the entries to invalidate. Without --origin-line, a table in use is also read again every minute.
  */
 
-/** All known tables, newest version. Good until the next call of this or the next function on that thread. */
+/** All known tables, newest version. Good until the next call of one of these three functions on that thread. */
 const struct pl_tables *pl_proxy_tables(struct pl_proxy_thread *thread);
+
+/** Those of them that are current. NULL: none is. */
+const struct pl_tables *pl_proxy_current_tables(struct pl_proxy_thread *thread);
 
 /** NULL: the table is unknown, or not current. It is one of pl_proxy_tables(). */
 struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes name);

@@ -11,7 +11,7 @@ import dynalite from "dynalite";
 import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
 import { startCache, startFollower, startGroups } from "../lib/server.js";
-import { ANY_DAX_PORT, CLIENTS, daxUrl, httpOf, openDax, startDax } from "./clients.js";
+import { ANY_DAX_PORT, CLIENTS, daxUrl, httpOf, openDax, startDax, tableInput } from "./clients.js";
 import { STEPS, assertSame, createTables, record } from "./same.js";
 
 const QUICK = Boolean(process.env.PL_QUICK);
@@ -50,6 +50,16 @@ for (const kind of ["serve", "cache"]) {
         await until(async () => (await clients[1].call("GetItem", input)).Item);
         await clients[0].call("DeleteItem", input);
         assert.deepEqual(await clients[1].call("GetItem", input), {});
+      });
+
+      it("write under the new keys of a table that was made again", async () => {
+        const http = httpOf(dax.process), TableName = "Again", Item = { a: { S: "1" }, b: { S: "2" } };
+        await http("CreateTable", tableInput(TableName, ["a:S", "b:S"]));
+        await http("GetItem", { TableName, Key: Item });
+        await http("DeleteTable", { TableName });
+        await http("CreateTable", tableInput(TableName, ["b:S", "a:S"]));
+        await clients[0].call("PutItem", { TableName, Item });
+        assert.deepEqual((await dax.http("Scan", { TableName })).Items, [Item]);
       });
     }
 
