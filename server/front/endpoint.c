@@ -210,7 +210,7 @@ static void done(struct pl_api_call *call)
     struct pl_exchange *x = pl_container_of(call, struct pl_exchange, call);
 
     if (call->dynamo.needs_filter && x->listing == NULL) {
-        x->listing = pl_dynamo_listing_new(&call->dynamo, call->loop->keys);
+        x->listing = pl_dynamo_listing_new(&call->dynamo, x->keys);
         if (x->listing == NULL) {
             fail(x, PL_ENOMEM, NULL);
             return;
@@ -335,6 +335,10 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
     }
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
         x->call.dynamo.access.key = shared(x)->sigv4.key;
+        if (x->keys != loop_of(x)->keys) {
+            pl_key_set_unref(x->keys);
+            x->keys = pl_key_set_ref(loop_of(x)->keys);
+        }
         run(x, target, body);
         return;
     }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/exchange.h"
 
+#include "codec/key_set.h"
+
 #include <stdlib.h>
 
 enum { SPARES_MAX = 128, KEPT_BYTES_MAX = 64 * 1024 };
@@ -29,6 +31,7 @@ void pl_exchange_free(struct pl_exchange *exchange)
     pl_buf_deinit(&exchange->more);
     pl_buf_deinit(&exchange->rpc_request);
     pl_buf_deinit(&exchange->rpc_reply);
+    pl_key_set_unref(exchange->keys);
     free(exchange);
 }
 

@@ -22,12 +22,12 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
     }).on("error", reject).end(body);
   });
   const serve = async (request, response) => {
-    const name = request.headers["x-amz-target"].replace(/.*\./, ""), body = await buffer(request);
-    calls.push({ name, headers: request.headers, input: JSON.parse(body) });
+    const name = request.headers["x-amz-target"].replace(/.*\./, ""), body = await buffer(request), input = JSON.parse(body);
+    calls.push({ name, headers: request.headers, input });
     const at = faults.findIndex((fault) => fault.name === name), [fault] = at < 0 ? [] : faults.splice(at, 1);
     const reply = await forward(request, body);
     const send = () => response.writeHead(reply.status, reply.headers).end(reply.body);
-    return fault ? fault.act({ response, reply, send }) : send();
+    return fault ? fault.act({ input, response, reply, send }) : send();
   };
   const server = tls ? https.createServer(tls, serve) : http.createServer(serve);
   await once(server.listen(port, "127.0.0.1"), "listening");
