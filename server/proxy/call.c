@@ -240,15 +240,18 @@ static void passed(struct pl_origin_call *sent, const struct pl_origin_answer *r
         answer(run);
 }
 
+/* A read of items goes as a fill, or a follower could answer it without a write that the cache has acknowledged. */
 static void pass(struct run *run, bool is_write)
 {
     struct pl_cache_value failure;
     int rc;
 
     pl_cache_count_passed(run->thread->cache);
-    run->sent = (struct pl_origin_call){
-        .call = request_of(run)->call, .body = run->call->asked.body, .is_write = is_write, .done = passed
-    };
+    run->sent = (struct pl_origin_call){ .call = request_of(run)->call,
+                                         .body = run->call->asked.body,
+                                         .is_write = is_write,
+                                         .is_fill = !is_write && run->kind != OTHER_READ,
+                                         .done = passed };
     rc = pl_origin_send(run->thread->origin, &run->sent);
     if (rc == 0)
         return;

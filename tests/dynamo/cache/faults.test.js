@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 // A cache without --origin-line, whose origin truncates, corrupts, stalls and refuses.
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
 import { makeTable } from "../lib/check.js";
-import { until } from "../lib/keys.js";
+import { keysText, makeFolder, signIn, until } from "../lib/keys.js";
 import { startCache, startNode } from "../lib/server.js";
 import { N, S } from "../lib/values.js";
 import { call, startRelay } from "./relay.js";
@@ -151,6 +152,37 @@ describe("a cache whose origin misbehaves", () => {
       assert.equal((await call(cache, name, input(n))).status, 200);
       assert.deepEqual((await get(cache, "many")).json.Item.n, N(n), name);
     }
+  });
+
+  it("asks for the newest state in the reads that it passes on", async (t) => {
+    const passing = await startCache(relay, "--item-ttl", "0", "--query-ttl", "0");
+    t.after(() => passing.stop());
+    const select = (at, p) => call(at, "ExecuteStatement", { Statement: `SELECT * FROM Things WHERE p = '${p}'` });
+    for (const [name, read] of Object.entries({ GetItem: get, BatchGetItem: batch, Query: query, ExecuteStatement: select })) {
+      const reply = await read(passing, "passed");
+      assert.deepEqual([reply.status, reply.cache, relay.calls(name).at(-1).headers["x-perilune-fill"]], [200, "pass", "1"], name);
+    }
+  });
+
+  it("filters a list of tables by the caller's key when the keys are reloaded meanwhile", async (t) => {
+    const folder = makeFolder({ lister: "read=Things" });
+    const guarded = await startCache(relay, "--keys-file", folder.file, "--io-threads", "1");
+    const lister = await signIn(guarded, "lister");
+    t.after(() => (lister.close(), guarded.stop().finally(folder.remove)));
+    await makeTable(origin.client, "Hidden");
+    let listed;
+    const release = await new Promise((resolve) => {
+      const hold = ({ input, send }) => (input.Limit === 50 ? resolve(send) : (relay.next("ListTables", hold), send())); // not a probe
+      relay.next("ListTables", hold);
+      listed = lister.call("ListTables", { Limit: 50 });
+    });
+    for (const id of ["second", "third"]) { // the third set of keys may take the memory of the first
+      writeFileSync(folder.file, keysText({ [id]: "read=Hidden" }));
+      process.kill(guarded.pid, "SIGHUP");
+      await until(() => signIn(guarded, id).then((client) => (client.close(), true), () => false));
+    }
+    release();
+    assert.deepEqual((await listed).TableNames, ["Things"]);
   });
 
   it("refuses a call that it does not know, and names itself as the endpoint", async () => {

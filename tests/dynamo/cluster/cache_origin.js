@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
@@ -13,6 +13,8 @@ import { BINARY, run, startCache } from "../lib/server.js";
 
 const WAN = fileURLToPath(new URL("../../disturbed/wan.mjs", import.meta.url));
 const MODULES = fileURLToPath(new URL("cached", import.meta.url));
+const SURROUNDINGS = resolve(process.env.PL_BUILD ?? "build/sanitize", "tests/cluster/surroundings.so");
+const DETOURS_AT = 20, SURROUNDINGS_BYTES = 40; // see tests/cluster/surroundings.h
 
 export const MAX_STALE_MS = 300;
 
@@ -41,18 +43,21 @@ export class Origin {
   #folder = mkdtempSync(join(tmpdir(), "perilune-origin-"));
   #wan = spawn(process.execPath, [WAN], { stdio: ["ignore", "pipe", "inherit"] });
   #control;
+  #cables = [];
 
   /**
    * @param {number} size 1 or 3 nodes
-   * @param {{ flags?: string[], groups?: number, hasRegion?: boolean }} [more] `hasRegion`: Things is shared with `this.region`
+   * @param {{ flags?: string[], groups?: number, hasRegion?: boolean, hasCables?: boolean }} [more] `hasRegion`: Things is shared
+   *   with `this.region`. `hasCables`: the nodes reach each other through links too, for setCables()
    */
-  async start(size, { flags = [], groups = 0, hasRegion = false } = {}) {
+  async start(size, { flags = [], groups = 0, hasRegion = false, hasCables = false } = {}) {
     this.#control = await openLine(`127.0.0.1:${Number((await once(this.#wan.stdout, "data"))[0])}`);
     this.isRing = groups > 0;
     const common = ["--partitions", "8", "--ttl-sweep-ms", "50", ...flags];
     for (let i = 0; i < size; i++) this.nodes.push(await this.#plan(`n${i + 1}`, common));
     this.nodes[0].flags.push("--scripts", MODULES);
     if (hasRegion) await this.#planRegion();
+    if (hasCables) await this.#planCables();
     for (const node of this.nodes) {
       if (size > 1) node.flags.push("--peer", "127.0.0.1:0", "--name", node.name, "--zone", node.name, "--advertise", `127.0.0.1:${node.links.line}`);
       if (this.isRing) node.flags.push("--ring", "--groups", `${groups / size}`);
@@ -78,6 +83,29 @@ export class Origin {
     for (const node of this.nodes) node.flags.push("--region", "us", "--regions", addresses("eu", [this.region]));
   }
 
+  /** Each node announces a link as its address. A node that dials it is led to a link of that pair's own. */
+  async #planCables() {
+    for (const node of this.nodes) node.links.peer = await this.#tell("OPEN");
+    for (const from of this.nodes) {
+      const file = join(this.#folder, `${from.name}.surroundings`), bytes = Buffer.alloc(SURROUNDINGS_BYTES), detours = [];
+      for (const to of this.nodes.filter((node) => node !== from)) {
+        const link = await this.#tell("OPEN");
+        await this.#tell(`TARGET ${link} ${to.links.peer}`);
+        this.#cables.push({ link, ends: [from, to] });
+        detours.push(to.links.peer, link);
+      }
+      bytes.set(new Uint8Array(Uint16Array.from(detours).buffer), DETOURS_AT);
+      writeFileSync(file, bytes);
+      from.flags.push("--advertise-peer", `127.0.0.1:${from.links.peer}`);
+      from.environment = { LD_PRELOAD: SURROUNDINGS, PL_SURROUNDINGS: file, ASAN_OPTIONS: `${process.env.ASAN_OPTIONS ?? ""}:verify_asan_link_order=0` };
+    }
+  }
+
+  /** `up`, `cut` or `mute` for everything between this node and the others. */
+  async setCables(node, state) {
+    for (const { link, ends } of this.#cables) if (ends.includes(node)) await this.#tell(`STATE ${link} ${state}`);
+  }
+
   async #startRegion() {
     await this.startNode(this.region);
     await must(this.nodes[0], "REGION ADD Things eu");
@@ -91,11 +119,12 @@ export class Origin {
 
   /** Start a node, or start it again. It gets new ports, and keeps its links. */
   async startNode(node, ...more) {
-    const peers = node === this.region ? [] : this.running().map(({ peer }) => peer);
+    const peers = node === this.region ? [] : this.running().map(({ links, peer }) => (links.peer ? `127.0.0.1:${links.peer}` : peer));
     const { line, endpoint, peer, ...process } = await run(BINARY, ["serve", "--data", join(this.#folder, node.name), "--io-threads", "1",
-      "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...(peers.length > 0 ? ["--join", peers.join()] : []), ...node.flags, ...more]);
+      "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", ...(peers.length > 0 ? ["--join", peers.join()] : []), ...node.flags, ...more],
+    undefined, node.environment);
     Object.assign(node, { line, endpoint, peer, process });
-    for (const [kind, link] of Object.entries(node.links)) await this.#tell(`TARGET ${link} ${portOf(kind === "http" ? endpoint : line)}`);
+    for (const [kind, link] of Object.entries(node.links)) await this.#tell(`TARGET ${link} ${portOf({ http: endpoint, peer }[kind] ?? line)}`);
   }
 
   running = () => this.nodes.filter((node) => node.process);
