@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { KEPT_BYTES_MAX = 64 * 1024, DIGITS_MAX = 10 };
+enum { KEPT_BYTES_MAX = 8 * 1024, DIGITS_MAX = 10 };
 
 static struct pl_http_response *of_parser(llhttp_t *parser)
 {
@@ -72,9 +72,12 @@ static int on_head(llhttp_t *parser)
 {
     struct pl_http_response *r = of_parser(parser);
 
-    if ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > r->body_bytes_max)
+    if ((parser->flags & F_CONTENT_LENGTH) == 0 || parser->content_length == 0)
+        return 0;
+    if (parser->content_length > r->body_bytes_max)
         return refuse(r, too_long);
-    return 0;
+    /* A buffer that grows step by step leaves holes in the heap. */
+    return pl_buf_reserve(&r->body, parser->content_length) == NULL ? -1 : 0;
 }
 
 static int on_body(llhttp_t *parser, const char *at, size_t len)

@@ -277,11 +277,12 @@ static void answer_items(struct pl_operation *op)
 static void read_items(struct run *run)
 {
     struct pl_operation *op = &request_of(run)->op;
+    const struct pl_cache_value *held;
     enum pl_read_step step;
 
     op->done = answer_items;
     op->owner = run;
-    step = pl_proxy_read_items(run->thread, op);
+    step = pl_proxy_read_items(run->thread, op, &held);
     if (step == PL_READ_PASS) {
         pass(run, false);
         return;
@@ -289,6 +290,7 @@ static void read_items(struct run *run)
     run->call->cache_result = step == PL_READ_DONE && op->reply.rc == 0 ? "hit" : "miss";
     if (step == PL_READ_DONE)
         answer_items(op);
+    pl_cache_release(held);
 }
 
 /* --- pages --- */

@@ -45,15 +45,19 @@ static void items_arrived(struct pl_operation *op)
 static bool read_items(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
+    const struct pl_cache_value *held;
     enum pl_read_step step;
+    bool has_reply;
 
     op->owner = request;
     op->row = write_row;
     op->done = items_arrived;
-    step = pl_proxy_read_items(pl_proxy_thread_of(request->loop), op);
+    step = pl_proxy_read_items(pl_proxy_thread_of(request->loop), op, &held);
     if (step == PL_READ_PASS)
         return pl_line_request_pass(request);
-    return step == PL_READ_DONE && write_items(request);
+    has_reply = step == PL_READ_DONE && write_items(request);
+    pl_cache_release(held);
+    return has_reply;
 }
 
 /* --- pages --- */

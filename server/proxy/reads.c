@@ -110,7 +110,9 @@ void pl_proxy_fail_read(struct pl_operation *op, const struct pl_cache_value *va
         pl_operation_refuse(op, value->rc, "%.*s", (int)error.message.len, error.message.data);
 }
 
-static void take_value(struct pl_operation *get, const struct pl_cache_value *value)
+/* The item of a lone GET may be a view of `value`. Those of a batch are copied, because they wait for each other. */
+static void take_value(const struct pl_operation *op, struct pl_operation *get,
+                       const struct pl_cache_value *value)
 {
     struct pl_item item = { .bytes = value->bytes, .size_bytes = value->note };
 
@@ -122,7 +124,7 @@ static void take_value(struct pl_operation *get, const struct pl_cache_value *va
         return;
     if (get->plan.projection != NULL) {
         get->reply.rc = pl_projection_apply(get->plan.projection, item, &get->arena, &get->bytes, &item);
-    } else {
+    } else if (op != get) {
         item.bytes = pl_arena_copy(&get->arena, item.bytes);
         get->reply.rc = item.bytes.data == NULL ? PL_ENOMEM : 0;
     }
@@ -156,7 +158,7 @@ static void answered(void *state, const struct pl_cache_value *value)
     struct miss *miss = state;
     struct pl_operation *op = miss->op;
 
-    take_value(miss->get, value);
+    take_value(op, miss->get, value);
     if (miss->pays && value->rc == 0)
         miss->get->reply.capacity.table_halves =
             pl_capacity_read(value->is_absent ? 0 : value->note, miss->is_consistent);
@@ -210,13 +212,15 @@ static bool ask(struct lookup *l, struct pl_operation *get, const struct pl_cach
     return true;
 }
 
-enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_operation *op)
+enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_operation *op,
+                                      const struct pl_cache_value **held)
 {
     struct lookup l = { .thread = thread, .op = op, .now_ns = pl_proxy_now_ns() };
     uint32_t count;
     struct pl_operation *gets = parts_of(op, &count);
     bool is_taken = true;
 
+    *held = NULL;
     op->pending = 1;
     for (uint32_t i = 0; i < count; i++) {
         const struct pl_plan *plan = &gets[i].plan;
@@ -224,10 +228,13 @@ enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_
         const struct pl_cache_value *value = pl_cache_get(thread->cache, &key, l.now_ns);
 
         if (value != NULL)
-            take_value(&gets[i], value);
+            take_value(op, &gets[i], value);
         else
             is_taken = ask(&l, &gets[i], &key, count - i);
-        pl_cache_release(value);
+        if (op == gets)
+            *held = value;
+        else
+            pl_cache_release(value);
         if (l.fetch != NULL && (i + 1 == count || gets[i + 1].plan.table != plan->table)) {
             pl_fetch_send(l.fetch);
             l.fetch = NULL;

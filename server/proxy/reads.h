@@ -21,8 +21,11 @@ enum pl_read_step pl_proxy_prepare(struct pl_proxy_thread *thread, struct pl_ope
 /**
  * Answer a prepared GET or BATCH_GET as a router does, by `op->reply` and `op->row`: at once for hits, or later, followed by
  * `op->done`. If the origin has refused a fill, `op->reply.text` has its error as DynamoDB's JSON.
+ *
+ * A GET's item is a view of its entry. So write the reply during `op->done`, or after PL_READ_DONE before releasing `*held`.
  */
-enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_operation *op);
+enum pl_read_step pl_proxy_read_items(struct pl_proxy_thread *thread, struct pl_operation *op,
+                                      const struct pl_cache_value **held);
 
 /** The key of a prepared QUERY or SCAN. `request` has all bytes that determine the reply. */
 enum pl_proxy_protocol { PL_PROXY_HTTP, PL_PROXY_LINE };
