@@ -8,7 +8,7 @@
 /* Of all threads together. */
 enum { WAITING_MAX = 10000, WAITING_BYTES_MAX = 64 << 20 };
 
-enum { SHARED = 0, KEPT_BYTES_MAX = 64 * 1024 };
+enum { SHARED = 0, KEPT_BYTES_MAX = 64 * 1024, REFUSING_MS = 2000 };
 
 struct lane {
     struct pl_proxy_dialer dialer;
@@ -16,6 +16,7 @@ struct lane {
     struct pl_line_client *client; /* NULL: not opened yet */
     uint32_t client_count;         /* that have requests here */
     enum pl_line_order order;      /* as the origin has last confirmed it, or will */
+    uint64_t refusing_since_ms;    /* 0: its last reply was no refusal */
 };
 
 struct pl_proxy_lines {
@@ -159,6 +160,21 @@ static void deny(struct pl_origin_request *request, struct pl_origin_reply reply
     pl_buf_deinit(&lines);
 }
 
+/* A node that is cut off from its cluster still answers, but only with refusals. The next address may do better. */
+static void leave_if_cut_off(struct lane *lane, int rc)
+{
+    uint64_t now_ms = uv_now(&lane->thread->loop->uv);
+
+    if (rc != PL_ENOTLEADER && rc != PL_ECLOSED) {
+        lane->refusing_since_ms = 0;
+    } else if (lane->refusing_since_ms == 0) {
+        lane->refusing_since_ms = now_ms;
+    } else if (now_ms - lane->refusing_since_ms > REFUSING_MS && lane->client != NULL) {
+        lane->refusing_since_ms = 0;
+        pl_line_client_move_on(lane->client);
+    }
+}
+
 static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
 {
     struct pl_origin_request *request = state;
@@ -168,7 +184,8 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
     own->waiting--;
     own->waiting_bytes -= request->size_bytes;
     if (request->in_order != NULL && --request->in_order->at_origin.count == 0)
-        own->lanes[request->in_order->at_origin.lane].client_count--;
+        own->lanes[request->lane].client_count--;
+    leave_if_cut_off(&own->lanes[request->lane], reply.rc);
     request->thread->loop->touched = true;
     if (rc == PL_EUNSURE)
         fail(request, rc, pl_error_sentence(rc), pl_reason_text(why, rc));
@@ -215,6 +232,7 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
     if (rc != 0)
         return rc;
     request->size_bytes = line->len;
+    request->lane = index;
     thread->lines->waiting++;
     thread->lines->waiting_bytes += line->len;
     if (c != NULL && c->at_origin.count++ == 0) {

@@ -8,7 +8,8 @@
 /**
  * One thread's connections to the origin's line port, which are opened at first use. Requests that need no order share the
  * first, with tags. Each of the others is a *lane*, and carries requests without tags. A client keeps its lane while it has
- * requests there, and shares it only when no lane is free. A read whose connection ends is sent to the next address. A write is never sent twice.
+ * requests there, and shares it only when no lane is free. A read whose connection ends is sent to the next address.
+ * A write is never sent twice.
  */
 
 /** A failure of the connection has the form of an ERR too. The views are good during the call. */
@@ -25,7 +26,10 @@ struct pl_origin_request {
     bool is_write;
     bool travels_with_writes; /* a read that is not repeated, since it could see its client's later writes */
     void (*done)(struct pl_origin_request *request, const struct pl_origin_reply *reply);
-    size_t size_bytes; /* private */
+
+    /* Private. */
+    size_t size_bytes;
+    uint32_t lane;
 };
 
 /** `line` has no tag, and is copied. After 0, `done` is called exactly once, later. PL_EOVERLOAD, PL_ENOMEM, PL_ECLOSED. */

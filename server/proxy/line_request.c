@@ -313,7 +313,6 @@ static bool may_pass(const struct pl_request *request)
     case PL_VERB_DROP:
     case PL_VERB_RECOVERY:
     case PL_VERB_NODES:
-    case PL_VERB_STATS:
         return !request->op.asked.is_fill; /* another cache would take this one for its origin */
     default:
         return false;
@@ -325,7 +324,7 @@ static bool run(struct pl_request *request)
     struct pl_proxy_thread *thread = thread_of(request);
 
     pl_buf_clear(&request->reply);
-    if (pl_proxy_is_watching(thread->proxy) && verb_of(request) != PL_VERB_STATS && may_pass(request)) {
+    if (pl_proxy_is_watching(thread->proxy) && may_pass(request)) {
         if (!is_locked_out(thread->proxy))
             return is_eventual_read(request) ? pl_line_read_run(request) : pl_line_request_pass(request);
         pl_cache_count_origin_error(thread->cache);

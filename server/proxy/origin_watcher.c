@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 /*
- * The *seed* is the connection to one of the addresses of --origin-line. It asks NODES and RING while a partition's lease is not
+ * The *seed* is the connection to one of the addresses of --origin-line. It asks NODES and RING LEADERS while a partition's lease is not
  * being renewed. It also carries the requests for groups that its own node leads, so a single server needs no other address.
  */
 enum {

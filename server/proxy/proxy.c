@@ -170,15 +170,13 @@ static void close_thread(struct pl_proxy_thread *thread)
         pl_origin_close(thread->origin);
     pl_origin_probe_close(thread->probe);
     pl_proxy_tables_close(thread);
-    if (thread->lines != NULL)
-        pl_proxy_lines_close(thread);
+    pl_proxy_lines_close(thread);
 }
 
 static void free_thread(struct pl_proxy_thread *thread)
 {
     thread->loop->backend_state = NULL;
-    if (thread->lines != NULL)
-        pl_proxy_lines_detach(thread);
+    pl_proxy_lines_detach(thread);
     pl_proxy_tables_detach(thread);
     pl_origin_free(thread->origin);
     pl_cache_thread_free(thread->cache);

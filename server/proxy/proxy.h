@@ -9,13 +9,15 @@
 /**
  * What stands behind the loops of `perilune cache`. It decides what happens to a request, and talks to the origin.
  *
- *     call.c         a call of DynamoDB's API: a hit, a fill, or passed through
- *     line_*.c       the same for the line protocol
- *     reads.c        reads of items, for all protocols; fetch.c asks the origin for them
- *     origin.c       the HTTP connections of one thread
- *     tables.c       the origin's tables, as far as they were used
- *     writes.c       what a write invalidates
- *     credentials.c  the cache's own access key
+ *     call.c            a call of DynamoDB's API: a hit, a fill, or passed through
+ *     line_*.c          the same for the line protocol
+ *     reads.c           reads of items, for all protocols; fetch.c asks the origin for them
+ *     origin.c          the HTTP connections of one thread
+ *     tables.c          the origin's tables, as far as they were used
+ *     writes.c          what a write invalidates
+ *     credentials.c     the cache's own access key
+ *     health.c          whether the origin answers
+ *     origin_watcher.c  the thread that keeps the cache leases
  *
  * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
  */

@@ -23,8 +23,8 @@ struct pl_table *pl_proxy_table(struct pl_proxy_thread *thread, struct pl_bytes 
 
 /**
  * Ask the origin for a table, and then run `task` on this thread, whatever the result. Concurrent requests share one question.
- * False: `task` will not run, because the origin has denied this table within the last second, or there is no memory. The
- * request is then passed through.
+ * False: `task` will not run, because a question for this table has failed within the last second, or none can be sent now.
+ * The request is then passed through.
  */
 bool pl_proxy_tables_load(struct pl_proxy_thread *thread, struct pl_bytes name, struct pl_proxy_task *task);
 

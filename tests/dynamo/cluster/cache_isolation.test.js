@@ -27,12 +27,13 @@ async function untilHits(cache, value) {
 
 it("a cache serves nothing old from a leader that is cut off from its peers", { skip: Boolean(process.env.PL_QUICK) }, async (t) => {
   const origin = new Origin();
-  let cache;
-  t.after(() => Promise.all([cache?.stop(), origin.stop()]));
+  let cache, roaming; // the first knows only the leader, and the second another node too
+  t.after(() => Promise.all([cache?.stop(), roaming?.stop(), origin.stop()]));
   await origin.start(3, { hasCables: true });
   const leader = await origin.leader(), other = origin.nodes.find((node) => node !== leader);
   await must(leader, 'PUT Counts {"P":"k","V":"older"}');
   cache = await startCache(leader, "--max-stale-ms", `${MAX_STALE_MS}`);
+  roaming = await startCache([leader, other], "--io-threads", "1");
   await untilHits(cache, "older");
   for (const line of LINES) await must(cache, line);
 
@@ -46,6 +47,8 @@ it("a cache serves nothing old from a leader that is cut off from its peers", { 
   // On a busy machine another node may have led before the cut, and then the cache can have the new value.
   assert.deepEqual(replies.filter((reply) => !/ServiceUnavailable|NotLeaderException|newer/.test(reply)), []);
   await must(cache, "NODES"); // the node was within its reach
+  for (const line of LINES) await until(async () => /newer/.test(await askOnce(roaming, line)));
+  await must(roaming, 'PUT Counts {"P":"through"}');
 
   await origin.setCables(leader, "up");
   await untilHits(cache, "newer");
