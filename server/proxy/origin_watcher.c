@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "proxy/origin_watcher.h"
 
-#include "base/clock.h"
 #include "cache/watch.h"
+#include "proxy/health.h"
+#include "proxy/tables.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -20,11 +21,11 @@ enum {
     WATCH_TIMEOUT_MS = 3000,
     SEARCH_TIMEOUT_MS = 10000, /* RING waits for the leader of group 0 */
     REQUESTS_MAX = 1024,
-    REPLY_BYTES_MAX = 64 << 20,
 };
 
 struct link {
     struct link *next;
+    struct pl_proxy_dialer dialer;
     struct pl_origin_watcher *watcher;
     struct pl_line_client *client;
     struct pl_address_list addresses;
@@ -46,9 +47,8 @@ struct request {
 };
 
 struct pl_origin_watcher {
-    struct pl_origin_watcher_options options;
+    struct pl_proxy *proxy;
     struct pl_cache_watch *watch;
-    struct pl_clock clock;
     uv_thread_t thread;
     uv_loop_t uv;
     uv_async_t wake, stop;
@@ -63,11 +63,6 @@ struct pl_origin_watcher {
     struct pl_buf line;
     struct pl_link_scratch scratch;
 };
-
-static uint64_t now_ns(const struct pl_origin_watcher *watcher)
-{
-    return pl_clock_monotonic_ns(&watcher->clock);
-}
 
 /* The reply without its line feed, or why there is none. */
 static struct pl_bytes text_of(int rc, const struct pl_reason *why, struct pl_bytes reply)
@@ -88,33 +83,26 @@ static bool take_ok(int rc, struct pl_bytes *text)
 
 /* ---- links ---- */
 
-static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why)
+static void link_closed(struct pl_proxy_dialer *dialer)
 {
-    const struct pl_origin_watcher_options *options = &((struct link *)state)->watcher->options;
-
-    return options->prove(options->state, nonce, out, why);
+    free(pl_container_of(dialer, struct link, dialer));
 }
 
 /* NULL: no memory. */
 static struct link *open_link(struct pl_origin_watcher *watcher, const struct pl_address_list *addresses)
 {
     struct link *link = malloc(sizeof *link);
-    struct pl_line_client_options options = { .loop = &watcher->uv,
-                                              .scratch = &watcher->scratch,
-                                              .tls = watcher->options.tls,
-                                              .user = watcher->options.user,
-                                              .proof_names_user = true,
-                                              .silence_ms = WATCH_TIMEOUT_MS,
-                                              .requests_max = REQUESTS_MAX,
-                                              .reply_bytes_max = REPLY_BYTES_MAX,
-                                              .prove = prove,
-                                              .closed = free,
-                                              .state = link };
+    struct pl_line_client_options options;
 
     if (link == NULL)
         return NULL;
-    *link = (struct link){ .watcher = watcher, .addresses = *addresses };
+    *link = (struct link){ .dialer = { .proxy = watcher->proxy, .closed = link_closed },
+                           .watcher = watcher,
+                           .addresses = *addresses };
+    options = pl_proxy_line_options(&link->dialer, &watcher->uv, &watcher->scratch);
     options.addresses = &link->addresses;
+    options.silent = NULL; /* its bits are for other addresses, and WATCH has a short deadline */
+    options.requests_max = REQUESTS_MAX;
     if (pl_line_client_open(&options, &link->client) == 0)
         return link;
     free(link);
@@ -176,8 +164,8 @@ static void note_failure(struct group *group, struct pl_bytes text)
     struct pl_origin_watcher *watcher = group->watcher;
 
     if (!group->is_failing && group->link != NULL)
-        pl_log(watcher->options.logger, PL_LOG_WARN, "cannot watch the origin", "g%u: %.*s", group->state.id,
-               (int)pl_bytes_shortened(text, 300).len, text.data);
+        pl_log(watcher->proxy->options.logger, PL_LOG_WARN, "cannot watch the origin", "g%u: %.*s",
+               group->state.id, (int)pl_bytes_shortened(text, 300).len, text.data);
     group->is_failing = true;
     group->retry_ms = uv_now(&watcher->uv) + RETRY_MS;
 }
@@ -207,7 +195,7 @@ static void ask(struct group *group)
     if (group->link == NULL || uv_now(&watcher->uv) < group->retry_ms)
         return;
     pl_buf_clear(&watcher->line);
-    if (!pl_cache_watch_next(watcher->watch, &group->state, now_ns(watcher), &request, &watcher->line))
+    if (!pl_cache_watch_next(watcher->watch, &group->state, pl_proxy_now_ns(), &request, &watcher->line))
         return;
     rc = send_watch(group, &request);
     if (rc == 0)
@@ -220,15 +208,16 @@ static void take_reply(struct group *group, const struct pl_watch_request *reque
 {
     struct pl_origin_watcher *watcher = group->watcher;
 
-    if (pl_cache_watch_reply(watcher->watch, &group->state, request, json, now_ns(watcher)) != 0) {
+    if (pl_cache_watch_reply(watcher->watch, &group->state, request, json, pl_proxy_now_ns()) != 0) {
         note_failure(group, pl_str("the reply to WATCH is malformed"));
         return;
     }
     if (group->is_failing)
-        pl_log(watcher->options.logger, PL_LOG_INFO, "watching the origin again", "g%u", group->state.id);
+        pl_log(watcher->proxy->options.logger, PL_LOG_INFO, "watching the origin again", "g%u",
+               group->state.id);
     group->is_failing = false;
     group->retry_ms = 0;
-    pl_cache_watch_tick(watcher->watch, now_ns(watcher));
+    pl_cache_watch_tick(watcher->watch, pl_proxy_now_ns());
     ask(group);
 }
 
@@ -320,10 +309,10 @@ static cJSON *parse_answer(struct pl_origin_watcher *watcher, int rc, struct pl_
     cJSON *json = take_ok(rc, &text) ? cJSON_ParseWithLength(text.data, text.len) : NULL;
 
     if (json == NULL && !watcher->search_is_failing && !watcher->is_stopping)
-        pl_log(watcher->options.logger, PL_LOG_WARN, "cannot find the origin's leaders", "%.*s",
+        pl_log(watcher->proxy->options.logger, PL_LOG_WARN, "cannot find the origin's leaders", "%.*s",
                (int)pl_bytes_shortened(text, 300).len, text.data);
     if (!watcher->is_stopping)
-        watcher->options.searched(watcher->options.state, json == NULL ? text : pl_str(""));
+        pl_origin_report_line(watcher->proxy, json == NULL ? text : pl_str(""));
     watcher->search_is_failing = json == NULL;
     return json;
 }
@@ -356,7 +345,7 @@ static void nodes_answered(void *state, int rc, const struct pl_reason *why, str
 static void search(struct pl_origin_watcher *watcher)
 {
     uint64_t now_ms = uv_now(&watcher->uv);
-    bool is_complete = pl_cache_watch_is_complete(watcher->watch, now_ns(watcher), OVERDUE_MS);
+    bool is_complete = pl_cache_watch_is_complete(watcher->watch, pl_proxy_now_ns(), OVERDUE_MS);
 
     if (is_complete || is_used(watcher->seed, true) || watcher->move_on_ms == 0) {
         watcher->move_on_ms = now_ms + MOVE_ON_MS;
@@ -377,7 +366,7 @@ static void woken(uv_async_t *wake)
 {
     struct pl_origin_watcher *watcher = pl_container_of(wake, struct pl_origin_watcher, wake);
 
-    pl_cache_watch_tick(watcher->watch, now_ns(watcher));
+    pl_cache_watch_tick(watcher->watch, pl_proxy_now_ns());
     for (struct group *group = watcher->groups; group != NULL; group = group->next)
         ask(group);
 }
@@ -436,16 +425,12 @@ static void wake(void *state)
 
 static void table_changed(void *state, struct pl_bytes name)
 {
-    const struct pl_origin_watcher_options *options = &((struct pl_origin_watcher *)state)->options;
-
-    options->table_changed(options->state, name);
+    pl_proxy_tables_expire(((struct pl_origin_watcher *)state)->proxy, name);
 }
 
 static void database_found(void *state, struct pl_bytes id)
 {
-    const struct pl_origin_watcher_options *options = &((struct pl_origin_watcher *)state)->options;
-
-    options->database_found(options->state, id);
+    pl_proxy_check_database(((struct pl_origin_watcher *)state)->proxy, id);
 }
 
 static bool start(struct pl_origin_watcher *watcher)
@@ -459,19 +444,17 @@ static bool start(struct pl_origin_watcher *watcher)
         return false;
     uv_timer_init(&watcher->uv, &watcher->tick);
     uv_timer_start(&watcher->tick, ticked, 0, TICK_MS);
-    watcher->watch = pl_cache_watch_start(watcher->options.cache, &events);
-    watcher->seed = open_link(watcher, watcher->options.addresses);
+    watcher->watch = pl_cache_watch_start(watcher->proxy->cache, &events);
+    watcher->seed = open_link(watcher, &watcher->proxy->options.settings.origin_line);
     return watcher->seed != NULL && uv_thread_create(&watcher->thread, run, watcher) == 0;
 }
 
-int pl_origin_watcher_open(const struct pl_origin_watcher_options *options, struct pl_origin_watcher **out,
-                           struct pl_reason *why)
+int pl_origin_watcher_open(struct pl_proxy *proxy, struct pl_origin_watcher **out, struct pl_reason *why)
 {
     struct pl_origin_watcher *watcher = calloc(1, sizeof *watcher);
 
     if (watcher != NULL && uv_loop_init(&watcher->uv) == 0) {
-        watcher->options = *options;
-        watcher->clock = pl_clock_system();
+        watcher->proxy = proxy;
         if (start(watcher)) {
             *out = watcher;
             return 0;

@@ -89,16 +89,13 @@ bool pl_proxy_reword_denial(struct pl_bytes reply, struct pl_buf *out)
 
 /* --- connections of the line protocol --- */
 
-static int prove(void *proxy, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why)
+static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why)
 {
-    (void)why;
-    pl_credentials_prove(((struct pl_proxy *)proxy)->credentials, nonce, out);
-    return 0;
-}
+    const struct pl_proxy_dialer *dialer = state;
 
-static int prove_for_dialer(void *dialer, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why)
-{
-    return prove(((struct pl_proxy_dialer *)dialer)->proxy, nonce, out, why);
+    (void)why;
+    pl_credentials_prove(dialer->proxy->credentials, nonce, out);
+    return 0;
 }
 
 static void line_closed(void *state)
@@ -122,7 +119,7 @@ struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dial
                                             .silent = &proxy->silent_lines,
                                             .requests_max = LINE_REQUESTS_MAX,
                                             .reply_bytes_max = LINE_REPLY_BYTES_MAX,
-                                            .prove = prove_for_dialer,
+                                            .prove = prove,
                                             .proof_names_user = true,
                                             .closed = line_closed,
                                             .state = dialer };
@@ -244,37 +241,6 @@ static int check_health(const struct pl_loop *loop, struct pl_reason *why)
 
 /* --- the process --- */
 
-static void table_changed(void *proxy, struct pl_bytes name)
-{
-    pl_proxy_tables_expire(proxy, name);
-}
-
-static void database_found(void *proxy, struct pl_bytes id)
-{
-    pl_proxy_check_database(proxy, id);
-}
-
-static void searched(void *proxy, struct pl_bytes failure)
-{
-    pl_origin_report_line(proxy, failure);
-}
-
-static int open_watcher(struct pl_proxy *proxy, struct pl_reason *why)
-{
-    struct pl_origin_watcher_options options = { .cache = proxy->cache,
-                                                 .addresses = &proxy->options.settings.origin_line,
-                                                 .tls = proxy->origin_tls,
-                                                 .user = pl_credentials_user(proxy->credentials),
-                                                 .prove = prove,
-                                                 .table_changed = table_changed,
-                                                 .database_found = database_found,
-                                                 .searched = searched,
-                                                 .state = proxy,
-                                                 .logger = proxy->options.logger };
-
-    return pl_origin_watcher_open(&options, &proxy->watcher, why);
-}
-
 static int open_cache(struct pl_proxy *proxy)
 {
     const struct pl_proxy_settings *settings = &proxy->options.settings;
@@ -310,7 +276,7 @@ static int open_parts(struct pl_proxy *proxy, struct pl_reason *why)
         rc = pl_credentials_open(&proxy->options, &proxy->credentials, why);
     if (rc == 0)
         rc = open_cache(proxy);
-    return rc == 0 && pl_proxy_is_watching(proxy) ? open_watcher(proxy, why) : rc;
+    return rc == 0 && pl_proxy_is_watching(proxy) ? pl_origin_watcher_open(proxy, &proxy->watcher, why) : rc;
 }
 
 int pl_proxy_open(const struct pl_proxy_options *options, struct pl_proxy **out, struct pl_reason *why)
