@@ -172,8 +172,7 @@ describe("a cache whose origin misbehaves", () => {
     await makeTable(origin.client, "Hidden");
     let listed;
     const release = await new Promise((resolve) => {
-      const hold = ({ input, send }) => (input.Limit === 50 ? resolve(send) : (relay.next("ListTables", hold), send())); // not a probe
-      relay.next("ListTables", hold);
+      relay.next("ListTables", ({ send }) => resolve(send), (input) => input.Limit === 50); // not the cache's probe
       listed = lister.call("ListTables", { Limit: 50 });
     });
     for (const id of ["second", "third"]) { // the third set of keys may take the memory of the first

@@ -24,10 +24,10 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
   const serve = async (request, response) => {
     const name = request.headers["x-amz-target"].replace(/.*\./, ""), body = await buffer(request), input = JSON.parse(body);
     calls.push({ name, headers: request.headers, input });
-    const at = faults.findIndex((fault) => fault.name === name), [fault] = at < 0 ? [] : faults.splice(at, 1);
+    const at = faults.findIndex((fault) => fault.name === name && fault.suits(input)), [fault] = at < 0 ? [] : faults.splice(at, 1);
     const reply = await forward(request, body);
     const send = () => response.writeHead(reply.status, reply.headers).end(reply.body);
-    return fault ? fault.act({ input, response, reply, send }) : send();
+    return fault ? fault.act({ response, reply, send }) : send();
   };
   const server = tls ? https.createServer(tls, serve) : http.createServer(serve);
   await once(server.listen(port, "127.0.0.1"), "listening");
@@ -35,8 +35,8 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
     port: server.address().port,
     endpoint: `${tls ? "https" : "http"}://127.0.0.1:${server.address().port}`,
     calls: (name) => calls.filter((each) => each.name === name),
-    /** The next such call runs, and then `act` answers it. */
-    next: (name, act) => faults.push({ name, act }),
+    /** The next such call whose input `suits` runs, and then `act` answers it. */
+    next: (name, act, suits = () => true) => faults.push({ name, act, suits }),
     async stop() {
       server.close().closeAllConnections();
       await once(server, "close");
