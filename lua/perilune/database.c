@@ -58,6 +58,11 @@ struct pl_perilune *pl_database_check(lua_State *L, int arg)
     return enter(L, check_open(L, arg));
 }
 
+struct pl_perilune *pl_database_check_still_open(lua_State *L, int arg)
+{
+    return check_open(L, arg)->db;
+}
+
 bool pl_database_is_callable(lua_State *L, int index)
 {
     if (luaL_getmetafield(L, index, "__call") == LUA_TNIL)

@@ -20,6 +20,9 @@ int pl_database_open(lua_State *L);
  */
 struct pl_perilune *pl_database_check(lua_State *L, int arg);
 
+/** Like pl_database_check(), but raises only when the database is closed, and runs no code of the program. */
+struct pl_perilune *pl_database_check_still_open(lua_State *L, int arg);
+
 /** True for a function, and for a value with __call, such as a tail or a spy of a test library. */
 bool pl_database_is_callable(lua_State *L, int index);
 

@@ -53,12 +53,12 @@ static struct pl_bytes from_option(lua_State *L, int options)
 
 int pl_tail_open(lua_State *L)
 {
-    struct pl_perilune *db = pl_database_check(L, 1);
     struct pl_reason why = { .text = "" };
     struct pl_bytes table, from;
     struct handle *handle;
     int rc;
 
+    pl_database_check(L, 1);
     table.data = luaL_checklstring(L, 2, &table.len);
     from = from_option(L, 3);
     handle = lua_newuserdatauv(L, sizeof *handle, 1);
@@ -67,7 +67,8 @@ int pl_tail_open(lua_State *L)
     luaL_setmetatable(L, TAIL_TYPE);
     lua_pushvalue(L, 1);
     lua_setiuservalue(L, -2, 1); /* the database must not be collected before its tail */
-    rc = pl_perilune_tail_open(db, table, from, &handle->tail, &why);
+    /* A metamethod or a finalizer may have closed the database meanwhile. */
+    rc = pl_perilune_tail_open(pl_database_check_still_open(L, 1), table, from, &handle->tail, &why);
     return rc != 0 ? pl_call_fail(L, rc, &why) : 1;
 }
 
@@ -89,6 +90,16 @@ static void set_item(lua_State *L, const char *name, struct pl_item item)
 {
     pl_item_push_copy(L, item);
     lua_setfield(L, -2, name);
+}
+
+/* A finalizer may close or read the tail whenever Lua allocates. So the items move to a string, which is pushed. */
+static void move_items(lua_State *L, struct pl_perilune_record *record)
+{
+    struct pl_bytes *keys = &record->keys.bytes, *new = &record->new.bytes, *old = &record->old.bytes;
+
+    *keys = pl_bytes(lua_pushlstring(L, keys->data, keys->len + new->len + old->len), keys->len);
+    new->data = keys->data + keys->len;
+    old->data = new->data + new->len;
 }
 
 static void push_record(lua_State *L, const struct pl_perilune_record *record)
@@ -135,6 +146,7 @@ static int next_record(lua_State *L)
         return 0;
     if (rc != 0)
         return fail_next(L, rc);
+    move_items(L, &record);
     push_record(L, &record);
     return 1;
 }

@@ -40,7 +40,8 @@ int pl_database_transact(lua_State *L)
             lua_settop(L, FUNCTION);
             rc = PL_ENOMEM;
         }
-        rc = pl_perilune_end_transaction(pl_database_check(L, DB), rc, &why); /* raises if it was closed */
+        /* The clock is not called here, because its error would leave the transaction open. */
+        rc = pl_perilune_end_transaction(pl_database_check_still_open(L, DB), rc, &why);
     }
     /* Without a message from the engine, the error is the function's own, and is raised again. */
     if (rc == PL_ESCRIPT && why.text[0] == '\0')

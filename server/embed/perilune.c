@@ -673,14 +673,21 @@ int pl_perilune_tail_position(struct pl_perilune_tail *tail, struct pl_buf *out)
 
 /* ---- other calls ------------------------------------------------------------------------------------ */
 
+static void take_report(void *state, int rc, struct pl_bytes report)
+{
+    struct pl_perilune *db = state;
+
+    db->answered = true;
+    db->answer = rc;
+    pl_buf_clear(&db->report);
+    pl_buf_append_bytes(&db->report, report);
+}
+
 static void take_answer(void *state, int rc, const struct pl_reason *why, struct pl_bytes report)
 {
     struct pl_perilune *db = state;
 
-    pl_buf_clear(&db->report);
-    pl_buf_append_bytes(&db->report, report);
-    db->answered = true;
-    db->answer = rc;
+    take_report(db, rc, report);
     pl_reason_set(&db->why, rc, "%s", pl_reason_text(why, rc));
 }
 
@@ -724,11 +731,12 @@ static int change_program(struct pl_perilune *db, struct pl_program_definition *
 int pl_perilune_define(struct pl_perilune *db, struct pl_program_definition *definition,
                        struct pl_reason *why)
 {
-    int rc = change_program(db, definition, pl_str(""), why);
+    const struct pl_table *plain = definition->has_table_functions ? NULL : definition->module.table;
+    int rc = change_program(db, definition, pl_str(""), why); /* frees a definition that has no parts */
 
     /* A table without functions is an ordinary one from now on, which ALTER may change. */
-    if (rc == 0 && definition->module.table != NULL && !definition->has_table_functions)
-        rc = change_program(db, NULL, definition->module.table->name, why);
+    if (rc == 0 && plain != NULL)
+        rc = change_program(db, NULL, plain->name, why);
     if (rc == 0)
         pl_perilune_run_triggers(db);
     return rc;
@@ -740,14 +748,10 @@ int pl_perilune_backup(struct pl_perilune *db, const char *path, struct pl_reaso
     return pl_node_write_backup(db->node, path, why);
 }
 
-static void take_report(void *state, int rc, struct pl_bytes report)
+static int append_report(const struct pl_perilune *db, struct pl_buf *out)
 {
-    struct pl_perilune *db = state;
-
-    db->answered = true;
-    db->answer = rc;
-    pl_buf_clear(&db->report);
-    pl_buf_append_bytes(&db->report, report);
+    pl_buf_append_bytes(out, pl_buf_view(&db->report));
+    return pl_buf_status(&db->report) != 0 ? PL_ENOMEM : pl_buf_status(out);
 }
 
 int pl_perilune_check(struct pl_perilune *db, struct pl_buf *report)
@@ -759,10 +763,7 @@ int pl_perilune_check(struct pl_perilune *db, struct pl_buf *report)
     rc = pl_node_check(db->attachment, take_report, db);
     if (rc == 0)
         rc = db->answered ? db->answer : PL_EUNSURE;
-    if (rc != 0)
-        return rc;
-    pl_buf_append_bytes(report, pl_buf_view(&db->report));
-    return pl_buf_status(&db->report) != 0 ? PL_ENOMEM : pl_buf_status(report);
+    return rc != 0 ? rc : append_report(db, report);
 }
 
 int pl_perilune_check_reload(struct pl_perilune *db, struct pl_buf *report, struct pl_reason *why)
@@ -772,10 +773,7 @@ int pl_perilune_check_reload(struct pl_perilune *db, struct pl_buf *report, stru
     end_snapshot(db);
     db->answered = false;
     rc = outcome_of_reload(db, pl_node_check_reload(db->attachment, pl_bytes(NULL, 0), take_answer, db), why);
-    if (rc != 0)
-        return rc;
-    pl_buf_append_bytes(report, pl_buf_view(&db->report));
-    return pl_buf_status(&db->report) != 0 ? PL_ENOMEM : pl_buf_status(report);
+    return rc != 0 ? rc : append_report(db, report);
 }
 
 uint64_t pl_perilune_run_triggers(struct pl_perilune *db)

@@ -114,7 +114,7 @@ struct pl_perilune_record {
     uint64_t sequence;
     int64_t at_ms;
     bool by_expiry, has_new, has_old;
-    struct pl_item keys, new, old;
+    struct pl_item keys, new, old; /* their bytes are contiguous, in this order */
 };
 /** PL_ENOTFOUND: no more for now. PL_ECLOSED; PL_EINUSE within the program's functions; PL_ETRIMMED, PL_ECORRUPT, PL_EIO, PL_ENOMEM. */
 int pl_perilune_tail_next(struct pl_perilune_tail *tail, struct pl_perilune_record *out);

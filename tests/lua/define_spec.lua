@@ -106,6 +106,7 @@ describe("db:define", function()
     assert(db:define { procedures = { a = returning(3) } })
     assert.is_nil((db:put("Notes", { Id = "a" })))
     assert(define {})
+    assert(db:define { procedures = {} })
     assert.are.same({ true, 3, 2 }, { db:put("Notes", { Id = "a" }), db:call "a", db:call "b" })
   end)
 

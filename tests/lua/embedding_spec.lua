@@ -1,4 +1,5 @@
 --- The Lua module in the surroundings of a host program.
+local check = require "client.check"
 local lfs = require "lfs"
 local perilune = require "perilune"
 local polling = require "polling"
@@ -45,6 +46,28 @@ describe("an embedded database", function()
       if journal() ~= written then break end
     end
     assert.are_not.equal(written, journal())
+  end)
+
+  it("opens no tail if reading the options closes the database", function()
+    local db = scratch.with_table(THINGS)
+    local options = setmetatable({}, { __index = function() db:close() end })
+    check.raises("the database is closed", function() db:tail("Things", options) end)
+  end)
+
+  -- In a new process, converting this record is enough to make Lua collect its garbage.
+  it("returns a tail's record although a finalizer closes the tail meanwhile", function()
+    local program = [[
+      local db, maps = assert(require("perilune").open { memory = true }), {}
+      for i = 1, 30000 do maps[i] = { N = i } end
+      assert(db:create_table { table = "Things", partition_key = "P:N", stream = "new_image" })
+      assert(db:put("Things", { P = 1, Maps = maps }))
+      local tail, is_closed = assert(db:tail "Things"), false
+      maps = nil
+      collectgarbage()
+      setmetatable({}, { __gc = function() is_closed = tail:close() end })
+      io.write(tail().new.Maps[30000].N, " ", tostring(is_closed))]]
+    local line = ("MALLOC_PERTURB_=165 %s -e %s"):format(os.getenv "PL_LUA", server.quote(program))
+    assert.are.equal("30000 true", (server.execute(line)))
   end)
 
   it("raises an error when LuaJIT loads it", function()

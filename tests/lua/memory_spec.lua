@@ -186,6 +186,16 @@ describe("a database with the program's clock and http", function()
     assert.is_true(db:get("Sessions", { Id = "a" }).At > 1e9)
   end)
 
+  it("ends a transaction although its clock has begun to fail", function()
+    assert.is_true(db:transact(function()
+      db:put("Log", { Id = "a" })
+      now = "broken"
+    end))
+    now = 0
+    assert.is_true(db:transact(function() db:put("Log", { Id = "b" }) end))
+    assert.are.equal(2, db:count "Log")
+  end)
+
   it("reports when the sync interval ends, and nothing when it has synced", function()
     db = scratch.open { sync = "interval:60000", clock = function() return now end }
     assert(db:create_table { table = "Things", partition_key = "Id:N" })
