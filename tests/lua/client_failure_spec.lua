@@ -65,6 +65,24 @@ describe("a client whose server misbehaves", function()
     check.fails(UNKNOWN, "", impatient(connect(node), 300):call("f", nil, { token = "t" }))
   end)
 
+  for _, code in ipairs { "AccessDeniedException", "MissingAuthenticationTokenException" } do
+    it("does not take " .. code .. " for the outcome of an earlier attempt", function()
+      local node <close> = mock { { CLOSE }, { "ERR " .. code .. " no\n" }, { "OK 5\n" } }
+      assert.are.equal(5, connect(node):call("f", nil, { token = "t" }))
+    end)
+  end
+
+  it("sends no pipeline whose function has closed the database", function()
+    local node <close> = mock { {}, { "OK\n" } }
+    local db = connect(node)
+    local function fill(p)
+      p:put("T", KEY)
+      db:close()
+    end
+    check.raises("the database is closed", function() db:pipeline(fill) end)
+    assert.are.same({ {} }, node:requests())
+  end)
+
   it("times out, and does not take the late reply for the next request's", function()
     local node <close> = mock { { "", 'OK {"late":true}\n' }, { "OK\n" } }
     local db = connect(node)

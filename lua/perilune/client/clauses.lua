@@ -54,6 +54,18 @@ function clauses.placeholders(options)
   }
 end
 
+---Adds a placeholder of the client's own. Replacing one of the program's would change what its expressions mean.
+---@param placeholders perilune.placeholders
+---@param placeholder string with its sign
+---@param json string
+---@return string placeholder
+function clauses.add_placeholder(placeholders, placeholder, json)
+  local list = placeholder:sub(1, 1) == "#" and placeholders.names or placeholders.values
+  if list[placeholder] then failure.invalid("the placeholder %s is reserved: choose another name", placeholder) end
+  list[placeholder] = json
+  return placeholder
+end
+
 ---@param members table<string, string?> JSON by name
 ---@return string? object nil if there are no members
 function clauses.object(members)
@@ -99,8 +111,8 @@ function clauses.projection(project, placeholders)
   if type(project) ~= "table" then return project and syntax.expression(project, "ProjectionExpression") end
   local paths = {}
   for i, attribute in ipairs(project) do
-    paths[i] = "#perilune_project_" .. i
-    placeholders.names[paths[i]] = encode.text(attribute, "attribute's name in project")
+    local json = encode.text(attribute, "attribute's name in project")
+    paths[i] = clauses.add_placeholder(placeholders, "#perilune_project_" .. i, json)
   end
   return syntax.expression(table.concat(paths, ","), "ProjectionExpression")
 end

@@ -82,15 +82,16 @@ end
 ---@param fill fun(pipeline: table)
 ---@return perilune.results[]
 function Database:pipeline(fill)
-  local session, entries, requests, outcomes = session_of(self), {}, {}, {}
+  session_of(self)
   if type(fill) ~= "function" then error("pipeline: expected a function, got " .. type(fill), 2) end
+  local entries, requests, outcomes = {}, {}, {}
   local pipeline = setmetatable({ entries = entries }, Pipeline)
   fill(pipeline)
   pipeline.entries = nil
   for _, entry in ipairs(entries) do
     if not entry.outcome then requests[#requests + 1] = entry end
   end
-  session:run_all(requests)
+  session_of(self):run_all(requests) -- `fill` may have closed it
   for i, entry in ipairs(entries) do outcomes[i] = entry.outcome end
   return outcomes
 end

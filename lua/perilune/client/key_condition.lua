@@ -1,4 +1,5 @@
 --- The `where` of a query as a key condition.
+local clauses = require "perilune.client.clauses"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local syntax = require "perilune.client.syntax"
@@ -45,19 +46,17 @@ end
 ---@return string
 local function from_table(where, options, placeholders)
   local is_inline, parts, count = should_avoid_placeholders(where, options), {}, 0
-  local function placeholder(list, sign, json)
+  local function placeholder(sign, json)
     count = count + 1
-    list[sign .. "perilune_key_" .. count] = json
-    return sign .. "perilune_key_" .. count
+    return clauses.add_placeholder(placeholders, sign .. "perilune_key_" .. count, json)
   end
   local function operand(value, attribute)
     local json = encode.value(value, attribute)
-    return is_inline and json or placeholder(placeholders.values, ":", json)
+    return is_inline and json or placeholder(":", json)
   end
   for attribute, value in next, where do
     if type(attribute) ~= "string" then failure.misuse "where: expected key attributes' names as keys" end
-    local name = is_inline and attribute
-      or placeholder(placeholders.names, "#", encode.text(attribute, "key attribute's name"))
+    local name = is_inline and attribute or placeholder("#", encode.text(attribute, "key attribute's name"))
     local format, first, second = comparison(value)
     parts[#parts + 1] = format:format(name, operand(first, attribute), second ~= nil and operand(second, attribute))
   end

@@ -41,6 +41,7 @@ local NODE_FAILED = { NotLeaderException = true, ServiceUnavailable = true }
 local INCONCLUSIVE = {
   InternalServerError = true, TransactionInProgressException = true, TransactionConflictException = true,
   RequestLimitExceeded = true, ProvisionedThroughputExceededException = true, StorageFullException = true,
+  AccessDeniedException = true, MissingAuthenticationTokenException = true,
 }
 
 ---@param settings perilune.settings

@@ -1,4 +1,5 @@
 --- The update of db:update and of a transaction: an expression, or a table that is turned into one.
+local clauses = require "perilune.client.clauses"
 local encode = require "perilune.client.encode"
 local failure = require "perilune.client.failure"
 local syntax = require "perilune.client.syntax"
@@ -9,6 +10,7 @@ local update = {}
 local CLAUSES = { "set", "remove", "add", "delete" }
 local SIGNS = { set = "=", remove = "", add = " ", delete = " " }
 local ATTRIBUTES_MAX = 255
+local INLINE_BYTES_MAX = 4000 -- of names and separators. An expression has at most 4096 bytes, not counting its values
 
 ---@param field any
 ---@param clause any
@@ -36,12 +38,14 @@ end
 ---@param options table
 local function should_avoid_placeholders(names, options)
   if options.names or options.values or not options.condition then return false end
+  local bytes = 0
   for _, list in pairs(names) do
     for _, name in ipairs(list) do
       if not syntax.is_plain_attribute(name) then return false end
+      bytes = bytes + #name + 2
     end
   end
-  return true
+  return bytes <= INLINE_BYTES_MAX
 end
 
 ---@param changes table
@@ -52,20 +56,18 @@ function update.expression(changes, options, placeholders)
   local names, parts, count = {}, {}, 0
   for field, clause in next, changes do names[field] = names_of(field, clause) end
   local is_inline = should_avoid_placeholders(names, options)
-  local function placeholder(list, sign, json)
-    list[sign .. "u_" .. count] = json
-    return sign .. "u_" .. count
+  local function placeholder(sign, json)
+    return clauses.add_placeholder(placeholders, sign .. "u_" .. count, json)
   end
   for _, field in ipairs(CLAUSES) do
     local actions = {}
     for i, name in ipairs(names[field] or {}) do
       count = count + 1
       if count > ATTRIBUTES_MAX then failure.invalid("an update has at most %d attributes", ATTRIBUTES_MAX) end
-      actions[i] = is_inline and name
-        or placeholder(placeholders.names, "#", encode.text(name, "attribute's name in the update"))
+      actions[i] = is_inline and name or placeholder("#", encode.text(name, "attribute's name in the update"))
       if field ~= "remove" then
         local json = encode.value(changes[field][name], name)
-        actions[i] = actions[i] .. SIGNS[field] .. (is_inline and json or placeholder(placeholders.values, ":", json))
+        actions[i] = actions[i] .. SIGNS[field] .. (is_inline and json or placeholder(":", json))
       end
     end
     parts[#parts + 1] = actions[1] and field:upper() .. " " .. table.concat(actions, ",")

@@ -68,6 +68,11 @@ case("updates by a table, without placeholders or reserved words", function(db)
   local wide = {}
   for n = 1, 255 do wide["attribute " .. n] = n end
   same(255, updated { set = wide }["attribute 255"])
+  local long = {}
+  for n = 1, 255 do long["a_long_attribute_" .. n] = n end
+  same(255, updated({ set = long }, { condition = "attribute_exists(P)" }).a_long_attribute_255)
+  fails(INVALID, ":u_1", db:update("Things", key(1), { set = { Status = 1 } },
+    { condition = "#s = :u_1", names = { s = "Status" }, values = { u_1 = "other" } }))
   fails(INVALID, "at most 255 attributes", db:update("Things", key(1), { set = wide, remove = { "A" } }))
   fails(INVALID, "A: a function cannot be stored", db:update("Things", key(1), { set = { A = print } }))
   fails(INVALID, "overlap", db:update("Things", key(1), { set = { A = 1 }, remove = { "A" } }))
