@@ -3,6 +3,8 @@
 
 #include "store/page.h"
 
+#include <unistd.h>
+
 /*
  * Looking up a key in a tree that is larger than the processor's caches is mostly waiting for memory. Each
  * page costs three waits or more: its header, its slots, and a node for each step of the search in it. A
@@ -29,6 +31,19 @@ struct descent {
     struct pl_store_place place;
 };
 
+/* No checksum covers a page's number, so this reads the file there. It is not inlined because of its buffer. */
+__attribute__((noinline)) static bool has_right_number(const struct pl_store *store, const uint8_t *page)
+{
+    uint8_t copy[4096];
+    size_t len = store->page_bytes < sizeof copy ? store->page_bytes : sizeof copy;
+    mdb_filehandle_t fd;
+
+    return pl_page_number(page) < store->map_bytes / store->page_bytes &&
+           mdb_env_get_fd(store->env, &fd) == 0 &&
+           pread(fd, copy, len, (off_t)(pl_page_number(page) * store->page_bytes)) == (ssize_t)len &&
+           memcmp(copy, page, len) == 0;
+}
+
 /*
  * LMDB does not say where its map is. But every value lies on a page of the map, and a page knows its number.
  * The map cannot move while a reader holds it, and seldom moves in between.
@@ -45,6 +60,8 @@ static bool find_map(struct pl_txn *txn)
     if (pl_txn_get_identity(txn, &value) != 0)
         return false;
     page = (const uint8_t *)((uintptr_t)value.data & ~((uintptr_t)store->page_bytes - 1));
+    if (!has_right_number(store, page))
+        return false;
     tree->page_bytes = store->page_bytes;
     tree->map = page - pl_page_number(page) * store->page_bytes;
     tree->map_moves = store->map_moves;

@@ -194,6 +194,29 @@ static void a_fetch_survives_damaged_pages(void)
     }
 }
 
+/* The number of the page that has the identity says where the map begins. */
+static void a_wrong_page_number_leaves_the_search_to_lmdb(void)
+{
+    size_t len, page_bytes = (size_t)getpagesize();
+    struct pl_bytes found;
+    unsigned char *file;
+    struct fixture f;
+
+    for (int bit = 0; bit < 48; bit += 3) {
+        write_store(LONG_KEYS, VALUE_BYTES);
+        file = scratch_read(scratch_path(scratch(), "cold"), &len);
+        for (unsigned char *page = file + 2 * page_bytes; page < file + len; page += page_bytes)
+            if (memmem(page, page_bytes, "identity", 8) != NULL)
+                pl_put_le64(page, pl_page_number(page) ^ UINT64_C(1) << bit);
+        scratch_write(scratch_path(scratch(), "cold"), file, len);
+        free(file);
+        open_cold(&f, LONG_KEYS);
+        CHECK(pl_txn_fetch(f.txn, f.ranges, PL_STORE_FETCH_MAX) == 0);
+        CHECK(pl_txn_get(f.txn, f.ranges[0].key, &found) == 0 && found.len == VALUE_BYTES);
+        close_fixture(&f);
+    }
+}
+
 static uint32_t count_checks(uint32_t cold_one_in)
 {
     struct pl_cold_sampler sampler = { 0 };
@@ -230,5 +253,6 @@ int main(void)
     RUN(a_walk_reads_ahead_in_its_direction);
     RUN(a_write_transaction_fetches_between_its_writes);
     RUN(a_fetch_survives_damaged_pages);
+    RUN(a_wrong_page_number_leaves_the_search_to_lmdb);
     return test_summary();
 }
