@@ -257,6 +257,7 @@ static int load_modules_hash(struct pl_catalog *catalog, struct pl_bytes value, 
     if (value.len < 8)
         return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of the Lua modules cannot be read");
     catalog->modules_hash = pl_get_le64(value.data);
+    catalog->modules_bytes = value.len - 8;
     return 0;
 }
 
@@ -422,6 +423,7 @@ int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, s
     size_t begun;
 
     catalog->modules_hash = hash;
+    catalog->modules_bytes = packed.len;
     pl_put_le64(head, hash);
     begun = pl_change_begin_put(change, pl_catalog_modules_key());
     pl_buf_append(change, head, sizeof head);

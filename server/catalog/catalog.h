@@ -53,6 +53,7 @@ struct pl_catalog {
     } * codes;
     uint32_t code_count;
     uint64_t modules_hash; /* pl_pack_hash(); 0: it has no such record */
+    size_t modules_bytes;  /* of the packed set */
     uint32_t features;     /* enabled; pl_shard_adopt_catalog() enables those that were added to a copy */
 };
 

@@ -11,6 +11,55 @@ static struct pl_bytes prefix(void)
     return pl_bytes(bytes, sizeof bytes);
 }
 
+/* ---- the limit ---- */
+
+static size_t record_bytes(const struct pl_table *table, struct pl_buf *scratch)
+{
+    enum { OVERHEAD_BYTES = 23 }; /* the effect's header, the key, and what precedes the table in the value */
+
+    pl_buf_clear(scratch);
+    pl_table_encode_base(table, scratch);
+    return OVERHEAD_BYTES + scratch->len;
+}
+
+/* The other records have a few bytes each, and are not counted. */
+static int measure(const struct pl_catalog *catalog, size_t *bytes)
+{
+    const struct pl_tables *tables = catalog->tables;
+    struct pl_buf scratch = { 0 };
+    int rc;
+
+    *bytes = catalog->modules_bytes;
+    for (uint32_t i = 0; i < tables->count && pl_buf_status(&scratch) == 0; i++)
+        *bytes += record_bytes(tables->tables[i], &scratch);
+    for (uint32_t i = 0; i < tables->backup_count && pl_buf_status(&scratch) == 0; i++)
+        *bytes += record_bytes(tables->backups[i], &scratch);
+    for (uint32_t i = 0; i < tables->closed_stream_count && pl_buf_status(&scratch) == 0; i++)
+        *bytes += record_bytes(tables->closed_streams[i].table, &scratch);
+    rc = pl_buf_status(&scratch);
+    pl_buf_deinit(&scratch);
+    return rc;
+}
+
+int pl_catalog_check_size(const struct pl_catalog *before, const struct pl_catalog *next,
+                          struct pl_reason *why)
+{
+    size_t before_bytes, bytes;
+    int rc = measure(next, &bytes);
+
+    if (rc != 0 || bytes <= PL_CATALOG_BYTES_MAX)
+        return rc;
+    rc = measure(before, &before_bytes);
+    if (rc != 0 || bytes <= before_bytes)
+        return rc;
+    return pl_reason_set(why, PL_ELIMIT,
+                         "the definitions of tables and backups and the Lua modules would take %zu bytes, "
+                         "and a ring allows %d MiB: drop tables, delete backups, or shorten definitions",
+                         bytes, PL_CATALOG_BYTES_MAX >> 20);
+}
+
+/* ---- copying ---- */
+
 struct cursor {
     struct pl_snapshot *snapshot;
     struct pl_bytes key, value;

@@ -2,6 +2,7 @@
 #include "shard/catalog_state.h"
 
 #include "partition/history.h"
+#include "shard/catalog_sync.h"
 #include "shard/features.h"
 #include "shard/internal.h"
 #include "shard/pipeline.h"
@@ -83,6 +84,8 @@ int pl_shard_adopt_catalog(struct pl_shard *shard, int rc, struct pl_catalog *ne
         rc = pl_shard_take_over_restored(shard, next, change, why);
     if (rc == 0)
         rc = pl_buf_status(change);
+    if (rc == 0 && use == PL_JOURNAL_GROW)
+        rc = pl_shard_check_catalog_size(shard, next, why);
     if (rc == 0)
         rc = pl_shard_enable_features(shard, next, change, why);
     if (rc == 0 && change->len > 0 && shard->is_meta && version != 0)

@@ -116,6 +116,13 @@ int pl_shard_check_groups(const struct pl_shard *shard, struct pl_reason *why)
                          shard->catalog_sync->leaderless);
 }
 
+int pl_shard_check_catalog_size(struct pl_shard *shard, const struct pl_catalog *next, struct pl_reason *why)
+{
+    if (!shard->member || !pl_shard_may_have_ring(shard))
+        return 0;
+    return pl_catalog_check_size(pl_shard_catalog(shard), next, why);
+}
+
 static void give_up(struct pl_shard *shard, struct pl_operation *op)
 {
     op->reply.rc = pl_operation_refuse(

@@ -27,6 +27,9 @@ void pl_shard_take_catalog(struct pl_shard *shard, struct pl_bytes packed);
 /** 0, or PL_ECLOSED with a sentence while a group has no leader, and so could not take a schema change. */
 int pl_shard_check_groups(const struct pl_shard *shard, struct pl_reason *why);
 
+/** In a ring, refuse a change after which other groups could not copy the catalog. Fails as pl_catalog_check_size(). */
+int pl_shard_check_catalog_size(struct pl_shard *shard, const struct pl_catalog *next, struct pl_reason *why);
+
 /** The operation has made this version. Finish it when all groups have that, or after 10 s with PL_EUNSURE. */
 void pl_shard_finish_when_synced(struct pl_shard *shard, struct pl_operation *op, uint64_t version);
 

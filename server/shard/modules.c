@@ -251,7 +251,10 @@ int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, stru
     if (rc != 0)
         return rc;
     next.limiters = NULL; /* they would remember the ids of tables that are never created */
+    next.modules_bytes = packed.len;
     rc = define_tables(shard, script, &next, &unused, why);
+    if (rc == 0 && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next))
+        rc = pl_shard_check_catalog_size(shard, &next, why);
     if (rc == 0) {
         *tables = pl_tables_ref(next.tables);
         *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &

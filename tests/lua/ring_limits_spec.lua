@@ -203,3 +203,41 @@ describe("the nodes of a ring #long", function()
     assert.are.same({ ('{"G":"%s","P":"%s","V":%d}'):format(key_at.n2, key_at.n1, COUNT) }, rows, last)
   end)
 end)
+
+describe("the catalog of a ring", function()
+  after_each(ring.close)
+
+  local REFUSED = "^ERR LimitExceededException .* a ring allows 24 MiB"
+
+  local function create(number)
+    return (ask("n1", 'CREATE Table%d {"partition_key":"P:S","dynamodb":{"x":"%s"}}', number, ("x"):rep(65000)))
+  end
+
+  it("does not grow beyond 24 MiB, and may shrink if it was larger before", function()
+    local FITTING = 386
+    local folder
+    folder, nodes = ring.open("--voters", "1", "--partitions", "2")
+    local scripts = folder .. "/scripts"
+    server.execute("mkdir " .. server.quote(scripts))
+    ring.start("n1", "--bootstrap-expect", "1", "--scripts", scripts)
+    must("n1", "TABLES")
+    for number = 1, FITTING + 3 do assert.matches("^OK", create(number)) end
+    ring.wait_for_answer("n1", "ring on", "")
+    assert.matches(REFUSED, create(0))
+    assert.matches("^OK", (ask("n1", 'ALTER Table1 {"dynamodb":{}}')))
+    for number = 1, 4 do assert.matches("^OK", (ask("n1", "DROP Table%d", number))) end
+    assert.matches("^OK", create(1))
+    assert.matches(REFUSED, create(2))
+
+    local file = assert(io.open(scripts .. "/long.lua", "w"))
+    file:write(("return { procedures = {} } --%s"):format(("x"):rep(100000))):close()
+    assert.matches(REFUSED, (ask("n1", "RELOAD CHECK")))
+    assert.matches(REFUSED, (ask("n1", "RELOAD")))
+
+    must("n1", "RING GROUPS 2")
+    cluster.wait_until("a new group has the catalog and a partition", function()
+      local now = cluster.ask("n1", "RING")
+      return now.balanced and #now.groups == 2, now.step
+    end)
+  end)
+end)
