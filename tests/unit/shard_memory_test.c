@@ -103,7 +103,10 @@ static void the_shards_of_a_node_share_its_budget(void)
     CHECK(shard_count == 0);
 }
 
-/* A put each second, with the limits of a store of 3 GiB. A tick would measure the real store, so there is none. */
+/*
+ * A put each second, with the limits of a store of 3 GiB. A tick would measure the real store, so there is none.
+ * Each MiB of puts measures it too, so the limits are set again.
+ */
 static uint32_t seconds_until_checkpoint(uint32_t busy_seconds, uint64_t disk_free_bytes)
 {
     struct pl_store_room room = { .map_bytes_max = UINT64_C(1) << 40,
@@ -113,11 +116,11 @@ static uint32_t seconds_until_checkpoint(uint32_t busy_seconds, uint64_t disk_fr
     struct rig r;
 
     start_with_budget(&r, 1024 * MIB, NULL);
-    pl_shard_set_memory_limits(r.shard, &room);
     for (; seconds < 1000 && !pl_shard_wants_checkpoint(r.shard); seconds++) {
         if (seconds < busy_seconds)
             put(&r, new_item());
         r.now_ns += 1000000000;
+        pl_shard_set_memory_limits(r.shard, &room);
         pl_shard_begin_checkpoint(r.shard, r.now_ns);
     }
     checkpoint(&r);
