@@ -136,6 +136,23 @@ describe("cmake --install #long", function()
     end
   end)
 
+  it_with("systemd-analyze", "leaves a unit that allows the system calls which the program imports", function()
+    local function add_calls(words, set)
+      for word in words:gmatch "%S+" do
+        set[word] = true
+        if word:find "^@" then
+          add_calls(run("systemd-analyze syscall-filter " .. word):gsub("#[^\n]*", ""):match "\n(.*)", set)
+        end
+      end
+      return set
+    end
+    local unit = read(prefix .. "/lib/systemd/system/perilune.service")
+    local known, allowed = add_calls("@known", {}), add_calls(unit:match "\nSystemCallFilter=([^~\n]+)", {})
+    local imports = all(run("nm -Du " .. program), " U ([%w_]+)")
+    assert(known.madvise and #imports > 50)
+    for _, name in ipairs(imports) do assert(allowed[name] or not known[name], "the unit forbids " .. name) end
+  end)
+
   describe("leaves a manual that", function()
     local manual
     setup(function() manual = read(prefix .. "/share/man/man1/perilune.1"):gsub("\\%-", "-") end)
