@@ -152,6 +152,23 @@ int pl_call_source(lua_State *L, int index, struct pl_call *call)
     return 0;
 }
 
+lua_Integer pl_call_list_length(lua_State *L, int index, const char *what)
+{
+    int list = lua_absindex(L, index);
+    lua_Integer length = (lua_Integer)lua_rawlen(L, list);
+
+    for (lua_pushnil(L); lua_next(L, list) != 0; lua_pop(L, 1)) {
+        bool is_element = lua_isinteger(L, -2) && lua_tointeger(L, -2) >= 1 && lua_tointeger(L, -2) <= length;
+        bool is_length = lua_type(L, -2) == LUA_TSTRING && strcmp(lua_tostring(L, -2), "n") == 0 &&
+                         lua_isinteger(L, -1) && lua_tointeger(L, -1) >= length &&
+                         (length > 0 || lua_tointeger(L, -1) == 0);
+
+        if (!is_element && !is_length)
+            luaL_error(L, "%s: expected a list without holes or names", what);
+    }
+    return length;
+}
+
 int pl_call_item(lua_State *L, int index, struct pl_call *call, struct pl_operation *op, struct pl_item *out)
 {
     struct pl_builder b;

@@ -74,6 +74,12 @@ int pl_call_text(lua_State *L, int index, struct pl_call *call, const char *what
 /** "table" or "table/index" at `index`. */
 int pl_call_source(lua_State *L, int index, struct pl_call *call);
 
+/**
+ * The length of the table at `index`. Raises if it has entries that a walk up to that length would skip, except the `n` of
+ * table.pack(). `what` begins the message.
+ */
+lua_Integer pl_call_list_length(lua_State *L, int index, const char *what);
+
 /** The table at `index` as an item. `out` lives in `op->bytes`, which must not grow meanwhile. */
 int pl_call_item(lua_State *L, int index, struct pl_call *call, struct pl_operation *op, struct pl_item *out);
 

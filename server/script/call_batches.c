@@ -53,7 +53,7 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
     if (!lua_istable(L, -1))
         luaL_error(L, "batch: expected a list for %.*s, got a %s", (int)table.len, table.data,
                    luaL_typename(L, -1));
-    count = (lua_Integer)lua_rawlen(L, -1);
+    count = pl_call_list_length(L, -1, "batch");
     if (batch->room == 0) {
         batch->count += (uint32_t)(count > BATCH_GET_MAX ? BATCH_GET_MAX + 1 : count);
         return 0;

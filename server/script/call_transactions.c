@@ -124,7 +124,7 @@ static int choose_name(struct pl_operation *op)
 static int take(lua_State *L, struct pl_call *call)
 {
     struct pl_operation *op = call->op;
-    lua_Integer count = (lua_Integer)lua_rawlen(L, REQUEST);
+    lua_Integer count = pl_call_list_length(L, REQUEST, "transact");
     int rc = pl_transaction_check_count((uint64_t)count, pl_operation_why(op));
 
     if (rc != 0)

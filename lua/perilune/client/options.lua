@@ -108,4 +108,18 @@ function options.table(value, what)
   return value
 end
 
+---The length of a list. Entries that a walk up to that length would skip are a mistake, except the `n` of table.pack().
+---@param list table
+---@param what string
+---@return integer
+function options.length(list, what)
+  local length = #list
+  for key, value in next, list do
+    local is_element = type(key) == "number" and key % 1 == 0 and key >= 1 and key <= length
+    local is_length = key == "n" and type(value) == "number" and value >= length and (length > 0 or value == 0)
+    if not is_element and not is_length then failure.misuse("%s: expected a list without holes or names", what) end
+  end
+  return length
+end
+
 return options

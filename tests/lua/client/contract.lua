@@ -222,6 +222,19 @@ case("raises a mistake at the caller's line", function(db)
   raises(NOT_FOUND .. ": ", function() db:scan "Nothing" end)
 end)
 
+case("skips no entry of a batch or a transaction silently", function(db)
+  local put = { put = "Things", item = key(1) }
+  for _, list in ipairs { key(1), { n = 7 }, { key(1), [3] = key(3) }, { [0] = key(0), key(1) } } do
+    raises("without holes or names", function() db:batch_write { Things = { put = list, delete = { key(2) } } } end)
+    raises("without holes or names", function() db:batch_get { Things = list, Notes = { { Id = "a" } } } end)
+  end
+  raises("without holes or names", function() db:transact { put, token = "once" } end)
+  raises("without holes or names", function() db:transact { put, [3] = { delete = "Things", key = key(2) } } end)
+  same({ nil }, { (db:get("Things", key(1))) })
+  same({ true }, { db:transact { put, n = 1 } })
+  same({ true }, { db:batch_write { Things = { put = { key(2), n = 1 }, delete = { n = 0 } } } })
+end)
+
 case("lets no name or expression add a request or a clause", function(db)
   local drop = "\nDROP Things\n"
   fill(db, 1)

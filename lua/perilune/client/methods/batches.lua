@@ -21,7 +21,7 @@ local write_options = options.accepting "capacity"
 local function encode_list(list, table_name, tally)
   if type(list) ~= "table" then failure.misuse("batch: expected a list for %s, got a %s", table_name, type(list)) end
   local parts = {}
-  for i = 1, #list do
+  for i = 1, options.length(list, "batch") do
     if type(list[i]) ~= "table" then
       failure.misuse("batch: expected tables in the list of %s, got a %s", table_name, type(list[i]))
     end

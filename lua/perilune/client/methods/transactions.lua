@@ -94,7 +94,7 @@ function transactions.transact(actions, given)
   end
   given = transact_options(given)
   local parts, gets = {}, 0
-  for place = 1, #options.table(actions, "actions") do
+  for place = 1, options.length(options.table(actions, "actions"), "transact") do
     local verb = verb_of(actions[place], place)
     parts[place], gets = encode_action(actions[place], verb, place), gets + (verb == "get" and 1 or 0)
   end
