@@ -34,8 +34,7 @@ struct pl_exchange {
     struct pl_api_call call;
     uint64_t began_ns; /* of a call that is being measured (request_metrics.h); 0: none is */
     uint32_t call_index;
-    struct pl_key_set
-        *keys; /* a reference to those that have the call's key, which a reload may replace meanwhile */
+    struct pl_key_set *keys;           /* a reference, so that the call's key outlives a reload */
     struct pl_dynamo_listing *listing; /* while the call's answer is filtered; else NULL */
     struct pl_forward forward;         /* set when it is forwarded */
     /* While an operation of the call is at another node. */

@@ -15,8 +15,7 @@ struct sight {
 struct pl_region_poll {
     struct pl_long_poll poll;
     struct pl_operation *op;
-    struct pl_region_request
-        request; /* its `after` moves over the entries that the other region does not need */
+    struct pl_region_request request; /* its `after` skips entries that the other region does not need */
     uint32_t versions_id;
     struct sight sight; /* from before the last attempt */
     bool was_caught_up;
