@@ -189,7 +189,7 @@ describe("recovery", function()
       db = recovery.connect(assert(disk:serve()))
     end)
 
-    --- The first puts are still in memory when the disk is full, so they need room in the store before any delete frees some.
+    --- The first puts are still in memory when the disk is full. They need room before any delete frees some.
     local function fill_disk()
       for id = 1, 300 do db:must('PUT Other {"Id":%d,"W":"%s"}', -id, PADDING) end
       disk:fill()
@@ -199,7 +199,7 @@ describe("recovery", function()
       error "the disk never became full"
     end
 
-    --- Free pages count half, and a reserve stays free. So a quarter of what the history took can surely be written again.
+    --- Free pages count half, and a reserve stays free. So this writes a quarter of what the history took.
     local function expect_space()
       for _, name in ipairs { "history_bytes", "backup_bytes" } do db:wait_for("STATS", '"' .. name .. '":0') end
       for id = 1, 1000 do db:wait_for(('PUT Other {"Id":%d,"W":"%s"}'):format(id, PADDING), "^OK") end
