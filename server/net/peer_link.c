@@ -355,7 +355,7 @@ int pl_peer_link_adopt(struct pl_peer_link *p, const struct pl_peer_link_options
 
 void pl_peer_socket_close(struct pl_peer_socket socket)
 {
-    close(socket.fd);
+    pl_link_drop_duplicate(socket.fd);
     pl_tls_free(socket.tls);
 }
 
