@@ -151,7 +151,7 @@ describe("perilune cache", () => {
   it("is not ready if something else answers at --origin or --origin-line", async (t) => {
     const other = createServer((_, response) => response.writeHead(400).end('{"__type":"UnknownOperationException"}'));
     await once(other.listen(0, "127.0.0.1"), "listening");
-    t.after(() => other.close().closeAllConnections());
+    t.after(() => (other.close(), other.closeAllConnections()));
     for (const [flags, sentence] of [
       [["--origin", `http://127.0.0.1:${other.address().port}`], /^unavailable .*status 400 and no list of tables/],
       [["--origin", origin.endpoint, "--origin-line", new URL(origin.endpoint).host], /^unavailable --origin-line: .*this is an HTTP port/],

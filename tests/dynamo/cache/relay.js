@@ -38,7 +38,8 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
     /** The next such call whose input `suits` runs, and then `act` answers it. */
     next: (name, act, suits = () => true) => faults.push({ name, act, suits }),
     async stop() {
-      server.close().closeAllConnections();
+      server.close();
+      server.closeAllConnections();
       await once(server, "close");
     },
   };

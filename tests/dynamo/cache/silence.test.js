@@ -24,7 +24,7 @@ async function startDoor(t, address) {
     }
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close() && sockets.forEach((socket) => socket.destroy()));
+  t.after(() => (server.close(), sockets.forEach((socket) => socket.destroy())));
   return Object.assign(door, { address: `127.0.0.1:${server.address().port}` });
 }
 
