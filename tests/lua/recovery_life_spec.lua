@@ -177,17 +177,18 @@ describe("recovery", function()
   describe("on a full disk #long", function()
     local PADDING = ("w"):rep(30000)
 
-    before_each(function()
+    --- Each test calls this, because before_each cannot skip a test.
+    local function serve_with_history()
       local why
       disk, why = mount.new("tmpfs", 640)
-      if not disk then return pending(why) end
+      if not disk then pending(why) end
       db = recovery.connect(assert(disk:serve()))
       create("Things", 1)
       db:must 'CREATE Other {"partition_key":"Id:N"}'
       for round = 1, 40 do fill(100, "old", PADDING .. round) end
       db:stop() -- Everything is now in the store, and nothing only in the journal.
       db = recovery.connect(assert(disk:serve()))
-    end)
+    end
 
     --- The first puts are still in memory when the disk is full. They need room before any delete frees some.
     local function fill_disk()
@@ -207,6 +208,7 @@ describe("recovery", function()
     end
 
     it("refuses deletes that need history, until recovery is switched off", function()
+      serve_with_history()
       local earliest = db:number("DESCRIBE Things", "earliest_ms")
       fill_disk()
       for _, request in ipairs { 'DEL Things {"Id":1}', 'BATCH WRITE {"Things":{"delete":[{"Id":1}]}}',
@@ -223,6 +225,7 @@ describe("recovery", function()
     end)
 
     it("frees the space of a dropped table when its system backup is deleted", function()
+      serve_with_history()
       fill_disk()
       db:must "DROP Things"
       db:must("RECOVERY DELETE Things %d", db:find_backup "Things")
