@@ -204,10 +204,9 @@ struct pl_store_room {
     uint64_t live_bytes;    /* the pages that have records: a copy of the store needs no more */
     uint64_t file_bytes;    /* it never shrinks */
     uint64_t disk_free_bytes; /* usable by us, on the file's disk */
-    uint64_t
-        headroom_bytes; /* allocated behind the file's end, and so not free: see pl_store_keep_headroom() */
-    uint64_t reusable_bytes; /* free pages in the file; 0 while there is room without them */
-    bool low;                /* stop puts now, so that deletes still find room */
+    uint64_t headroom_bytes;  /* allocated by pl_store_keep_headroom(), and so not free */
+    uint64_t reusable_bytes;  /* free pages in the file; 0 while there is room without them */
+    bool low;                 /* stop puts now, so that deletes still find room */
 };
 
 /** Cheap enough to ask every second. It calls statvfs(), and walks the free list only when the map or the disk is nearly full. */
