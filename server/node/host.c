@@ -103,7 +103,8 @@ static struct pl_workers_options workers_options(struct pl_host *host)
                                         .logger = node->options.logger,
                                         .script_log = node->script_log,
                                         .http = node->options.http,
-                                        .run_lock = &host->run_lock };
+                                        .run_lock = &host->run_lock,
+                                        .relay = &node->relay };
 }
 
 static int new_triggers(struct pl_host *host, struct pl_reason *why)

@@ -25,6 +25,7 @@ struct pl_workers_options {
     struct pl_script_log *script_log;  /* NULL: failures are not logged */
     const struct pl_http_sender *http; /* for tasks; NULL: the network */
     struct pl_run_lock *run_lock;      /* procedure/run_lock.h */
+    struct pl_relay *relay;            /* to the other groups of a ring */
 };
 
 struct pl_worker {

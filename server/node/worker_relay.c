@@ -102,7 +102,7 @@ static void post(struct pl_worker *worker, struct pl_operation *op, struct pl_re
     if (read_set != NULL)
         op->asked.read_seed = read_set->seed;
     worker->relayed = relayed;
-    pl_relay_post(pl_node_relay(worker->pool->options.attachments->node), &relayed->request);
+    pl_relay_post(worker->pool->options.relay, &relayed->request);
 }
 
 bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
