@@ -32,6 +32,7 @@ add_library(pl_front STATIC
   rpc_client.c
   keyring.c
   leg.c
+  line_metrics.c
   link_pool.c
   order.c
   port.c

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/connection.h"
 
+#include "front/line_metrics.h"
+
 #include "codec/line_authorize.h"
 #include "node/stats.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/dax_connection.h"
 
+#include "codec/dynamo/call.h"
 #include "front/dax_access.h"
 #include "front/dax_shared.h"
 #include "front/endpoint.h"
@@ -61,9 +62,15 @@ static void finish(struct connection *c, struct pl_bytes error_type)
 {
     struct pl_request_meter *meter = c->client.loop->options.meter;
 
-    if (meter != NULL && is_api_call(c))
-        pl_request_meter_end_dax(meter, pl_dax_target(c->call.method), error_type, c->began_ns,
-                                 c->call.table_name, &c->client.link);
+    if (meter != NULL && is_api_call(c)) {
+        struct pl_metered_request metered = { .protocol = PL_METERED_DAX,
+                                              .index = pl_dynamo_call_index(pl_dax_target(c->call.method)),
+                                              .error_code = error_type,
+                                              .duration_ns = uv_hrtime() - c->began_ns };
+
+        if (pl_request_meter_count(meter, &metered))
+            pl_request_meter_log_slow(meter, &metered, c->call.table_name, &c->client.link);
+    }
     pl_dax_call_reset(&c->call);
     c->state = IDLE;
     pl_client_heard(&c->client);

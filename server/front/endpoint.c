@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/endpoint.h"
 
+#include "codec/dynamo/call.h"
 #include "codec/dynamo/listing.h"
 #include "front/audit.h"
 #include "front/client.h"
@@ -16,10 +17,36 @@ static struct pl_http_shared *shared(const struct pl_exchange *x)
     return loop_of(x)->http_shared;
 }
 
+/* The body of a failure begins with {"__type":"prefix#Code", unless there was no memory for it. */
+static struct pl_bytes error_code_of(const struct pl_dynamo_request *call)
+{
+    const char *hash;
+
+    if (call->status == 200)
+        return pl_str("");
+    hash = call->body.len == 0 ? NULL : memchr(call->body.data, '#', call->body.len);
+    return hash == NULL ? pl_str(pl_error_code(PL_ENOMEM))
+                        : pl_bytes(hash + 1, call->body.len - (size_t)(hash + 1 - call->body.data));
+}
+
+static void count_call(struct pl_exchange *x)
+{
+    struct pl_request_meter *meter = loop_of(x)->options.meter;
+    struct pl_metered_request metered = { .protocol = PL_METERED_HTTP,
+                                          .index = x->call_index,
+                                          .error_code = error_code_of(&x->call.dynamo),
+                                          .duration_ns = uv_hrtime() - x->began_ns };
+
+    x->began_ns = 0;
+    if (pl_request_meter_count(meter, &metered))
+        pl_request_meter_log_slow(meter, &metered, pl_request_meter_table(&x->call.dynamo.op),
+                                  &x->client->link);
+}
+
 static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes content_type, struct pl_bytes body)
 {
     if (x->began_ns != 0)
-        pl_request_meter_end_call(loop_of(x)->options.meter, x);
+        count_call(x);
     x->reply.status = status;
     x->reply.content_type = content_type;
     x->answer = body;
@@ -327,8 +354,10 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
                                           .now_ms = pl_http_shared_now_ms(shared(x)) };
     struct pl_sigv4_refusal refusal = { 0 };
 
-    if (loop_of(x)->options.meter != NULL)
-        pl_request_meter_begin_call(x, target);
+    if (loop_of(x)->options.meter != NULL) {
+        x->began_ns = uv_hrtime();
+        x->call_index = pl_dynamo_call_index(target);
+    }
     if (loop_of(x)->options.backend != NULL && is_from_cache(&x->head)) {
         fail(x, PL_ECLOSED, &is_cache);
         return;

@@ -3,9 +3,8 @@
 
 #include "base/prometheus.h"
 #include "codec/dynamo/call.h"
-#include "front/exchange.h"
-#include "front/http_connection.h"
-#include "front/request.h"
+#include "codec/verbs.h"
+#include "net/link.h"
 
 #include <stdlib.h>
 
@@ -125,41 +124,6 @@ static enum outcome outcome_of_code(struct pl_bytes code)
     return INVALID;
 }
 
-static struct pl_bytes after(struct pl_bytes text, size_t len)
-{
-    return len < text.len ? pl_bytes(text.data + len, text.len - len) : pl_str("");
-}
-
-/* The last line of a reply is `[#tag] ERR Code sentence` if it has failed. */
-static enum outcome outcome_of_lines(struct pl_bytes reply, struct pl_bytes tag)
-{
-    const char *newline = reply.len == 0 ? NULL : memrchr(reply.data, '\n', reply.len - 1);
-    struct pl_bytes last = after(reply, newline == NULL ? 0 : (size_t)(newline + 1 - reply.data));
-
-    last = after(last, tag.len > 0 ? tag.len + 1 : 0);
-    return pl_bytes_has_prefix(last, pl_str("ERR ")) ? outcome_of_code(after(last, 4)) : OK;
-}
-
-static enum outcome outcome_of_request(const struct pl_request *request)
-{
-    if (request->written)
-        return outcome_of_lines(pl_buf_view(&request->reply), request->line.tag);
-    return request->op.reply.rc == 0 ? OK : outcome_of_code(pl_str(pl_error_code(request->op.reply.rc)));
-}
-
-/* The body of a failure begins with {"__type":"prefix#Code", unless there was no memory for it. */
-static enum outcome outcome_of_call(const struct pl_dynamo_request *call)
-{
-    const char *hash;
-
-    if (call->status == 200)
-        return OK;
-    hash = call->body.len == 0 ? NULL : memchr(call->body.data, '#', call->body.len);
-    return hash == NULL
-               ? FAILED
-               : outcome_of_code(after(pl_buf_view(&call->body), (size_t)(hash + 1 - call->body.data)));
-}
-
 /* --- counting --- */
 
 static void add(_Atomic uint64_t *counter, uint64_t amount)
@@ -179,104 +143,49 @@ static size_t bucket_of(uint64_t duration_ns)
     return bucket + (duration_ns > bucket_ends_ns[bucket]);
 }
 
-static inline void count(struct pl_request_meter *meter, uint32_t operation, enum outcome outcome,
-                         uint64_t duration_ns)
+static uint32_t operation_of(const struct pl_metered_request *request)
 {
-    _Atomic uint64_t *counters = meter->counters[operation];
+    static const uint32_t first[] = {
+        [PL_METERED_LINE] = 0, [PL_METERED_HTTP] = FIRST_CALL, [PL_METERED_DAX] = FIRST_DAX_CALL
+    };
 
-    add(&counters[FIRST_OUTCOME + outcome], 1);
-    add(&counters[DURATION_NS], duration_ns);
-    add(&counters[FIRST_BUCKET + bucket_of(duration_ns)], 1);
+    return first[request->protocol] + request->index;
 }
 
-/* `name` is what the client has sent as that of a table or procedure. Nothing else of the request is logged. */
-static void log_slow(const struct pl_request_meter *meter, uint32_t operation, enum outcome outcome,
-                     uint64_t duration_ns, struct pl_bytes name, const struct pl_link *link)
+static enum outcome outcome_of(const struct pl_metered_request *request)
 {
+    return request->error_code.len == 0 ? OK : outcome_of_code(request->error_code);
+}
+
+bool pl_request_meter_count(struct pl_request_meter *meter, const struct pl_metered_request *request)
+{
+    _Atomic uint64_t *counters = meter->counters[operation_of(request)];
+
+    add(&counters[FIRST_OUTCOME + outcome_of(request)], 1);
+    add(&counters[DURATION_NS], request->duration_ns);
+    add(&counters[FIRST_BUCKET + bucket_of(request->duration_ns)], 1);
+    return request->duration_ns >= meter->slow_ns;
+}
+
+void pl_request_meter_log_slow(const struct pl_request_meter *meter, const struct pl_metered_request *request,
+                               struct pl_bytes name, const struct pl_link *link)
+{
+    uint32_t operation = operation_of(request);
     struct pl_remote remote;
 
     if (!pl_table_name_is_valid(name))
         name = pl_str("-");
     pl_link_remote(link, &remote);
     pl_log(meter->logger, PL_LOG_WARN, "slow request",
-           "ms=%.1f protocol=%s operation=%s %s=%.*s outcome=%s address=%s", (double)duration_ns / MS,
-           protocol_name(operation), operation_name(operation),
+           "ms=%.1f protocol=%s operation=%s %s=%.*s outcome=%s address=%s",
+           (double)request->duration_ns / MS, protocol_name(operation), operation_name(operation),
            operation == PL_VERB_CALL ? "procedure" : "table", (int)name.len, name.data,
-           outcome_names[outcome], remote.host[0] == '\0' ? "-" : remote.host);
+           outcome_names[outcome_of(request)], remote.host[0] == '\0' ? "-" : remote.host);
 }
 
-/* Of a batch or transaction: the first. */
-static struct pl_bytes table_of_operation(const struct pl_operation *op)
+struct pl_bytes pl_request_meter_table(const struct pl_operation *op)
 {
     return (op->child_count > 0 ? &op->children[0] : op)->asked.table_name;
-}
-
-/* A line that is not kept may be gone by now, and one that was forwarded may never have been parsed. */
-static struct pl_bytes name_in_request(const struct pl_request *request)
-{
-    enum pl_argument first = request->line.verb->arguments[0];
-    struct pl_bytes rest;
-    size_t len = 0;
-
-    if (!request->kept || request->op.reply.rc == PL_ENOMEM)
-        return request->op.plan.table == NULL ? pl_str("") : request->op.plan.table->name;
-    if (first != PL_ARGUMENT_TABLE && first != PL_ARGUMENT_SOURCE && first != PL_ARGUMENT_CALL)
-        return table_of_operation(&request->op);
-    rest = pl_bytes_trim(request->line.rest);
-    while (len < rest.len && strchr(" \t/", rest.data[len]) == NULL)
-        len++;
-    return pl_bytes(rest.data, len);
-}
-
-void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_request *request)
-{
-    uint64_t duration_ns = uv_hrtime() - request->began_ns;
-    uint32_t operation = (uint32_t)(request->line.verb - pl_verbs);
-    enum outcome outcome = outcome_of_request(request);
-
-    count(meter, operation, outcome, duration_ns);
-    if (duration_ns >= meter->slow_ns && operation != PL_VERB_REGION &&
-        operation != PL_VERB_WATCH) /* these are long polls */
-        log_slow(meter, operation, outcome, duration_ns, name_in_request(request), request->link);
-}
-
-void pl_request_meter_refuse_line(struct pl_request_meter *meter, const struct pl_verb *verb, int rc)
-{
-    if (meter != NULL)
-        count(meter, verb == NULL ? UNKNOWN_VERB : (uint32_t)(verb - pl_verbs),
-              outcome_of_code(pl_str(pl_error_code(rc))), 0);
-}
-
-void pl_request_meter_begin_call(struct pl_exchange *exchange, struct pl_bytes target)
-{
-    exchange->began_ns = uv_hrtime();
-    exchange->call_index = pl_dynamo_call_index(target);
-}
-
-void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchange *exchange)
-{
-    const struct pl_dynamo_request *call = &exchange->call.dynamo;
-    uint64_t duration_ns = uv_hrtime() - exchange->began_ns;
-    uint32_t operation = FIRST_CALL + exchange->call_index;
-    enum outcome outcome = outcome_of_call(call);
-
-    exchange->began_ns = 0;
-    count(meter, operation, outcome, duration_ns);
-    if (duration_ns >= meter->slow_ns)
-        log_slow(meter, operation, outcome, duration_ns, table_of_operation(&call->op),
-                 &exchange->client->link);
-}
-
-void pl_request_meter_end_dax(struct pl_request_meter *meter, struct pl_bytes target, struct pl_bytes code,
-                              uint64_t began_ns, struct pl_bytes table, const struct pl_link *link)
-{
-    uint64_t duration_ns = uv_hrtime() - began_ns;
-    uint32_t operation = FIRST_DAX_CALL + pl_dynamo_call_index(target);
-    enum outcome outcome = code.len == 0 ? OK : outcome_of_code(code);
-
-    count(meter, operation, outcome, duration_ns);
-    if (duration_ns >= meter->slow_ns)
-        log_slow(meter, operation, outcome, duration_ns, table, link);
 }
 
 /* --- for Prometheus --- */

@@ -14,10 +14,8 @@
 struct pl_request_metrics;
 struct pl_request_meter;
 
-struct pl_exchange;
 struct pl_link;
-struct pl_request;
-struct pl_verb;
+struct pl_operation;
 
 /** With `meter_count` meters. `slow_ms` 0 logs nothing. `logger` is lent until it is freed. NULL: no memory. */
 struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, uint64_t slow_ms,
@@ -33,18 +31,22 @@ void pl_request_metrics_write(const struct pl_request_metrics *metrics, struct p
 
 /* --- on the meter's thread --- */
 
-/** A request of the line protocol has its reply. */
-void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_request *request);
+/** A request that has its reply. */
+struct pl_metered_request {
+    enum { PL_METERED_LINE, PL_METERED_HTTP, PL_METERED_DAX } protocol;
+    uint32_t index;             /* in pl_verbs or pl_dynamo_calls. The length of that list means "unknown" */
+    struct pl_bytes error_code; /* as the client sees it, and other text may follow. Empty: success */
+    uint64_t duration_ns;
+};
 
-/** A line that is no `struct pl_request` was answered with `rc`. `verb` may be NULL, and so may `meter`. */
-void pl_request_meter_refuse_line(struct pl_request_meter *meter, const struct pl_verb *verb, int rc);
+/** Returns true if the request was slow. */
+bool pl_request_meter_count(struct pl_request_meter *meter, const struct pl_metered_request *request);
 
-/** A call of DynamoDB's API has arrived, with this X-Amz-Target. The second function takes it once it has its answer. */
-void pl_request_meter_begin_call(struct pl_exchange *exchange, struct pl_bytes target);
-void pl_request_meter_end_call(struct pl_request_meter *meter, struct pl_exchange *exchange);
+/** `name` is the table or procedure, as the client has sent it. Nothing else of the request is logged. */
+void pl_request_meter_log_slow(const struct pl_request_meter *meter, const struct pl_metered_request *request,
+                               struct pl_bytes name, const struct pl_link *link);
 
-/** A DAX request, which stands for the call `target`, has its reply. `code` is its error's type, or empty. */
-void pl_request_meter_end_dax(struct pl_request_meter *meter, struct pl_bytes target, struct pl_bytes code,
-                              uint64_t began_ns, struct pl_bytes table, const struct pl_link *link);
+/** The name to log for `op`. For a batch or transaction, that is its first table. */
+struct pl_bytes pl_request_meter_table(const struct pl_operation *op);
 
 #endif
