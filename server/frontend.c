@@ -8,6 +8,7 @@
 #include "front/dax_connection.h"
 #include "front/dax_shared.h"
 #include "front/http_connection.h"
+#include "front/io_thread.h"
 #include "store/datadir.h"
 
 #include <stdlib.h>

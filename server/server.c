@@ -6,6 +6,8 @@
 #include "base/descriptors.h"
 #include "cluster/cluster.h"
 #include "cluster/rebuild.h"
+#include "front/io_thread.h"
+#include "front/link_pool.h"
 #include "frontend.h"
 #include "regions.h"
 #include "store/quarantine.h"

@@ -39,6 +39,7 @@ add_library(pl_front STATIC
   scatter.c
   http_connection.c
   http_shared.c
+  io_thread.c
   node_link.c
   listener.c
   loop.c

@@ -185,7 +185,7 @@ void pl_api_call_resume(struct pl_api_call *call)
     enum pl_dynamo_step step = advance(call);
 
     if (step == PL_DYNAMO_RUN || call->outcome == PL_OUTCOME_REFUSED)
-        pl_rpc_client_hurry(&call->loop->meta.rpc_client);
+        pl_rpc_client_hurry(&call->loop->meta->rpc_client);
     go_on(call, step);
 }
 

@@ -4,6 +4,7 @@
 
 #include "codec/dynamo/dynamo.h"
 #include "front/loop.h"
+#include "front/port.h"
 
 /** One call of DynamoDB's API whose signature is good, from its target and body to its answer. A client has sent it, or a node. */
 struct pl_api_call {

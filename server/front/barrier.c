@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/barrier.h"
 
+#include "front/port.h"
+
 static void answered(struct pl_forward *forward, int rc, const struct pl_reason *why)
 {
     struct pl_barrier *barrier = pl_container_of(forward, struct pl_barrier, forward);
@@ -27,5 +29,5 @@ void pl_barrier_begin(struct pl_barrier *barrier, struct pl_client *client)
         .reply = &barrier->reply,
         .done = answered,
     };
-    pl_rpc_client_add(&client->loop->meta.rpc_client, NULL, &barrier->forward);
+    pl_rpc_client_add(&client->loop->meta->rpc_client, NULL, &barrier->forward);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/broadcast.h"
 
+#include "front/port.h"
+
 #include <stdlib.h>
 
 struct broadcast {

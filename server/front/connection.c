@@ -106,7 +106,7 @@ static void let_held_leave(struct pl_connection *c)
     c->held = NULL;
     if (c->client.blocked)
         pl_client_defer(&c->client);
-    pl_rpc_client_hurry(&loop_of(c)->meta.rpc_client);
+    pl_rpc_client_hurry(&loop_of(c)->meta->rpc_client);
     pl_request_leave(held);
 }
 
@@ -188,7 +188,7 @@ static void forward(struct pl_connection *c, struct pl_request *request)
     request->op.reply.rc = 0;
     request->forward.done = forwarded;
     c->forwarded_bytes += weight_of(request);
-    pl_rpc_client_add(&loop_of(c)->meta.rpc_client, request->in_order ? &c->forwarded : NULL,
+    pl_rpc_client_add(&loop_of(c)->meta->rpc_client, request->in_order ? &c->forwarded : NULL,
                       &request->forward);
 }
 

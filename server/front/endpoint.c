@@ -177,7 +177,7 @@ static bool filter_page(struct pl_exchange *x)
     call->asked.body = next;
     call->dynamo.access.key = NULL;
     if (call->loop->role != NULL)
-        pl_rpc_client_hurry(&call->loop->meta.rpc_client);
+        pl_rpc_client_hurry(&call->loop->meta->rpc_client);
     pl_api_call_run(call);
     return true;
 }
@@ -252,7 +252,7 @@ static void done(struct pl_api_call *call)
                                       .client = &x->client->link,
                                       .reply = &call->dynamo.body,
                                       .done = forwarded };
-    pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
+    pl_rpc_client_add(&call->loop->meta->rpc_client, NULL, &x->forward);
 }
 
 /* If the other node has other tables, the call goes to the leader whole, which parses it again. */
@@ -286,7 +286,7 @@ static void send_operation(struct pl_api_call *call)
         return;
     }
     x->rpc_tables = pl_tables_ref(tables);
-    pl_rpc_client_add(&call->loop->meta.rpc_client, NULL, &x->forward);
+    pl_rpc_client_add(&call->loop->meta->rpc_client, NULL, &x->forward);
 }
 
 /* In a cluster or a cache any call may be sent on later, when the head is gone. */

@@ -91,7 +91,7 @@ static bool may_run_anywhere(const struct pl_operation *op)
 
 static bool is_led_here(const struct pl_loop *loop, uint16_t group)
 {
-    const struct pl_port *port = &loop->meta;
+    const struct pl_port *port = loop->meta;
 
     while (port != NULL && port->group != group)
         port = port->next;
@@ -362,7 +362,7 @@ static void returned(struct pl_forward *forward, int rc, const struct pl_reason 
     if (may_repeat(leg)) {
         leg->refusals++;
         op->reply = (struct pl_reply){ 0 };
-        pl_rpc_client_hurry(&leg->loop->meta.rpc_client);
+        pl_rpc_client_hurry(&leg->loop->meta->rpc_client);
         if (try_to_send(leg))
             return;
     }

@@ -3,6 +3,7 @@
 #define PL_FRONT_LEG_H
 
 #include "front/loop.h"
+#include "front/port.h"
 
 /**
  * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a

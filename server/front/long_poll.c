@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/long_poll.h"
 
+#include "front/port.h"
+
 enum { CHECK_MS = 100 };
 
 static uint64_t lead_term_of(const struct pl_port *port)

@@ -8,32 +8,26 @@
 #include "codec/access_key.h"
 #include "front/auth_delay.h"
 #include "front/backend.h"
-#include "front/port.h"
 #include "front/request_metrics.h"
 #include "net/link.h"
+#include "net/peer_link.h"
 #include "node/node.h"
 
 #include <stdatomic.h>
 
 /**
- * One I/O thread: a libuv loop, its connections, and its attachment to the database.
+ * The state of one I/O thread (io_thread.h): a libuv loop, its connections, and its attachment to the database.
  *
- *     poll     bytes come: requests are read and run; replies are gathered
- *              replies of the shard come (the wake): the same
- *     check    end_turn():  connections that had more to do go on for a moment
- *                           the turn's writes go to the shard in one go
- *                           in a cluster, what is for the leader leaves in one write
- *                           each connection's gathered replies leave in one write
- *                           the turn's snapshot is given back
- *
- * Only pl_loop_start() and the functions before "for the clients on this loop" may be called from other threads.
+ * Only the functions before "for the clients on this loop" may be called from other threads.
  */
 struct pl_http_shared;
 struct pl_loop;
 struct pl_client;
 struct pl_client_kind;
 struct pl_dax_shared;
+struct pl_link_pool;
 struct pl_long_poll;
+struct pl_port;
 struct pl_region_driver;
 struct pl_region_question;
 struct pl_request;
@@ -64,25 +58,11 @@ struct pl_loop_options {
     bool runs_regions;                  /* this loop is the driver's own */
 };
 
-/** Start the thread. When this returns 0 it is attached and takes connections. */
-int pl_loop_start(const struct pl_loop_options *options, struct pl_loop **out);
-
 /** Hand over a connected socket, whose client speaks `kind`. PL_ENOMEM leaves `fd` with the caller. */
 int pl_loop_adopt(struct pl_loop *loop, const struct pl_client_kind *kind, int fd);
 
 /** Finish all requests, close every connection, end the thread. Returns at once. */
 void pl_loop_stop(struct pl_loop *loop);
-
-/**
- * Wait for the threads' end and free the loops. Only after pl_loop_stop() of each. Loops that give connections to each other
- * end together.
- */
-void pl_loop_join_all(struct pl_loop *const *loops, uint32_t count);
-
-static inline void pl_loop_join(struct pl_loop *loop)
-{
-    pl_loop_join_all(&loop, 1);
-}
 
 /** Connections that are open or on their way to this loop. */
 uint32_t pl_loop_connection_count(const struct pl_loop *loop);
@@ -161,9 +141,9 @@ struct pl_loop {
 
     /* In a cluster; else `role` is NULL. */
     struct pl_role *role;
-    uint32_t origin;     /* this loop's number, for other nodes */
-    struct pl_port meta; /* of group 0, with this loop's role and attachment. The other ports follow it */
-    bool is_spread;      /* the ring has several groups. It changes only between two turns */
+    uint32_t origin;      /* this loop's number, for other nodes */
+    struct pl_port *meta; /* of group 0, with this loop's role and attachment. The other ports follow it */
+    bool is_spread;       /* the ring has several groups. It changes only between two turns */
     struct pl_routing_table *routing;
     struct pl_tables *tables;          /* see pl_loop_tables() */
     struct pl_buf key_parts[2];        /* scratch of leg.c */

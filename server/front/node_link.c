@@ -2,6 +2,7 @@
 #include "front/node_link.h"
 
 #include "front/loop.h"
+#include "front/port.h"
 #include "front/rpc_server.h"
 
 #include <stdlib.h>

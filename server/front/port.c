@@ -7,11 +7,11 @@
 
 struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group)
 {
-    struct pl_port *port = loop->meta.next;
+    struct pl_port *port = loop->meta->next;
     struct pl_role *role;
 
     if (group == PL_META_GROUP)
-        return &loop->meta;
+        return loop->meta;
     while (port != NULL && (port->group != group || port->node != 0 || port->is_closing))
         port = port->next;
     if (port != NULL)
@@ -20,9 +20,9 @@ struct pl_port *pl_port_of(struct pl_loop *loop, uint16_t group)
     port = role == NULL ? NULL : malloc(sizeof *port);
     if (port == NULL)
         return NULL;
-    *port = (struct pl_port){ .loop = loop, .group = group, .role = role, .next = loop->meta.next };
+    *port = (struct pl_port){ .loop = loop, .group = group, .role = role, .next = loop->meta->next };
     pl_rpc_client_open(&port->rpc_client, port);
-    loop->meta.next = port;
+    loop->meta->next = port;
     return port;
 }
 
@@ -33,10 +33,10 @@ struct pl_port *pl_port_to_node(struct pl_loop *loop, uint16_t node)
     if (port == NULL)
         return NULL;
     *port = (struct pl_port){
-        .loop = loop, .node = node, .role = loop->role, .users = 1, .next = loop->meta.next
+        .loop = loop, .node = node, .role = loop->role, .users = 1, .next = loop->meta->next
     };
     pl_rpc_client_open(&port->rpc_client, port);
-    loop->meta.next = port;
+    loop->meta->next = port;
     return port;
 }
 
@@ -58,14 +58,14 @@ int pl_port_attach(struct pl_port *port)
 
 void pl_ports_deliver(struct pl_loop *loop)
 {
-    for (struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         if (port->attachment != NULL)
             pl_attachment_deliver(port->attachment);
 }
 
 void pl_ports_flush(struct pl_loop *loop)
 {
-    for (struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         if (port->attachment != NULL)
             pl_attachment_flush(port->attachment);
 }
@@ -85,7 +85,7 @@ static bool needs_links(const struct pl_port *port)
 
 static void close_unneeded(struct pl_loop *loop)
 {
-    for (struct pl_port **at = &loop->meta.next, *port; (port = *at) != NULL;) {
+    for (struct pl_port **at = &loop->meta->next, *port; (port = *at) != NULL;) {
         /* Links go first: the other end of each is a user of this port, or of another node's, which waits likewise. */
         if (!port->is_closing && !needs_links(port)) {
             pl_rpc_client_close_links(&port->rpc_client);
@@ -103,7 +103,7 @@ static void close_unneeded(struct pl_loop *loop)
 
 void pl_ports_end_turn(struct pl_loop *loop)
 {
-    for (struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         if (!port->is_closing)
             pl_rpc_client_end_turn(&port->rpc_client);
     close_unneeded(loop);
@@ -111,20 +111,20 @@ void pl_ports_end_turn(struct pl_loop *loop)
 
 void pl_ports_release_snapshots(struct pl_loop *loop)
 {
-    for (struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         if (port->router != NULL)
             pl_router_release_snapshot(port->router);
 }
 
 void pl_ports_close_links(struct pl_loop *loop)
 {
-    for (struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         pl_rpc_client_close_links(&port->rpc_client);
 }
 
 void pl_ports_adopt(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket)
 {
-    for (struct pl_port *port = &loop->meta; port != NULL; port = port->next)
+    for (struct pl_port *port = loop->meta; port != NULL; port = port->next)
         if (!port->is_closing && pl_rpc_client_adopt(&port->rpc_client, node, socket))
             return;
     pl_peer_socket_close(socket);

@@ -2,6 +2,7 @@
 #include "front/region_poll.h"
 
 #include "front/long_poll.h"
+#include "front/port.h"
 #include "model/region_request.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/region_route.h"
 
+#include "front/port.h"
 #include "front/region_poll.h"
 #include "front/remote_operation.h"
 #include "front/scatter.h"
@@ -49,7 +50,7 @@ static bool send_to_meta_group(struct trip *trip, const struct pl_link *client)
     trip->forward = (struct pl_forward){ .client = client, .reply = &trip->reply, .done = answered };
     op->reply.rc = pl_remote_operation_prepare(&trip->forward, trip->loop->role, op, NULL, &trip->request);
     if (op->reply.rc == 0)
-        pl_rpc_client_add(&trip->loop->meta.rpc_client, NULL, &trip->forward);
+        pl_rpc_client_add(&trip->loop->meta->rpc_client, NULL, &trip->forward);
     return op->reply.rc != 0;
 }
 
@@ -60,7 +61,7 @@ static bool set_out(struct trip *trip, const struct pl_link *client)
     struct pl_operation *op = trip->op;
 
     if (loop->role == NULL)
-        return op->name == PL_OP_REGION_READ ? pl_region_poll_run(&loop->meta, op) == NULL
+        return op->name == PL_OP_REGION_READ ? pl_region_poll_run(loop->meta, op) == NULL
                                              : pl_router_run(loop->router, op);
     if (loop->is_spread && op->name != PL_OP_REGION_ALTER)
         return pl_scatter_run(loop, op, client, false);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/remote_backup.h"
 
+#include "front/port.h"
+
 #include <stdlib.h>
 
 enum {
@@ -83,8 +85,8 @@ static void ask(struct pl_remote_backup *backup, uint64_t row,
         .reply = &backup->row.json,
         .done = done,
     };
-    pl_rpc_client_add(&backup->loop->meta.rpc_client, NULL, &backup->forward);
-    pl_rpc_client_hurry(&backup->loop->meta.rpc_client);
+    pl_rpc_client_add(&backup->loop->meta->rpc_client, NULL, &backup->forward);
+    pl_rpc_client_hurry(&backup->loop->meta->rpc_client);
 }
 
 void pl_remote_backup_read(struct pl_remote_backup *backup)

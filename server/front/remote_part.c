@@ -2,6 +2,7 @@
 #include "front/remote_part.h"
 
 #include "base/fields.h"
+#include "front/port.h"
 
 #include <stdlib.h>
 

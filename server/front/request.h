@@ -4,6 +4,7 @@
 
 #include "codec/line.h"
 #include "front/loop.h"
+#include "front/port.h"
 
 /**
  * One request of the line protocol, from its line to its reply. A client has sent it, or a node. A loop keeps finished ones with

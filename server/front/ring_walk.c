@@ -83,7 +83,7 @@ static bool send_part(struct walk *walk, uint32_t first)
 
 static void go_on(struct walk *walk, uint32_t first)
 {
-    pl_rpc_client_hurry(&walk->leg.loop->meta.rpc_client);
+    pl_rpc_client_hurry(&walk->leg.loop->meta->rpc_client);
     if (!send_part(walk, first))
         finish(walk, walk->part.reply.rc);
 }

@@ -2,6 +2,7 @@
 #include "front/rpc_client.h"
 
 #include "front/loop.h"
+#include "front/port.h"
 
 enum {
     TICK_MS = 10,

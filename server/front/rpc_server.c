@@ -79,7 +79,7 @@ void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_sock
         return;
     }
     c->loop = loop;
-    c->port = &loop->meta;
+    c->port = loop->meta;
     c->port->users++;
     c->node = node;
     c->next = loop->rpc_servers;
@@ -315,7 +315,7 @@ static void line_done(struct pl_request *request)
     answer_line(c, request, pl_rpc_server_begin_reply(c));
     if (next == NULL)
         return;
-    pl_rpc_client_hurry(&c->loop->meta.rpc_client);
+    pl_rpc_client_hurry(&c->loop->meta->rpc_client);
     pl_request_leave(next);
 }
 

@@ -146,7 +146,7 @@ static bool send_batch(struct scatter *scatter)
 static void go_on(struct scatter *scatter, uint32_t first)
 {
     scatter->legs[0].first = first;
-    pl_rpc_client_hurry(&scatter->loop->meta.rpc_client);
+    pl_rpc_client_hurry(&scatter->loop->meta->rpc_client);
     if (!pl_leg_send(&scatter->legs[0]))
         finish(scatter);
 }

@@ -143,7 +143,7 @@ static bool is_known_group(const struct pl_loop *loop, uint16_t group)
 {
     if (group == 0)
         return true;
-    for (const struct pl_port *port = loop->meta.next; port != NULL; port = port->next)
+    for (const struct pl_port *port = loop->meta->next; port != NULL; port = port->next)
         if (port->group == group)
             return true;
     for (uint32_t p = 0; pl_role_is_ring(loop->role) && p < pl_node_partition_count(loop->options.node); p++)
@@ -156,7 +156,7 @@ static int find_port(struct pl_loop *loop, uint16_t group, struct pl_port **out)
 {
     if (!is_known_group(loop, group))
         return PL_ENOTLEADER;
-    *out = group == 0 ? &loop->meta : pl_port_of(loop, group);
+    *out = group == 0 ? loop->meta : pl_port_of(loop, group);
     return *out == NULL ? PL_ENOMEM : pl_port_attach(*out);
 }
 

@@ -2,6 +2,7 @@
 #include "transfer/directory.h"
 
 #include "front/connection.h"
+#include "front/io_thread.h"
 #include "node/offline_backup.h"
 #include "transfer/progress.h"
 

@@ -4,6 +4,7 @@
 
 #include "front/http_connection.h"
 #include "front/http_shared.h"
+#include "front/io_thread.h"
 #include "line_stage.h"
 
 #include <poll.h>

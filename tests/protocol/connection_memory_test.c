@@ -3,6 +3,7 @@
 #include "standin.h"
 #include "starving.h"
 
+#include "front/io_thread.h"
 #include "test.h"
 
 #include <signal.h>

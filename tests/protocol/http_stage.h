@@ -7,6 +7,7 @@
 #include "front/http_shared.h"
 #include "standin.h"
 
+#include "front/io_thread.h"
 #include "test.h"
 
 #include <sys/socket.h>

@@ -5,6 +5,7 @@
 #include "front/connection.h"
 #include "standin.h"
 
+#include "front/io_thread.h"
 #include "test.h"
 
 #include <sys/socket.h>
