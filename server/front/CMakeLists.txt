@@ -30,6 +30,7 @@ add_library(pl_front STATIC
   ring_snapshot.c
   ring_walk.c
   rpc_client.c
+  rpc_handlers.c
   keyring.c
   leg.c
   line_metrics.c

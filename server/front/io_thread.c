@@ -8,6 +8,7 @@
 #include "front/port.h"
 #include "front/region_driver.h"
 #include "front/relayed.h"
+#include "front/rpc_handlers.h"
 #include "front/rpc_server.h"
 
 #include <stdlib.h>
@@ -110,6 +111,7 @@ static struct pl_loop *new_loop(const struct pl_loop_options *options)
     loop = &thread->loop;
     loop->meta = &thread->meta;
     loop->options = *options;
+    loop->rpc_handlers = &pl_rpc_handlers;
     if (options->keyring != NULL)
         pl_keyring_adopt(loop);
     loop->scratch = malloc(sizeof *loop->scratch);

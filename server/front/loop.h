@@ -145,11 +145,12 @@ struct pl_loop {
     struct pl_port *meta; /* of group 0, with this loop's role and attachment. The other ports follow it */
     bool is_spread;       /* the ring has several groups. It changes only between two turns */
     struct pl_routing_table *routing;
-    struct pl_tables *tables;          /* see pl_loop_tables() */
-    struct pl_buf key_parts[2];        /* scratch of leg.c */
-    uint32_t scatters;                 /* under way (scatter.h) */
-    uint64_t remote_backups;           /* how many it has begun */
-    struct pl_rpc_server *rpc_servers; /* of nodes that forward to this one, newest first */
+    struct pl_tables *tables;                   /* see pl_loop_tables() */
+    struct pl_buf key_parts[2];                 /* scratch of leg.c */
+    uint32_t scatters;                          /* under way (scatter.h) */
+    uint64_t remote_backups;                    /* how many it has begun */
+    struct pl_rpc_server *rpc_servers;          /* of nodes that forward to this one, newest first */
+    const struct pl_rpc_handlers *rpc_handlers; /* for their requests */
 
     struct pl_loop_migration migration;
     uint32_t migration_seen; /* clients in this round */

@@ -1,14 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "front/rpc_server.h"
 
-#include "front/api_call.h"
-#include "front/barrier.h"
-#include "front/remote_backup.h"
-#include "front/remote_operation.h"
-#include "front/remote_part.h"
-#include "front/remote_tail.h"
-#include "front/request.h"
-#include "node/backup.h"
+#include "front/loop.h"
+#include "front/port.h"
 
 #include <stdlib.h>
 
@@ -16,7 +10,6 @@ enum {
     IN_FLIGHT_MAX = 8192,
     IN_FLIGHT_BYTES_MAX = 64 << 20,
     SESSIONS_MAX = 16384,
-    SPARES_MAX = 128,
     LINGER_MS = 1000, /* for the other end to close first: a reset could take the last replies with it */
 };
 
@@ -32,23 +25,13 @@ struct pl_rpc_server {
     size_t in_flight_bytes;
     struct pl_rpc_session *sessions;
     uint32_t session_count;
-    struct pl_request *writes, **writes_end; /* that are scattered; only the first has left */
     struct pl_operation_sequence gets;
-    struct served_call *spare;
-    uint32_t spare_count;
     uint64_t closing_ms; /* when CLOSE was sent; 0: it was not */
     bool gone;           /* the link is closed, but requests may still be on their way back */
+    max_align_t state[]; /* see pl_rpc_server_state() */
 };
 
-/* A call of DynamoDB's API, with a copy of its frame's payload in its arena. */
-struct served_call {
-    struct pl_api_call call;
-    struct pl_rpc_server *connection;
-    uint32_t number;
-    struct served_call *next; /* among the spares */
-};
-
-static const struct pl_reason too_long = {
+const struct pl_reason pl_rpc_reply_too_long = {
     "a reply of more than 40 MiB cannot be forwarded: ask for less, or ask the node that leads"
 };
 
@@ -72,7 +55,7 @@ static struct pl_rpc_server *of_link(struct pl_peer_link *link)
 void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket)
 {
     struct pl_peer_link_options options = pl_loop_peer_link_options(loop, &events);
-    struct pl_rpc_server *c = calloc(1, sizeof *c);
+    struct pl_rpc_server *c = calloc(1, sizeof *c + loop->rpc_handlers->state_bytes);
 
     if (c == NULL) {
         pl_peer_socket_close(socket);
@@ -113,20 +96,9 @@ static void closed(struct pl_peer_link *link)
     of_link(link)->loop->touched = true;
 }
 
-static void free_call(struct served_call *served)
-{
-    pl_dynamo_request_deinit(&served->call.dynamo);
-    free(served);
-}
-
 static void free_connection(struct pl_rpc_server *c)
 {
-    while (c->spare != NULL) {
-        struct served_call *served = c->spare;
-
-        c->spare = served->next;
-        free_call(served);
-    }
+    c->loop->rpc_handlers->deinit(c);
     c->port->users--;
     c->loop->touched = true;
     pl_buf_deinit(&c->frames);
@@ -159,8 +131,9 @@ size_t pl_rpc_server_begin_reply(struct pl_rpc_server *c)
     return begun;
 }
 
-/* False: it is too long, and was taken back. Without memory the link ends, which tells that the outcome is unknown. */
-static bool end_reply(struct pl_rpc_server *c, size_t begun, uint32_t number, struct pl_rpc_reply reply)
+/* Without memory the link ends, which tells that the outcome is unknown. */
+bool pl_rpc_server_try_reply(struct pl_rpc_server *c, size_t begun, uint32_t number,
+                             struct pl_rpc_reply reply)
 {
     int rc = pl_frame_finish(&c->frames, begun, PL_FRAME_REPLY, number);
 
@@ -175,8 +148,8 @@ static bool end_reply(struct pl_rpc_server *c, size_t begun, uint32_t number, st
 
 static void refuse(struct pl_rpc_server *c, uint32_t number)
 {
-    end_reply(c, pl_rpc_server_begin_reply(c), number,
-              (struct pl_rpc_reply){ .outcome = PL_OUTCOME_REFUSED });
+    pl_rpc_server_try_reply(c, pl_rpc_server_begin_reply(c), number,
+                            (struct pl_rpc_reply){ .outcome = PL_OUTCOME_REFUSED });
 }
 
 void pl_rpc_server_hold(struct pl_rpc_server *c, size_t bytes)
@@ -203,6 +176,21 @@ struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *c)
     return c->port;
 }
 
+void *pl_rpc_server_state(struct pl_rpc_server *c)
+{
+    return c->state;
+}
+
+const struct pl_link *pl_rpc_server_link(const struct pl_rpc_server *c)
+{
+    return &c->link.link;
+}
+
+uint64_t pl_rpc_server_term(const struct pl_rpc_server *c)
+{
+    return c->open.term;
+}
+
 struct pl_operation_sequence *pl_rpc_server_sequence(struct pl_rpc_server *c)
 {
     return c->loop->is_spread ? NULL : &c->gets;
@@ -219,14 +207,15 @@ static void answer_failure(struct pl_rpc_server *c, uint32_t number, enum pl_out
     size_t begun = pl_rpc_server_begin_reply(c);
 
     pl_rpc_write_failure(&c->frames, rc, why);
-    end_reply(c, begun, number, (struct pl_rpc_reply){ .outcome = outcome, .status = PL_RPC_FAILED });
+    pl_rpc_server_try_reply(c, begun, number,
+                            (struct pl_rpc_reply){ .outcome = outcome, .status = PL_RPC_FAILED });
 }
 
 void pl_rpc_server_end_reply(struct pl_rpc_server *c, size_t begun, uint32_t number,
                              struct pl_rpc_reply reply)
 {
-    if (!end_reply(c, begun, number, reply))
-        answer_failure(c, number, reply.outcome, PL_ELIMIT, &too_long);
+    if (!pl_rpc_server_try_reply(c, begun, number, reply))
+        answer_failure(c, number, reply.outcome, PL_ELIMIT, &pl_rpc_reply_too_long);
 }
 
 void pl_rpc_server_fail(struct pl_rpc_server *c, uint32_t number, int rc, const struct pl_reason *why)
@@ -275,181 +264,6 @@ static void look_at_sessions(struct pl_rpc_server *c, bool must_end)
     }
 }
 
-/* --- lines --- */
-
-/* Its rows, if it has any, stand in the reply that was begun. */
-static void answer_line(struct pl_rpc_server *c, struct pl_request *request, size_t begun)
-{
-    struct pl_rpc_reply reply = { .outcome = pl_request_outcome(request) };
-
-    if (reply.outcome != PL_OUTCOME_REFUSED)
-        pl_request_write_reply(request, &c->frames);
-    if (!end_reply(c, begun, request->number, reply)) {
-        begun = pl_rpc_server_begin_reply(c);
-        pl_line_write_error(&c->frames, request->line.tag, PL_ELIMIT, &too_long);
-        end_reply(c, begun, request->number, reply);
-    }
-    if (request == c->writes)
-        c->writes = request->next;
-    pl_request_release(request);
-}
-
-/* A node that has just joined sends lines, and relies on their order, until it learns that the data is spread. */
-static bool may_leave(struct pl_request *request)
-{
-    struct pl_rpc_server *c = request->owner;
-
-    if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
-        return true;
-    *(c->writes == NULL ? &c->writes : c->writes_end) = request;
-    c->writes_end = &request->next;
-    return c->writes == request;
-}
-
-static void line_done(struct pl_request *request)
-{
-    struct pl_rpc_server *c = request->owner;
-    struct pl_request *next = request == c->writes ? request->next : NULL;
-
-    pl_rpc_server_release(c, request->line.text.len);
-    answer_line(c, request, pl_rpc_server_begin_reply(c));
-    if (next == NULL)
-        return;
-    pl_rpc_client_hurry(&c->loop->meta->rpc_client);
-    pl_request_leave(next);
-}
-
-/* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
-static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_line *line,
-                     struct pl_bytes modules)
-{
-    struct pl_request *request = pl_request_take(c->loop);
-    size_t begun;
-
-    if (request == NULL) {
-        refuse(c, number);
-        return;
-    }
-    request->line = *line;
-    request->modules = modules;
-    request->is_broadcast = c->open.term == PL_RPC_ANY_TERM;
-    request->link = &c->link.link;
-    request->rows = &c->frames;
-    request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */
-    request->sequence = pl_rpc_server_sequence(c);
-    request->done = line_done;
-    request->may_leave = may_leave;
-    request->owner = c;
-    request->number = number;
-    begun = pl_rpc_server_begin_reply(c);
-    if (pl_request_run(request)) {
-        answer_line(c, request, begun);
-    } else {
-        pl_frame_cancel(&c->frames, begun);
-        pl_rpc_server_hold(c, line->text.len);
-    }
-}
-
-/* The outcome makes the follower wait until it has applied the reply's entry. */
-static void serve_barrier(struct pl_rpc_server *c, uint32_t number)
-{
-    size_t begun;
-
-    if (!pl_node_has_newest_state(c->loop->options.node)) {
-        refuse(c, number);
-        return;
-    }
-    begun = pl_rpc_server_begin_reply(c);
-    pl_line_write_ok(&c->frames, pl_str(""), pl_str(""));
-    end_reply(c, begun, number, (struct pl_rpc_reply){ .outcome = PL_OUTCOME_ALTERED });
-}
-
-static int serve_line(struct pl_rpc_server *c, uint32_t number, const struct pl_rpc_request *asked,
-                      struct pl_reason *why)
-{
-    struct pl_line line;
-
-    if (pl_line_read(asked->head, &line, NULL) != 0 || !pl_request_takes(line.verb))
-        return pl_reason_set(why, PL_ESYNTAX, "it forwards a line that is no request for the leader");
-    run_line(c, number, &line, asked->body);
-    return 0;
-}
-
-/* --- calls --- */
-
-static struct served_call *take_call(struct pl_rpc_server *c)
-{
-    struct served_call *served = c->spare;
-
-    if (served != NULL) {
-        c->spare = served->next;
-        c->spare_count--;
-        return served;
-    }
-    served = calloc(1, sizeof *served);
-    if (served != NULL)
-        pl_dynamo_request_init(&served->call.dynamo);
-    return served;
-}
-
-static void release_call(struct pl_rpc_server *c, struct served_call *served)
-{
-    if (c->spare_count == SPARES_MAX) {
-        free_call(served);
-        return;
-    }
-    pl_dynamo_request_reset(&served->call.dynamo);
-    served->next = c->spare;
-    c->spare = served;
-    c->spare_count++;
-}
-
-static bool answer_call(struct pl_rpc_server *c, const struct served_call *served)
-{
-    const struct pl_api_call *call = &served->call;
-    size_t begun = pl_rpc_server_begin_reply(c);
-
-    if (call->outcome != PL_OUTCOME_REFUSED)
-        pl_buf_append_bytes(&c->frames, pl_buf_view(&call->dynamo.body));
-    return end_reply(c, begun, served->number,
-                     (struct pl_rpc_reply){ .outcome = call->outcome, .status = call->dynamo.status });
-}
-
-static void call_done(struct pl_api_call *call)
-{
-    struct served_call *served = pl_container_of(call, struct served_call, call);
-    struct pl_rpc_server *c = served->connection;
-
-    pl_rpc_server_release(c, call->asked.body.len);
-    if (!answer_call(c, served)) {
-        pl_dynamo_fail(&call->dynamo, PL_ELIMIT, &too_long);
-        answer_call(c, served);
-    }
-    release_call(c, served);
-}
-
-static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
-{
-    struct served_call *served = take_call(c);
-    struct pl_bytes payload =
-        served == NULL ? pl_bytes(NULL, 0) : pl_arena_copy(&served->call.dynamo.arena, frame->payload);
-
-    if (payload.data == NULL) {
-        if (served != NULL)
-            release_call(c, served);
-        refuse(c, frame->request);
-        return;
-    }
-    (void)pl_rpc_read_request(payload, &served->call.asked, NULL); /* the original was read */
-    served->connection = c;
-    served->number = frame->request;
-    served->call.loop = c->loop;
-    served->call.clock = pl_clock_system();
-    served->call.done = call_done;
-    pl_rpc_server_hold(c, served->call.asked.body.len);
-    pl_api_call_run(&served->call);
-}
-
 /* --- reading --- */
 
 /* What still lies in the link that this one replaces was given up there. It must not run after what comes now. */
@@ -481,41 +295,6 @@ static int hear_open(struct pl_rpc_server *c, struct pl_bytes payload, struct pl
     return 0;
 }
 
-static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, struct pl_reason *why)
-{
-    struct pl_rpc_request asked;
-    int rc = pl_rpc_read_request(frame->payload, &asked, why);
-
-    if (rc != 0)
-        return rc;
-    if (c->open.term == PL_RPC_ANY_TERM && asked.protocol == PL_RPC_OPERATION) {
-        pl_remote_operation_serve(c, frame->request, &asked, true);
-        return 0;
-    }
-    if (asked.protocol == PL_RPC_SNAPSHOT)
-        pl_remote_part_serve(c, frame->request, &asked);
-    else if (asked.protocol == PL_RPC_LINE && c->open.term == PL_RPC_ANY_TERM &&
-             pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
-        rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
-    else if (c->open.term != pl_role_lead_term(c->port->role))
-        refuse(c, frame->request);
-    else if (asked.protocol == PL_RPC_OPERATION)
-        pl_remote_operation_serve(c, frame->request, &asked, false);
-    else if (asked.protocol == PL_RPC_TAIL)
-        pl_remote_tail_serve(c, frame->request, &asked);
-    else if (asked.protocol == PL_RPC_BACKUP)
-        pl_remote_backup_serve(c, frame->request, &asked);
-    else if (c->port->group != PL_META_GROUP)
-        rc = pl_reason_set(why, PL_ESYNTAX, "it sends a client's own request to g%u", c->port->group);
-    else if (asked.protocol == PL_RPC_HTTP)
-        serve_call(c, frame);
-    else if (pl_bytes_equal(asked.head, pl_str(PL_BARRIER_REQUEST)))
-        serve_barrier(c, frame->request);
-    else
-        rc = serve_line(c, frame->request, &asked, why);
-    return rc;
-}
-
 bool pl_rpc_server_has_room(const struct pl_rpc_server *c)
 {
     return c->in_flight < IN_FLIGHT_MAX && c->in_flight_bytes < IN_FLIGHT_BYTES_MAX &&
@@ -532,7 +311,7 @@ static void received(struct pl_peer_link *link, const struct pl_frame *frame)
     if (is_stopping(c))
         return;
     if (frame->kind == PL_FRAME_REQUEST && c->open.term != 0)
-        rc = hear_request(c, frame, &why);
+        rc = c->loop->rpc_handlers->serve(c, frame, &why);
     else if (frame->kind == PL_FRAME_OPEN)
         rc = hear_open(c, frame->payload, &why);
     else

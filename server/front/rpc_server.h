@@ -19,6 +19,15 @@ struct pl_rpc_server;
 struct pl_loop;
 struct pl_port;
 
+/** What a loop does with the requests of its links. */
+struct pl_rpc_handlers {
+    size_t state_bytes; /* see pl_rpc_server_state() */
+    /** Answer the request in `frame`, now or later. The frame is lent for the call. A failure closes the link, and logs `why`. */
+    int (*serve)(struct pl_rpc_server *server, const struct pl_frame *frame, struct pl_reason *why);
+    /** Free what the state holds. No request is under way. */
+    void (*deinit)(struct pl_rpc_server *server);
+};
+
 /** Take over `socket`, which leads to `node`. The connection frees itself when it is closed. */
 void pl_rpc_server_open(struct pl_loop *loop, uint16_t node, struct pl_peer_socket socket);
 
@@ -36,6 +45,11 @@ void pl_rpc_servers_tick(struct pl_loop *loop, bool cut_all);
 struct pl_loop *pl_rpc_server_loop(const struct pl_rpc_server *server);
 /** Of the group that the link is for. It has an attachment. */
 struct pl_port *pl_rpc_server_port(const struct pl_rpc_server *server);
+/** Memory for the handlers. It starts as zeroes, and lives as long as the server. */
+void *pl_rpc_server_state(struct pl_rpc_server *server);
+const struct pl_link *pl_rpc_server_link(const struct pl_rpc_server *server);
+/** The term that the link was opened for, or PL_RPC_ANY_TERM. */
+uint64_t pl_rpc_server_term(const struct pl_rpc_server *server);
 
 /**
  * For GETs, which a client may have pipelined. NULL with several groups, where the sender keeps the order. Writes are never
@@ -49,6 +63,10 @@ size_t pl_rpc_server_begin_reply(struct pl_rpc_server *server);
 /** A reply that is too long for a frame becomes a failure. */
 void pl_rpc_server_end_reply(struct pl_rpc_server *server, size_t begun, uint32_t number,
                              struct pl_rpc_reply reply);
+/** The same, but a reply that is too long is only taken back. It then returns false, and the caller answers with the message below. */
+bool pl_rpc_server_try_reply(struct pl_rpc_server *server, size_t begun, uint32_t number,
+                             struct pl_rpc_reply reply);
+extern const struct pl_reason pl_rpc_reply_too_long;
 
 /** Answer a request of which nothing was done. PL_ENOTLEADER refuses it, so that it is sent again. `why` may be NULL. */
 void pl_rpc_server_fail(struct pl_rpc_server *server, uint32_t number, int rc, const struct pl_reason *why);
