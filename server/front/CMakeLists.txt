@@ -31,6 +31,7 @@ add_library(pl_front STATIC
   ring_walk.c
   rpc_client.c
   rpc_handlers.c
+  rpc_operation.c
   keyring.c
   leg.c
   line_metrics.c

@@ -3,12 +3,15 @@
 #define PL_FRONT_REMOTE_OPERATION_H
 
 #include "front/loop.h"
-#include "front/rpc_server.h"
+#include "front/rpc_client.h"
 
 /**
  * An operation as an RPC (model/wire.h). The node that has the client parses the request and writes the reply; the node that
  * has the data runs it. The RPC's body is the operation, and its head is empty.
  */
+
+/** What the log advises when either end cannot read the other. */
+#define PL_RPC_UNREADABLE_REMEDY "check that all nodes run the same build"
 
 /** True if an operation that no router has seen can be sent like this. */
 bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_operation *op);
@@ -24,9 +27,5 @@ int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role
 /** Give `op` its rows and its reply, from a forward that is answered, and not as PL_RPC_STALE. It may be a failure. */
 void pl_remote_operation_complete(const struct pl_forward *forward, const struct pl_loop *loop,
                                   const struct pl_tables *tables, struct pl_operation *op);
-
-/** Run an RPC that has come, and answer it now or later. With `only_eventual`, anything but an eventual read is refused. */
-void pl_remote_operation_serve(struct pl_rpc_server *server, uint32_t number,
-                               const struct pl_rpc_request *asked, bool only_eventual);
 
 #endif

@@ -5,10 +5,10 @@
 #include "front/barrier.h"
 #include "front/port.h"
 #include "front/remote_backup.h"
-#include "front/remote_operation.h"
 #include "front/remote_part.h"
 #include "front/remote_tail.h"
 #include "front/request.h"
+#include "front/rpc_operation.h"
 #include "node/backup.h"
 
 #include <stdlib.h>
