@@ -22,7 +22,7 @@ describe("tests/lint #long", function()
   setup(function()
     folder = server.new_folder()
     server.execute((([[git clone -q --shared . DIR; mkdir -p DIR/build DIR/tests/dynamo
-      cp --parents tests/lint tests/baseline .clang-tidy .luarc.json DIR
+      cp --parents tests/lint tests/baseline tests/old-files .clang-tidy .luarc.json DIR
       ln -s "$PWD/build/tools" DIR/build; ln -s "$PWD/tests/dynamo/node_modules" DIR/tests/dynamo]])
       :gsub("DIR", folder)))
   end)
@@ -47,9 +47,8 @@ describe("tests/lint #long", function()
     end)
   end
 
-  it("treats a moved file as old", function()
-    local output = execute "git mv tests/fuzz/run moved || touch moved; tests/lint shellcheck moved"
-    if output:find "skipped: " then pending(output) end
-    assert.are.equal("0 passed, 0 failed\n", output)
+  it("treats the listed files as old, and finds them all", function()
+    assert.are.equal("0 passed, 0 failed\n", (execute "tests/lint shellcheck tests/fuzz/run"))
+    assert.are.equal("", (server.execute "grep -v '^#' tests/old-files | xargs ls -d 2>&1 >/dev/null"))
   end)
 end)
