@@ -3,7 +3,7 @@
 function(pl_write_project_files output)
   set(names README.md perilune.conf dot-busted dot-editorconfig dot-gitignore dot-luarc.json
             tables/projects.lua tables/tasks.lua spec/tasks_spec.lua types/perilune.lua)
-  set(text "#include \"project.h\"\n\nconst struct pl_project_file pl_project_files[] = {\n")
+  set(text "#include \"cli/project.h\"\n\nconst struct pl_project_file pl_project_files[] = {\n")
   foreach(name IN LISTS names)
     set(source ${PROJECT_SOURCE_DIR}/packaging/project/${name})
     if(name STREQUAL "types/perilune.lua")

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
+#include "engine/script/bind_json.h"
+#include "engine/script/call.h"
+#include "engine/script/call_methods.h"
 #include "injected.h"
-#include "script/bind_json.h"
-#include "script/call.h"
-#include "script/call_methods.h"
 #include "tail.h"
 
 #include <lauxlib.h>

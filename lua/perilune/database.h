@@ -2,7 +2,7 @@
 #ifndef PL_LUA_DATABASE_H
 #define PL_LUA_DATABASE_H
 
-#include "embed/perilune.h"
+#include "node/embed/perilune.h"
 
 #include <lua.h>
 

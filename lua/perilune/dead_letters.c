@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "script/bind_json.h"
-#include "script/bind_rows.h"
-#include "script/bind_value.h"
-#include "script/call.h"
-#include "script/call_methods.h"
-#include "script/call_options.h"
+#include "engine/script/bind_json.h"
+#include "engine/script/bind_rows.h"
+#include "engine/script/bind_value.h"
+#include "engine/script/call.h"
+#include "engine/script/call_methods.h"
+#include "engine/script/call_options.h"
 
 /*
  * The records that triggers could not handle, named "table/trigger":

@@ -2,8 +2,8 @@
 #ifndef PL_LUA_INJECTED_H
 #define PL_LUA_INJECTED_H
 
-#include "script/program.h"
-#include "task/http_client.h"
+#include "engine/script/program.h"
+#include "node/task/http_client.h"
 
 /** The functions `clock` and `http` of perilune.open. They are user values of the program's `db`. */
 enum { PL_INJECTED_CLOCK = 1, PL_INJECTED_HTTP, PL_INJECTED_COUNT = PL_INJECTED_HTTP };

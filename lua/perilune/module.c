@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
-#include "script/library.h"
+#include "engine/script/library.h"
 
 #include <dlfcn.h>
 #include <lauxlib.h>

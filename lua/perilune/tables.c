@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_json.h"
+#include "engine/script/call.h"
+#include "engine/script/call_methods.h"
 #include "model/json/json.h"
-#include "script/bind_json.h"
-#include "script/call.h"
-#include "script/call_methods.h"
 
 /* Definitions are Lua tables here and JSON in the engine (model/table.h). They are converted like any other value. */
 static int take_definition(lua_State *L, int index, struct pl_call *call)

@@ -2,8 +2,8 @@
 #include "tail.h"
 
 #include "database.h"
-#include "script/bind_value.h"
-#include "script/call.h"
+#include "engine/script/bind_value.h"
+#include "engine/script/call.h"
 
 #include <lauxlib.h>
 

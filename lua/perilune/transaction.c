@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
-#include "script/call.h"
+#include "engine/script/call.h"
 
 #include <lauxlib.h>
 

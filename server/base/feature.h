@@ -9,7 +9,7 @@
  * when it first uses it, and never disables it. Until then an older release can still open the database.
  *
  * A set of features is a uint32_t bit mask. To use a feature, set its bit in `features` of the operation
- * (model/operation.h) or of the changed catalog (catalog/catalog.h). shard/features.c does the rest.
+ * (model/operation.h) or of the changed catalog (engine/catalog/catalog.h). engine/shard/features.c does the rest.
  *
  * X(name, bit, word). Bits and words are stored and sent to other nodes, so they never change.
  */

@@ -12,9 +12,9 @@
  * The word before a row says which part the setting concerns, and so which struct has the field:
  *
  *     ENGINE     struct pl_engine_settings    below             the node, its shard and its triggers
- *     CLIENTS    struct pl_client_settings    front/loop.h      connections of every protocol
- *     HTTP       struct pl_http_settings      front/http_shared.h      DynamoDB's API
- *     CLUSTER    struct pl_cluster_settings   cluster/cluster.h        this server as a node of a cluster
+ *     CLIENTS    struct pl_client_settings    daemon/loop/loop.h      connections of every protocol
+ *     HTTP       struct pl_http_settings      daemon/http/http_shared.h      DynamoDB's API
+ *     CLUSTER    struct pl_cluster_settings   daemon/membership/cluster.h        this server as a node of a cluster
  *     SERVER     struct pl_server_settings    config.h          the program
  *
  * Columns: field, kind, name, default, least, most, argument, help.
@@ -148,7 +148,7 @@
 
 /**
  * The settings that only `perilune cache` has, in the same form. CACHE rows are the fields of struct pl_proxy_settings
- * (proxy/proxy.h). SERVER rows give a field of the list above another default. config.c names the rows that both commands share.
+ * (daemon/proxy/proxy.h). SERVER rows give a field of the list above another default. config.c names the rows that both commands share.
  */
 #define PL_CACHE_SETTINGS(CACHE, SERVER)                                                                     \
     CACHE(origin, TEXT, "origin", "", 0, 0, "URL,...",                                                       \

@@ -63,7 +63,7 @@ struct pl_global {
 
     /* The engine only stores these. */
     struct pl_timestamp settings_at; /* of the last change of the settings that regions share */
-    struct pl_bytes notes;           /* whatever else region/ must keep; at most 1 MiB */
+    struct pl_bytes notes;           /* whatever else engine/region/ must keep; at most 1 MiB */
 };
 
 /** NULL if the list does not have it. */

@@ -53,7 +53,7 @@ enum pl_key_kind {
     PL_KIND_INBOX = 28,  /* how many of those have arrived */
     PL_KIND_LOCK = 29,   /* a partition's share of a prepared transaction */
     PL_KIND_COMMIT = 30, /* a committed transaction that may still hold locks */
-    /* Of a global table, under its versions id: see partition/version.h. */
+    /* Of a global table, under its versions id: see engine/records/version.h. */
     PL_KIND_VERSION = 31, /* an item's timestamp, by the item's key */
     PL_KIND_CHANGED = 32, /* keys in the order of their last change, by sequence number */
     PL_KIND_REGION = 33,  /* positions in other regions, and how far tombstones are purged */
@@ -75,7 +75,7 @@ static inline struct pl_bytes pl_key_view(const struct pl_key *key)
 
 /**
  * Where an item or index entry stands: its store key, and for when that had to be shortened and others may share it,
- * its full key. Views of memory that somebody else owns: partition/place.h makes them.
+ * its full key. Views of memory that somebody else owns: engine/records/place.h makes them.
  */
 struct pl_place {
     struct pl_bytes key;

@@ -28,15 +28,15 @@
     X(TRANSACT_GET, "TRANSACT", READ)                                                                        \
     X(TRANSACT_WRITE, "TRANSACT", WRITE)                                                                     \
     X(CONDITION_CHECK, "TRANSACT", WRITE)    /* of a TRANSACT_WRITE: changes nothing */                      \
-    X(UPDATE_PROGRESS, "DEADLETTERS", WRITE) /* by the server itself: see partition/progress.h */            \
+    X(UPDATE_PROGRESS, "DEADLETTERS", WRITE) /* by the server itself: see engine/records/progress.h */       \
     X(CALL, "CALL", WRITE)   /* of a procedure. Once that has run, the shard treats it as a COMMIT */        \
-    X(COMMIT, "CALL", WRITE) /* by the server itself: see partition/commit.h */                              \
-    X(DRY_RUN, "CALL", READ) /* by the server itself: see partition/commit.h */                              \
+    X(COMMIT, "CALL", WRITE) /* by the server itself: see engine/execute/commit.h */                         \
+    X(DRY_RUN, "CALL", READ) /* by the server itself: see engine/execute/commit.h */                         \
     X(DEAD_LETTERS, "DEADLETTERS", READ)                                                                     \
     X(REPLAY_DEAD_LETTERS, "DEADLETTERS", WRITE)                                                             \
     X(PURGE_DEAD_LETTERS, "DEADLETTERS", WRITE)                                                              \
     X(RUN_JOB, "JOB", WRITE)                                                                                 \
-    X(UPDATE_JOB, "JOB", WRITE) /* by the server itself: see partition/job_record.h */                       \
+    X(UPDATE_JOB, "JOB", WRITE) /* by the server itself: see engine/records/job_record.h */                  \
     X(RECORDS, "TAIL", READ)    /* of one partition of a table's stream */                                   \
     X(TABLES, "TABLES", READ)                                                                                \
     X(DESCRIBE, "DESCRIBE", READ)                                                                            \
@@ -139,7 +139,7 @@ struct pl_asked {
     bool needs_lease;     /* only the leader may answer */
     bool waits_for_locks; /* on its item or partition key; this implies the lease */
     bool is_free;         /* it is neither throttled nor charged */
-    bool wants_metrics;   /* DESCRIBE: `reply.text` gets those of its run (route/metrics_sum.h) */
+    bool wants_metrics;   /* DESCRIBE: `reply.text` gets those of its run (node/router/metrics_sum.h) */
 
     enum pl_capacity_report report;
 
@@ -212,7 +212,7 @@ struct pl_asked {
         struct {
             struct pl_bytes body;
             uint16_t partition;
-            struct pl_region_plan *plan; /* partition/region_plan.h */
+            struct pl_region_plan *plan; /* engine/execute/region_plan.h */
         } region;
     };
 };
@@ -223,7 +223,7 @@ struct pl_digest {
 };
 
 /**
- * What the operation means for the data: partition/prepare.c makes it from what is asked and the table. For requests in
+ * What the operation means for the data: engine/execute/prepare.c makes it from what is asked and the table. For requests in
  * the older form without expressions, and for PartiQL, the codec has made the expressions' trees already.
  * For PartiQL it has also set the range of a query that has a condition on its sort key.
  */
@@ -237,7 +237,7 @@ struct pl_plan {
     struct pl_place place;    /* of one item */
     uint16_t partition;       /* a write goes to its shard */
 
-    /* Function transactions: see partition/commit.h. */
+    /* Function transactions: see engine/execute/commit.h. */
     bool is_final;   /* a write whose item came from a dry run, so before_write has run already */
     bool has_waited; /* a read that the shard has held back for locks */
     union {
@@ -264,7 +264,7 @@ struct pl_keyspace_size {
     int64_t size_bytes;
 };
 
-/** The read set of one GET or QUERY (partition/read_set.h). */
+/** The read set of one GET or QUERY (engine/execute/read_set.h). */
 struct pl_reply_reads {
     struct pl_bytes entries;
     uint32_t item_count;
@@ -302,7 +302,7 @@ struct pl_reply {
     uint64_t collection_bytes;
 };
 
-/** A stream's record as RECORDS gives it; partition/stream.h has the stored form. Views are good as long as a row's. */
+/** A stream's record as RECORDS gives it; engine/records/stream.h has the stored form. Views are good as long as a row's. */
 struct pl_reply_record {
     const char *event; /* "insert", "modify", "remove" */
     enum pl_stream_view view;
@@ -332,7 +332,7 @@ struct pl_operation_sequence {
  *
  *     asked ─▸ plan ─▸ reply
  *
- * A codec fills in what is asked. `partition/prepare.c` checks it against the table and makes the plan. A read
+ * A codec fills in what is asked. `engine/execute/prepare.c` checks it against the table and makes the plan. A read
  * then runs on the same thread; a write travels to its shard and back.
  *
  * All views point into the request's text or into the operation's own memory. Both live until the operation is
@@ -359,12 +359,12 @@ struct pl_operation {
     pl_reply_record_fn record;
     pl_done_fn done; /* may be NULL when the caller runs the operation inline */
     void *owner;     /* a connection's request, a Lua call */
-    /** With this, the operation may be parked (route/parking.h). It must call pl_router_run() again, and handle its result. */
+    /** With this, the operation may be parked (node/router/parking.h). It must call pl_router_run() again, and handle its result. */
     void (*resume)(struct pl_operation *op);
     struct pl_operation_sequence *sequence; /* may be NULL */
 
     /* While it travels. */
-    uint32_t holds; /* besides its batch, how many things its reply waits for (shard/pipeline.h) */
+    uint32_t holds; /* besides its batch, how many things its reply waits for (engine/shard/pipeline.h) */
     struct pl_operation *next;
     struct pl_parked *parked;
     void *origin; /* the way back: set and read by the code that carries it to its shard */

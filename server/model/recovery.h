@@ -7,16 +7,16 @@
 /**
  * Point-in-time recovery, and the backups that are kept inside the database.
  *
- * A table with `recovery_days` stores the previous image of each write in its *history* (partition/history.h). A *restore*
- * fills a new table: it copies the source's items, and then undoes the writes after a *cut* (maintenance/restore.h). A *backup*
+ * A table with `recovery_days` stores the previous image of each write in its *history* (engine/records/history.h). A *restore*
+ * fills a new table: it copies the source's items, and then undoes the writes after a *cut* (engine/maintenance/restore.h). A *backup*
  * is a hidden table (`backups` in tables.h). One that a user asks for is filled by a restore. A dropped table with recovery
  * becomes a *system backup*, and keeps its history.
  *
  * The operations. All but DESCRIBE reach the meta group's leader in the same way as TABLES and CREATE.
  *
  *     ALTER      {"recovery_days":35} switches recovery on, and null or false switches it off.
- *     DESCRIBE   of a table, or of the backup "backup:ID" (PL_ENOBACKUP). route/describe.h has the reply.
- *     BACKUPS    lists those of `asked.table_name`, or all if that is empty. route/describe.h has the reply.
+ *     DESCRIBE   of a table, or of the backup "backup:ID" (PL_ENOBACKUP). node/router/describe.h has the reply.
+ *     BACKUPS    lists those of `asked.table_name`, or all if that is empty. node/router/describe.h has the reply.
  *     RECOVER    see struct pl_recovery_request.
  */
 enum {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/discarded.h"
 
+#include "engine/records/ownership.h"
 #include "node/internal.h"
-#include "partition/ownership.h"
-#include "stream/lag.h"
+#include "node/stream/lag.h"
 
 enum { COUNT_MAX = 100000, COUNT_MS_MAX = 200 }; /* writes wait while this counts */
 

@@ -2,13 +2,13 @@
 #include "node/embedded.h"
 
 #include "base/folder.h"
+#include "engine/script/pack.h"
+#include "engine/shard/backup.h"
+#include "engine/shard/maintain.h"
+#include "engine/shard/modules.h"
+#include "engine/shard/pipeline.h"
 #include "node/internal.h"
-#include "script/pack.h"
-#include "shard/backup.h"
-#include "shard/maintain.h"
-#include "shard/modules.h"
-#include "shard/pipeline.h"
-#include "store/backup_block.h"
+#include "storage/disk/backup_block.h"
 
 /* Without threads the shard is between two turns whenever the program runs, so it can be used directly. */
 struct visit {

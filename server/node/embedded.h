@@ -7,7 +7,7 @@
 /** What an embedding program asks of a single node without threads. Each function returns when its work is done. */
 
 /**
- * Load the node's scripts again from the texts that it has, with the current parts of its program (script/program.h).
+ * Load the node's scripts again from the texts that it has, with the current parts of its program (engine/script/program.h).
  * `done` is called as for pl_node_reload(). `*has_switched` is true if the new scripts are in use, which they may be
  * after a failure too.
  */

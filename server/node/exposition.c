@@ -2,11 +2,11 @@
 #include "node/exposition.h"
 
 #include "base/prometheus.h"
+#include "engine/records/ownership.h"
 #include "node/internal.h"
 #include "node/metrics.h"
-#include "partition/ownership.h"
-#include "route/metrics_sum.h"
-#include "route/table_stats.h"
+#include "node/router/metrics_sum.h"
+#include "node/router/table_stats.h"
 
 #include <cjson/cJSON.h>
 #include <math.h>

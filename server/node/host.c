@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/host.h"
 
+#include "engine/shard/modules.h"
 #include "node/discarded.h"
 #include "node/internal.h"
-#include "shard/modules.h"
 
 #include <stdlib.h>
 

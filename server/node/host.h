@@ -3,10 +3,10 @@
 #define PL_NODE_HOST_H
 
 #include "node/loader.h"
-#include "node/procedures.h"
-#include "node/tasks.h"
-#include "procedure/run_lock.h"
-#include "ring/board.h"
+#include "node/procedure/run_lock.h"
+#include "node/worker/procedures.h"
+#include "node/worker/tasks.h"
+#include "storage/ring/board.h"
 
 /**
  * A replica with everything that works for it: its Lua modules, and the workers that run procedures, triggers and tasks.

@@ -4,10 +4,10 @@
 
 #include "node/node.h"
 
-#include "multiraft/replica_set.h"
 #include "node/host.h"
 #include "node/placement.h"
-#include "node/relay.h"
+#include "node/replica/replica_set.h"
+#include "node/worker/relay.h"
 
 struct pl_group_role {
     struct pl_group_role *next;

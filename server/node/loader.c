@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/loader.h"
 
+#include "engine/script/pack.h"
 #include "node/internal.h"
-#include "script/pack.h"
 
 /* ---- the thread ------------------------------------------------------------------------------------- */
 

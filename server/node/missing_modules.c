@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
 
-#include "script/program.h"
+#include "engine/script/program.h"
 
 static bool is_defined(struct pl_host *host, const struct pl_table *table)
 {

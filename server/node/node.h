@@ -6,10 +6,10 @@
 #include "base/error.h"
 #include "base/logger.h"
 #include "base/settings.h"
-#include "multiraft/membership_change.h"
-#include "node/attachment.h"
-#include "shard/ring.h"
-#include "store/datadir.h"
+#include "engine/shard/ring.h"
+#include "node/replica/attachment.h"
+#include "node/replica/membership_change.h"
+#include "storage/disk/datadir.h"
 
 /**
  * The parts of one server joined together: the data directory, and the set of its replicas with their Lua modules
@@ -47,7 +47,7 @@ struct pl_node_roster {
 };
 
 /**
- * What a member of a cluster needs. Links to the others are the caller's (peers/peers.h). `name` and `id` are lent until
+ * What a member of a cluster needs. Links to the others are the caller's (daemon/peers/peers.h). `name` and `id` are lent until
  * pl_node_open() returns.
  */
 struct pl_node_cluster {
@@ -82,7 +82,7 @@ struct pl_node_options {
     const struct pl_node_cluster
         *cluster; /* NULL: a one-node database. Copied. Without `threads`: at rest (driver.h) */
     uint32_t checkpoint_interval_ms;   /* 0: 5000 */
-    uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: see shard/memory.h */
+    uint64_t checkpoint_journal_bytes; /* or sooner, after so much journal; 0: see engine/shard/memory.h */
     uint64_t journal_segment_bytes;    /* 0: 64 MiB */
     uint64_t transaction_bytes_max;    /* of dirty pages, in one transaction of a flush; 0: 4 MiB */
     uint32_t reader_count;             /* routers that will attach, and a few more for backups and checks */
@@ -92,8 +92,8 @@ struct pl_node_options {
     struct pl_node *const
         *companions; /* at rest: other nodes that a backup reads too. They outlive this one */
     uint32_t companion_count;
-    bool shrinks_journal;              /* when the node is closed; not for a member */
-    struct pl_program *program;        /* of an embedding program (script/program.h); may be NULL. Kept */
+    bool shrinks_journal;       /* when the node is closed; not for a member */
+    struct pl_program *program; /* of an embedding program (engine/script/program.h); may be NULL. Kept */
     const struct pl_http_sender *http; /* for tasks; NULL: the network. Kept */
     struct pl_clock clock;
     struct pl_random random;
@@ -162,7 +162,7 @@ bool pl_node_remove_member(struct pl_node *node, const struct pl_members *from, 
 bool pl_node_probe_members(struct pl_node *node);
 
 /**
- * NODE or RING, with the errors of cluster/command.h; PL_EINVALID outside a cluster. The command is copied, but its `name` is
+ * NODE or RING, with the errors of daemon/membership/command.h; PL_EINVALID outside a cluster. The command is copied, but its `name` is
  * lent until `done` is called, on the attachment's thread. `answer` is JSON or empty, and good during that call.
  */
 typedef void (*pl_node_command_fn)(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer);
@@ -254,7 +254,7 @@ void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_I
 /** What the directory says of itself: as long as the node is open. */
 const struct pl_datadir_facts *pl_node_facts(const struct pl_node *node);
 
-/** A text about other nodes, for after a restart: see store/datadir.h. Waits for the disk. */
+/** A text about other nodes, for after a restart: see storage/disk/datadir.h. Waits for the disk. */
 int pl_node_keep_neighbours(struct pl_node *node, struct pl_bytes text, struct pl_reason *why);
 int pl_node_neighbours(struct pl_node *node, struct pl_buf *out, struct pl_reason *why);
 

@@ -3,7 +3,7 @@
 
 #include "base/deadline.h"
 #include "node/internal.h"
-#include "ring/local.h"
+#include "storage/ring/local.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "node/node.h"
 
 /**
- * Keeps a member's replicas as the ring metadata wants it (ring/local.h). A thread of its own closes an old replica,
+ * Keeps a member's replicas as the ring metadata wants it (storage/ring/local.h). A thread of its own closes an old replica,
  * deletes its files and opens a new one, because that waits for readers and for the disk. While the ring is off, the
  * node keeps the replica that it has started with.
  *

@@ -2,9 +2,9 @@
 #include "node/reload_report.h"
 
 #include "base/feature.h"
+#include "engine/shard/modules.h"
 #include "model/json/json.h"
 #include "node/discarded.h"
-#include "shard/modules.h"
 
 struct report {
     struct pl_host *host;

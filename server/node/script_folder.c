@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/script_folder.h"
 
-#include "script/imports.h"
-#include "script/pack.h"
+#include "engine/script/imports.h"
+#include "engine/script/pack.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/scripts.h"
 
+#include "engine/script/pack.h"
 #include "node/discarded.h"
 #include "node/internal.h"
 #include "node/script_folder.h"
-#include "script/pack.h"
 
 int pl_scripts_read(struct pl_scripts *scripts, const char *path, struct pl_reason *why)
 {

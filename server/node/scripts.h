@@ -2,13 +2,13 @@
 #ifndef PL_NODE_SCRIPTS_H
 #define PL_NODE_SCRIPTS_H
 
-#include "node/tasks.h"
+#include "node/worker/tasks.h"
 
 struct pl_host;
 
 /** A set of Lua modules on its way into a node: read, loaded, and then switched to. Begin with zeroes. */
 struct pl_scripts {
-    struct pl_buf packed;     /* script/pack.h */
+    struct pl_buf packed;     /* engine/script/pack.h */
     struct pl_script *script; /* for the shard */
     struct pl_worker_scripts trigger_scripts, procedure_scripts;
     struct pl_task_modules task_modules;

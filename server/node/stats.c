@@ -3,9 +3,9 @@
 
 #include "node/internal.h"
 #include "node/metrics.h"
-#include "route/metrics_sum.h"
-#include "route/table_stats.h"
-#include "stream/feed.h"
+#include "node/router/metrics_sum.h"
+#include "node/router/table_stats.h"
+#include "node/stream/feed.h"
 
 #include <cjson/cJSON.h>
 #include <math.h>

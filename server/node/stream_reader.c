@@ -3,7 +3,7 @@
 
 #include "base/deadline.h"
 #include "node/internal.h"
-#include "stream/record_json.h"
+#include "node/stream/record_json.h"
 
 #include <stdlib.h>
 
@@ -11,7 +11,8 @@
 enum { READ_BYTES = 256 << 10 };
 
 enum {
-    TRANSIT_MS = 500, /* allowed for the latency of the link; queueing is measured (replica/leader_clock.h) */
+    TRANSIT_MS =
+        500, /* allowed for the latency of the link; queueing is measured (storage/raft/leader_clock.h) */
     PENDING_MS_MAX = 10000,
 };
 

@@ -3,11 +3,11 @@
 #define PL_NODE_STREAM_READER_H
 
 #include "node/node.h"
-#include "stream/feed.h"
+#include "node/stream/feed.h"
 
 /**
  * Reads a table's stream, on an attachment and its thread. TAIL uses it for a connection, and db:tail() for a
- * program. It joins the feed (stream/feed.h), the table, and the notification when there is more.
+ * program. It joins the feed (node/stream/feed.h), the table, and the notification when there is more.
  *
  * A follower may not have the table, the stream or the position yet that a client knows from another node. Then the reader is
  * *pending*: it begins as soon as it can. It fails as its opening would have when this node has caught up, or with PL_ECLOSED
@@ -47,7 +47,7 @@ struct pl_stream_reader_progress {
 int pl_stream_reader_read(struct pl_stream_reader *reader, pl_stream_reader_give_fn give, void *state,
                           struct pl_stream_reader_progress *progress);
 
-/** The same with each record as JSON (stream/record_json.h), good until `give` returns. */
+/** The same with each record as JSON (node/stream/record_json.h), good until `give` returns. */
 int pl_stream_reader_read_json(struct pl_stream_reader *reader,
                                int (*give)(void *state, struct pl_bytes json), void *state,
                                struct pl_stream_reader_progress *progress);

@@ -4,7 +4,7 @@ target_include_directories(trio PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURC
 target_link_libraries(trio PUBLIC served Threads::Threads)
 
 add_executable(kills_test kills_test.c load.c)
-target_link_libraries(kills_test PRIVATE trio ledger pl_base)
+target_link_libraries(kills_test PRIVATE pl_base trio ledger)
 
 add_executable(order_test order_test.c)
 target_link_libraries(order_test PRIVATE trio)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/change.h"
-#include "partition/stream.h"
-#include "partition/token.h"
-#include "shard/internal.h"
-#include "shard/pipeline.h"
+#include "engine/records/change.h"
+#include "engine/records/stream.h"
+#include "engine/records/token.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/pipeline.h"
 
 /*
  * Planted faults: each stands where the linker puts it, in place of a call between two files of the

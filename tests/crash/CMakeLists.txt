@@ -16,7 +16,7 @@ target_link_libraries(powerloss PRIVATE powerloss_replay)
 
 add_executable(journal_powerloss_test journal_powerloss_test.c)
 target_include_directories(journal_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
-target_link_libraries(journal_powerloss_test PRIVATE pl_store powerloss_replay)
+target_link_libraries(journal_powerloss_test PRIVATE pl_storage_store powerloss_replay)
 add_dependencies(journal_powerloss_test recorder)
 add_test(NAME crash/journal_powerloss COMMAND journal_powerloss_test $<TARGET_FILE:recorder> 4000)
 
@@ -25,7 +25,7 @@ set(ENGINE_POWERLOSS engine_powerloss_test.c clients.c engine.c story.c tally.c 
 add_executable(engine_powerloss_test ${ENGINE_POWERLOSS})
 target_include_directories(engine_powerloss_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
 target_compile_definitions(engine_powerloss_test PRIVATE ${CRASH_TABLES})
-target_link_libraries(engine_powerloss_test PRIVATE pl_node powerloss_replay)
+target_link_libraries(engine_powerloss_test PRIVATE pl_node_backup powerloss_replay)
 add_dependencies(engine_powerloss_test recorder)
 
 # A few images with the sanitizers on. An optimised build tries many more, below.

@@ -12,7 +12,7 @@
  */
 #include "powerloss.h"
 #include "recorder.h"
-#include "store/journal.h"
+#include "storage/journal/journal.h"
 #include "test.h"
 
 #include <stdio.h>

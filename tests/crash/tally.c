@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "tally.h"
 
-#include "partition/dead_letter.h"
-#include "partition/progress.h"
+#include "engine/execute/dead_letter.h"
+#include "engine/records/progress.h"
 
 enum { POISON = 11 }; /* as in tables/main.lua */
 

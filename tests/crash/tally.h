@@ -6,7 +6,7 @@
 
 /**
  * What the trigger of tables/main.lua has made of Main's stream. It counts each record in an item of its own, by a write that
- * is kept for its checkpoint (procedure/runner.h), and raises at poisoned ones. So whatever the disk held:
+ * is kept for its checkpoint (node/procedure/runner.h), and raises at poisoned ones. So whatever the disk held:
  *
  *     records up to the checkpoint     counted once, or, if poisoned, among the dead letters
  *     records after it                 neither

@@ -1,7 +1,7 @@
 # What fails underneath: memory, disk calls, the bytes on the disk, and the process itself.
 add_library(fault_rig STATIC rig.c)
 target_include_directories(fault_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit)
-target_link_libraries(fault_rig PUBLIC pl_node pl_codec)
+target_link_libraries(fault_rig PUBLIC pl_node_backup pl_protocol_line pl_protocol_dax)
 
 # Lua modules: what allocation_test takes the memory of, and the table with a trigger of damage_test.
 set(FAULT_FOLDERS "PL_MODULES=\"${CMAKE_CURRENT_SOURCE_DIR}/modules\"" "PL_TABLES=\"${CMAKE_CURRENT_SOURCE_DIR}/tables\"")
@@ -34,10 +34,9 @@ target_link_options(copy_faults_test PRIVATE ${failing_options})
 pl_fault_test(modules_faults_test)
 target_link_options(modules_faults_test PRIVATE
   -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=pl_script_load,--wrap=pl_script_clone,--wrap=pl_driver_thread)
-pl_fault_test(cluster_faults_test pl_cluster)
+pl_fault_test(cluster_faults_test pl_daemon_membership)
 target_link_options(cluster_faults_test PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
-pl_fault_test(damage_test pl_cluster pl_transfer PkgConfig::CJSON)
-target_sources(damage_test PRIVATE ${CMAKE_SOURCE_DIR}/server/check.c)
+pl_fault_test(damage_test pl_cli PkgConfig::CJSON)
 
 add_library(ledger STATIC ledger.c)
 target_include_directories(ledger PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
@@ -49,7 +48,7 @@ add_test(NAME fault/kill_test COMMAND kill_test $<TARGET_FILE:perilune>)
 
 add_executable(crowd_test crowd_test.c)
 target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
-target_link_libraries(crowd_test PRIVATE served pl_base Threads::Threads)
+target_link_libraries(crowd_test PRIVATE pl_base served Threads::Threads)
 add_test(NAME fault/crowd_test COMMAND crowd_test $<TARGET_FILE:perilune>)
 
 # The engine with a planted fault, which the test must find out (see tests/mutants.md).

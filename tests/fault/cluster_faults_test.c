@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "cluster/cluster.h"
+#include "daemon/membership/cluster.h"
 
 #include "scratch_tree.h"
 #include "test.h"

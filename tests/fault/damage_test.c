@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "check.h"
+#include "cli/check.h"
 #include "rig.h"
 #include "stock.h"
 #include "test.h"

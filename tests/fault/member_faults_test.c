@@ -8,7 +8,7 @@
 #include "fault_disk.h"
 #include "member_rig.h"
 
-#include "partition/read.h"
+#include "engine/execute/read.h"
 
 enum { ITEMS = 6, TABLE = ITEMS, OPERATIONS, STEPS_MAX = 150, CLOSE_TOGETHER = 300 };
 

@@ -4,9 +4,9 @@
  * with those of its catalog, and waits for a stream. It does not lead until the test lets time pass. Making a Lua state counts as
  * one allocation here: allocation_test fails each of its own.
  */
+#include "engine/script/pack.h"
 #include "node/stream_reader.h"
 #include "rig.h"
-#include "script/pack.h"
 #include "test.h"
 #include "wrapped_allocation.h"
 

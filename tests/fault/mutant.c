@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/records/progress.h"
+#include "engine/shard/pipeline.h"
 #include "model/key.h"
-#include "partition/progress.h"
-#include "shard/pipeline.h"
-#include "store/state.h"
-#include "store/store_verifier.h"
+#include "storage/store/state.h"
+#include "storage/store/store_verifier.h"
 
 /*
  * Planted faults: each stands where the linker puts it, in place of a call between two files of the

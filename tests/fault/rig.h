@@ -2,10 +2,10 @@
 #ifndef PL_TESTS_FAULT_RIG_H
 #define PL_TESTS_FAULT_RIG_H
 
-#include "codec/line.h"
 #include "node/node.h"
+#include "protocol/line/line.h"
 #include "shadow.h"
-#include "store/disk.h"
+#include "storage/disk/disk.h"
 
 #include <limits.h>
 #include <semaphore.h>

@@ -2,7 +2,7 @@
 #include "failing_libraries.h"
 #include "fault_disk.h"
 #include "rig.h"
-#include "store/store.h"
+#include "storage/store/store.h"
 
 /*
  * Triggers (triggers/things.lua) while memory, the disk or a table's throughput is taken from them. A run is repeated or

@@ -3,7 +3,7 @@
  * Any bytes as a store's file: the audit reads them to the end or refuses them, and never crashes or runs for
  * ever. The file is in memory, on a disk that can only be read.
  */
-#include "store/store_verifier.h"
+#include "storage/store/store_verifier.h"
 
 #include <stdlib.h>
 

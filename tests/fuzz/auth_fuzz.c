@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "front/connection.h"
+#include "daemon/line/connection.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes are no request for a part of a state and no answer to one, or say the same when they are written again. */
-#include "replica/state_transfer.h"
+#include "storage/raft/state_transfer.h"
 
 #include <stdlib.h>
 

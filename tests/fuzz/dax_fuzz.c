@@ -3,8 +3,8 @@
  * The input is DAX requests, then a line of dashes, then the answer that each of them gets from the API. A request is
  * refused, or becomes valid JSON. Every reply is complete CBOR. Requests end at the same places when they come byte by byte.
  */
-#include "codec/dax/translation.h"
 #include "model/json/json.h"
+#include "protocol/dax/translation.h"
 
 #include <stdio.h>
 

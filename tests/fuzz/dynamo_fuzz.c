@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "catalog/schema.h"
-#include "codec/dynamo/dynamo.h"
-#include "codec/dynamo/input.h"
-#include "partition/prepare.h"
-#include "partition/prepare_transaction.h"
+#include "engine/catalog/schema.h"
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "protocol/dynamo/dynamo.h"
+#include "protocol/dynamo/input.h"
 
 #include <stdlib.h>
 

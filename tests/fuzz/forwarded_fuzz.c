@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes are refused with a sentence, or are a forwarded request, a reply or an opening that is written in the same bytes again. */
-#include "codec/rpc_frames.h"
+#include "protocol/peer/rpc_frames.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

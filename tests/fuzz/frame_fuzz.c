@@ -3,7 +3,7 @@
  * Any bytes as a stream of frames: cut into pieces they give the same frames as whole, the same refusal or the same end. The
  * first byte gives the length of a piece.
  */
-#include "net/frame.h"
+#include "protocol/peer/frame.h"
 
 #include <stdlib.h>
 

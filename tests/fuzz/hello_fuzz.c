@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes are refused with a sentence, or are a HELLO that says the same when it is written again. */
-#include "net/hello.h"
+#include "protocol/peer/hello.h"
 
 #include <stdlib.h>
 

@@ -7,7 +7,7 @@
  * right, so
  * that the fuzzer reaches what lies behind them.
  */
-#include "store/journal_record.h"
+#include "storage/journal/journal_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>

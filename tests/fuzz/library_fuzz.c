@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "script/library.h"
+#include "engine/script/library.h"
 
 #include <lauxlib.h>
 #include <lualib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
+#include "protocol/line/line.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes as a manifest of DynamoDB's export, and of a backup: refused, or usable. */
-#include "format/s3_manifest.h"
-#include "transfer/backup_reader.h"
+#include "cli/format/s3_manifest.h"
+#include "cli/transfer/backup_reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes are refused with a sentence, or are a message of the consensus that is written in the same bytes again. */
-#include "replica/message.h"
+#include "storage/raft/message.h"
 
 #include <stdlib.h>
 

@@ -3,9 +3,9 @@
  * What a cache reads from its origin. Any bytes are refused or are an HTTP response, in whatever pieces they come. Any body is
  * refused or gives sound items, a page that is JSON, or a table with keys.
  */
-#include "codec/dynamo/replies.h"
-#include "codec/http_response.h"
 #include "model/json/json.h"
+#include "protocol/dynamo/replies.h"
+#include "protocol/http/http_response.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

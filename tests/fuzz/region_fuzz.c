@@ -4,10 +4,10 @@
  * byte), from where (two bytes) and how many bytes (one; 255: all), and the rest replaces these. So it gets past the checks of
  * names and incarnations. Every request must be answered, and both stores must stay consistent.
  */
-#include "codec/line.h"
+#include "engine/region/regions.h"
 #include "node/node.h"
-#include "region/regions.h"
-#include "store/disk_memory.h"
+#include "protocol/line/line.h"
+#include "storage/disk/disk_memory.h"
 
 #include <stdlib.h>
 

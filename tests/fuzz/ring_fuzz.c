@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes are refused with a sentence, or are ring metadata that is written in the same bytes again. */
-#include "ring/board.h"
+#include "storage/ring/board.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_FUZZ_ROUND_TRIP_H
 #define PL_TESTS_FUZZ_ROUND_TRIP_H
 
-#include "format/json_lines.h"
+#include "cli/format/json_lines.h"
 
 #include <stdio.h>
 #include <stdlib.h>

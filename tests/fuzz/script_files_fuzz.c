@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "script/files.h"
-#include "script/settings.h"
+#include "engine/script/files.h"
+#include "engine/script/settings.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes, as another node's status and as the file of neighbours, leave a roster that can be judged and shown. */
-#include "cluster/clocks.h"
-#include "cluster/report.h"
+#include "daemon/membership/clocks.h"
+#include "daemon/membership/report.h"
 
 #include <stdlib.h>
 

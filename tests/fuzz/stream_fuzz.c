@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/change.h"
-#include "partition/stream.h"
+#include "engine/records/change.h"
+#include "engine/records/stream.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "task/url.h"
+#include "node/task/url.h"
 
 #include <arpa/inet.h>
 #include <curl/curl.h>

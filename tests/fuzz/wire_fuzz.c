@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/dynamo/dynamo.h"
-#include "codec/dynamo/input.h"
-#include "codec/line.h"
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
 #include "model/wire.h"
-#include "partition/prepare.h"
-#include "partition/prepare_transaction.h"
+#include "protocol/dynamo/dynamo.h"
+#include "protocol/dynamo/input.h"
+#include "protocol/line/line.h"
 
 #include <stdlib.h>
 

@@ -482,7 +482,7 @@ describe("the program and its pages agree about", function()
     for _, row in ipairs(markdown.rows(markdown.section(markdown.read("docs/dynamodb.md"), "Operations"))) do
       for name in row[2]:gmatch("%u%w+") do shown[#shown + 1] = name end
     end
-    local map = markdown.read("server/codec/dynamo/call.h"):match("#define PL_DYNAMO_CALLS(.-)\n\n")
+    local map = markdown.read("server/protocol/dynamo/call.h"):match("#define PL_DYNAMO_CALLS(.-)\n\n")
     for name in map:gmatch("X%((%l[%l_]+)%)") do
       calls[#calls + 1] = ("_" .. name):gsub("_(%l)", string.upper)
     end

@@ -2,60 +2,118 @@
 -- libraries link likewise, and every source is part of one.
 local lfs = require "lfs"
 
--- What the files of each folder under server/ may include, besides their own folder.
-local SEES = {
+-- The parts of server/, and the other parts that each may include.
+local PARTS = {
   base = {},
   model = { "base" },
-
-  -- The engine.
-  script = { "base", "model" },
-  store = { "base" },
-  replica = { "base", "store" },
-  ring = { "base", "store", "replica" },
-  partition = { "base", "model", "script", "store" },
-  catalog = { "base", "model", "script", "store", "partition" },
-  maintenance = { "base", "model", "script", "store", "partition", "catalog" },
-  rebalance = { "base", "model", "store", "replica", "ring", "partition", "catalog" },
-  outbox = { "base", "model", "store", "ring", "partition", "catalog" },
-  transaction = { "base", "model", "store", "ring", "partition", "catalog", "outbox" },
-  shard = { "base", "model", "script", "store", "replica", "ring", "partition", "catalog", "maintenance", "rebalance",
-    "outbox", "transaction" },
-  multiraft = { "base", "model", "store", "replica", "ring", "shard", "route" },
-  route = { "base", "model", "store", "replica", "partition" },
-  procedure = { "base", "model", "script", "partition" },
-  task = { "base", "model", "script", "partition", "procedure" },
-  stream = { "base", "model", "script", "partition", "procedure", "task" },
-  node = { "base", "model", "script", "store", "ring", "partition", "maintenance", "shard", "multiraft", "route",
-    "procedure", "task", "stream" },
-  embed = { "base", "model", "script", "store", "partition", "procedure", "node" },
-  region = { "base", "model", "catalog" },
-
-  -- The wire. `front` hands requests to the engine, through a node's attachment and its router.
-  net = { "base" },
-  peers = { "base", "replica", "net" },
-  cluster = { "base", "model", "replica", "node", "net", "peers" },
-  codec = { "base", "model" },
-  front = { "base", "model", "partition", "multiraft", "route", "node", "net", "codec", "region" },
-  cache = { "base", "model" },
-  proxy = { "base", "model", "partition", "route", "net", "codec", "front", "cache" },
-  admin = { "base", "node", "net", "codec", "front", "cache" },
-  shell = { "base", "model", "net", "codec" },
-
-  -- Files. `transfer` is a client, which also serves a directory at rest to itself and makes one from a backup.
-  format = { "base", "model" },
-  transfer = { "base", "model", "store", "script", "replica", "catalog", "shard", "node", "front", "shell",
-    "format" },
+  storage = { "base" },
+  engine = { "base", "model", "storage" },
+  node = { "base", "model", "storage", "engine" },
+  protocol = { "base", "model" },
+  daemon = { "base", "model", "storage", "engine", "node", "protocol" },
+  cli = { "base", "model", "storage", "engine", "node", "protocol", "daemon" },
 }
 
--- The top: server/*.c joins all parts.
-local TOP = "."
+-- Each folder, and then what its files may include: only folders that are listed above it. `base` and `model` are not
+-- repeated, because a folder may include them if its part may. The folders within `model` belong to it.
+local FOLDERS = {
+  { "base" },
+  { "model" },
+
+  { "storage/disk" },
+  { "storage/journal", "storage/disk" },
+  { "storage/store", "storage/disk", "storage/journal" },
+  { "storage/raft", "storage/journal", "storage/store" },
+  { "storage/ring", "storage/disk", "storage/raft" },
+
+  { "engine/script" },
+  { "engine/records", "storage/store" },
+  { "engine/execute", "storage/journal", "storage/store", "engine/script", "engine/records" },
+  { "engine/catalog", "storage/store", "engine/script", "engine/records", "engine/execute" },
+  { "engine/verify", "engine/records", "engine/execute" },
+  { "engine/maintenance", "storage/store", "engine/records", "engine/execute", "engine/catalog" },
+  { "engine/move", "storage/raft", "storage/ring", "engine/records", "engine/execute", "engine/catalog" },
+  { "engine/outbox", "storage/ring", "engine/records", "engine/execute", "engine/catalog" },
+  { "engine/two_phase", "storage/ring", "engine/records", "engine/execute", "engine/catalog", "engine/outbox" },
+  { "engine/region", "engine/catalog" },
+  { "engine/shard", "storage/disk", "storage/store", "storage/raft", "storage/ring", "engine/script",
+    "engine/records", "engine/execute", "engine/catalog", "engine/verify", "engine/maintenance",
+    "engine/move", "engine/outbox", "engine/two_phase" },
+
+  { "node/router", "storage/disk", "storage/store", "storage/raft", "engine/records", "engine/execute" },
+  { "node/procedure", "engine/script", "engine/records", "engine/execute" },
+  { "node/task", "engine/script", "engine/records", "engine/execute", "node/procedure" },
+  { "node/stream", "engine/script", "engine/records", "engine/execute", "node/procedure", "node/task" },
+  { "node/replica", "storage/store", "storage/raft", "storage/ring", "engine/shard", "node/router",
+    "node/stream" },
+  { "node/worker", "engine/script", "engine/records", "engine/execute", "node/procedure", "node/task",
+    "node/stream", "node/replica" },
+  { "node", "storage/disk", "storage/ring", "engine/script", "engine/records", "engine/shard", "node/router",
+    "node/procedure", "node/stream", "node/replica", "node/worker" },
+  { "node/backup", "storage/disk", "engine/verify", "engine/shard", "node/replica", "node" },
+  { "node/embed", "storage/disk", "engine/script", "engine/records", "node/procedure", "node", "node/backup" },
+
+  { "protocol/net" },
+  { "protocol/peer", "protocol/net" },
+  { "protocol/access" },
+  { "protocol/line", "protocol/net", "protocol/access" },
+  { "protocol/http", "protocol/access" },
+  { "protocol/dynamo", "protocol/access" },
+  { "protocol/dax", "protocol/access" },
+
+  { "daemon/peers", "storage/raft", "protocol/net", "protocol/peer" },
+  { "daemon/membership", "storage/raft", "node", "protocol/net", "protocol/peer", "daemon/peers" },
+  { "daemon/loop", "node", "protocol/net", "protocol/peer", "protocol/access", "protocol/line",
+    "protocol/dynamo" },
+  { "daemon/rpc", "node/replica", "node", "protocol/net", "protocol/peer", "daemon/loop" },
+  { "daemon/forward", "engine/execute", "node/router", "node/worker", "node", "daemon/loop", "daemon/rpc" },
+  { "daemon/backup", "node/backup", "daemon/loop", "daemon/rpc" },
+  { "daemon/region", "engine/region", "protocol/net", "protocol/line", "daemon/loop", "daemon/rpc",
+    "daemon/forward" },
+  { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "protocol/access",
+    "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
+  { "daemon/http", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
+    "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region" },
+  { "daemon/cache" },
+  { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
+    "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
+  { "daemon/admin", "node", "protocol/net", "protocol/http", "daemon/loop", "daemon/http", "daemon/cache" },
+  { "daemon", "storage/disk", "engine/execute", "node/backup", "protocol/net", "protocol/access",
+    "daemon/membership", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region",
+    "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin" },
+
+  { "cli/format" },
+  { "cli/client", "protocol/net", "protocol/access" },
+  { "cli/shell", "protocol/line", "cli/client" },
+  { "cli/cluster", "cli/client", "cli/shell" },
+  { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
+    "engine/shard", "node", "node/backup", "daemon/backup", "daemon/line", "daemon", "cli/format",
+    "cli/client" },
+  { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
+    "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/shell", "cli/cluster",
+    "cli/transfer" },
+}
+
+local function part_of(folder)
+  return folder:match("^[^/]+")
+end
+
+local SEES = {}
+for _, row in ipairs(FOLDERS) do
+  SEES[row[1]] = table.move(row, 2, #row, 1, {})
+  for _, part in ipairs(PARTS[part_of(row[1])]) do
+    if part == "base" or part == "model" then
+      table.insert(SEES[row[1]], part)
+    end
+  end
+end
 
 -- A longer file usually has a second job, which belongs in a file of its own.
 local LINES_MAX = 900
 
 --- May a file in folder `from` use what is in folder `to`?
 local function may_use(from, to)
-  if from == to or from == TOP then
+  if from == to then
     return true
   end
   for _, seen in ipairs(SEES[from]) do
@@ -96,7 +154,32 @@ local function cycle(sees)
 end
 
 local function folder_of(path)
-  return path:match("^([^/]+)/") or TOP
+  return path:match("^(model)/") or path:match("^(.+)/") or "."
+end
+
+local function library_of(folder)
+  return "pl_" .. folder:gsub("/", "_")
+end
+
+local FOLDER_OF_LIBRARY = {}
+for folder in pairs(SEES) do
+  FOLDER_OF_LIBRARY[library_of(folder)] = folder
+end
+
+--- What is wrong with a list like FOLDERS: a list of sentences.
+local function wrong_rows(rows)
+  local wrong, above = {}, {}
+  for _, row in ipairs(rows) do
+    local from = row[1]
+    local parts = " " .. part_of(from) .. " " .. table.concat(PARTS[part_of(from)], " ") .. " "
+    for i = 2, #row do
+      if not above[row[i]] or not parts:find(" " .. part_of(row[i]) .. " ", 1, true) then
+        wrong[#wrong + 1] = ("%s is not below %s"):format(row[i], from)
+      end
+    end
+    above[from] = true
+  end
+  return wrong
 end
 
 --- What is wrong with the includes of `text`, the file at `path` (below server/): a list of sentences.
@@ -107,7 +190,7 @@ local function wrong_includes(path, text)
     local included = line:match('^%s*#%s*include%s+"([^"]+)"')
     if included then
       local to = folder_of(included)
-      if to ~= TOP and not SEES[to] then
+      if not SEES[to] then
         wrong[#wrong + 1] = ("%s:%d: %s is in no folder that layers_spec.lua knows"):format(path, line_number, included)
       elseif not may_use(from, to) then
         wrong[#wrong + 1] = ("%s:%d: %s may not see %s"):format(path, line_number, from, included)
@@ -122,12 +205,13 @@ local function wrong_links(from, text)
   local wrong = {}
   text = text:gsub("#[^\n]*", "")
   for target, libraries in text:gmatch("target_link_libraries%s*%(%s*([%w_]+)([^)]*)%)") do
-    if target == "pl_" .. from then
-      for to in libraries:gmatch("pl_([%w_]+)") do
-        if not SEES[to] then
-          wrong[#wrong + 1] = ("%s links to pl_%s, which is no folder"):format(target, to)
+    if target == library_of(from) then
+      for library in libraries:gmatch("pl_[%w_]+") do
+        local to = FOLDER_OF_LIBRARY[library]
+        if not to then
+          wrong[#wrong + 1] = ("%s links to %s, which is no folder"):format(target, library)
         elseif to == from or not may_use(from, to) then
-          wrong[#wrong + 1] = ("%s links to pl_%s, which it may not see"):format(target, to)
+          wrong[#wrong + 1] = ("%s links to %s, which it may not see"):format(target, library)
         end
       end
     end
@@ -152,21 +236,21 @@ local function read(path)
   return text
 end
 
---- The C files and headers under server/, as paths below it, and its folders.
+--- The C files and headers under server/, as paths below it, and the folders that hold them.
 local function sources()
-  local paths, folders = {}, {}
+  local paths, folders, known = {}, {}, {}
   local function walk(below)
     for name in lfs.dir("server/" .. below) do
       local path = below .. name
       if name:match("^%.") then -- luacheck: ignore
       elseif lfs.attributes("server/" .. path, "mode") == "directory" then
-        -- A folder within a folder is a part of it, and its sources are named where the other's are.
-        if below == "" then
-          folders[#folders + 1] = path
-        end
         walk(path .. "/")
       elseif name:match("%.[ch]$") then
         paths[#paths + 1] = path
+        if not known[folder_of(path)] then
+          known[folder_of(path)] = true
+          folders[#folders + 1] = folder_of(path)
+        end
       end
     end
   end
@@ -203,16 +287,8 @@ describe("the folders of server/", function()
     assert.is_nil(cycle(SEES))
   end)
 
-  it("hold the program's own files, and no others, at the top", function()
-    local loose = {}
-    for _, path in ipairs((sources())) do
-      if folder_of(path) == TOP then
-        loose[#loose + 1] = path:match("^(.-)%.[ch]$")
-      end
-    end
-    table.sort(loose)
-    assert.are.equal("banner banner cache_server cache_server check check config config frontend frontend main \z
-      project project regions regions server server", table.concat(loose, " "))
+  it("see only parts and folders that are below them", function()
+    assert.are.equal("", table.concat(wrong_rows(FOLDERS), "\n"))
   end)
 
   it("include only what they may see", function()
@@ -230,10 +306,8 @@ describe("the folders of server/", function()
     local paths = sources()
     local forgotten = {}
     for _, path in ipairs(paths) do
-      local folder, name = path:match("^([^/]+/)(.+%.c)$")
-      if not folder then
-        folder, name = "", path:match("^[^/]+%.c$")
-      end
+      local folder = folder_of(path) .. "/"
+      local name = path:sub(#folder + 1):match("^.+%.c$")
       local list = "server/" .. folder .. "CMakeLists.txt"
       if name and not (lfs.attributes(list) and names(read(list), name)) then
         forgotten[#forgotten + 1] = list .. " does not name " .. name
@@ -269,27 +343,28 @@ describe("the check of folders", function()
   end
 
   it("allows the own folder and what it may see", function()
-    assert.is_nil(complaint("store/journal.c", "store/journal.h"))
-    assert.is_nil(complaint("shard/turn.c", "replica/group.h"))
-    assert.is_nil(complaint("shard/shard.c", "store/journal.h"))
-    assert.is_nil(complaint("main.c", "front/connection.h"))
-    assert.is_nil(complaint("main.c", "shell/shell.h"))
+    assert.is_nil(complaint("storage/journal/journal.c", "storage/journal/journal.h"))
+    assert.is_nil(complaint("engine/shard/turn.c", "storage/raft/group.h"))
+    assert.is_nil(complaint("engine/shard/shard.c", "storage/store/state.h"))
+    assert.is_nil(complaint("cli/main.c", "daemon/server.h"))
+    assert.is_nil(complaint("cli/main.c", "cli/shell/shell.h"))
   end)
 
   it("refuses everything else", function()
-    assert.are.equal("model/item.c:2: model may not see store/store.h", complaint("model/item.c", "store/store.h"))
+    assert.are.equal("model/item.c:2: model may not see storage/store/store.h",
+      complaint("model/item.c", "storage/store/store.h"))
     assert.is_string(complaint("base/bytes.h", "model/item.h"))
-    assert.is_string(complaint("partition/evaluate.c", "shard/shard.h"))
-    assert.is_string(complaint("front/connection.c", "shard/shard.h"))
-    assert.is_string(complaint("front/connection.c", "server.h"))
-    assert.is_string(complaint("net/link.c", "store/store.h"))
-    assert.is_string(complaint("stream/feed.c", "front/connection.h"))
+    assert.is_string(complaint("engine/execute/evaluate.c", "engine/shard/shard.h"))
+    assert.is_string(complaint("daemon/line/connection.c", "engine/shard/shard.h"))
+    assert.is_string(complaint("daemon/line/connection.c", "daemon/server.h"))
+    assert.is_string(complaint("protocol/net/link.c", "storage/store/store.h"))
+    assert.is_string(complaint("node/stream/feed.c", "daemon/line/connection.h"))
   end)
 
   it("keeps the shell a client", function()
-    assert.is_nil(complaint("shell/shell.c", "net/link.h"))
-    assert.is_string(complaint("shell/shell.c", "store/store.h"))
-    assert.is_string(complaint("front/admin.c", "shell/shell.h"))
+    assert.is_nil(complaint("cli/client/client.c", "protocol/net/link.h"))
+    assert.is_string(complaint("cli/shell/shell.c", "storage/store/store.h"))
+    assert.is_string(complaint("daemon/line/request.c", "cli/shell/shell.h"))
   end)
 
   it("sees an include with spaces, and one of an unknown folder", function()
@@ -305,15 +380,17 @@ describe("the check of folders", function()
   end)
 
   it("refuses a library that links to what it may not see", function()
-    assert.are.equal(0, #wrong_links("replica", "target_link_libraries(pl_replica PUBLIC pl_store PkgConfig::LMDB)"))
-    assert.are.equal(1, #wrong_links("replica", "target_link_libraries(pl_replica PUBLIC\n  pl_store pl_net)"))
-    assert.are.equal(1, #wrong_links("model", "target_link_libraries(pl_model PUBLIC pl_base pl_codec)"))
-    assert.are.equal(0, #wrong_links("store", "# target_link_libraries(pl_store pl_front)"))
+    assert.are.equal(0, #wrong_links("storage/raft", "target_link_libraries(pl_storage_raft PUBLIC pl_storage_store)"))
+    assert.are.equal(1, #wrong_links("storage/raft", "target_link_libraries(pl_storage_raft PUBLIC\n  pl_model)"))
+    assert.are.equal(1, #wrong_links("model", "target_link_libraries(pl_model PUBLIC pl_base pl_protocol_line)"))
+    assert.are.equal(0, #wrong_links("storage/store", "# target_link_libraries(pl_storage_store pl_daemon)"))
   end)
 
   it("finds folders that see each other, by whatever way round", function()
     assert.is_nil(cycle { a = { "b", "c" }, b = { "c" }, c = {} })
     assert.is_string(cycle { a = { "b" }, b = { "a" } })
+    assert.are.same({ "node is not below engine/shard" }, wrong_rows { { "engine/shard", "node" }, { "node" } })
+    assert.are.same({ "node is not below protocol/net" }, wrong_rows { { "node" }, { "protocol/net", "node" } })
     assert.is_string(cycle { a = { "b" }, b = { "c" }, c = { "d", "b" }, d = {} })
   end)
 end)

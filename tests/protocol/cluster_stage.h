@@ -2,9 +2,9 @@
 #ifndef PL_TESTS_PROTOCOL_CLUSTER_STAGE_H
 #define PL_TESTS_PROTOCOL_CLUSTER_STAGE_H
 
-#include "front/http_connection.h"
-#include "front/http_shared.h"
-#include "front/io_thread.h"
+#include "daemon/http/http_connection.h"
+#include "daemon/http/http_shared.h"
+#include "daemon/io_thread.h"
 #include "line_stage.h"
 
 #include <poll.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "front/connection.h"
+#include "daemon/line/connection.h"
 #include "standin.h"
 #include "starving.h"
 
-#include "front/io_thread.h"
+#include "daemon/io_thread.h"
 #include "test.h"
 
 #include <signal.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "front/listener.h"
+#include "daemon/loop/listener.h"
 #include "line_stage.h"
 
 #include <dirent.h>

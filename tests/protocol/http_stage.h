@@ -2,12 +2,12 @@
 #ifndef PL_TESTS_PROTOCOL_HTTP_STAGE_H
 #define PL_TESTS_PROTOCOL_HTTP_STAGE_H
 
-#include "codec/encoding.h"
-#include "front/http_connection.h"
-#include "front/http_shared.h"
+#include "daemon/http/http_connection.h"
+#include "daemon/http/http_shared.h"
+#include "protocol/http/encoding.h"
 #include "standin.h"
 
-#include "front/io_thread.h"
+#include "daemon/io_thread.h"
 #include "test.h"
 
 #include <sys/socket.h>

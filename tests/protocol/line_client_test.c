@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The client and the test share one thread: the test is the server, and turns the client's loop while it waits. */
-#include "net/line_client.h"
+#include "protocol/line/line_client.h"
 
 #include "test.h"
 

@@ -2,10 +2,10 @@
 #ifndef PL_TESTS_PROTOCOL_LINE_STAGE_H
 #define PL_TESTS_PROTOCOL_LINE_STAGE_H
 
-#include "front/connection.h"
+#include "daemon/line/connection.h"
 #include "standin.h"
 
-#include "front/io_thread.h"
+#include "daemon/io_thread.h"
 #include "test.h"
 
 #include <sys/socket.h>

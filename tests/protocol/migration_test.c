@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
+#include "cli/client/client.h"
 #include "line_stage.h"
-#include "shell/client.h"
 
 #include <signal.h>
 #include <sys/resource.h>

@@ -2,10 +2,10 @@
 #include "standin.h"
 
 #include "model/json/json.h"
-#include "node/relay.h"
-#include "node/snapshot_part.h"
+#include "node/backup/snapshot_part.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
+#include "node/worker/relay.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include <stdatomic.h>
 
 /**
- * Stands in for the engine: defines, in its place, the functions that server/front calls (of node/node.h,
- * node/attachment.h, node/stream_reader.h and route/router.h). It remembers items by their attribute `id` for one loop, holds
+ * Stands in for the engine: defines, in its place, the functions that server/daemon calls (of node/node.h,
+ * node/replica/attachment.h, node/stream_reader.h and node/router/router.h). It remembers items by their attribute `id` for one loop, holds
  * writes back for as long as a test wants, and counts what it is asked. The table "Big" gives
  * STANDIN_BIG_ROWS rows of about a kilobyte to every SCAN, "Huge" more than a frame holds, and "Pages" one row a page, seven
  * times. "Elsewhere" is led by another node, and the lease for "Lapsing" ends after its first row. Every table

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_PROTOCOL_STARVING_H
 #define PL_TESTS_PROTOCOL_STARVING_H
 
-#include "front/loop.h"
+#include "daemon/loop/loop.h"
 
 #include <stdbool.h>
 #include <stddef.h>

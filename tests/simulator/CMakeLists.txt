@@ -2,7 +2,7 @@
 set(server ${CMAKE_SOURCE_DIR}/server)
 set(planted ${CMAKE_BINARY_DIR}/tests/mutants)
 
-set(engine ${server}/replica/consensus.c ${server}/replica/election.c ${server}/replica/outline.c)
+set(engine ${server}/storage/raft/consensus.c ${server}/storage/raft/election.c ${server}/storage/raft/outline.c)
 
 set(cluster consensus_test.c cluster.c rules.c ${server}/base/bytes.c ${server}/base/clock.c ${server}/base/error.c)
 add_library(consensus_cluster OBJECT ${cluster})
@@ -20,10 +20,10 @@ endfunction()
 pl_consensus_simulator(consensus_simulator ${engine} $<TARGET_OBJECTS:consensus_cluster>)
 add_test(NAME simulator/consensus COMMAND consensus_simulator)
 
-# Rules of server/replica/consensus.c, broken, are found within a thousand seeds.
+# Rules of server/storage/raft/consensus.c, broken, are found within a thousand seeds.
 function(pl_consensus_mutant name source)
   set_source_files_properties(${planted}/${name}.c PROPERTIES GENERATED TRUE)
-  list(REMOVE_ITEM engine ${server}/replica/${source}.c)
+  list(REMOVE_ITEM engine ${server}/storage/raft/${source}.c)
   pl_consensus_simulator(consensus_${name} EXCLUDE_FROM_ALL ${engine} ${planted}/${name}.c $<TARGET_OBJECTS:consensus_cluster>)
   add_dependencies(consensus_${name} planted_${name})
   pl_must_fail(${name} consensus_${name} 1000 1)
@@ -59,7 +59,7 @@ endif()
 # Whole shards, with the libraries of the build: in a sanitized one, what they do is watched too.
 add_executable(shard_simulator shard_test.c shards.c machines.c lossy_disk.c)
 target_include_directories(shard_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
-target_link_libraries(shard_simulator PRIVATE pl_shard)
+target_link_libraries(shard_simulator PRIVATE pl_engine_shard)
 add_test(NAME simulator/shards COMMAND shard_simulator)
 set_tests_properties(simulator/shards PROPERTIES COST 100)
 
@@ -68,7 +68,7 @@ add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ri
                               ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
                               machines.c lossy_disk.c)
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
-target_link_libraries(ring_simulator PRIVATE pl_cluster pl_front)
+target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
 add_test(NAME simulator/ring COMMAND ring_simulator)
 
@@ -103,7 +103,7 @@ pl_must_fail(shards_late_counts shards_late_counts 1000 1)
 # Several such databases, which share a global table.
 add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c machines.c lossy_disk.c)
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
-target_link_libraries(region_simulator PRIVATE pl_region pl_cluster pl_front)
+target_link_libraries(region_simulator PRIVATE pl_daemon)
 add_test(NAME simulator/regions COMMAND region_simulator)
 
 # Errors in the replication of global tables.

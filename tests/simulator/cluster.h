@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_SIMULATOR_CLUSTER_H
 #define PL_TESTS_SIMULATOR_CLUSTER_H
 
-#include "replica/consensus.h"
+#include "storage/raft/consensus.h"
 
 /**
  * A cluster in one thread: consensus cores with simulated clocks, disks and links. A seed decides everything, also which
@@ -16,7 +16,7 @@
  */
 enum { NODES = 5, ENTRIES_MAX = 8192 };
 
-/* What is asked of the engine behind replica/consensus.h. The control, libraft (libraft_core.c), can do less. */
+/* What is asked of the engine behind storage/raft/consensus.h. The control, libraft (libraft_core.c), can do less. */
 #ifdef PL_LIBRAFT
 enum { HAS_LEASES = false, HANDS_OVER_AT_ONCE = false, ENDS_EACH_CHANGE = false, ALWAYS_GOES_ON = false };
 enum { VOTERS_MIN = 2, ALL_KNOW_FOUNDERS = true };

@@ -4,7 +4,7 @@
 #include <raft.h>
 
 /*
- * replica/consensus.h as far as the simulated cluster uses it, with libraft behind it:
+ * storage/raft/consensus.h as far as the simulated cluster uses it, with libraft behind it:
  *
  *     call ─▸ raft_event ─▸ raft_step() ─▸ raft_update ─▸ pl_consensus_step
  *

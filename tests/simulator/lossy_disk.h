@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_SIMULATOR_LOSSY_DISK_H
 #define PL_TESTS_SIMULATOR_LOSSY_DISK_H
 
-#include "store/disk.h"
+#include "storage/disk/disk.h"
 
 /**
  * A disk whose power can go: what was written and never synced is then lost, or a part of it. Names, and what allocating and

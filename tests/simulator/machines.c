@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "machines.h"
 
+#include "engine/records/counters.h"
+#include "engine/shard/applier.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/pipeline.h"
 #include "model/key.h"
-#include "partition/counters.h"
-#include "replica/group_internal.h"
-#include "shard/applier.h"
-#include "shard/internal.h"
-#include "shard/pipeline.h"
-#include "store/state.h"
+#include "storage/raft/group_internal.h"
+#include "storage/store/state.h"
 #include "unit/scratch_tree.h"
 #include "unit/test.h"
 

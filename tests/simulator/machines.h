@@ -4,9 +4,9 @@
 
 #include "lossy_disk.h"
 
-#include "ring/local.h"
-#include "ring/routing_table.h"
-#include "shard/shard.h"
+#include "engine/shard/shard.h"
+#include "storage/ring/local.h"
+#include "storage/ring/routing_table.h"
 
 #include <limits.h>
 #include <stdio.h>

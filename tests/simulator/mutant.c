@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/counters.h"
-#include "shard/shard.h"
+#include "engine/records/counters.h"
+#include "engine/shard/shard.h"
 
 #include <stdlib.h>
 

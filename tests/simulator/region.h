@@ -4,12 +4,12 @@
 
 #include "ring.h"
 
+#include "engine/region/regions.h"
 #include "model/region_request.h"
-#include "region/regions.h"
 
 /**
  * Two to four regions with one global table. Each is a single node, a cluster or a ring of real shards (ring.h), and each node
- * runs server/region/. The first region is never removed, so that one always survives.
+ * runs server/engine/region/. The first region is never removed, so that one always survives.
  *
  *     region_nodes.c   the driver of each node: operations, and the links between regions
  *     region_truth.c   what the regions have stored, and what must be true of it

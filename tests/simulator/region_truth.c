@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
-#include "maintenance/verify.h"
+#include "engine/records/ownership.h"
+#include "engine/verify/verify.h"
 #include "model/json/json.h"
-#include "partition/ownership.h"
-#include "stream/lane.h"
+#include "node/stream/lane.h"
 
 enum { LONG_KEY_BYTES = 600 };
 

@@ -4,15 +4,15 @@
 
 #include "machines.h"
 
-#include "cluster/roster.h"
-#include "codec/rpc_frames.h"
-#include "multiraft/role.h"
-#include "partition/commit.h"
-#include "partition/progress.h"
-#include "rebalance/move.h"
-#include "route/router.h"
-#include "shard/barrier.h"
-#include "shard/ring.h"
+#include "daemon/membership/roster.h"
+#include "engine/execute/commit.h"
+#include "engine/move/move.h"
+#include "engine/records/progress.h"
+#include "engine/shard/barrier.h"
+#include "engine/shard/ring.h"
+#include "node/replica/role.h"
+#include "node/router/router.h"
+#include "protocol/peer/rpc_frames.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #include "ring.h"
 
 /*
- * Barriers for backups, as in front/ring_snapshot.c. When the last group has taken its snapshot, all are compared with what
+ * Barriers for backups, as in daemon/backup/ring_snapshot.c. When the last group has taken its snapshot, all are compared with what
  * the ring has committed. If they differ, the barrier must not be accepted. Their accounts count as one read of the history.
  */
 enum { SLOW_MS = 1100, QUICK_MS = 15 };

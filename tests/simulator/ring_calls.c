@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "partition/prepare.h"
+#include "engine/execute/prepare.h"
 
 #include <stdarg.h>
 

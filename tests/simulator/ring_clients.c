@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "front/rpc_client.h"
+#include "daemon/rpc/rpc_client.h"
 #include "model/json/json.h"
 #include "model/wire.h"
 
@@ -289,7 +289,7 @@ void ring_clients_watch_source(struct ring_port *port)
     pl_operation_deinit(&op);
 }
 
-/* ---- routing, as in front/leg.c ----------------------------------------------------------------------- */
+/* ---- routing, as in daemon/forward/leg.c ----------------------------------------------------------------------- */
 
 /* A partition that moves is read alone. */
 static void name_run(struct ring_client *client, struct pl_route route, uint8_t *epochs)

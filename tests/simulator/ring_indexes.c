@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
+#include "engine/execute/index.h"
 #include "model/record.h"
-#include "partition/index.h"
 
 #include <xxhash.h>
 

@@ -2,8 +2,8 @@
 #include "ring.h"
 
 #include "base/text.h"
-#include "cluster/health.h"
-#include "cluster/ring_view.h"
+#include "daemon/membership/health.h"
+#include "daemon/membership/ring_view.h"
 
 enum { TICK_MS = 125, SOON_MS = 10, LINK_MS = 700 }; /* the first and the last are shorter than in a server */
 

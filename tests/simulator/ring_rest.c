@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "maintenance/finished.h"
-#include "partition/outbox.h"
-#include "shard/catalog_state.h"
+#include "engine/maintenance/finished.h"
+#include "engine/records/outbox.h"
+#include "engine/shard/catalog_state.h"
 
 /* ---- the ring comes to rest --------------------------------------------------------------------------- */
 

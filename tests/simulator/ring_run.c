@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "partition/leader_turn.h"
+#include "engine/execute/leader_turn.h"
 
 enum {
     RUN_MS = 3000,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "partition/leader_turn.h"
+#include "engine/execute/leader_turn.h"
 
 enum {
     RESERVATION_MS = 1000,

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "ring.h"
 
-#include "maintenance/verify.h"
+#include "engine/records/change.h"
+#include "engine/records/outbox.h"
+#include "engine/records/ownership.h"
+#include "engine/records/stream.h"
+#include "engine/shard/internal.h"
+#include "engine/verify/verify.h"
 #include "model/wire.h"
-#include "partition/change.h"
-#include "partition/outbox.h"
-#include "partition/ownership.h"
-#include "partition/stream.h"
-#include "shard/internal.h"
 
 #include <xxhash.h>
 

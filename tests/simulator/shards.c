@@ -3,12 +3,12 @@
 
 #include "machines.h"
 
+#include "engine/execute/prepare.h"
+#include "engine/execute/read.h"
+#include "engine/shard/applier.h"
+#include "engine/shard/internal.h"
 #include "model/json/json.h"
-#include "partition/prepare.h"
-#include "partition/read.h"
-#include "replica/group_internal.h"
-#include "shard/applier.h"
-#include "shard/internal.h"
+#include "storage/raft/group_internal.h"
 #include "unit/scratch_tree.h"
 
 enum {

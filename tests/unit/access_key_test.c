@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/access_key.h"
+#include "protocol/access/access_key.h"
 
 #include "failing_allocation.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/address.h"
+#include "protocol/net/address.h"
 
 #include "test.h"
 

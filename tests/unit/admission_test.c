@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/admission.h"
+#include "engine/execute/admission.h"
 
 #include "model/json/json.h"
 #include "node/node.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "front/auth_delay.h"
+#include "daemon/loop/auth_delay.h"
 
 #include "test.h"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "member_rig.h"
 
-#include "cluster/discovery.h"
-#include "cluster/neighbours.h"
-#include "cluster/rebuild.h"
+#include "daemon/membership/discovery.h"
+#include "daemon/membership/neighbours.h"
+#include "daemon/membership/rebuild.h"
 #include "fault_disk.h"
-#include "replica/leader_clock.h"
-#include "store/quarantine.h"
+#include "storage/disk/quarantine.h"
+#include "storage/raft/leader_clock.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 

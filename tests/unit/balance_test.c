@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "front/balance.h"
+#include "daemon/loop/balance.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/script.h"
 #include "failing_allocation.h"
-#include "script/script.h"
 
 /*
  * The bindings through the front door: a table whose before_write does one thing to an

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_CACHE_FIXTURE_H
 #define PL_TESTS_UNIT_CACHE_FIXTURE_H
 
-#include "cache/cache.h"
+#include "daemon/cache/cache.h"
 
 #include "test.h"
 

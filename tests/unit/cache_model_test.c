@@ -4,9 +4,9 @@
  * move, buffers wrap, and messages are late or lost. No read may miss a write that is older than the cache lease, or that
  * the cache has acknowledged, and each reader gets one answer.
  */
-#include "cache/watch.h"
-#include "partition/change.h"
-#include "route/watch_reply.h"
+#include "daemon/cache/watch.h"
+#include "daemon/line/watch_reply.h"
+#include "engine/records/change.h"
 
 #include "cache_fixture.h"
 

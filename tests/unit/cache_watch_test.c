@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "cache/watch.h"
+#include "daemon/cache/watch.h"
 #include "model/base64.h"
 
 #include "cache_fixture.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/checkpoint.h"
+#include "storage/store/checkpoint.h"
 
-#include "store/page.h"
-#include "store/store_verifier.h"
+#include "storage/store/page.h"
+#include "storage/store/store_verifier.h"
 
 #include "fault_disk.h"
 #include "scratch_tree.h"

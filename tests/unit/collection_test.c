@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/collection.h"
+#include "engine/records/collection.h"
 
 #include "model/json/json.h"
 #include "node/node.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "shell/completion.h"
+#include "cli/shell/completion.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "config.h"
+#include "daemon/config.h"
 
 #include "test.h"
 

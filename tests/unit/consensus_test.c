@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "replica/consensus.h"
+#include "storage/raft/consensus.h"
 
 #include "failing_allocation.h"
 #include "test.h"

@@ -2,8 +2,8 @@
 /* Copying a state to another node. The simulator of shards does it through disasters. */
 #include "copy_rig.h"
 
+#include "engine/shard/heads.h"
 #include "fresh_store.h"
-#include "shard/heads.h"
 
 enum { ITEMS = 200, TURNS = 1000 };
 

@@ -2,14 +2,14 @@
 #ifndef PL_TESTS_UNIT_CROSS_GROUP_RIG_H
 #define PL_TESTS_UNIT_CROSS_GROUP_RIG_H
 
-#include "catalog/schema.h"
+#include "engine/catalog/schema.h"
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "engine/outbox/receiver.h"
+#include "engine/records/change.h"
+#include "engine/two_phase/coordinator.h"
+#include "engine/two_phase/participant.h"
 #include "model/json/json.h"
-#include "outbox/receiver.h"
-#include "partition/change.h"
-#include "partition/prepare.h"
-#include "partition/prepare_transaction.h"
-#include "transaction/coordinator.h"
-#include "transaction/participant.h"
 
 #include "fresh_store.h"
 

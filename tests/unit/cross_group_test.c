@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* What the simulator of the ring shows seldom, or is too small to show. Group 0 coordinates, and group 1 has the item. */
-#include "maintenance/restore.h"
-#include "partition/history.h"
-#include "partition/ownership.h"
-#include "partition/region_read.h"
+#include "engine/execute/region_read.h"
+#include "engine/maintenance/restore.h"
+#include "engine/records/history.h"
+#include "engine/records/ownership.h"
 
 #include "cross_group_rig.h"
 #include "test.h"

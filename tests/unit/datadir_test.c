@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/datadir.h"
+#include "storage/disk/datadir.h"
 
 #include <sys/wait.h>
 

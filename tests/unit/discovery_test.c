@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "cluster/discovery.h"
+#include "daemon/membership/discovery.h"
 
 #include "test.h"
 

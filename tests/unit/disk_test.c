@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/disk.h"
+#include "storage/disk/disk.h"
 
 #include "scratch_dir.h"
 #include "test.h"

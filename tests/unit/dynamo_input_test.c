@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/dynamo/constraint.h"
-#include "codec/dynamo/input.h"
+#include "protocol/dynamo/constraint.h"
+#include "protocol/dynamo/input.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/dynamo/dynamo.h"
+#include "protocol/dynamo/dynamo.h"
 
 #include "failing_allocation.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/dynamo/stream_names.h"
+#include "protocol/dynamo/stream_names.h"
 
 #include "dynamo_world.h"
 

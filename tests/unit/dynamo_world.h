@@ -2,8 +2,8 @@
 #ifndef PL_TESTS_UNIT_DYNAMO_WORLD_H
 #define PL_TESTS_UNIT_DYNAMO_WORLD_H
 
-#include "codec/dynamo/dynamo.h"
 #include "node/node.h"
+#include "protocol/dynamo/dynamo.h"
 
 #include "test.h"
 

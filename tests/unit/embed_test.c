@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
-#include "embed/perilune.h"
+#include "node/embed/perilune.h"
+#include "protocol/line/line.h"
 
 #include "fault_disk.h"
 #include "scratch_tree.h"

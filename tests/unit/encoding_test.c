@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/encoding.h"
+#include "protocol/http/encoding.h"
 
 #include "base/error.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/enforcement.h"
 
-#include "catalog/schema.h"
+#include "engine/catalog/schema.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "replica/entries.h"
+#include "storage/raft/entries.h"
 
 #include "failing_allocation.h"
 #include "journal_fixture.h"

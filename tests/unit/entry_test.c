@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "replica/entry.h"
+#include "storage/raft/entry.h"
 
 #include "test.h"
 

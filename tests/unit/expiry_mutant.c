@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "maintenance/expiry_cursors.h"
-#include "partition/expiry.h"
+#include "engine/execute/expiry.h"
+#include "engine/maintenance/expiry_cursors.h"
 
 /* Planted faults of expiry, each in place of a call: see tests/mutants.md and CMakeLists.txt here. */
 #ifdef PL_MUTANT_LEFT_BEHIND

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/expiry.h"
+#include "engine/execute/expiry.h"
 
+#include "engine/records/change.h"
 #include "model/json/json.h"
 #include "model/record.h"
-#include "partition/change.h"
 
 #include "scratch_dir.h"
 #include "test.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_FAULT_DISK_H
 #define PL_TESTS_UNIT_FAULT_DISK_H
 
-#include "store/disk.h"
+#include "storage/disk/disk.h"
 
 /**
  * A disk that fails when told: it counts the calls that reach it and lets the n-th fail, once or from then on.

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "stream/feed.h"
+#include "node/stream/feed.h"
 
+#include "engine/records/ownership.h"
 #include "model/json/json.h"
 #include "node/stream_reader.h"
-#include "partition/ownership.h"
 
 #include "failing_allocation.h"
 #include "scratch_tree.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "replica/followers.h"
+#include "storage/raft/followers.h"
 
 #include "base/deadline.h"
 #include "test.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/frame.h"
+#include "protocol/peer/frame.h"
 
 #include "failing_allocation.h"
 

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_FRESH_STORE_H
 #define PL_TESTS_UNIT_FRESH_STORE_H
 
-#include "store/store.h"
+#include "storage/store/store.h"
 
 #include "scratch_tree.h"
 

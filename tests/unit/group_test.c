@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* A group's log as it is found at the start. What a group does later is tested with whole shards: member_test.c. */
-#include "replica/group.h"
+#include "storage/raft/group.h"
 
 #include "failing_allocation.h"
 #include "journal_fixture.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/hello.h"
+#include "protocol/peer/hello.h"
 
 #include "test.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* Point-in-time recovery and backups in one shard. A restored table must equal a dump that was taken at its time. */
-#include "partition/history.h"
+#include "engine/records/history.h"
 
+#include "engine/execute/prepare_transaction.h"
+#include "engine/shard/backup.h"
+#include "engine/shard/health.h"
 #include "model/wire.h"
-#include "partition/prepare_transaction.h"
-#include "shard/backup.h"
-#include "shard/health.h"
 
 #include "failing_allocation.h"
 #include "shard_rig.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "route/hot_keys.h"
+#include "node/router/hot_keys.h"
 
 #include "failing_allocation.h"
 #include "test.h"

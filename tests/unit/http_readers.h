@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_HTTP_READERS_H
 #define PL_TESTS_UNIT_HTTP_READERS_H
 
-#include "codec/http_internal.h"
+#include "protocol/http/http_internal.h"
 
 /**
  * Heads of the usual form are read without llhttp. What is read must be the same. Shared by http_test and the fuzz target.

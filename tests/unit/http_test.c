@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/http.h"
+#include "protocol/http/http.h"
 
 #include "http_readers.h"
 #include "test.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "script/files.h"
+#include "engine/script/files.h"
 
 #include "test.h"
 

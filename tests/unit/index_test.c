@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/index.h"
+#include "engine/execute/index.h"
 
 #include "test.h"
 

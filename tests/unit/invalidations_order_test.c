@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
-#include "embed/perilune.h"
-#include "partition/invalidations.h"
-#include "store/state.h"
+#include "engine/execute/invalidations.h"
+#include "node/embed/perilune.h"
+#include "protocol/line/line.h"
+#include "storage/store/state.h"
 
 #include "test.h"
 

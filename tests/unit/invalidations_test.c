@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/change.h"
-#include "partition/invalidations.h"
-#include "partition/lock.h"
+#include "engine/execute/invalidations.h"
+#include "engine/execute/lock.h"
+#include "engine/records/change.h"
 
 #include "test.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "task/job.h"
+#include "node/task/job.h"
 
-#include "partition/change.h"
+#include "engine/records/change.h"
 #include "test.h"
 
 /*

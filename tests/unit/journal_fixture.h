@@ -4,8 +4,8 @@
 
 #include "fault_disk.h"
 #include "scratch_dir.h"
-#include "store/journal.h"
-#include "store/journal_record.h"
+#include "storage/journal/journal.h"
+#include "storage/journal/journal_record.h"
 #include "test.h"
 
 /** What the journal's tests share: a small journal on a disk that can fail, and its files' bytes. */

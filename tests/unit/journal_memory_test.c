@@ -4,7 +4,7 @@
  * is lost.
  */
 #include "scratch_dir.h"
-#include "store/journal.h"
+#include "storage/journal/journal.h"
 #include "test.h"
 #include "wrapped_allocation.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/journal_record.h"
+#include "storage/journal/journal_record.h"
 
 #include "test.h"
 

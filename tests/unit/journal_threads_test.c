@@ -4,7 +4,7 @@
  * ThreadSanitizer.
  */
 #include "scratch_dir.h"
-#include "store/journal.h"
+#include "storage/journal/journal.h"
 #include "test.h"
 
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/key_set.h"
 #include "model/operation.h"
+#include "protocol/access/key_set.h"
 
 #include "failing_allocation.h"
 

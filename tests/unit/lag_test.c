@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "multiraft/lag.h"
+#include "node/replica/lag.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "stream/lane.h"
+#include "node/stream/lane.h"
 
 #include "test.h"
 

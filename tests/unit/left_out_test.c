@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/left_out.h"
+#include "engine/records/left_out.h"
 
 #include "failing_allocation.h"
 #include "test.h"

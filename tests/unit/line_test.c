@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
-#include "codec/verbs.h"
 #include "model/json/json.h"
 #include "model/transaction.h"
+#include "protocol/line/line.h"
+#include "protocol/line/verbs.h"
 
 #include "test.h"
 

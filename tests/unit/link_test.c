@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/link.h"
+#include "protocol/net/link.h"
 
 #include "test.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/lock_table.h"
+#include "engine/execute/lock_table.h"
 
-#include "partition/commit.h"
+#include "engine/execute/commit.h"
 #include "test.h"
 
 enum { KEY = 7, ITEM = 11, OTHER_ITEM = 13, WHOLE_KEY = 0, OLD = 1, MIDDLE, YOUNG, REQUESTS_MAX = 64 };

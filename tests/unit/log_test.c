@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "script/log.h"
+#include "engine/script/log.h"
 
 #include "failing_allocation.h"
 #include "test.h"

@@ -5,7 +5,7 @@
  */
 #include "member_rig.h"
 
-#include "partition/change.h"
+#include "engine/records/change.h"
 
 enum { ROUNDS = 300, RECORDS_MAX = 12, PARTITIONS = 4, DEVIATES = 20 };
 

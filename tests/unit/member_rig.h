@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_MEMBER_RIG_H
 #define PL_TESTS_UNIT_MEMBER_RIG_H
 
-#include "replica/entry.h"
+#include "storage/raft/entry.h"
 
 #include "shard_rig.h"
 

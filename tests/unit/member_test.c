@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "member_rig.h"
 
-#include "script/pack.h"
+#include "engine/script/pack.h"
 
 /* ---- a member alone --------------------------------------------------------------------------------- */
 

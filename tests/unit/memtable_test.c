@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/memtable.h"
+#include "storage/store/memtable.h"
 
 #include "failing_allocation.h"
 

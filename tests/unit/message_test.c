@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "replica/message.h"
+#include "storage/raft/message.h"
 
 #include "failing_allocation.h"
 

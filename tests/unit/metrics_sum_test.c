@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "route/metrics_sum.h"
+#include "node/router/metrics_sum.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/script.h"
 #include "processor_clock.h"
-#include "script/script.h"
 #include "test.h"
 
 /* Memory short enough to be used up within the time on any machine. */

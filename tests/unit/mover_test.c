@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* What the simulator of the ring shows seldom, or is too small to show. */
-#include "rebalance/mover.h"
+#include "engine/move/mover.h"
 
-#include "catalog/catalog.h"
-#include "rebalance/internal.h"
+#include "engine/catalog/catalog.h"
+#include "engine/move/internal.h"
 #include "test.h"
 
 enum { SOURCE = 1, TARGET = 2, PARTITION = 3, EPOCH = 5 };

@@ -2,8 +2,8 @@
 /* What a member of a cluster may do while it leads, and while it does not. The lease is the test's, in place of a shard's. */
 #include "model/json/json.h"
 #include "node/internal.h"
-#include "replica/lease.h"
 #include "rig.h"
+#include "storage/raft/lease.h"
 #include "test.h"
 
 struct fixture {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Three nodes of a cluster in one process, with all their threads, and real links between them. */
-#include "peers/peers.h"
+#include "daemon/peers/peers.h"
 
 #include "rig.h"
 #include "test.h"

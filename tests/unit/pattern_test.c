@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/environment.h"
+#include "engine/script/sandbox.h"
 #include "processor_clock.h"
-#include "script/environment.h"
-#include "script/sandbox.h"
 #include "test.h"
 
 #include <lauxlib.h>

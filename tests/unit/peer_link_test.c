@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/peer_link.h"
+#include "protocol/peer/peer_link.h"
 
-#include "net/address.h"
+#include "protocol/net/address.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/link.h"
-#include "peers/peers.h"
+#include "daemon/peers/peers.h"
+#include "protocol/net/link.h"
 
 #include "test.h"
 

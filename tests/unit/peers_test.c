@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "peers/peers.h"
+#include "daemon/peers/peers.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/prepare.h"
+#include "engine/execute/prepare.h"
 
 #include "model/json/json.h"
 

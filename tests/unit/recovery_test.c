@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/recovery.h"
+#include "storage/store/recovery.h"
 
-#include "store/store_verifier.h"
+#include "storage/store/store_verifier.h"
 
 #include "fault_disk.h"
 #include "scratch_tree.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What a node does when its replica is taken away while other threads use it. */
-#include "multiraft/replica_set.h"
+#include "node/replica/replica_set.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Which requests of one connection may pass each other on their ways to different groups. */
-#include "front/order.h"
+#include "daemon/line/order.h"
 
 #include "test.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* Restoring backups that have valid checksums, but that no server would write. */
-#include "script/pack.h"
-#include "shard/backup.h"
-#include "store/backup_block.h"
-#include "transfer/transfer.h"
+#include "cli/transfer/transfer.h"
+#include "engine/script/pack.h"
+#include "engine/shard/backup.h"
+#include "storage/disk/backup_block.h"
 
 #include "scratch_tree.h"
 #include "test.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* The board of reports, and the routing table. */
-#include "ring/board.h"
+#include "storage/ring/board.h"
 
-#include "ring/routing_table.h"
+#include "storage/ring/routing_table.h"
 #include "test.h"
 
 static struct pl_ring ring, old;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The ring metadata, and a node's own copy of it. */
-#include "ring/local.h"
+#include "storage/ring/local.h"
 
 #include "base/feature.h"
 #include "scratch_tree.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_RING_MODEL_H
 #define PL_TESTS_UNIT_RING_MODEL_H
 
-#include "ring/planner.h"
+#include "storage/ring/planner.h"
 
 #include "test.h"
 

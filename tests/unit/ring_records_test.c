@@ -3,10 +3,10 @@
  * The stored forms of a ring are frozen: data directories have these bytes. If a test here fails, do not change the bytes.
  * A new form needs a feature (base/feature.h).
  */
-#include "partition/change.h"
-#include "partition/lock.h"
-#include "partition/outbox.h"
-#include "ring/metadata.h"
+#include "engine/execute/lock.h"
+#include "engine/records/change.h"
+#include "engine/records/outbox.h"
+#include "storage/ring/metadata.h"
 
 #include "test.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "cluster/clocks.h"
-#include "cluster/health.h"
-#include "cluster/report.h"
+#include "daemon/membership/clocks.h"
+#include "daemon/membership/health.h"
+#include "daemon/membership/report.h"
 
 #include "failing_allocation.h"
 #include "test.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/rpc_frames.h"
+#include "protocol/peer/rpc_frames.h"
 
 #include "test.h"
 

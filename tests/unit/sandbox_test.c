@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/environment.h"
+#include "engine/script/sandbox.h"
 #include "processor_clock.h"
 #include "sandbox_attacks.h"
-#include "script/environment.h"
-#include "script/sandbox.h"
 #include "test.h"
 
 #include <lauxlib.h>

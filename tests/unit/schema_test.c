@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "catalog/schema.h"
+#include "engine/catalog/schema.h"
 
 #include "test.h"
 

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_SCRATCH_DIR_H
 #define PL_TESTS_UNIT_SCRATCH_DIR_H
 
-#include "store/disk.h"
+#include "storage/disk/disk.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/secret.h"
+#include "protocol/net/secret.h"
 
 #include "scratch_dir.h"
 #include "test.h"

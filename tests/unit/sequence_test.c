@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/sequence.h"
+#include "engine/records/sequence.h"
 
-#include "partition/stream.h"
+#include "engine/records/stream.h"
 
 #include "test.h"
 

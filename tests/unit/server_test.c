@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "server.h"
+#include "daemon/server.h"
 
 #include "scratch_tree.h"
 #include "test.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "shard_rig.h"
 
-#include "partition/stream.h"
+#include "engine/records/stream.h"
 
 enum { T0 = 2000000000 }; /* when a test begins, in seconds */
 

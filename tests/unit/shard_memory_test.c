@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "shard/checkpoint.h"
-#include "shard/memory.h"
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/memory.h"
 
 #include "shard_rig.h"
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "maintenance/verify.h"
+#include "engine/execute/prepare.h"
+#include "engine/shard/shard.h"
+#include "engine/verify/verify.h"
 #include "model/json/json.h"
 #include "model/record.h"
-#include "partition/prepare.h"
-#include "shard/shard.h"
 
 #include "scratch_tree.h"
 #include "test.h"

@@ -2,11 +2,11 @@
 #ifndef PL_TESTS_UNIT_SHARD_RIG_H
 #define PL_TESTS_UNIT_SHARD_RIG_H
 
-#include "maintenance/verify.h"
+#include "engine/execute/prepare.h"
+#include "engine/records/counters.h"
+#include "engine/shard/shard.h"
+#include "engine/verify/verify.h"
 #include "model/json/json.h"
-#include "partition/counters.h"
-#include "partition/prepare.h"
-#include "shard/shard.h"
 
 #include "scratch_tree.h"
 #include "test.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/change.h"
-#include "partition/dead_letter.h"
-#include "partition/left_out.h"
-#include "partition/progress.h"
-#include "partition/stream.h"
+#include "engine/execute/dead_letter.h"
+#include "engine/records/change.h"
+#include "engine/records/left_out.h"
+#include "engine/records/progress.h"
+#include "engine/records/stream.h"
 
 #include "shard_rig.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/sigv4.h"
+#include "protocol/http/sigv4.h"
 
 #include "base/error.h"
 

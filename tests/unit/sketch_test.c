@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "route/sketch.h"
+#include "node/router/sketch.h"
 
 #include "failing_allocation.h"
 #include "test.h"

@@ -2,7 +2,7 @@
 #ifndef PL_TESTS_UNIT_SMALL_SHARD_H
 #define PL_TESTS_UNIT_SMALL_SHARD_H
 
-#include "store/recovery.h"
+#include "storage/store/recovery.h"
 
 #include "scratch_tree.h"
 #include "test.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/state.h"
+#include "storage/store/state.h"
 
 #include "failing_allocation.h"
 #include "scratch_dir.h"

@@ -3,7 +3,7 @@
  * One thread writes, a worker flushes, any number look. Readers check what they may rely on, with no
  * pause anywhere: what was set before a snapshot was renewed is there, wherever it is just then.
  */
-#include "store/state.h"
+#include "storage/store/state.h"
 
 #include "scratch_dir.h"
 #include "test.h"

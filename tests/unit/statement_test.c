@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "shell/statement.h"
+#include "cli/shell/statement.h"
 
 #include "test.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/store.h"
+#include "storage/store/store.h"
 
 #include <errno.h>
 #include <fcntl.h>

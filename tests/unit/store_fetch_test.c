@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "store/page.h"
+#include "storage/store/page.h"
 
 #include "fresh_store.h"
 #include "test.h"

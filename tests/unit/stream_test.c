@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/stream.h"
+#include "engine/records/stream.h"
 
-#include "maintenance/verify.h"
+#include "engine/records/change.h"
+#include "engine/verify/verify.h"
 #include "model/json/json.h"
-#include "partition/change.h"
 
 #include "scratch_dir.h"
 #include "test.h"

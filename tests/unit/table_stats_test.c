@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "route/table_stats.h"
+#include "node/router/table_stats.h"
 
 #include "failing_allocation.h"
 #include "test.h"

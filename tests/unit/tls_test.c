@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "net/tls.h"
+#include "protocol/net/tls.h"
 
 #include "failing_allocation.h"
 #include "failing_crypto.h"

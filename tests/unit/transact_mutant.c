@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-#include "partition/change.h"
-#include "partition/token.h"
-#include "shard/internal.h"
-#include "shard/pipeline.h"
+#include "engine/records/change.h"
+#include "engine/records/token.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/pipeline.h"
 
 /*
  * Planted faults of transactions, each put by the linker in place of a call between two files: transact_test, or the

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
-#include "embed/perilune.h"
-#include "route/router.h"
-#include "shard/dispatch.h"
-#include "shard/pipeline.h"
-#include "stream/trigger.h"
+#include "engine/shard/dispatch.h"
+#include "engine/shard/pipeline.h"
+#include "node/embed/perilune.h"
+#include "node/router/router.h"
+#include "node/stream/trigger.h"
+#include "protocol/line/line.h"
 
 #include "scratch_tree.h"
 #include "test.h"

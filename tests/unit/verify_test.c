@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-#include "maintenance/verify.h"
+#include "engine/verify/verify.h"
 #include "processor_clock.h"
 
+#include "engine/execute/dead_letter.h"
+#include "engine/execute/expiry.h"
+#include "engine/records/change.h"
+#include "engine/records/progress.h"
+#include "engine/records/token.h"
 #include "model/json/json.h"
 #include "model/record.h"
-#include "partition/change.h"
-#include "partition/dead_letter.h"
-#include "partition/expiry.h"
-#include "partition/progress.h"
-#include "partition/token.h"
 
 #include "scratch_dir.h"
 #include "test.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* The engine's part of global tables: the test carries pages between two shards by hand. */
-#include "partition/version.h"
+#include "engine/records/version.h"
 
+#include "engine/execute/prepare_transaction.h"
+#include "engine/execute/region_read.h"
+#include "engine/records/change.h"
 #include "model/wire.h"
-#include "partition/change.h"
-#include "partition/prepare_transaction.h"
-#include "partition/region_read.h"
 
 #include "failing_allocation.h"
 #include "shard_rig.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "multiraft/watch.h"
+#include "node/replica/watch.h"
 
 #include "test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#include "codec/line.h"
 #include "model/wire.h"
+#include "protocol/line/line.h"
 
 #include "dynamo_world.h"
 #include "failing_allocation.h"
@@ -524,7 +524,7 @@ static void exchange(struct pl_operation *op, struct pl_operation *received, str
     CHECK(pl_wire_read_reply(pl_buf_view(&replied), NULL, op, NULL) == 0);
 }
 
-/* These databases have no procedures, and only front/ makes a read set for another node. */
+/* These databases have no procedures, and only daemon/ makes a read set for another node. */
 static void results_and_read_sets_travel(void)
 {
     struct pl_reply_reads reads = { pl_str("entries"), 1001, 4 << 20 };

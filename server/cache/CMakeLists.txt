@@ -1,2 +1,0 @@
-add_library(pl_cache STATIC cache.c entry.c leases.c stripe.c thread.c watch.c)
-target_link_libraries(pl_cache PUBLIC pl_model Threads::Threads)

@@ -1,0 +1,18 @@
+add_subdirectory(format)
+add_subdirectory(client)
+add_subdirectory(shell)
+add_subdirectory(cluster)
+add_subdirectory(transfer)
+
+include(${PROJECT_SOURCE_DIR}/cmake/project_files.cmake)
+pl_write_project_files(${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
+add_library(pl_cli STATIC
+  check.c
+  key.c
+  project.c
+  ${CMAKE_CURRENT_BINARY_DIR}/project_files.c)
+target_link_libraries(pl_cli PUBLIC pl_cli_cluster pl_cli_transfer)
+
+add_executable(perilune main.c)
+target_link_libraries(perilune PRIVATE pl_cli)
+set_target_properties(perilune PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

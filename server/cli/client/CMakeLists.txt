@@ -1,0 +1,8 @@
+add_library(pl_cli_client STATIC
+  client.c
+  connector.c
+  flag.c
+  json_member.c
+  secret.c
+  tls_options.c)
+target_link_libraries(pl_cli_client PUBLIC pl_protocol_net pl_protocol_access)

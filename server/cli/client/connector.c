@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/client/connector.h"
+
+#include <cjson/cJSON.h>
+#include <stdio.h>
+
+/* --- connecting --- */
+
+static int check_database(const struct pl_connector *connector, const struct pl_shell_client *client,
+                          struct pl_reason *why)
+{
+    char text[PL_ADDRESS_TEXT_MAX];
+
+    if (connector->database[0] == '\0' || client->database[0] == '\0' ||
+        strcmp(connector->database, client->database) == 0)
+        return 0;
+    pl_address_format(&client->address, text);
+    return pl_reason_set(why, PL_ECONFIG, "%s serves another database (%s) than this command began with (%s)",
+                         text, client->database, connector->database);
+}
+
+static int connect_to(const struct pl_connector *connector, const struct pl_address *address,
+                      uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
+{
+    int rc = pl_shell_client_connect(client, address, connector->tls, why);
+
+    client->gives_up = connector->gives_up;
+    if (rc == 0)
+        rc = pl_shell_client_greet(client, timeout_ms, why);
+    if (rc == 0)
+        rc = check_database(connector, client, why);
+    if (rc == 0 && connector->user != NULL)
+        rc = pl_shell_client_authenticate(client, pl_str(connector->user), pl_buf_view(&connector->secret),
+                                          why);
+    if (rc != 0)
+        pl_shell_client_close(client);
+    return rc;
+}
+
+/* Each node gets a short time first. Those that were silent then get the full time, because all may be busy. */
+int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client *client,
+                         struct pl_reason *why)
+{
+    uint32_t count = connector->nodes.count, first = connector->current + client->timed_out;
+    bool has_failed[PL_ADDRESS_LIST_MAX] = { false };
+    struct pl_reason failure = { { 0 } }, misdirected = { { 0 } };
+    int rc = PL_ECLOSED;
+
+    PL_ASSERT(count > 0);
+    for (uint32_t i = 0; i < 2 * count && rc != PL_EAUTH; i++) {
+        uint32_t node = (first + i) % count, timeout_ms = i < count ? PL_SHELL_PROBE_MS : PL_SHELL_SILENCE_MS;
+
+        if (has_failed[node])
+            continue;
+        rc = connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
+        if (rc == 0) {
+            connector->current = node;
+            if (connector->database[0] == '\0')
+                memcpy(connector->database, client->database, sizeof connector->database);
+            return 0;
+        }
+        if (connector->gives_up != NULL && connector->gives_up())
+            return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+        if (rc == PL_ECONFIG)
+            misdirected = failure;
+        has_failed[node] = !client->timed_out;
+    }
+    if (misdirected.text[0] != '\0' && rc != PL_EAUTH)
+        return pl_reason_set(why, PL_ECONFIG, "%s", misdirected.text);
+    return pl_reason_set(why, rc, "%s", failure.text);
+}
+
+void pl_connector_deinit(struct pl_connector *connector)
+{
+    if (connector->secret.data != NULL)
+        explicit_bzero(connector->secret.data, connector->secret.capacity);
+    pl_buf_deinit(&connector->secret);
+    pl_tls_keys_free(connector->tls);
+    connector->tls = NULL;
+}
+
+/* --- following a redirect --- */
+
+/* The caller frees the result. NULL after any failure. */
+static cJSON *list_nodes(struct pl_shell_client *client)
+{
+    struct pl_reply_line line;
+
+    if (pl_shell_client_send(client, pl_str("NODES"), NULL) != 0 ||
+        pl_shell_client_receive(client, &line, NULL) != 0)
+        return NULL;
+    return cJSON_ParseWithLength(line.text.data, line.text.len);
+}
+
+/* The host is left out, because a node that listens on all interfaces reports its own as a wildcard. */
+static uint16_t port_of(const cJSON *node, const char *member)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(node, member));
+    struct pl_address address;
+
+    return text != NULL && pl_address_parse(text, &address, NULL) == 0 ? address.port : 0;
+}
+
+static bool has_node(const cJSON *nodes, const cJSON *wanted)
+{
+    for (const cJSON *node = nodes->child; node != NULL; node = node->next)
+        if (cJSON_Compare(cJSON_GetObjectItem(node, "node"), cJSON_GetObjectItem(wanted, "node"), true) &&
+            port_of(node, "address") == port_of(wanted, "address"))
+            return true;
+    return false;
+}
+
+/* Older servers report no identity. The best evidence is that each lists the other. NODES begins with the node itself. */
+static bool know_each_other(struct pl_shell_client *a, struct pl_shell_client *b)
+{
+    cJSON *of_a = list_nodes(a), *of_b = list_nodes(b);
+    bool do_know = of_a != NULL && of_b != NULL && has_node(of_a, of_b->child) && has_node(of_b, of_a->child);
+
+    cJSON_Delete(of_a);
+    cJSON_Delete(of_b);
+    return do_know;
+}
+
+void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_client *client,
+                           const char *message)
+{
+    struct pl_shell_client leader = { .fd = -1 };
+    char text[PL_ADDRESS_TEXT_MAX];
+    struct pl_address address;
+
+    /* The message begins with the leader's address, or with "-". */
+    snprintf(text, sizeof text, "%.*s", (int)strcspn(message, " "), message);
+    if (pl_address_parse(text, &address, NULL) == 0 &&
+        connect_to(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
+        (connector->database[0] == '\0' || leader.database[0] == '\0') && !know_each_other(client, &leader))
+        pl_shell_client_close(&leader);
+    pl_shell_client_close(client);
+    if (leader.fd >= 0)
+        *client = leader;
+    else
+        connector->current++;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHELL_CONNECTOR_H
+#define PL_SHELL_CONNECTOR_H
+
+#include "cli/client/client.h"
+
+/**
+ * Makes the connections of one command, to a server or to the nodes of a cluster. It remembers the identity of the
+ * first database that it reaches, and refuses any other: an address can lead elsewhere after a restart, or on the
+ * far side of a tunnel.
+ */
+struct pl_connector {
+    struct pl_address_list nodes; /* at least one */
+    const char *user;             /* the ID of an access key; NULL: none */
+    struct pl_buf secret;         /* of that key */
+    struct pl_tls_keys *tls;      /* owned; NULL: plain text */
+    bool (*gives_up)(void);       /* optional; see struct pl_shell_client */
+
+    /* The rest begins as zeroes. */
+    uint32_t current; /* the node to try first */
+    char database[PL_SHELL_DATABASE_ID_MAX];
+};
+
+/**
+ * Connect the closed `client` to the first node that answers, and authenticate. If `client` has timed out, its node
+ * is tried last. PL_ECONFIG: an address leads to another database, is unknown, or fails TLS verification.
+ * A failure leaves `client` closed.
+ */
+int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client *client,
+                         struct pl_reason *why);
+
+/**
+ * Act on the message of a NotLeaderException. `client` is idle or closed. Afterwards it is either connected to the
+ * leader, or closed so that pl_connector_connect() tries the next node.
+ */
+void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_client *client,
+                           const char *message);
+
+/** Wipes the secret. Close its clients first. */
+void pl_connector_deinit(struct pl_connector *connector);
+
+#endif

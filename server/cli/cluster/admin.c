@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/cluster/admin.h"
+
+#include "base/clock.h"
+#include "cli/client/client.h"
+
+#include <cjson/cJSON.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum {
+    TIMEOUT_S_MAX = 1000000,
+    LAST_ATTEMPT_S = 2, /* after the timeout, so that the last attempt can report its own reason */
+};
+
+int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why)
+{
+    int rc = pl_tls_options_load(&admin->tls_options, &admin->tls, why);
+
+    admin->current = admin->addresses;
+    if (rc == 0 && admin->user != NULL)
+        rc = pl_shell_secret_find(pl_str(admin->user), configured, &admin->secret, why);
+    return rc;
+}
+
+void pl_admin_close(struct pl_admin *admin)
+{
+    if (admin->secret.data != NULL)
+        explicit_bzero(admin->secret.data, admin->secret.capacity);
+    pl_buf_deinit(&admin->secret);
+    pl_tls_keys_free(admin->tls);
+}
+
+/* Send one request. The caller closes `client`, which holds the reply. */
+static int exchange(const struct pl_admin *admin, const char *address, const char *request,
+                    struct pl_shell_client *client, struct pl_reply_line *reply, struct pl_reason *why)
+{
+    struct pl_address at;
+    int rc = pl_address_parse(address, &at, why);
+
+    if (rc == 0)
+        rc = pl_shell_client_probe(client, &at, admin->tls, why);
+    if (rc == 0 && admin->user != NULL)
+        rc = pl_shell_client_authenticate(client, pl_str(admin->user), pl_buf_view(&admin->secret), why);
+    if (rc == 0)
+        rc = pl_shell_client_send(client, pl_str(request), why);
+    if (rc == 0)
+        rc = pl_shell_client_receive(client, reply, why);
+    if (rc == 0 && reply->kind != PL_REPLY_OK)
+        rc = pl_reason_set(why, PL_EINVALID, "%.*s", (int)reply->text.len, reply->text.data);
+    return rc;
+}
+
+int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf *text, struct pl_reason *why)
+{
+    const char *first = admin->current; /* so a silent node delays only the first of many requests */
+    int rc = PL_ENOMEM;
+
+    do {
+        size_t len = strcspn(admin->current, ",");
+        char *address = strndup(admin->current, len);
+        struct pl_shell_client client = { .fd = -1 };
+        struct pl_reply_line reply;
+        struct pl_reason failure = { { 0 } };
+        int result =
+            address == NULL ? PL_ENOMEM : exchange(admin, address, request, &client, &reply, &failure);
+
+        pl_buf_clear(text);
+        if (result == 0)
+            pl_buf_append_bytes(text, reply.text);
+        /* One node's refusal says more than another node's silence. */
+        if (result == 0 || rc != PL_EINVALID)
+            rc = pl_reason_set(why, result, "%s", failure.text);
+        pl_shell_client_close(&client);
+        free(address);
+        if (rc != 0)
+            admin->current = admin->current[len] == ',' ? admin->current + len + 1 : admin->addresses;
+    } while (rc != 0 && admin->current != first);
+    return rc != 0 ? rc : pl_buf_status(text);
+}
+
+int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, struct pl_reason *why)
+{
+    struct pl_buf text = { 0 };
+    int rc = pl_admin_ask_text(admin, request, &text, why);
+
+    if (rc == 0 && json != NULL)
+        *json = cJSON_ParseWithLength(text.data, text.len);
+    pl_buf_deinit(&text);
+    return rc;
+}
+
+void pl_admin_print_flags(FILE *out)
+{
+    fprintf(out, "  %-24s %s\n", "--connect HOST:PORT,...",
+            "line protocol address of any node [" PL_ADMIN_ADDRESS "]");
+    fprintf(out, "  %-24s %s\n", "--user ID", "authenticate with this access key");
+    fprintf(out, "  %-24s %s\n", "--tls", PL_TLS_HELP);
+    fprintf(out, "  %-24s %s\n", "--tls-ca FILE", PL_TLS_CA_HELP);
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+bool pl_admin_has_code(const struct pl_reason *reply, int error)
+{
+    return strncmp(reply->text, pl_error_code(error), strlen(pl_error_code(error))) == 0;
+}
+
+const char *pl_admin_text(const cJSON *object, const char *name)
+{
+    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, name));
+
+    return text == NULL ? "" : text;
+}
+
+double pl_admin_number(const cJSON *object, const char *name)
+{
+    const cJSON *number = cJSON_GetObjectItem(object, name);
+
+    return cJSON_IsNumber(number) ? cJSON_GetNumberValue(number) : 0;
+}
+
+bool pl_admin_is(const cJSON *object, const char *name, const char *text)
+{
+    return strcmp(pl_admin_text(object, name), text) == 0;
+}
+
+void pl_admin_append(char *text, size_t size, const char *format, ...)
+{
+    size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text + len, size - len, format, args);
+    va_end(args);
+}
+
+/* ---- waiting ------------------------------------------------------------------------------------------ */
+
+uint64_t pl_admin_now_ms(void)
+{
+    struct pl_clock clock = pl_clock_system();
+
+    return pl_clock_monotonic_ns(&clock) / 1000000;
+}
+
+bool pl_admin_read_seconds(const char *text, unsigned long *out)
+{
+    char *end;
+
+    *out = strtoul(text, &end, 10);
+    return end != text && *end == '\0' && *out <= TIMEOUT_S_MAX;
+}
+
+/* A signal handler has no other place for its state, and cannot format a message. */
+static char overdue_message[96];
+static const struct pl_admin *overdue_admin;
+
+static void exit_overdue(int number)
+{
+    const char *address = overdue_admin->current;
+
+    (void)number;
+    (void)!write(STDERR_FILENO, overdue_message, strlen(overdue_message));
+    (void)!write(STDERR_FILENO, address, strcspn(address, ","));
+    (void)!write(STDERR_FILENO, "\n", 1);
+    _exit(EXIT_FAILURE);
+}
+
+/* Only a signal also ends an attempt that is blocked in name resolution. */
+void pl_admin_set_deadline(const struct pl_admin *admin, const char *command, unsigned long timeout_s)
+{
+    overdue_admin = admin;
+    snprintf(overdue_message, sizeof overdue_message, "perilune %s: timed out after %lu s: no answer from ",
+             command, timeout_s);
+    signal(SIGALRM, exit_overdue);
+    alarm((unsigned)timeout_s + LAST_ATTEMPT_S);
+}

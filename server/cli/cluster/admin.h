@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHELL_ADMIN_H
+#define PL_SHELL_ADMIN_H
+
+#include "base/error.h"
+#include "cli/client/secret.h"
+#include "cli/client/tls_options.h"
+
+#include <stdio.h>
+
+struct cJSON;
+
+/** How `perilune node`, `ring` and `region` reach a cluster. */
+struct pl_admin {
+    const char *addresses, *user; /* --connect and --user; `user` may be NULL */
+    const char *volatile current; /* in `addresses`: the one being asked, or the last that replied OK */
+    struct pl_buf secret;
+    struct pl_tls_options tls_options;
+    struct pl_tls_keys *tls; /* NULL: plain text */
+};
+
+#define PL_ADMIN_ADDRESS "127.0.0.1:7890"
+
+/** Call this once the flags are set. Loads the authorities and the user's secret. Close `admin` after a failure too. */
+int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why);
+void pl_admin_close(struct pl_admin *admin);
+
+/**
+ * Ask each address until one replies OK. `*json` is the caller's, and NULL if the reply has none; `json` may be NULL.
+ * PL_EINVALID: the reply is ERR, and `why` has its code and sentence.
+ */
+int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **json, struct pl_reason *why);
+
+/** The same, but `text` is replaced by the JSON as it was sent. */
+int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf *text,
+                      struct pl_reason *why);
+
+/** The lines of the help for --connect, --user and TLS. */
+void pl_admin_print_flags(FILE *out);
+
+/** True if a reply's ERR, as pl_admin_ask() gives it, has the code of `error`. */
+bool pl_admin_has_code(const struct pl_reason *reply, int error);
+
+/* Members of a reply, or of NULL. One that is missing is empty, or 0. */
+const char *pl_admin_text(const struct cJSON *object, const char *name);
+double pl_admin_number(const struct cJSON *object, const char *name);
+bool pl_admin_is(const struct cJSON *object, const char *name, const char *text);
+
+/** Append to `text` as much as fits. */
+void pl_admin_append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/** Monotonic. */
+uint64_t pl_admin_now_ms(void);
+
+/** The value of --timeout. */
+bool pl_admin_read_seconds(const char *text, unsigned long *out);
+
+/** End the process of `perilune COMMAND` with code 1 if a request is still blocked soon after the timeout. alarm(0) cancels it. */
+void pl_admin_set_deadline(const struct pl_admin *admin, const char *command, unsigned long timeout_s);
+
+#endif

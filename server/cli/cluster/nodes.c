@@ -1,0 +1,457 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/cluster/nodes.h"
+
+#include "base/text.h"
+#include "cli/client/flag.h"
+#include "cli/cluster/admin.h"
+#include "cli/cluster/verdict.h"
+#include "cli/shell/shell.h"
+
+#include <cjson/cJSON.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { EXIT_FAILED = 1, EXIT_USAGE = 2, NODES_MAX = 256 };
+enum {
+    TIMEOUT_S = 300,
+    PATIENCE_MS = 30000, /* of a drain, with a cluster that does not answer */
+    RETRY_MS = 250,
+    STEADY_MS = 6000, /* an older release notices a silent node after 5 s */
+};
+
+struct nodes {
+    const char *verb, *name; /* LEAD or REMOVE, and of which node; NULL: list or wait */
+    struct pl_admin admin;
+    bool json, waits;
+    unsigned long timeout_s;
+};
+
+/* ---- asking ----------------------------------------------------------------------------------------- */
+
+/* The reply to NODES; the caller's. PL_ENOTFOUND: it is a single server. */
+static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why)
+{
+    cJSON *all = NULL;
+    int rc = pl_admin_ask(&nodes->admin, "NODES", &all, why);
+
+    if (rc == 0 && !cJSON_IsArray(all))
+        rc = pl_reason_set(why, PL_ESYNTAX, "the reply to NODES is not a list");
+    if (rc == 0 && pl_admin_is(cJSON_GetArrayItem(all, 0), "state", "alone"))
+        rc = pl_reason_set(why, PL_ENOTFOUND, "this server is in no cluster: it was started without --peer");
+    if (rc == 0)
+        *out = all;
+    else
+        cJSON_Delete(all);
+    return rc;
+}
+
+/* ---- what follows from it --------------------------------------------------------------------------- */
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(pl_admin_text(*(cJSON *const *)a, "node"), pl_admin_text(*(cJSON *const *)b, "node"));
+}
+
+/* How far each is behind the one that leads, in entries of the log. */
+static void add_lag(cJSON *all)
+{
+    double newest = 0;
+
+    for (cJSON *row = all->child; row != NULL; row = row->next)
+        if (pl_admin_is(row, "role", "leader"))
+            newest = pl_admin_number(row, "applied");
+    for (cJSON *row = all->child; row != NULL && newest > 0; row = row->next)
+        if (cJSON_HasObjectItem(row, "applied"))
+            cJSON_AddNumberToObject(
+                row, "entries_behind",
+                newest > pl_admin_number(row, "applied") ? newest - pl_admin_number(row, "applied") : 0);
+}
+
+/* ---- waiting ----------------------------------------------------------------------------------------- */
+
+/* `*unsafe_ms` is the last time at which the list did not look safe. */
+static int check_once(struct nodes *nodes, uint64_t *unsafe_ms, struct pl_reason *why)
+{
+    cJSON *all = NULL;
+    char verdict[1024];
+    int rc = ask_for_nodes(nodes, &all, why);
+
+    if (rc == 0 && !pl_verdict_judge(all, verdict, sizeof verdict))
+        rc = pl_reason_set(why, PL_EINVALID, "%s", verdict);
+    cJSON_Delete(all);
+    if (rc != 0) {
+        *unsafe_ms = pl_admin_now_ms();
+        return rc;
+    }
+    rc = pl_admin_ask(&nodes->admin, "NODE CHECK", NULL, why);
+    if (rc == 0 || !pl_admin_has_code(why, PL_ESYNTAX))
+        return rc;
+    /* During an upgrade the leader may not know this request yet. */
+    if (pl_admin_now_ms() - *unsafe_ms >= STEADY_MS)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "nodes of an older release must stay up for %d s",
+                         STEADY_MS / 1000);
+}
+
+static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
+{
+    uint64_t began_ms = pl_admin_now_ms(), unsafe_ms = began_ms;
+
+    if (nodes->timeout_s > 0)
+        pl_admin_set_deadline(&nodes->admin, "node", nodes->timeout_s);
+    for (;;) {
+        struct pl_reason last = { { 0 } };
+        int rc = check_once(nodes, &unsafe_ms, &last);
+
+        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || pl_admin_has_code(&last, PL_EAUTH) ||
+            pl_admin_has_code(&last, PL_EDENIED))
+            return pl_reason_set(why, rc, "%s", last.text);
+        if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
+            return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,
+                                 pl_reason_text(&last, rc));
+        usleep(RETRY_MS * 1000);
+    }
+}
+
+/* ---- showing ---------------------------------------------------------------------------------------- */
+
+/* "2 ms", "1.4 s" */
+static void add_time(char *text, size_t size, double ms)
+{
+    pl_admin_append(text, size, ms < 1000 ? "%.0f ms" : "%.1f s", ms < 1000 ? ms : ms / 1000);
+}
+
+/* How far a node is with the copy, or how long ago the others had what it has now. */
+static void describe_lag(const cJSON *all, const cJSON *row, char *out, size_t size)
+{
+    char bytes[PL_TEXT_SIZE_MAX];
+    const char *leader = "";
+
+    for (const cJSON *other = all->child; other != NULL; other = other->next)
+        if (pl_admin_is(other, "role", "leader"))
+            leader = pl_admin_text(other, "node");
+    out[0] = '\0';
+    if (cJSON_HasObjectItem(row, "damaged")) {
+        pl_admin_append(out, size, "damaged");
+    } else if (cJSON_HasObjectItem(row, "lacks_modules")) {
+        pl_admin_append(out, size, "cannot load the Lua modules");
+    } else if (cJSON_HasObjectItem(row, "copied_percent")) {
+        pl_text_size(bytes, pl_admin_number(row, "copy_bytes"));
+        if (cJSON_HasObjectItem(row, "copy_bytes"))
+            pl_admin_append(out, size, "%s from %s: ", bytes, leader);
+        pl_admin_append(out, size, "%.0f %%", pl_admin_number(row, "copied_percent"));
+        if (cJSON_HasObjectItem(row, "copy_left_ms"))
+            pl_admin_append(out, size, ", %.0f s left", pl_admin_number(row, "copy_left_ms") / 1000);
+    } else if (pl_admin_number(row, "behind_ms") > 0) {
+        add_time(out, size, pl_admin_number(row, "behind_ms"));
+        pl_admin_append(out, size, " behind");
+    }
+}
+
+struct widths {
+    int name, zone, state, lag, count, size;
+};
+
+static bool is_spread(const cJSON *all)
+{
+    return cJSON_HasObjectItem(all->child, "votes_in");
+}
+
+/* With several groups a node has many roles, so the partitions are counted instead. */
+static void print_role(const cJSON *all, const cJSON *row, const struct widths *widths)
+{
+    char size[PL_TEXT_SIZE_MAX];
+
+    pl_text_size(size, pl_admin_number(row, "bytes"));
+    if (is_spread(all))
+        printf("leads %*.0f  holds %*.0f  %*s", widths->count, pl_admin_number(row, "leads"), widths->count,
+               pl_admin_number(row, "partitions"), widths->size, size);
+    else
+        printf("%-8s", pl_admin_text(row, "role"));
+}
+
+static void print_row(const cJSON *all, const cJSON *row, const struct widths *widths)
+{
+    char lag[128], room[64] = "";
+
+    describe_lag(all, row, lag, sizeof lag);
+    if (cJSON_HasObjectItem(row, "full"))
+        snprintf(room, sizeof room, "disk full");
+    else if (pl_admin_number(row, "disk_free_bytes") > 0)
+        snprintf(room, sizeof room, "%.1f GB free", pl_admin_number(row, "disk_free_bytes") / 1e9);
+    printf("  %-*s  %-*s  ", widths->name, pl_admin_text(row, "node"), widths->zone,
+           pl_admin_text(row, "zone"));
+    print_role(all, row, widths);
+    printf("  %-*s  %-*s  %-13s  %s\n", widths->state, pl_admin_text(row, "state"), widths->lag, lag, room,
+           pl_admin_text(row, "release"));
+}
+
+static void widen(int *width, const char *text)
+{
+    int len = (int)strlen(text);
+
+    *width = len > *width ? len : *width;
+}
+
+static void print_advice(const cJSON *all, const char *indent)
+{
+    for (const cJSON *row = all->child; row != NULL; row = row->next)
+        if (pl_verdict_holds_all_alone(all, row))
+            printf("%s%s is alone in zone %s, so it holds all data. Add a node there.\n", indent,
+                   pl_admin_text(row, "node"), pl_admin_text(row, "zone"));
+}
+
+static void print_text(const cJSON *all)
+{
+    struct widths widths = { .state = 7, .lag = 12 };
+    char text[1024];
+    int count = 0;
+
+    for (const cJSON *row = all->child; row != NULL; row = row->next) {
+        count += !pl_admin_is(row, "state", "gone");
+        widen(&widths.name, pl_admin_text(row, "node"));
+        widen(&widths.zone, pl_admin_text(row, "zone"));
+        widen(&widths.state, pl_admin_text(row, "state"));
+        snprintf(text, sizeof text, "%.0f", pl_admin_number(row, "partitions"));
+        widen(&widths.count, text);
+        pl_text_size(text, pl_admin_number(row, "bytes"));
+        widen(&widths.size, text);
+        describe_lag(all, row, text, sizeof text);
+        widen(&widths.lag, text);
+    }
+    for (const cJSON *row = all->child; row != NULL; row = row->next)
+        print_row(all, row, &widths);
+    pl_verdict_judge(all, text, sizeof text);
+    printf("  %d %s", count, count == 1 ? "node" : "nodes");
+    if (is_spread(all) && pl_verdict_count_zones(all) > 1)
+        printf(" in %d zones", pl_verdict_count_zones(all));
+    printf(": %s.\n", text);
+    print_advice(all, "  ");
+}
+
+static int print_json(const cJSON *all)
+{
+    cJSON *whole = cJSON_CreateObject();
+    char *text, writes[1024];
+
+    pl_verdict_judge(all, writes, sizeof writes);
+    cJSON_AddItemReferenceToObject(whole, "nodes", (cJSON *)all);
+    cJSON_AddStringToObject(whole, "writes", writes);
+    text = cJSON_PrintUnformatted(whole);
+    if (text != NULL)
+        puts(text);
+    cJSON_free(text);
+    cJSON_Delete(whole);
+    return text == NULL ? EXIT_FAILED : 0;
+}
+
+/* Takes the list. */
+static int show(const struct nodes *nodes, cJSON *all)
+{
+    cJSON *rows[NODES_MAX], *sorted = cJSON_CreateArray();
+    int count = 0, rc = 0;
+
+    while (count < NODES_MAX && cJSON_GetArraySize(all) > 0)
+        rows[count++] = cJSON_DetachItemFromArray(all, 0);
+    qsort(rows, (size_t)count, sizeof rows[0], by_name);
+    for (int i = 0; i < count; i++)
+        cJSON_AddItemToArray(sorted, rows[i]);
+    cJSON_Delete(all);
+    add_lag(sorted);
+    if (nodes->json)
+        rc = print_json(sorted);
+    else
+        print_text(sorted);
+    cJSON_Delete(sorted);
+    return rc;
+}
+
+/* ---- arguments -------------------------------------------------------------------------------------- */
+
+static int wrong_arguments(const char *sentence, const char *found)
+{
+    fprintf(stderr, "perilune node: %s%s\n", sentence, found);
+    return EXIT_USAGE;
+}
+
+void pl_nodes_print_flags(FILE *out)
+{
+    pl_admin_print_flags(out);
+    fprintf(out, "  %-24s %s\n", "--json", "print the list as JSON");
+    fprintf(out, "  %-24s %s [%d]\n", "--timeout S", "seconds after which wait gives up; 0 checks once",
+            TIMEOUT_S);
+}
+
+static int read_action(struct nodes *nodes, int count, char **args)
+{
+    const char *action = count == 0 ? "" : args[0];
+
+    nodes->waits = strcmp(action, "wait") == 0;
+    if (nodes->waits || strcmp(action, "list") == 0)
+        return 0;
+    nodes->verb = strcmp(action, "lead") == 0 ? "LEAD" : strcmp(action, "remove") == 0 ? "REMOVE" : NULL;
+    if (nodes->verb == NULL)
+        return wrong_arguments("expected: perilune node list | lead NAME | remove NAME | wait", "");
+    nodes->name = count > 1 ? args[1] : "";
+    if (nodes->name[0] == '\0' || strncmp(nodes->name, "--", 2) == 0 ||
+        strpbrk(nodes->name, " \t\r\n;") != NULL)
+        return wrong_arguments("expected a node's name after ", action);
+    return 0;
+}
+
+static int read_arguments(struct nodes *nodes, int count, char **args)
+{
+    if (read_action(nodes, count, args) != 0)
+        return EXIT_USAGE;
+    for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
+        bool connect = pl_flag_is(args[i], "--connect");
+        bool timeout = nodes->waits && pl_flag_is(args[i], "--timeout");
+        struct pl_reason why;
+        int taken = pl_tls_options_take(&nodes->admin.tls_options, count, args, &i, &why);
+        const char *value;
+
+        if (taken < 0)
+            return wrong_arguments(why.text, "");
+        if (taken > 0)
+            continue;
+        if (strcmp(args[i], "--json") == 0 && nodes->verb == NULL && !nodes->waits)
+            nodes->json = true;
+        else if (!connect && !timeout && !pl_flag_is(args[i], "--user"))
+            return wrong_arguments(nodes->waits ? "expected --connect, --user or --timeout, found "
+                                                : "expected --connect, --user, or --json after list, found ",
+                                   args[i]);
+        else if ((value = pl_flag_take_value(count, args, &i)) == NULL)
+            return wrong_arguments("a value is missing after ", args[i]);
+        else if (connect)
+            nodes->admin.addresses = value;
+        else if (!timeout)
+            nodes->admin.user = value;
+        else if (!pl_admin_read_seconds(value, &nodes->timeout_s))
+            return wrong_arguments("expected a number of seconds after --timeout, found ", value);
+    }
+    return 0;
+}
+
+static int fail(const struct pl_reason *why, int rc)
+{
+    fprintf(stderr, "perilune node: %s\n", pl_reason_text(why, rc));
+    return EXIT_FAILED;
+}
+
+static bool is_ring(struct nodes *nodes)
+{
+    cJSON *ring = NULL;
+    bool is_on =
+        pl_admin_ask(&nodes->admin, "RING", &ring, NULL) == 0 && cJSON_HasObjectItem(ring, "version");
+
+    cJSON_Delete(ring);
+    return is_on;
+}
+
+static bool is_listed(struct nodes *nodes)
+{
+    cJSON *all = NULL;
+    bool found = false;
+
+    for (cJSON *row = ask_for_nodes(nodes, &all, NULL) == 0 ? all->child : NULL; row != NULL; row = row->next)
+        found = found || pl_admin_is(row, "node", nodes->name);
+    cJSON_Delete(all);
+    return found;
+}
+
+/* A failover, or a connection that was lost. */
+static bool may_pass(int rc, const struct pl_reason *why)
+{
+    return rc != PL_EINVALID || pl_admin_has_code(why, PL_ENOTLEADER) || pl_admin_has_code(why, PL_EUNSURE) ||
+           pl_admin_has_code(why, PL_ECLOSED);
+}
+
+/*
+ * A drain takes as long as a copy of the data. The server answers every 15 s, and is asked again. The leader may change
+ * meanwhile, and the next one does not know a node whose drain has ended.
+ */
+static int drain(struct nodes *nodes, struct pl_reason *why)
+{
+    bool was_listed = is_listed(nodes);
+    uint64_t heard_ms = pl_admin_now_ms();
+    char statement[256];
+
+    snprintf(statement, sizeof statement, "NODE REMOVE %.200s", nodes->name);
+    for (;;) {
+        int rc = pl_admin_ask(&nodes->admin, statement, NULL, why);
+        const char *progress = rc == 0 ? NULL : strstr(why->text, "still draining ");
+
+        if (rc == 0 || (was_listed && pl_admin_has_code(why, PL_ENOTFOUND)))
+            return 0;
+        if (progress != NULL) {
+            puts(progress);
+            fflush(stdout);
+            heard_ms = pl_admin_now_ms();
+        } else if (!may_pass(rc, why) || pl_admin_now_ms() - heard_ms >= PATIENCE_MS) {
+            return rc;
+        } else {
+            usleep(RETRY_MS * 1000);
+        }
+    }
+}
+
+/* As one statement of the shell, which waits while nobody leads. */
+static int run_command(const struct nodes *nodes, pl_shell_secret_fn configured)
+{
+    const struct pl_admin *admin = &nodes->admin;
+    char statement[256];
+    const char *args[9] = { "-c", statement, "--connect", admin->addresses };
+    int count = 4;
+
+    snprintf(statement, sizeof statement, "NODE %s %.200s", nodes->verb, nodes->name);
+    if (admin->user != NULL) {
+        args[count++] = "--user";
+        args[count++] = admin->user;
+    }
+    if (admin->tls_options.is_on)
+        args[count++] = "--tls";
+    if (admin->tls_options.authorities_path != NULL) {
+        args[count++] = "--tls-ca";
+        args[count++] = admin->tls_options.authorities_path;
+    }
+    return pl_shell_main(count, (char **)args, configured);
+}
+
+static int run(struct nodes *nodes, pl_shell_secret_fn configured)
+{
+    struct pl_reason why = { { 0 } };
+    cJSON *all = NULL;
+    int rc = pl_admin_open(&nodes->admin, configured, &why);
+
+    if (rc != 0)
+        return fail(&why, rc);
+    if (nodes->verb != NULL && (strcmp(nodes->verb, "REMOVE") != 0 || !is_ring(nodes)))
+        return run_command(nodes, configured);
+    if (nodes->verb != NULL)
+        rc = drain(nodes, &why);
+    else
+        rc = nodes->waits ? wait_until_safe(nodes, &why) : ask_for_nodes(nodes, &all, &why);
+    alarm(0);
+    if (rc != 0)
+        return fail(&why, rc);
+    if (all != NULL)
+        return show(nodes, all);
+    puts("OK");
+    if (nodes->verb != NULL && ask_for_nodes(nodes, &all, NULL) == 0)
+        print_advice(all, "");
+    cJSON_Delete(all);
+    return 0;
+}
+
+int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
+{
+    struct nodes nodes = { .admin.addresses = PL_ADMIN_ADDRESS, .timeout_s = TIMEOUT_S };
+    int code = read_arguments(&nodes, arg_count, args);
+
+    if (code == 0)
+        code = run(&nodes, configured);
+    pl_admin_close(&nodes.admin);
+    return code;
+}

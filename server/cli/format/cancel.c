@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/format/cancel.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdatomic.h>
+
+/* A signal does not interrupt poll() if it arrives just before the call, or in another thread. */
+enum { RECHECK_MS = 200 };
+
+static atomic_bool requested, reported;
+
+static void request(int number)
+{
+    (void)number;
+    requested = true;
+}
+
+void pl_cancel_on_signals(void)
+{
+    struct sigaction action = { .sa_handler = request, .sa_flags = SA_RESETHAND };
+
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
+
+int pl_cancel_check(struct pl_reason *why)
+{
+    if (!requested || reported)
+        return 0;
+    reported = true;
+    return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+}
+
+bool pl_cancel_was_requested(void)
+{
+    return requested;
+}
+
+int pl_cancel_wait(int fd, short events, struct pl_reason *why)
+{
+    struct pollfd wait = { .fd = fd, .events = events };
+    int rc;
+
+    while ((rc = pl_cancel_check(why)) == 0) {
+        int ready = poll(&wait, 1, RECHECK_MS);
+
+        if (ready > 0 || (ready < 0 && errno != EINTR))
+            break;
+    }
+    return rc;
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/format/formats.h"
+#include "cli/format/json_lines.h"
+#include "cli/format/json_scan.h"
+#include "cli/format/s3_manifest.h"
+
+/* The content counts more than the name: JSON lines are found under any name, and a CSV title may begin with a bracket. */
+static bool looks_like_json(const char *path, struct pl_bytes start)
+{
+    struct pl_bytes first = pl_json_skip_space(start), second;
+
+    if (first.len == 0 || pl_path_has_extension(path, ".json") || pl_path_has_extension(path, ".jsonl") ||
+        pl_path_has_extension(path, ".ndjson"))
+        return true;
+    second = pl_json_skip_space(pl_bytes(first.data + 1, first.len - 1));
+    if (first.data[0] == '{')
+        return pl_json_begins_with(second, '"') ||
+               !(pl_path_has_extension(path, ".csv") || pl_path_has_extension(path, ".tsv"));
+    return first.data[0] == '[' && (second.len == 0 || strchr("{[]\"", second.data[0]) != NULL);
+}
+
+/* The column list of an INSERT statement could pass for a CSV header. */
+static bool looks_like_sql(const char *path, struct pl_bytes start)
+{
+    static const char *const beginnings[] = { "-- MySQL dump",       "-- MariaDB dump", "--\n-- PostgreSQL",
+                                              "PRAGMA foreign_keys", "CREATE TABLE ",   "INSERT INTO " };
+
+    for (size_t i = 0; i < sizeof beginnings / sizeof beginnings[0]; i++)
+        if (pl_bytes_has_prefix(start, pl_str(beginnings[i])))
+            return true;
+    return pl_path_has_extension(path, ".sql") && !looks_like_json(path, start);
+}
+
+static void warn_of_mistakes(const struct pl_read_job *job, const struct pl_input *input)
+{
+    struct pl_bytes start = pl_input_buffered(input);
+
+    if (pl_bytes_has_prefix(start, pl_str("{\"line\":")) &&
+        pl_json_scan_find(start, pl_str("reason")).len > 0 && pl_json_scan_find(start, pl_str("row")).len > 0)
+        job->note("warning: %s is a list of rejected rows. Extract them first: jq -rs '.[0].header // empty, "
+                  ".[].row'",
+                  input->name);
+}
+
+static int read_file(const struct pl_read_job *job, struct pl_reason *why)
+{
+    struct pl_input input;
+    int rc = pl_input_open(&input, job->path, job->options.encoding, why);
+
+    if (rc == 0 && job->format == PL_FORMAT_DETECT && looks_like_sql(job->path, pl_input_buffered(&input)))
+        rc = pl_reason_set(why, PL_EINVALID, "%s is an SQL script: export the table as CSV with a header",
+                           input.name);
+    if (rc == 0) {
+        bool is_csv =
+            job->format == PL_FORMAT_CSV ||
+            (job->format == PL_FORMAT_DETECT && !looks_like_json(job->path, pl_input_buffered(&input)));
+
+        warn_of_mistakes(job, &input);
+        rc = is_csv ? pl_csv_read(job, &input, why) : pl_json_file_read(job, &input, true, why);
+    }
+    pl_input_close(&input);
+    return rc;
+}
+
+int pl_format_read(const struct pl_read_job *job, struct pl_reason *why)
+{
+    if (job->format == PL_FORMAT_S3)
+        return pl_s3_read(job, why);
+    if (job->path == NULL || job->format == PL_FORMAT_CSV)
+        return read_file(job, why);
+    if (!pl_s3_detect(job->path) && pl_dynamodump_detect(job->path))
+        return pl_dynamodump_read(job, why);
+    if (pl_folder_has(job->path, ".") || strcmp(basename(job->path), PL_S3_SUMMARY) == 0)
+        return pl_s3_read(job, why);
+    return read_file(job, why);
+}
+
+static int write_by_extension(const struct pl_write_job *job, struct pl_reason *why)
+{
+    static const char *const unsupported[] = { ".xlsx", ".xls", ".ods", ".parquet", ".ion",
+                                               ".xml",  ".zip", ".zst", ".xz",      ".bz2" };
+
+    if (pl_path_has_extension(job->path, ".csv"))
+        return pl_csv_write(job, ',', why);
+    if (pl_path_has_extension(job->path, ".tsv"))
+        return pl_csv_write(job, '\t', why);
+    for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
+        if (pl_path_has_extension(job->path, unsupported[i]))
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "cannot write %s files: use a name with .csv, .tsv or .jsonl, or add --format",
+                unsupported[i]);
+    return pl_json_lines_write(job, job->path, PL_JSON_PLAIN, UINT64_MAX, &(uint64_t){ 0 }, why);
+}
+
+int pl_format_write(const struct pl_write_job *job, struct pl_reason *why)
+{
+    switch (job->format) {
+    case PL_FORMAT_DETECT:
+        return write_by_extension(job, why);
+    case PL_FORMAT_CSV:
+        return pl_csv_write(job, ',', why);
+    case PL_FORMAT_S3:
+        return pl_s3_write(job, why);
+    default:
+        return pl_json_lines_write(job, job->path,
+                                   job->format == PL_FORMAT_JSON ? PL_JSON_PLAIN : PL_JSON_TYPED, UINT64_MAX,
+                                   &(uint64_t){ 0 }, why);
+    }
+}
+
+const struct pl_key_attribute *pl_format_similar_index_key(const struct pl_table *table, struct pl_bytes name)
+{
+    const struct pl_key_attribute *found = NULL;
+
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct pl_key_schema *keys = &table->indexes[i].keys;
+
+        /* A function may compute its index's key from the attribute as it is spelled. */
+        if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
+            continue;
+        if (pl_key_schema_has(keys, name))
+            return NULL;
+        for (int k = 0; k < keys->partition_count + keys->sort_count; k++) {
+            const struct pl_key_attribute *key =
+                k < keys->partition_count ? &keys->partition[k] : &keys->sort[k - keys->partition_count];
+
+            if (pl_name_equal_ignoring_case(key->name, name))
+                found = key;
+        }
+    }
+    return found == NULL || pl_key_schema_has(&table->keys, name) ? NULL : found;
+}

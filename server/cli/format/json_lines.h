@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FORMAT_JSON_LINES_H
+#define PL_FORMAT_JSON_LINES_H
+
+#include "cli/format/json_rows.h"
+#include "model/json/json.h"
+
+/** Read the rest of the input, which has one row on each line. */
+int pl_json_lines_read(struct pl_json_rows *rows, struct pl_reason *why);
+
+/** Write the job's next items to `path`, `count_max` at most. `count` receives their number. */
+int pl_json_lines_write(const struct pl_write_job *job, const char *path, enum pl_json_dialect dialect,
+                        uint64_t count_max, uint64_t *count, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: MIT */
+#include "base/descriptors.h"
+#include "cli/check.h"
+#include "cli/cluster/nodes.h"
+#include "cli/cluster/regions.h"
+#include "cli/cluster/ring.h"
+#include "cli/key.h"
+#include "cli/project.h"
+#include "cli/shell/shell.h"
+#include "cli/transfer/commands.h"
+#include "daemon/cache_server.h"
+#include "daemon/server.h"
+#include "protocol/access/key_set.h"
+#include "protocol/net/secret.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+extern char **environ;
+
+struct command {
+    const char *name;
+    const char *usage;
+    const char *summary;
+    int (*run)(int count, char **args); /* the arguments after the name */
+};
+
+static int usage_error(const char *command, const char *sentence)
+{
+    fprintf(stderr, "perilune %s: %s\n", command, sentence);
+    return PL_EXIT_USAGE;
+}
+
+static int run_server(bool is_cache, int count, char **args)
+{
+    struct pl_config config;
+    struct pl_reason why = { { 0 } };
+    int rc, code;
+
+    rc = (is_cache ? pl_config_read_cache : pl_config_read)(&config, count, args, environ, &why);
+    if (rc != 0) {
+        code = rc == PL_EINVALID ? PL_EXIT_USAGE : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+        fprintf(stderr, "perilune %s: %s\n", is_cache ? "cache" : "serve", pl_reason_text(&why, rc));
+    } else if (config.print) {
+        pl_config_print(&config, stdout);
+        code = PL_EXIT_OK;
+    } else {
+        signal(SIGHUP, SIG_IGN); /* a reload must not end a server that is still starting */
+        code = is_cache ? pl_cache_server_run(&config, environ, stdout) : pl_server_run(&config, stdout);
+    }
+    pl_config_deinit(&config);
+    return code;
+}
+
+static int serve(int count, char **args)
+{
+    return run_server(false, count, args);
+}
+
+static int cache(int count, char **args)
+{
+    return run_server(true, count, args);
+}
+
+/* The shell finds the secret of an access key where a server that is started here has it. */
+static int find_secret(struct pl_bytes id, struct pl_buf *out, struct pl_reason *why)
+{
+    const struct pl_access_key *key = NULL;
+    struct pl_key_set *set = NULL;
+    struct pl_config config;
+    int rc = pl_config_read(&config, 0, NULL, environ, why);
+
+    if (rc == 0)
+        key = pl_access_key_find(&config.clients.access_keys, id);
+    if (rc == 0 && key == NULL && config.server.keys_file != NULL)
+        rc = pl_key_set_read(config.server.keys_file, &config.clients.access_keys, &set, why);
+    if (set != NULL)
+        key = pl_access_key_find(pl_key_set_keys(set), id);
+    if (key != NULL)
+        pl_buf_append_bytes(out, key->secret);
+    pl_key_set_unref(set);
+    pl_config_deinit(&config);
+    return rc != 0 ? rc : key == NULL ? PL_ENOTFOUND : pl_buf_status(out);
+}
+
+static int shell(int count, char **args)
+{
+    signal(
+        SIGPIPE,
+        SIG_DFL); /* `| head -1` has what it wanted: the next line ends the shell too, as it ends any program */
+    return pl_shell_main(count, args, find_secret);
+}
+
+static int node(int count, char **args)
+{
+    return pl_nodes_main(count, args, find_secret);
+}
+
+static int ring(int count, char **args)
+{
+    return pl_ring_main(count, args, find_secret);
+}
+
+static int region(int count, char **args)
+{
+    return pl_regions_main(count, args, find_secret);
+}
+
+static int export_table(int count, char **args)
+{
+    return pl_transfer_main("export", count, args, find_secret);
+}
+
+static int import_table(int count, char **args)
+{
+    return pl_transfer_main("import", count, args, find_secret);
+}
+
+static int backup(int count, char **args)
+{
+    return pl_transfer_main("backup", count, args, find_secret);
+}
+
+static int restore(int count, char **args)
+{
+    return pl_transfer_main("restore", count, args, find_secret);
+}
+
+static int cut_journal(const char *data_path)
+{
+    struct pl_reason why = { { 0 } };
+    uint64_t end = 0;
+    int rc = pl_check_cut_journal(data_path, &end, &why);
+
+    if (rc != 0) {
+        fprintf(stderr, "perilune check: %s\n", pl_reason_text(&why, rc));
+        return PL_EXIT_FAILURE;
+    }
+    printf("the journal of %s ends at position %llu now\n", data_path, (unsigned long long)end);
+    if (why.text[0] != '\0')
+        printf("%s\n", why.text);
+    return PL_EXIT_OK;
+}
+
+static int check(int count, char **args)
+{
+    struct pl_buf report = { 0 };
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (count == 2 && strcmp(args[0], "--cut-journal") == 0)
+        return cut_journal(args[1]);
+    if (count != 1)
+        return usage_error("check", "expected one data directory or backup: see perilune help check");
+    rc = pl_check_directory(args[0], &report, &why);
+    if (report.len > 0)
+        printf("%.*s\n", (int)report.len, report.data);
+    if (rc != 0)
+        fprintf(stderr, "perilune check: %s\n", pl_reason_text(&why, rc));
+    pl_buf_deinit(&report);
+    return rc == 0 ? PL_EXIT_OK : PL_EXIT_FAILURE;
+}
+
+static int secret(int count, char **args)
+{
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (count != 1 || args[0][0] == '-')
+        return usage_error("secret", "expected the name of a new file: perilune secret FILE");
+    rc = pl_secret_make(args[0], &why);
+    if (rc == 0)
+        return PL_EXIT_OK;
+    fprintf(stderr, "perilune secret: %s\n", pl_reason_text(&why, rc));
+    return PL_EXIT_FAILURE;
+}
+
+static int new_project(int count, char **args)
+{
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (count != 1 || args[0][0] == '-' || args[0][0] == '\0')
+        return usage_error("new", "expected the project's folder: perilune new DIR");
+    rc = pl_project_create(args[0], &why);
+    if (rc != 0) {
+        fprintf(stderr, "perilune new: %s\n", pl_reason_text(&why, rc));
+        return PL_EXIT_FAILURE;
+    }
+    printf("created a project in %s:\n", args[0]);
+    for (const struct pl_project_file *file = pl_project_files; file->name != NULL; file++)
+        printf("  %s\n", file->name);
+    printf("In that folder, `busted` runs its tests and `perilune serve` starts a server.\n");
+    return PL_EXIT_OK;
+}
+
+static int version(int count, char **args)
+{
+    (void)args;
+    if (count != 0)
+        return usage_error("version", "takes no arguments");
+    printf("perilune %s\n", PL_VERSION);
+    return PL_EXIT_OK;
+}
+
+static int help(int count, char **args);
+
+static const struct command commands[] = {
+    { "new", "perilune new DIR", "create a project with tables, a procedure, a trigger and tests",
+      new_project },
+    { "serve", "perilune serve [flags]", "run a server", serve },
+    { "cache", "perilune cache --origin URL [--origin-line HOST:PORT] [flags]",
+      "run a cache in front of a server, a cluster or another DynamoDB endpoint", cache },
+    { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
+      "send statements to a server, interactively or from a file", shell },
+    { "node",
+      "perilune node list [--json] | lead NAME | remove NAME | wait [--connect HOST:PORT,...] [--user ID]",
+      "list the nodes of a cluster, choose the leader, remove a node, or wait until one may stop", node },
+    { "ring",
+      "perilune ring [wait | where TABLE KEY | move PARTITION GROUP | groups N|auto | pause | resume | on] "
+      "[flags]",
+      "show where a cluster keeps its data, or change how its ring spreads it", ring },
+    { "region",
+      "perilune region add | list | wait | verify | remove | pause | resume | rejoin | keep ... [flags]",
+      "replicate tables between regions, watch them and compare them", region },
+    { "export", "perilune export [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
+      "write a table's items to a file", export_table },
+    { "import", "perilune import [--connect HOST:PORT | --data DIR] [flags] TABLE [FILE]",
+      "load rows from a file into a table", import_table },
+    { "backup", "perilune backup [--connect HOST:PORT | --data DIR] FOLDER",
+      "save a consistent snapshot of the database", backup },
+    { "restore",
+      "perilune restore [--connect HOST:PORT --table NAME [--as NAME]] FOLDER [DATA] | --table NAME --at "
+      "TIME --as NAME",
+      "restore a data directory or one table from a backup, or a table to an earlier time", restore },
+    { "check", "perilune check [--cut-journal] DATA",
+      "verify a backup, or a data directory that is not in use", check },
+    { "key", "perilune key new ID PERMISSION=NAMES... [--keys-file FILE]",
+      "create an access key with the permissions read, write, call, replicate or admin", pl_key_main },
+    { "secret", "perilune secret FILE", "create the secret file that the nodes of a cluster share", secret },
+    { "version", "perilune version", "print the version", version },
+    { "help", "perilune help [command]", "list the commands, or show the flags of one", help },
+};
+
+enum { COMMAND_COUNT = sizeof commands / sizeof commands[0] };
+
+static const struct command *find_command(const char *name)
+{
+    for (int i = 0; i < COMMAND_COUNT; i++)
+        if (strcmp(commands[i].name, name) == 0)
+            return &commands[i];
+    return NULL;
+}
+
+static void print_commands(FILE *out)
+{
+    fprintf(out, "perilune %s: a database server that you script in Lua\n\n", PL_VERSION);
+    for (int i = 0; i < COMMAND_COUNT; i++)
+        fprintf(out, "  perilune %-9s %s\n", commands[i].name, commands[i].summary);
+}
+
+static int help(int count, char **args)
+{
+    const struct command *command;
+
+    if (count == 0) {
+        print_commands(stdout);
+        return PL_EXIT_OK;
+    }
+    command = find_command(args[0]);
+    if (command == NULL)
+        return usage_error("help", "there is no such command");
+    printf("%s\n%s\n", command->usage, command->summary);
+    if (command->run == serve)
+        pl_config_print_flags(stdout);
+    else if (command->run == cache)
+        pl_config_print_cache_flags(stdout);
+    else if (command->run == shell)
+        pl_shell_print_flags(stdout);
+    else if (command->run == node)
+        pl_nodes_print_flags(stdout);
+    else if (command->run == ring)
+        pl_ring_print_flags(stdout);
+    else if (command->run == region)
+        pl_regions_print_flags(stdout);
+    else if (command->run == pl_key_main)
+        pl_key_print_flags(stdout);
+    else if (command->run == check)
+        printf("  %-36s %s\n", "--cut-journal",
+               "truncate the journal at the first damaged record; all later writes are lost");
+    else
+        pl_transfer_print_flags(command->name, stdout);
+    return PL_EXIT_OK;
+}
+
+static const char *without_dashes(const char *name)
+{
+    static const struct {
+        const char *flag, *command;
+    } flags[] = { { "--help", "help" }, { "-h", "help" }, { "--version", "version" }, { "-v", "version" } };
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
+        if (strcmp(name, flags[i].flag) == 0)
+            return flags[i].command;
+    return name;
+}
+
+static bool asks_for_help(int count, char **args)
+{
+    for (int i = 0; i < count; i++)
+        if (strcmp(args[i], "--help") == 0 || strcmp(args[i], "-h") == 0)
+            return true;
+    return false;
+}
+
+int main(int count, char **args)
+{
+    const struct command *command;
+
+    pl_descriptors_occupy_standard();
+    /* A disconnected client causes an error of its socket, and must not end the process. */
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN); /* a limit on file sizes is reported like a full disk */
+    if (count < 2) {
+        print_commands(stderr);
+        return PL_EXIT_USAGE;
+    }
+    command = find_command(without_dashes(args[1]));
+    if (command == NULL) {
+        fprintf(stderr, "perilune: there is no command '%s'\n\n", args[1]);
+        print_commands(stderr);
+        return PL_EXIT_USAGE;
+    }
+    if (asks_for_help(count - 2, args + 2))
+        return help(1, (char *[]){ (char *)command->name });
+    return command->run(count - 2, args + 2);
+}

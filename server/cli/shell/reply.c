@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/shell/reply.h"
+
+#include "cli/client/json_member.h"
+#include "cli/shell/pages.h"
+
+static void print_line(struct pl_bytes text, FILE *out)
+{
+    fwrite(text.data, 1, text.len, out);
+    fputc('\n', out);
+}
+
+/* ---- for a person ----------------------------------------------------------------------------------- */
+
+static bool is_for_one_item(const struct pl_shell_reply *reply)
+{
+    return reply->verb == &pl_verbs[PL_VERB_GET];
+}
+
+static void show_object(struct pl_bytes json, FILE *out)
+{
+    struct pl_grid grid = { 0 };
+
+    if (json.data[0] == '{' && pl_grid_add_row(&grid, json, NULL) == 0 && grid.column_count > 0)
+        pl_grid_print_upright(&grid, out);
+    else
+        print_line(json, out);
+    pl_grid_deinit(&grid);
+}
+
+static void show_page(struct pl_shell_reply *reply)
+{
+    int columns, lines;
+
+    pl_terminal_size(&columns, &lines);
+    if (reply->grid.row_count > 0)
+        pl_grid_print(&reply->grid, columns, reply->out);
+    pl_grid_clear(&reply->grid);
+    reply->enough = !pl_pager_show(&reply->pager, &reply->out);
+}
+
+static void show_end(const struct pl_shell_reply *reply)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_bytes json = pl_buf_view(&reply->end);
+    struct pl_bytes count = pl_json_member_find(json, "count", &arena),
+                    scanned = pl_json_member_find(json, "scanned", &arena);
+    struct pl_bytes next = pl_json_member_find(json, "next", &arena),
+                    capacity = pl_json_member_find(json, "capacity", &arena);
+    struct pl_bytes unprocessed = pl_json_member_find(json, "unprocessed", &arena);
+
+    if (is_for_one_item(reply) && reply->row_count == 0)
+        fputs("there is no such item\n", reply->out);
+    if (count.len > 0)
+        fprintf(reply->out, "%.*s row%s", (int)count.len, count.data,
+                pl_bytes_equal(count, pl_str("1")) ? "" : "s");
+    if (scanned.len > 0 && !pl_bytes_equal(count, scanned))
+        fprintf(reply->out, " of %.*s scanned", (int)scanned.len, scanned.data);
+    if (capacity.len > 0)
+        fprintf(reply->out, "%scapacity %.*s", count.len > 0 ? ", " : "", (int)capacity.len, capacity.data);
+    fputc('\n', reply->out);
+    if (next.len > 0)
+        fprintf(reply->out, "there is more: add  AFTER %.*s\n", (int)next.len, next.data);
+    if (unprocessed.len > 0)
+        fprintf(reply->out, "not processed, send again: %.*s\n", (int)unprocessed.len, unprocessed.data);
+    pl_arena_deinit(&arena);
+}
+
+static void take_for_person(struct pl_shell_reply *reply, const struct pl_reply_line *line)
+{
+    switch (line->kind) {
+    case PL_REPLY_OK:
+        if (line->text.len > 0)
+            show_object(line->text, reply->out);
+        else
+            fputs(is_for_one_item(reply) ? "there is no such item\n" : "OK\n", reply->out);
+        break;
+    case PL_REPLY_ERR:
+        show_page(reply);
+        fprintf(reply->out, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
+        break;
+    case PL_REPLY_ROW:
+        if (pl_grid_add_row(&reply->grid, line->text, NULL) != 0)
+            print_line(line->text, reply->out);
+        break;
+    case PL_REPLY_END:
+        show_page(reply);
+        break;
+    }
+}
+
+/* ---- for a program ---------------------------------------------------------------------------------- */
+
+static void note(const char *what, struct pl_bytes json)
+{
+    if (json.len == 0)
+        return;
+    fflush(stdout);
+    fprintf(stderr, "%s %.*s\n", what, (int)json.len, json.data);
+}
+
+static void take_for_program(const struct pl_shell_reply *reply, const struct pl_reply_line *line)
+{
+    switch (line->kind) {
+    case PL_REPLY_OK:
+        print_line(line->text.len > 0 ? line->text : pl_str("OK"), stdout);
+        break;
+    case PL_REPLY_ERR:
+        fflush(stdout);
+        fprintf(stderr, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
+        break;
+    case PL_REPLY_ROW:
+        print_line(line->text, stdout);
+        break;
+    case PL_REPLY_END:
+        break;
+    }
+}
+
+/* A program gets the rows. When there are none, it gets the END. */
+static void finish_for_program(struct pl_shell_reply *reply)
+{
+    struct pl_bytes end = pl_buf_view(&reply->end);
+    struct pl_arena arena = { 0 };
+    struct pl_bytes unprocessed = pl_json_member_find(end, "unprocessed", &arena);
+
+    if (reply->row_count == 0) {
+        print_line(end, stdout);
+    } else {
+        note("there is more: AFTER", pl_json_member_find(end, "next", &arena));
+        note("left out:", unprocessed);
+    }
+    reply->failed |= unprocessed.len > 0;
+    pl_arena_deinit(&arena);
+}
+
+/* ---- the interface ---------------------------------------------------------------------------------- */
+
+void pl_shell_reply_open(struct pl_shell_reply *reply, bool pager)
+{
+    reply->out = pl_pager_open(&reply->pager, pager);
+}
+
+static void take_end(struct pl_shell_reply *reply, struct pl_bytes end)
+{
+    if (reply->all_pages)
+        pl_pages_add(&reply->end, end, &reply->next);
+    else
+        pl_buf_append_bytes(&reply->end, end);
+}
+
+int pl_shell_reply_take(struct pl_shell_reply *reply, const struct pl_reply_line *line, struct pl_reason *why)
+{
+    reply->row_count += line->kind == PL_REPLY_ROW;
+    reply->failed |= line->kind == PL_REPLY_ERR;
+    if (reply->person)
+        take_for_person(reply, line);
+    else
+        take_for_program(reply, line);
+    if (line->kind == PL_REPLY_END)
+        take_end(reply, line->text);
+    if (pl_buf_status(&reply->end) == 0 && pl_buf_status(&reply->next) == 0)
+        return 0;
+    return pl_reason_set(why, PL_ENOMEM, "out of memory");
+}
+
+void pl_shell_reply_finish(struct pl_shell_reply *reply)
+{
+    if (reply->end.len == 0)
+        return;
+    if (reply->person)
+        show_end(reply);
+    else
+        finish_for_program(reply);
+}
+
+void pl_shell_reply_close(struct pl_shell_reply *reply)
+{
+    pl_pager_close(&reply->pager);
+    pl_buf_deinit(&reply->end);
+    pl_buf_deinit(&reply->next);
+    pl_grid_deinit(&reply->grid);
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/backup.h"
+#include "cli/format/output.h"
+#include "cli/transfer/backup_reader.h"
+#include "cli/transfer/progress.h"
+#include "cli/transfer/transfer.h"
+#include "node/scripts.h"
+#include "storage/disk/backup_block.h"
+
+#include <sys/stat.h>
+
+/* Append a block with these modules, or the empty last block. */
+static int append_block(struct pl_buf *out, struct pl_bytes modules, uint64_t *chain)
+{
+    static const char header[PL_BACKUP_HEADER_BYTES];
+    struct pl_buf block = { 0 };
+    int rc;
+
+    pl_buf_append(&block, header, sizeof header);
+    rc = pl_buf_status(&block) != 0 ? PL_ENOMEM : pl_backup_add_modules(&block, modules);
+    if (rc == 0) {
+        pl_backup_block_seal(&block, chain);
+        pl_buf_append_bytes(out, pl_buf_view(&block));
+    }
+    pl_buf_deinit(&block);
+    return rc;
+}
+
+/*
+ * A single server's directory holds no modules, so those of --scripts are added here. They are not loaded, because
+ * that could change the tables.
+ */
+static int append_end(const struct pl_backup_reader *reader, struct pl_bytes modules, uint64_t chain,
+                      struct pl_buf *out)
+{
+    int rc = 0;
+
+    if (reader->modules.len == 0 && modules.len > 0)
+        rc = append_block(out, modules, &chain);
+    else if (reader->modules.len == 0 && reader->manifest.needs_modules)
+        pl_progress_note("warning: the backup lacks the Lua modules of its tables: keep a copy of them%s",
+                         reader->db->directory != NULL ? ", or add --scripts DIR" : "");
+    return rc != 0 ? rc : append_block(out, pl_str(""), &chain);
+}
+
+static int write_blocks(struct pl_backup_reader *reader, struct pl_bytes modules, const char *folder,
+                        struct pl_progress_meter *meter, struct pl_reason *why)
+{
+    uint64_t chain = reader->chain;
+    struct pl_output output;
+    char path[PATH_MAX];
+    int rc = pl_path_format(path, why, "%s/" PL_BACKUP_BLOCKS, folder);
+
+    if (rc == 0)
+        rc = pl_output_open(&output, path, why);
+    if (rc != 0)
+        return rc;
+    while (rc == 0 && (rc = pl_backup_reader_next_block(reader, why)) == 1) {
+        if (reader->ended) {
+            rc = append_end(reader, modules, chain, &output.pending);
+            continue;
+        }
+        chain = reader->chain;
+        pl_buf_append_bytes(&output.pending, pl_buf_view(&reader->block));
+        rc = pl_output_drain(&output, why);
+        if (rc == 0)
+            rc = pl_progress_show(meter, reader->item_count, why);
+    }
+    return pl_output_close(&output, rc, why);
+}
+
+static int fill(struct pl_database *db, struct pl_bytes modules, const char *folder,
+                struct pl_progress_meter *meter, struct pl_reason *why)
+{
+    struct pl_backup_reader reader;
+    int rc = pl_backup_reader_request(&reader, db, "", why);
+
+    meter->total = reader.manifest.item_count;
+    if (rc == 0)
+        rc = write_blocks(&reader, modules, folder, meter, why);
+    if (rc == 0)
+        rc = pl_output_write_file(folder, PL_BACKUP_MANIFEST, pl_buf_view(&reader.manifest_text), why);
+    if (rc == 0)
+        pl_backup_manifest_warn(&reader.manifest);
+    pl_backup_reader_close(&reader);
+    return rc != 0 ? rc : pl_backup_verify(folder, why);
+}
+
+int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why)
+{
+    struct pl_progress_meter meter = pl_progress_begin("backed up", 0);
+    struct pl_scripts scripts = { 0 };
+    struct pl_new_folder folder;
+    int rc = transfer->scripts == NULL ? 0 : pl_scripts_read(&scripts, transfer->scripts, why);
+
+    umask(0077); /* as private as a data directory */
+    if (rc == 0)
+        rc = pl_new_folder_open(&folder, transfer->path, why);
+    if (rc == 0)
+        rc = pl_new_folder_close(&folder, fill(db, pl_buf_view(&scripts.packed), folder.staging, &meter, why),
+                                 PL_BACKUP_MANIFEST, why);
+    if (rc == 0)
+        pl_progress_end(&meter, meter.total, "to", transfer->path);
+    pl_scripts_deinit(&scripts);
+    return rc;
+}

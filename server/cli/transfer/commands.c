@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/transfer/commands.h"
+
+#include "cli/format/cancel.h"
+#include "cli/transfer/progress.h"
+#include "cli/transfer/transfer.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { EXIT_USAGE = 2, WORDS_MAX = 2 };
+enum { EXPORT = 1, IMPORT = 2, BACKUP = 4, RESTORE = 8, ALL = 15 };
+
+static const struct command {
+    const char *name;
+    unsigned bit;
+    int (*run)(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+    const char *expected;
+} commands[] = {
+    { "export", EXPORT, pl_transfer_export, "TABLE [FILE]" },
+    { "import", IMPORT, pl_transfer_import, "TABLE [FILE]" },
+    { "backup", BACKUP, pl_transfer_backup, "one FOLDER" },
+    { "restore", RESTORE, pl_transfer_restore_table, "FOLDER DATA without flags, or --table NAME FOLDER" },
+};
+
+enum flag_name {
+    CONNECT,
+    USER,
+    TLS,
+    TLS_CA,
+    DATA,
+    SCRIPTS,
+    FORMAT,
+    DRY_RUN,
+    RAW,
+    SOURCE,
+    ANY_ORDER,
+    ENCODING,
+    DELIMITER,
+    DECIMAL,
+    DATES,
+    TYPE,
+    NULL_WORD,
+    HEADER,
+    QUOTES,
+    REJECTED,
+    PROGRESS,
+    TABLE,
+    AS,
+    AT,
+    FLAG_COUNT
+};
+
+/* An argument with bars is a choice, in the order of the values that its words stand for. A switch has an empty argument. */
+static const struct flag {
+    const char *name, *argument;
+    unsigned commands;
+    const char *help;
+} flags[FLAG_COUNT] = {
+    [CONNECT] = { "--connect", "HOST:PORT,...", ALL, "the server, or nodes of a cluster [127.0.0.1:7890]" },
+    [USER] = { "--user", "ID", ALL, "authenticate with this access key" },
+    [TLS] = { "--tls", "", ALL, PL_TLS_HELP },
+    [TLS_CA] = { "--tls-ca", "FILE", ALL, PL_TLS_CA_HELP },
+    [DATA] = { "--data", "DIR", ALL, "use a data directory that no server has open; backup takes several" },
+    [SCRIPTS] = { "--scripts", "DIR", IMPORT | BACKUP, "with --data: the Lua modules of its tables" },
+    [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", EXPORT | IMPORT,
+                 "the file format [from the file's name or content]" },
+    [DRY_RUN] = { "--dry-run", "", IMPORT, "show the types and the first items, and write nothing" },
+    [RAW] = { "--raw", "", IMPORT, "skip before_write and triggers" },
+    [SOURCE] = { "--source", "NAME", IMPORT, "the table or array to read, if the input has several" },
+    [ANY_ORDER] = { "--any-order", "", IMPORT, "accept an incremental S3 export out of order" },
+    [ENCODING] = { "--encoding", "NAME", IMPORT, "the encoding if it is not Unicode, such as windows-1252" },
+    [DELIMITER] = { "--delimiter", "CHARACTER", IMPORT, "CSV: the character between cells, or tab" },
+    [DECIMAL] = { "--decimal", "point|comma", IMPORT, "CSV: the decimal mark; COLUMN:point for one column" },
+    [DATES] = { "--dates", "dmy|mdy|text", IMPORT, "CSV: how to read dates such as 01/02/2026" },
+    [TYPE] = { "--type", "COLUMN:TYPE", IMPORT, "CSV: a column's type, such as S, N or JSON; repeatable" },
+    [NULL_WORD] = { "--null", "WORD", IMPORT, "CSV: text that means a missing value; repeatable" },
+    [HEADER] = { "--header", "LINE", IMPORT, "CSV: the line number of the header" },
+    [QUOTES] = { "--quotes", "csv|none", IMPORT, "CSV: whether double quotes enclose cells" },
+    [REJECTED] = { "--rejected", "FILE", IMPORT, "write rejected rows to this file [FILE.rejected]" },
+    [PROGRESS] = { "--progress", "FILE", IMPORT, "save the position for resuming here [FILE.progress]" },
+    [TABLE] = { "--table", "NAME", RESTORE, "restore only this table, into an existing database" },
+    [AS] = { "--as", "NAME", RESTORE, "the name of the restored table" },
+    [AT] = { "--at", "TIME", RESTORE, "from the table's history: 2026-01-31T12:00:00Z, 10m (ago) or latest" },
+};
+
+struct arguments {
+    const struct command *command;
+    const char *values[FLAG_COUNT], *words[WORDS_MAX];
+    int choices[FLAG_COUNT]; /* from 1; 0: not given */
+    int word_count, flag_count;
+    const char **directories; /* all values of --data */
+    size_t directory_count;
+    struct pl_transfer transfer;
+    struct pl_reason why;
+};
+
+static const struct command *find_command(const char *name)
+{
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+        if (strcmp(commands[i].name, name) == 0)
+            return &commands[i];
+    return NULL;
+}
+
+void pl_transfer_print_flags(const char *name, FILE *out)
+{
+    const struct command *command = find_command(name);
+
+    for (const struct flag *flag = flags; command != NULL && flag < flags + FLAG_COUNT; flag++)
+        if (flag->commands & command->bit)
+            fprintf(out, "  %s %-*s %s\n", flag->name, 35 - (int)strlen(flag->name), flag->argument,
+                    flag->help);
+}
+
+/* ---- reading the command line ----------------------------------------------------------------------- */
+
+static int find_choice(const char *choices, const char *word)
+{
+    for (int number = 1;; number++) {
+        size_t len = strcspn(choices, "|");
+
+        if (pl_bytes_equal(pl_bytes(choices, len), pl_str(word)))
+            return number;
+        if (choices[len] == '\0')
+            return 0;
+        choices += len + 1;
+    }
+}
+
+/* NULL: the flag has only one value. */
+static struct pl_option_list *list_for(struct pl_read_options *options, int flag, const char *value)
+{
+    if (flag == DECIMAL && strchr(value, ':') != NULL)
+        return &options->decimals;
+    return flag == TYPE ? &options->types : flag == NULL_WORD ? &options->nulls : NULL;
+}
+
+static int take_value(struct arguments *a, int i, const char *value)
+{
+    struct pl_option_list *list = list_for(&a->transfer.read_options, i, value);
+
+    if (list != NULL)
+        list->values[list->count++] = value;
+    else
+        a->choices[i] = find_choice(flags[i].argument, value);
+    if (i == FORMAT && strcasecmp(value, "ion") == 0)
+        return pl_reason_set(&a->why, PL_EINVALID, "Amazon Ion is not supported: use DynamoDB's JSON");
+    if (value[0] == '\0' || (list == NULL && a->choices[i] == 0 && strchr(flags[i].argument, '|') != NULL))
+        return pl_reason_set(&a->why, PL_EINVALID, "expected %s after %s", flags[i].argument, flags[i].name);
+    if (i == DATA)
+        a->directories[a->directory_count++] = value;
+    a->values[i] = value;
+    return 0;
+}
+
+/* Take the flag at `args[*at]`, and advance `*at` if its value is the next argument. */
+static int take_flag(struct arguments *a, int count, char **args, int *at)
+{
+    const char *arg = args[*at];
+    struct pl_bytes name = pl_bytes(arg, strcspn(arg, "="));
+    bool has_value = arg[name.len] == '=';
+    int i = 0;
+
+    while (i < FLAG_COUNT &&
+           !(flags[i].commands & a->command->bit && pl_bytes_equal(name, pl_str(flags[i].name))))
+        i++;
+    if (i == FLAG_COUNT)
+        return pl_reason_set(&a->why, PL_EINVALID, "there is no flag %.*s: see perilune help %s",
+                             (int)name.len, name.data, a->command->name);
+    a->flag_count++;
+    if (flags[i].argument[0] != '\0')
+        return take_value(a, i, has_value ? arg + name.len + 1 : ++*at < count ? args[*at] : "");
+    a->values[i] = arg;
+    return has_value ? pl_reason_set(&a->why, PL_EINVALID, "%s takes no value", flags[i].name) : 0;
+}
+
+static int wrong_words(struct arguments *a)
+{
+    return pl_reason_set(&a->why, PL_EINVALID, "expected %s: see perilune help %s", a->command->expected,
+                         a->command->name);
+}
+
+static int split(struct arguments *a, int count, char **args)
+{
+    bool only_words = false;
+    int rc = 0;
+
+    for (int i = 0; i < count && rc == 0; i++) {
+        const char *arg = args[i];
+
+        if (strcmp(arg, "--") == 0)
+            only_words = true;
+        else if (!only_words && arg[0] == '-' && arg[1] != '\0')
+            rc = take_flag(a, count, args, &i);
+        else if (a->word_count < WORDS_MAX)
+            a->words[a->word_count++] = arg;
+        else
+            rc = wrong_words(a);
+    }
+    return rc;
+}
+
+static int assign_words(struct arguments *a)
+{
+    struct pl_transfer *transfer = &a->transfer;
+
+    if (a->command->bit & (EXPORT | IMPORT)) {
+        transfer->table = a->words[0];
+        transfer->path = a->word_count == 2 && strcmp(a->words[1], "-") != 0 ? a->words[1] : NULL;
+        return a->word_count > 0 ? 0 : wrong_words(a);
+    }
+    transfer->table = a->values[TABLE];
+    transfer->path = a->words[0];
+    transfer->destination = a->words[1];
+    if (a->values[AT] != NULL && (transfer->table == NULL || a->values[AS] == NULL || a->word_count > 0))
+        return pl_reason_set(&a->why, PL_EINVALID, "--at needs --table and --as, and takes no FOLDER");
+    if (a->values[AT] != NULL) {
+        const char *problem = pl_transfer_read_time(a->values[AT], &transfer->at_ms);
+
+        return problem == NULL ? 0 : pl_reason_set(&a->why, PL_EINVALID, "%s", problem);
+    }
+    if (a->command->bit == RESTORE && transfer->table == NULL)
+        return a->word_count == 2 && a->flag_count == 0 ? 0 : wrong_words(a);
+    return a->word_count == 1 ? 0 : wrong_words(a);
+}
+
+static bool has_any(const struct arguments *a, enum flag_name first, enum flag_name last)
+{
+    while (first <= last && a->values[first] == NULL)
+        first++;
+    return first <= last;
+}
+
+/* Returns 0 if `text` is NULL or not a number. */
+static uint64_t read_line_number(const char *text)
+{
+    return text != NULL && text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
+}
+
+/* 0: it is none. */
+static char read_delimiter(const char *text)
+{
+    if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
+        return '\t';
+    return text[1] == '\0' && strchr("\"\r\n", text[0]) == NULL ? text[0] : '\0';
+}
+
+static void assign_flags(struct arguments *a)
+{
+    struct pl_transfer *transfer = &a->transfer;
+
+    transfer->database.addresses = a->values[CONNECT] != NULL ? a->values[CONNECT] : "127.0.0.1:7890";
+    transfer->database.user = a->values[USER];
+    transfer->database.tls =
+        (struct pl_tls_options){ .is_on = a->values[TLS] != NULL, .authorities_path = a->values[TLS_CA] };
+    transfer->database.directory =
+        (struct pl_directory_options){ .path = a->values[DATA],
+                                       .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
+                                       .writes = a->command->bit & (IMPORT | RESTORE) };
+    if (a->command->bit == BACKUP && a->directory_count > 1) {
+        transfer->database.directory.companions = a->directories;
+        transfer->database.directory.companion_count = a->directory_count - 1; /* the last one is `path` */
+    }
+    transfer->format =
+        a->values[FORMAT] == NULL && has_any(a, DELIMITER, QUOTES) ? PL_FORMAT_CSV : a->choices[FORMAT];
+    transfer->is_raw = a->values[RAW] != NULL;
+    transfer->allows_any_order = a->values[ANY_ORDER] != NULL;
+    transfer->is_dry_run = a->values[DRY_RUN] != NULL;
+    if (transfer->is_dry_run) /* loading modules could create or alter tables */
+        transfer->database.directory = (struct pl_directory_options){ .path = a->values[DATA] };
+    transfer->new_name = a->values[AS] != NULL ? a->values[AS] : transfer->table;
+    transfer->scripts = a->values[SCRIPTS];
+    transfer->rejected_path = a->values[REJECTED];
+    transfer->progress_path = a->values[PROGRESS];
+    transfer->read_options.encoding = a->values[ENCODING];
+    transfer->read_options.delimiter =
+        a->values[DELIMITER] != NULL ? read_delimiter(a->values[DELIMITER]) : '\0';
+    transfer->read_options.decimal = a->choices[DECIMAL];
+    transfer->read_options.dates = a->choices[DATES];
+    transfer->read_options.quotes = a->choices[QUOTES];
+    transfer->read_options.header_line = read_line_number(a->values[HEADER]);
+    transfer->read_options.source = a->values[SOURCE];
+}
+
+/* NULL: they fit together. */
+static const char *find_conflict(const struct arguments *a)
+{
+    const struct pl_transfer *transfer = &a->transfer;
+
+    if (a->values[DATA] != NULL && (a->values[CONNECT] != NULL || a->values[USER] != NULL))
+        return "--data goes with neither --connect nor --user";
+    if (a->values[DATA] != NULL && has_any(a, TLS, TLS_CA))
+        return "--tls and --tls-ca apply to a server, not to --data";
+    if (a->values[DATA] != NULL && a->values[AT] != NULL) /* a directory at rest does no background work */
+        return "--at needs a running server: start one with perilune serve --data, and use --connect";
+    if (a->values[SCRIPTS] != NULL && a->values[DATA] == NULL)
+        return "--scripts requires --data: a running server uses its own modules";
+    if (has_any(a, DELIMITER, TYPE) && transfer->format != PL_FORMAT_CSV)
+        return "--delimiter, --decimal, --dates and --type apply only to CSV";
+    if (has_any(a, NULL_WORD, QUOTES) && transfer->format != PL_FORMAT_CSV)
+        return "--null, --header and --quotes apply only to CSV";
+    if (a->values[HEADER] != NULL && transfer->read_options.header_line == 0)
+        return "expected a line number after --header";
+    if (a->values[DELIMITER] != NULL && transfer->read_options.delimiter == '\0')
+        return "expected one ASCII character, or tab, after --delimiter";
+    if (transfer->format == PL_FORMAT_S3 && transfer->path == NULL)
+        return "--format s3 needs a folder after the table";
+    if (transfer->table != NULL && !(pl_table_name_is_valid(pl_str(transfer->table)) &&
+                                     pl_table_name_is_valid(pl_str(transfer->new_name))))
+        return "a table's name has 3 to 255 letters, digits, dots, hyphens and underscores";
+    return NULL;
+}
+
+static int read_arguments(struct arguments *a, int count, char **args)
+{
+    const char *conflict;
+    int rc = split(a, count, args);
+
+    if (rc == 0)
+        rc = assign_words(a);
+    if (rc != 0)
+        return rc;
+    assign_flags(a);
+    conflict = find_conflict(a);
+    return conflict == NULL ? 0 : pl_reason_set(&a->why, PL_EINVALID, "%s", conflict);
+}
+
+/* ---- running ---------------------------------------------------------------------------------------- */
+
+static int run(struct arguments *a)
+{
+    struct pl_database db;
+    int rc;
+
+    pl_cancel_on_signals();
+    if (a->transfer.destination != NULL)
+        return pl_transfer_restore(&a->transfer, &a->why);
+    rc = pl_database_open(&db, &a->transfer.database, &a->why);
+    if (rc == 0)
+        rc = (a->values[AT] != NULL ? pl_transfer_restore_time : a->command->run)(&a->transfer, &db, &a->why);
+    pl_database_close(&db);
+    return rc;
+}
+
+int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_secret_fn configured)
+{
+    size_t capacity = (size_t)arg_count + 1;
+    const char **types = calloc(capacity, sizeof *types), **decimals = calloc(capacity, sizeof *decimals),
+               **nulls = calloc(capacity, sizeof *nulls),
+               **directories = calloc(capacity, sizeof *directories);
+    struct pl_read_options lists = { .types.values = types,
+                                     .decimals.values = decimals,
+                                     .nulls.values = nulls };
+    struct arguments a = { .command = find_command(command),
+                           .directories = directories,
+                           .transfer = { .database.find_secret = configured, .read_options = lists } };
+    int rc = types == NULL || decimals == NULL || nulls == NULL || directories == NULL
+                 ? PL_ENOMEM
+                 : read_arguments(&a, arg_count, args);
+    int failure = rc == PL_EINVALID ? EXIT_USAGE : EXIT_FAILURE;
+
+    if (rc == 0)
+        rc = run(&a);
+    if (rc != 0)
+        pl_progress_note("perilune %s: %s", command, pl_reason_text(&a.why, rc));
+    free(types);
+    free(decimals);
+    free(nulls);
+    free(directories);
+    return rc == 0 ? EXIT_SUCCESS : failure;
+}

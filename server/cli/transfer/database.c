@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/transfer/database.h"
+
+#include "cli/format/cancel.h"
+#include "cli/transfer/progress.h"
+#include "daemon/backup/ring_snapshot.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { PATIENCE_MS = 30000, RETRY_US = 50000 };
+
+/* ---- connecting ------------------------------------------------------------------------------------- */
+
+int pl_database_open(struct pl_database *db, const struct pl_database_options *options, struct pl_reason *why)
+{
+    int rc;
+
+    *db = (struct pl_database){ .client.fd = -1,
+                                .connector = { .user = options->user, .gives_up = pl_cancel_was_requested } };
+    if (options->directory.path != NULL)
+        return pl_directory_open(&options->directory, &db->directory, &db->client.fd, why);
+    rc = pl_address_parse_list(options->addresses, &db->connector.nodes, why);
+    if (rc == 0)
+        rc = pl_tls_options_load(&options->tls, &db->connector.tls, why);
+    if (rc == 0 && options->user != NULL)
+        rc = pl_shell_secret_find(pl_str(options->user), options->find_secret, &db->connector.secret, why);
+    return rc != 0 ? rc : pl_connector_connect(&db->connector, &db->client, why);
+}
+
+void pl_database_close(struct pl_database *db)
+{
+    pl_shell_client_close(&db->client);
+    pl_directory_close(db->directory);
+    pl_connector_deinit(&db->connector);
+}
+
+/* ---- replies ---------------------------------------------------------------------------------------- */
+
+static bool says(struct pl_bytes sentence, const char *words)
+{
+    return memmem(sentence.data, sentence.len, words, strlen(words)) != NULL;
+}
+
+/* Several failures share a code. These stand for theirs. */
+static int error_of(struct pl_bytes code, struct pl_bytes sentence)
+{
+    static const int known[] = { PL_EINVALID,  PL_ESYNTAX,   PL_EREJECTED, PL_ESCRIPT,    PL_ECOLLECTION,
+                                 PL_ENOTABLE,  PL_EINUSE,    PL_ENEEDAUTH, PL_ENOTLEADER, PL_ETHROUGHPUT,
+                                 PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED,   PL_EEXISTS };
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (pl_bytes_equal(code, pl_str(pl_error_code(known[i]))))
+            return known[i];
+    return says(sentence, "may or may not") ? PL_EUNSURE : PL_EIO;
+}
+
+static int read_error(struct pl_bytes text, struct pl_reason *why)
+{
+    const char *space = memchr(text.data, ' ', text.len);
+    size_t code_len = space == NULL ? text.len : (size_t)(space - text.data);
+    struct pl_bytes sentence = pl_bytes_trim(pl_bytes(text.data + code_len, text.len - code_len));
+    int rc = error_of(pl_bytes(text.data, code_len), sentence);
+
+    if (rc == PL_ESCRIPT && says(sentence, "module with") && says(sentence, "is not loaded"))
+        return pl_reason_set(why, PL_ECONFIG, "%.*s: --scripts must name its folder", (int)sentence.len,
+                             sentence.data);
+    /* A cluster that cannot enable a feature refuses every row, so the command must stop. */
+    if (rc == PL_EINVALID && pl_bytes_has_prefix(sentence, pl_str("the feature ")))
+        rc = PL_ECONFIG;
+    /* The dash takes the place of the leader's address, and means nothing to a person. */
+    if (rc == PL_ENOTLEADER && pl_bytes_has_prefix(sentence, pl_str("- ")))
+        sentence = pl_bytes(sentence.data + 2, sentence.len - 2);
+    if (rc == PL_ECLOSED && pl_bytes_has_prefix(sentence, pl_str(PL_NO_SNAPSHOT)))
+        rc = PL_EIO; /* the server has tried for long enough */
+    if (rc == PL_ENEEDAUTH)
+        return pl_reason_set(why, rc, "the server asks for an access key: add --user ID");
+    return pl_reason_set(why, rc, "%.*s", (int)sentence.len, sentence.data);
+}
+
+int pl_database_receive(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why)
+{
+    int rc = pl_shell_client_receive(&db->client, out, why);
+
+    if (rc != 0 && pl_cancel_was_requested())
+        return pl_reason_set(why, PL_ECANCELLED, "interrupted");
+    if (rc != 0)
+        return rc == PL_ECLOSED ? rc : PL_EIO;
+    if (out->kind == PL_REPLY_ERR)
+        return read_error(out->text, why);
+    db->failing_since_ms = 0;
+    return 0;
+}
+
+/* ---- asking again ----------------------------------------------------------------------------------- */
+
+static bool is_transient(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EUNSURE || rc == PL_ECLOSED || rc == PL_ETHROUGHPUT ||
+           rc == PL_EOVERLOAD || rc == PL_ECONFLICT;
+}
+
+/* If no node answers, the original failure `rc` is the better explanation. */
+static int reconnect(struct pl_database *db, int rc, struct pl_reason *why)
+{
+    struct pl_reason failure;
+    int result = pl_connector_connect(&db->connector, &db->client, &failure);
+
+    if (result == PL_ECONFIG || result == PL_ECANCELLED)
+        return pl_reason_set(why, result, "%s", failure.text);
+    return result == 0 ? 0 : rc;
+}
+
+int pl_database_recover(struct pl_database *db, int rc, struct pl_reason *why)
+{
+    uint64_t now_ms = pl_progress_now_ms();
+
+    if (db->failing_since_ms == 0 || rc == PL_ETHROUGHPUT)
+        db->failing_since_ms = now_ms;
+    if (!is_transient(rc) || now_ms - db->failing_since_ms > PATIENCE_MS ||
+        (db->directory != NULL && rc != PL_ETHROUGHPUT))
+        return rc;
+    usleep(RETRY_US);
+    if (rc == PL_ENOTLEADER)
+        pl_connector_redirect(&db->connector, &db->client, why->text);
+    rc = db->client.fd < 0 ? reconnect(db, rc, why) : 0;
+    if (rc != 0)
+        return rc;
+    why->text[0] = '\0';
+    return pl_cancel_check(why);
+}
+
+int pl_database_ask(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why,
+                    const char *format, ...)
+{
+    va_list args;
+    char *request;
+    int rc;
+
+    va_start(args, format);
+    rc = vasprintf(&request, format, args);
+    va_end(args);
+    if (rc < 0)
+        return PL_ENOMEM;
+    do {
+        rc = pl_shell_client_queue(&db->client, pl_str(request), why);
+        if (rc == 0)
+            rc = pl_database_receive(db, out, why);
+    } while (rc != 0 && (rc = pl_database_recover(db, rc, why)) == 0);
+    free(request);
+    return rc;
+}

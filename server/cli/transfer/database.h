@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSFER_DATABASE_H
+#define PL_TRANSFER_DATABASE_H
+
+#include "cli/client/connector.h"
+#include "cli/client/secret.h"
+#include "cli/client/tls_options.h"
+#include "cli/transfer/directory.h"
+
+struct pl_database_options {
+    struct pl_directory_options directory; /* without a path: a server */
+    const char *addresses;                 /* HOST:PORT,... */
+    const char *user;                      /* NULL: none */
+    pl_shell_secret_fn find_secret;
+    struct pl_tls_options tls;
+};
+
+/** A command's connection: to a directory at rest, a server, or whichever node of a cluster can do the work. */
+struct pl_database {
+    struct pl_shell_client client;
+    struct pl_connector connector;
+    struct pl_directory *directory;
+    uint64_t failing_since_ms; /* 0: the last request was done */
+};
+
+/** `options` are kept. Close it after a failure too. */
+int pl_database_open(struct pl_database *db, const struct pl_database_options *options,
+                     struct pl_reason *why);
+void pl_database_close(struct pl_database *db);
+
+/** The next line of a reply, good until the next call. An ERR is a failure with the server's code and sentence. */
+int pl_database_receive(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why);
+
+/**
+ * After the failure `rc` with the sentence `why`, when no reply is outstanding: wait a moment, and connect anew if
+ * need be. 0: it is transient (a failover, a lost connection, used-up throughput), so ask again. It gives up
+ * after 30 s of failures, except for throughput.
+ */
+int pl_database_recover(struct pl_database *db, int rc, struct pl_reason *why);
+
+/** Send a request until it is answered, and receive the first line. */
+int pl_database_ask(struct pl_database *db, struct pl_reply_line *out, struct pl_reason *why,
+                    const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+#endif

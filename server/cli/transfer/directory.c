@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/transfer/directory.h"
+
+#include "cli/transfer/progress.h"
+#include "daemon/io_thread.h"
+#include "daemon/line/connection.h"
+#include "node/backup/offline_backup.h"
+
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Without threads a checkpoint holds up the writes, so these bound the memory of an import. */
+enum {
+    CHECKPOINT_BYTES = 32 << 20,
+    TRANSACTION_BYTES = 4 << 20,
+    IN_FLIGHT_MAX = 1024,
+    LINE_BYTES_MAX = 64 << 20
+};
+
+struct pl_directory {
+    struct pl_disk system, disk;
+    struct pl_node *node;
+    struct pl_loop *loop;
+    struct pl_directory *companions; /* without loops */
+    struct pl_node **companion_nodes;
+    uint32_t companion_count; /* that are open */
+};
+
+/* A directory is made only where modules define the tables to import into. */
+static int look(struct pl_directory *directory, const struct pl_directory_options *options, bool *member,
+                struct pl_reason *why)
+{
+    struct pl_datadir_facts facts = { 0 };
+    int rc = pl_datadir_look(&directory->system, options->path, &facts, why);
+
+    *member = facts.node != 0;
+    if (rc == PL_ENOTFOUND)
+        return options->scripts != NULL
+                   ? 0
+                   : pl_reason_set(why, rc, "there is no data directory at %s", options->path);
+    if (rc == 0 && *member && options->writes)
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "%s belongs to node %s of a cluster: write through a running node, with --connect", options->path,
+            facts.name);
+    return rc;
+}
+
+static int open_node(struct pl_directory *directory, const struct pl_directory_options *given,
+                     struct pl_reason *why)
+{
+    static const struct pl_node_cluster without_links;
+    struct pl_node_options options = { .settings = { .path = given->path, .scripts = given->scripts },
+                                       .checkpoint_journal_bytes = CHECKPOINT_BYTES,
+                                       .transaction_bytes_max = TRANSACTION_BYTES,
+                                       .no_background_work = true,
+                                       .read_only = !given->writes && access(given->path, W_OK) != 0,
+                                       .companions = directory->companion_nodes,
+                                       .companion_count = directory->companion_count,
+                                       .clock = pl_clock_system(),
+                                       .random = pl_random_system(),
+                                       .disk = &directory->disk };
+    bool member;
+    int rc;
+
+    directory->system = pl_disk_system();
+    directory->disk = options.read_only ? pl_disk_read_only(&directory->system) : directory->system;
+    rc = look(directory, given, &member, why);
+    options.cluster = member ? &without_links : NULL;
+    if (rc == 0)
+        rc = pl_node_open(&options, &directory->node, why);
+    if (rc == PL_ELOCKED)
+        return pl_reason_set(why, rc, "another process has %s open: if it is a server, use --connect",
+                             given->path);
+    return rc;
+}
+
+static int open_companions(struct pl_directory *directory, const struct pl_directory_options *options,
+                           struct pl_reason *why)
+{
+    directory->companions = calloc(options->companion_count + 1, sizeof *directory->companions);
+    directory->companion_nodes = calloc(options->companion_count + 1, sizeof(struct pl_node *));
+    if (directory->companions == NULL || directory->companion_nodes == NULL)
+        return PL_ENOMEM;
+    for (size_t i = 0; i < options->companion_count; i++) {
+        struct pl_directory_options other = { .path = options->companions[i] };
+        int rc = open_node(&directory->companions[i], &other, why);
+
+        if (rc != 0)
+            return rc;
+        directory->companion_nodes[directory->companion_count++] = directory->companions[i].node;
+    }
+    return 0;
+}
+
+static int compare_clusters(const struct pl_directory *directory, const struct pl_directory_options *options,
+                            struct pl_reason *why)
+{
+    const struct pl_datadir_facts *first = pl_node_facts(directory->node);
+
+    for (uint32_t i = 0; i < directory->companion_count; i++) {
+        const struct pl_datadir_facts *other = pl_node_facts(directory->companion_nodes[i]);
+
+        if (other->node == 0 || other->partition_count != first->partition_count ||
+            memcmp(other->cluster, first->cluster, sizeof first->cluster) != 0)
+            return pl_reason_set(why, PL_EINVALID, "%s and %s do not belong to the same cluster",
+                                 options->path, options->companions[i]);
+    }
+    return 0;
+}
+
+/* A member's directory is only opened for a backup or an export. */
+static int prepare_member(const struct pl_directory *directory, struct pl_reason *why)
+{
+    bool may_lack_writes;
+    int rc = pl_offline_backup_prepare(directory->node, &may_lack_writes, why);
+
+    if (rc == 0 && may_lack_writes)
+        pl_progress_note(
+            "warning: acknowledged writes may be missing, because other nodes of the cluster may have "
+            "newer data. Start the nodes and use --connect, or give perilune backup a --data for "
+            "each node that is left");
+    return rc;
+}
+
+static int serve(struct pl_directory *directory, int *fd)
+{
+    struct pl_loop_options options = { .node = directory->node,
+                                       .settings = { .in_flight_max = IN_FLIGHT_MAX,
+                                                     .line_bytes_max = LINE_BYTES_MAX },
+                                       .unsent_bytes_max = 1 << 20 };
+    int ends[2], rc = pl_loop_start(&options, &directory->loop);
+
+    if (rc != 0)
+        return rc;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)
+        return PL_ELIMIT;
+    rc = pl_loop_adopt(directory->loop, &pl_connection_kind, ends[0]);
+    if (rc != 0) {
+        close(ends[0]);
+        close(ends[1]);
+        return rc;
+    }
+    *fd = ends[1];
+    return 0;
+}
+
+int pl_directory_open(const struct pl_directory_options *options, struct pl_directory **out, int *fd,
+                      struct pl_reason *why)
+{
+    struct pl_directory *directory = calloc(1, sizeof *directory);
+    int rc = directory == NULL ? PL_ENOMEM : open_companions(directory, options, why);
+
+    if (rc == 0)
+        rc = open_node(directory, options, why);
+    if (rc == 0)
+        rc = compare_clusters(directory, options, why);
+    if (rc == 0 && pl_node_facts(directory->node)->node != 0)
+        rc = prepare_member(directory, why);
+    if (rc == 0)
+        rc = serve(directory, fd);
+    if (rc != 0) {
+        pl_directory_close(directory);
+        return rc;
+    }
+    *out = directory;
+    return 0;
+}
+
+void pl_directory_close(struct pl_directory *directory)
+{
+    if (directory == NULL)
+        return;
+    if (directory->loop != NULL) {
+        pl_loop_stop(directory->loop);
+        pl_loop_join(directory->loop);
+    }
+    pl_node_close(directory->node);
+    for (uint32_t i = 0; i < directory->companion_count; i++)
+        pl_node_close(directory->companion_nodes[i]);
+    free(directory->companions);
+    free(directory->companion_nodes);
+    free(directory);
+}
+
+struct check {
+    struct pl_buf *report;
+    int rc;
+};
+
+static void take_report(void *state, int rc, struct pl_bytes report)
+{
+    struct check *check = state;
+
+    pl_buf_append_bytes(check->report, report);
+    check->rc = rc != 0 ? rc : pl_buf_status(check->report);
+}
+
+int pl_directory_check(const char *path, struct pl_buf *report, struct pl_reason *why)
+{
+    struct pl_directory directory = { 0 };
+    struct pl_attachment *attachment = NULL;
+    struct check check = { .report = report };
+    int rc = open_node(&directory, &(struct pl_directory_options){ .path = path }, why);
+
+    if (rc == 0)
+        rc = pl_node_attach(directory.node, NULL, NULL, &attachment);
+    if (rc == 0)
+        rc = pl_node_check(attachment, take_report, &check);
+    pl_attachment_close(attachment);
+    pl_node_close(directory.node);
+    return rc != 0 ? rc : check.rc;
+}

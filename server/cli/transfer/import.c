@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/format/s3_manifest.h"
+#include "cli/transfer/backup_reader.h"
+#include "cli/transfer/export_order.h"
+#include "cli/transfer/import_state.h"
+#include "cli/transfer/loader.h"
+#include "cli/transfer/preview.h"
+#include "cli/transfer/progress.h"
+
+#include <cjson/cJSON.h>
+#include <inttypes.h>
+
+/*     file ─▸ format ─▸ row_read ─▸ loader ┄▸ row_done ─▸ state     or, in a dry run:     row_read ─▸ preview */
+struct importer {
+    const struct pl_transfer *transfer;
+    struct pl_table *table;
+    struct pl_export_period period; /* of an S3 export */
+    bool was_empty;                 /* the table, when the import began */
+    bool is_resumed;
+    uint64_t unindexed_count;   /* rows that spell an index's key in another letter case */
+    struct pl_reason unindexed; /* about the first of them */
+    struct pl_preview preview;
+    uint64_t skip_count; /* rows that an earlier attempt has done */
+    struct pl_loader loader;
+    struct pl_import_state state;
+    struct pl_progress_meter meter;
+};
+
+/* Of all that DESCRIBE says, formats need the key attributes. */
+static int read_description(struct importer *importer, struct pl_bytes text, struct pl_reason *why)
+{
+    static const char *const members[] = { "table", "partition_key", "sort_key", "indexes", "throughput" };
+    cJSON *description = cJSON_ParseWithLength(text.data, text.len), *definition = cJSON_CreateObject();
+    uint64_t created_ms, item_count;
+    int rc = PL_ENOMEM;
+
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        cJSON_AddItemReferenceToObject(definition, members[i], cJSON_GetObjectItem(description, members[i]));
+    if (definition != NULL)
+        rc = pl_table_from_json(definition, true, &importer->table, why);
+    if (rc == 0 && pl_manifest_count(description, "created_ms", &created_ms))
+        importer->table->created_ms = (int64_t)created_ms;
+    importer->was_empty = pl_manifest_count(description, "items", &item_count) && item_count == 0;
+    cJSON_Delete(definition);
+    cJSON_Delete(description);
+    return rc;
+}
+
+static int find_table(struct importer *importer, struct pl_database *db, struct pl_reason *why)
+{
+    const char *name = importer->transfer->table;
+    struct pl_reply_line reply;
+    int rc = pl_database_ask(db, &reply, why, "DESCRIBE %s", name);
+
+    if (rc == PL_ENOTABLE)
+        return pl_reason_set(why, rc, "there is no table %s: make it first, with CREATE or a Lua module",
+                             name);
+    return rc != 0 ? rc : read_description(importer, reply.text, why);
+}
+
+static uint64_t put_count(const struct pl_import_state *state)
+{
+    return state->row_count - state->rejected_count - state->deleted_count;
+}
+
+static void check_index_keys(struct importer *importer, const struct pl_row *row)
+{
+    struct pl_bytes rest = row->item.bytes, name;
+    struct pl_value value;
+
+    while (pl_attribute_take(&rest, &name, &value)) {
+        const struct pl_key_attribute *key = pl_format_similar_index_key(importer->table, name);
+
+        if (key == NULL || pl_item_find(row->item, key->name, &value))
+            continue;
+        if (importer->unindexed_count++ == 0)
+            (void)pl_reason_set(
+                &importer->unindexed, PL_EINVALID,
+                "%s:%" PRIu64 " has %.*s, but the key of an index is spelled %.*s. Rename the "
+                "attribute in the file, and import it again",
+                row->file, row->line, (int)name.len, name.data, (int)key->name.len, key->name.data);
+        return;
+    }
+}
+
+static int row_read(void *state, const struct pl_row *row, struct pl_reason *why)
+{
+    struct importer *importer = state;
+    int rc;
+
+    if (row->kind == PL_ROW_PUT && importer->table->index_count > 0)
+        check_index_keys(importer, row);
+    if (importer->transfer->is_dry_run)
+        return pl_preview_add(&importer->preview, row, why);
+    if (importer->skip_count > 0) {
+        importer->skip_count--;
+        return 0;
+    }
+    if (importer->state.header.len == 0)
+        pl_buf_append_bytes(&importer->state.header, row->header);
+    rc = pl_loader_add(&importer->loader, row, why);
+    /* An overlong row is reported at once, because skipping the rest of it can take long. */
+    return rc == 0 && row->is_truncated ? pl_loader_flush(&importer->loader, why) : rc;
+}
+
+static int row_done(void *state, const struct pl_row *row, struct pl_reason *why)
+{
+    struct importer *importer = state;
+    int rc = pl_import_state_add(&importer->state, row, why);
+
+    return rc != 0 ? rc : pl_progress_show(&importer->meter, put_count(&importer->state), why);
+}
+
+static int period_read(void *state, const struct pl_export_period *period, struct pl_reason *why)
+{
+    struct importer *importer = state;
+
+    importer->period = *period;
+    return importer->transfer->allows_any_order ? 0 : pl_export_order_check(importer->table, period, why);
+}
+
+static int read_file(struct importer *importer, struct pl_reason *why)
+{
+    struct pl_read_job job = { .path = importer->transfer->path,
+                               .format = importer->transfer->format,
+                               .table = importer->table,
+                               .options = importer->transfer->read_options,
+                               .row = row_read,
+                               .period = period_read,
+                               .note = pl_progress_note,
+                               .state = importer };
+
+    if (job.path != NULL && pl_folder_has(job.path, PL_BACKUP_MANIFEST) &&
+        pl_folder_has(job.path, PL_BACKUP_BLOCKS))
+        return pl_reason_set(why, PL_EINVALID, "%s is a backup: use perilune restore --table %s --as NAME",
+                             job.path, importer->transfer->table);
+    return pl_format_read(&job, why);
+}
+
+static int load_rows(struct importer *importer, struct pl_database *db, struct pl_reason *why)
+{
+    const struct pl_transfer *transfer = importer->transfer;
+    struct pl_reason ignored;
+    int rc;
+
+    importer->skip_count = importer->state.row_count;
+    importer->is_resumed = importer->skip_count > 0;
+    importer->loader = (struct pl_loader){
+        .db = db, .table = transfer->table, .done = row_done, .state = importer, .is_raw = transfer->is_raw
+    };
+    rc = read_file(importer, why);
+    if (rc == 0)
+        rc = pl_loader_flush(&importer->loader, why);
+    else if (!importer->loader.failed && rc != PL_ECANCELLED)
+        (void)pl_loader_flush(&importer->loader, &ignored); /* the rows before a file's damage count */
+    pl_loader_deinit(&importer->loader);
+    if (rc == 0 && importer->period.to_ms != 0)
+        pl_export_order_record(importer->table, &importer->period);
+    return pl_import_state_close(&importer->state, rc, why);
+}
+
+static void report_replaced(const struct importer *importer)
+{
+    uint64_t count = importer->state.replaced_count;
+    const char *rows = count == 1 ? "row" : "rows";
+
+    if (importer->is_resumed || importer->loader.lost_replies)
+        pl_progress_note("up to %" PRIu64
+                         " %s replaced an item with the same key, counting rows that were sent twice",
+                         count, rows);
+    else
+        pl_progress_note("%" PRIu64 " %s replaced an item with the same key%s", count, rows,
+                         importer->was_empty ? ". The table was empty, so check the file for repeated keys"
+                                             : "");
+}
+
+static int tell_result(const struct importer *importer, int rc, struct pl_reason *why)
+{
+    const struct pl_import_state *state = &importer->state;
+    bool is_damaged = rc == PL_ESYNTAX || rc == PL_EINVALID || rc == PL_ECORRUPT || rc == PL_ELIMIT;
+
+    if (rc != 0 && state->row_count > 0)
+        pl_progress_note(
+            "stopped after row %" PRIu64 "%s", state->row_count,
+            state->progress_path[0] != '\0' && !is_damaged ? "; the same command goes on from there" : "");
+    if (rc != 0)
+        return rc;
+    pl_progress_end(&importer->meter, put_count(state), "into", importer->transfer->table);
+    if (state->deleted_count > 0)
+        pl_progress_note("and deleted %" PRIu64, state->deleted_count);
+    if (state->replaced_count > 0)
+        report_replaced(importer);
+    if (state->rejected_count > 0)
+        return pl_reason_set(why, PL_EREJECTED, "%" PRIu64 " %s rejected: see %s", state->rejected_count,
+                             state->rejected_count == 1 ? "row was" : "rows were", state->rejected_path);
+    return 0;
+}
+
+static int import_file(struct importer *importer, struct pl_database *db, struct pl_reason *why)
+{
+    int rc = pl_import_state_open(&importer->state, importer->transfer, (uint64_t)importer->table->created_ms,
+                                  why);
+
+    return rc != 0 ? rc : tell_result(importer, load_rows(importer, db, why), why);
+}
+
+static int preview_file(struct importer *importer, struct pl_reason *why)
+{
+    int rc = pl_preview_open(&importer->preview, importer->table, why);
+
+    return rc != 0 ? rc : pl_preview_close(&importer->preview, read_file(importer, why), why);
+}
+
+int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why)
+{
+    struct importer importer = { .transfer = transfer, .meter = pl_progress_begin("imported", 0) };
+    int rc = find_table(&importer, db, why);
+
+    if (rc == 0)
+        rc = transfer->is_dry_run ? preview_file(&importer, why) : import_file(&importer, db, why);
+    /* This comes last, so that other messages cannot push it off the screen. */
+    if (importer.unindexed_count > 0)
+        pl_progress_note("warning: an index leaves out %" PRIu64 " %s: %s", importer.unindexed_count,
+                         importer.unindexed_count == 1 ? "row" : "rows", importer.unindexed.text);
+    pl_table_unref(importer.table);
+    return rc;
+}

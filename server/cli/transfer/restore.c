@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: MIT */
+#include "cli/format/cancel.h"
+#include "cli/format/output.h"
+#include "cli/transfer/backup_reader.h"
+#include "cli/transfer/progress.h"
+#include "cli/transfer/transfer.h"
+#include "engine/catalog/catalog.h"
+#include "engine/script/pack.h"
+#include "engine/shard/heads.h"
+#include "storage/raft/state_transfer.h"
+#include "storage/store/recovery.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#define SCRIPTS "scripts"
+
+/*
+ * A backup becomes a one-node database. Its records go straight into the store of a new directory, and one
+ * checkpoint makes them durable. The directory is then opened and checked, before it gets its place.
+ */
+struct restore {
+    const struct pl_transfer *transfer;
+    struct pl_backup_reader reader;
+    struct pl_progress_meter meter;
+    bool has_modules; /* a file was written to SCRIPTS */
+    bool has_global_tables;
+    struct pl_reason *why;
+};
+
+/* A global table is detached, because the other regions may have deleted its items and purged their tombstones since. */
+static int put_record(struct restore *restore, struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value,
+                      int64_t now_ms)
+{
+    struct pl_buf detached = { 0 };
+    int rc = pl_catalog_detach_record(key, value, &detached);
+
+    restore->has_global_tables = restore->has_global_tables || rc == 1;
+    if (rc >= 0)
+        rc = pl_heads_put_restored(txn, key, rc == 1 ? pl_buf_view(&detached) : value, now_ms);
+    pl_buf_deinit(&detached);
+    return rc;
+}
+
+/* Only a cluster keeps Lua modules and the bookmark of a backfill in its catalog. */
+static int put_records(struct restore *restore, struct pl_store *store, struct pl_bytes records)
+{
+    struct pl_clock clock = pl_clock_system();
+    int64_t now_ms = pl_clock_wall_ms(&clock);
+    struct pl_bytes key, value;
+    struct pl_txn *txn;
+    int rc = pl_txn_begin(store, &txn);
+
+    if (rc != 0)
+        return rc;
+    while (rc == 0 && pl_state_transfer_take_record(&records, &key, &value) == 1)
+        if (!pl_catalog_is_of_cluster(key))
+            rc = put_record(restore, txn, key, value, now_ms);
+    if (rc == 0)
+        return pl_txn_commit(txn);
+    pl_txn_abort(txn);
+    return rc;
+}
+
+static int fill_store(struct restore *restore, struct pl_recovered *files)
+{
+    int rc = 0;
+
+    while (rc == 0 && (rc = pl_backup_reader_next_block(&restore->reader, restore->why)) == 1) {
+        rc = put_records(restore, files->store, restore->reader.records);
+        if (rc != 0)
+            return pl_reason_set(restore->why, rc, "cannot write to %s: %s", restore->transfer->destination,
+                                 rc == PL_EFULL ? "the disk is full" : pl_error_sentence(rc));
+        rc = pl_progress_show(&restore->meter, restore->reader.item_count, restore->why);
+    }
+    return rc != 0 ? rc : pl_recovery_checkpoint(files, restore->why);
+}
+
+static int make_directory(struct restore *restore, const char *path)
+{
+    struct pl_datadir_options options = { .partition_count =
+                                              (uint32_t)restore->reader.manifest.partition_count,
+                                          .random = pl_random_system() };
+    struct pl_recovery_options recovery = { .journal.random = options.random };
+    struct pl_disk disk = pl_disk_system();
+    struct pl_recovered files;
+    struct pl_datadir *dir;
+    int rc = pl_datadir_open(&disk, path, &options, &dir, restore->why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_datadir_add_features(dir, restore->reader.manifest.features, restore->why);
+    if (rc == 0)
+        rc = pl_recovery_open(&disk, dir, 0, &recovery, NULL, NULL, &files, restore->why);
+    if (rc == 0) {
+        rc = fill_store(restore, &files);
+        pl_recovery_close(&files);
+    }
+    pl_datadir_close(dir);
+    return rc;
+}
+
+/* Make the folders in `name` that end with a slash, under `root`. */
+static int make_folders(const char *root, const char *name, struct pl_reason *why)
+{
+    char path[PATH_MAX];
+    int rc = 0;
+
+    for (const char *end = strchr(name, '/'); rc == 0 && end != NULL; end = strchr(end + 1, '/')) {
+        rc = pl_path_format(path, why, "%s/%.*s", root, (int)(end - name), name);
+        if (rc == 0 && mkdir(path, 0700) == 0)
+            rc = pl_file_sync_name(path, why);
+        else if (rc == 0 && errno != EEXIST)
+            rc = pl_file_failed("create the folder", path, why);
+    }
+    return rc;
+}
+
+static int refuse_modules(struct pl_reason *why)
+{
+    return pl_reason_set(why, PL_ECORRUPT, "the Lua modules of the backup cannot be read");
+}
+
+static int write_module(const char *root, struct pl_script_file file, struct pl_reason *why)
+{
+    char name[PATH_MAX];
+    int rc = pl_path_format(name, why, SCRIPTS "/%.*s", (int)file.name.len, file.name.data);
+
+    /* A backup may come from anywhere. No real module has a part that begins with a dot, such as "..". */
+    if (rc != 0 || strstr(name, "/.") != NULL)
+        return refuse_modules(why);
+    rc = make_folders(root, name, why);
+    return rc != 0 ? rc : pl_output_write_file(root, name, file.text, why);
+}
+
+static int write_modules(struct restore *restore, const char *root)
+{
+    struct pl_bytes packed = pl_buf_view(&restore->reader.modules);
+    struct pl_script_file file;
+    size_t offset = 0;
+    int rc = packed.len == 0 ? 0 : make_folders(root, SCRIPTS "/", restore->why);
+
+    while (rc == 0 && pl_pack_next(packed, &offset, &file)) {
+        rc = write_module(root, file, restore->why);
+        restore->has_modules = true;
+    }
+    return rc == 0 && packed.len > 1 && offset != packed.len ? refuse_modules(restore->why) : rc;
+}
+
+/*
+ * The backup is intact by its checksums, so a fault here was in the original too. That is reported, but must not
+ * keep anybody from their data.
+ */
+static int check_directory(const char *path, struct pl_reason *why)
+{
+    struct pl_buf report = { 0 };
+    int rc = pl_directory_check(path, &report, why);
+
+    if (rc == 0 && !pl_bytes_has_prefix(pl_buf_view(&report), pl_str("{\"ok\":true")))
+        pl_progress_note("warning: the database had faults when it was backed up: %.*s", (int)report.len,
+                         report.data);
+    pl_buf_deinit(&report);
+    return rc;
+}
+
+static int fill_folder(struct restore *restore)
+{
+    struct pl_new_folder folder;
+    int rc = pl_new_folder_open(&folder, restore->transfer->destination, restore->why);
+
+    if (rc != 0)
+        return rc;
+    rc = make_directory(restore, folder.staging);
+    if (rc == 0)
+        rc = write_modules(restore, folder.staging);
+    if (rc == 0)
+        rc = check_directory(folder.staging, restore->why);
+    if (rc == 0)
+        rc = pl_cancel_check(restore->why);
+    return pl_new_folder_close(&folder, rc, "format", restore->why);
+}
+
+static void tell_result(const struct restore *restore)
+{
+    const struct pl_backup_manifest *manifest = &restore->reader.manifest;
+    time_t seconds = (time_t)(manifest->at_ms / 1000);
+    struct tm calendar;
+    char moment[48];
+
+    strftime(moment, sizeof moment, "%F %T UTC", gmtime_r(&seconds, &calendar));
+    pl_progress_end(&restore->meter, manifest->item_count, "to", restore->transfer->destination);
+    /* The data can be older: the backup may be of directories whose nodes had stopped long before. */
+    pl_progress_note("the backup was made at %s%s", moment,
+                     manifest->needs_modules ? "; serve the data with --scripts and its tables' Lua modules"
+                                             : "");
+    pl_backup_manifest_warn(manifest);
+    if (restore->has_modules)
+        pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
+    if (restore->has_global_tables)
+        pl_progress_note(
+            "global tables are detached and refuse writes: run perilune region rejoin for each, or keep "
+            "if all regions are lost");
+}
+
+int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why)
+{
+    struct restore restore = { .transfer = transfer, .why = why };
+    int rc = pl_backup_reader_open(&restore.reader, transfer->path, why);
+
+    restore.meter = pl_progress_begin("restored", restore.reader.manifest.item_count);
+    if (rc == 0)
+        rc = fill_folder(&restore);
+    if (rc == 0)
+        tell_result(&restore);
+    pl_backup_reader_close(&restore.reader);
+    return rc;
+}

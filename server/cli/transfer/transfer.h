@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSFER_TRANSFER_H
+#define PL_TRANSFER_TRANSFER_H
+
+#include "cli/format/format.h"
+#include "cli/transfer/database.h"
+
+/** What the command line asks for. Texts are NULL where it says nothing. */
+struct pl_transfer {
+    struct pl_database_options database;
+    const char *table, *new_name;
+    const char *path;        /* FILE or FOLDER */
+    const char *destination; /* DATA of a restore */
+    const char *scripts;     /* the Lua modules to add to a backup */
+    const char *rejected_path, *progress_path;
+    int64_t at_ms; /* of --at */
+    enum pl_format format;
+    bool is_dry_run, is_raw, allows_any_order;
+    struct pl_read_options read_options;
+};
+
+enum { PL_TRANSFER_LATEST = -1 };
+
+/** The value of --at: "latest", an age such as "10m", or an ISO 8601 time. Returns NULL, or an error message. */
+const char *pl_transfer_read_time(const char *text, int64_t *at_ms);
+
+/* Each reports its progress and its result (progress.h). The caller prints a failure. */
+int pl_transfer_export(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_backup(const struct pl_transfer *transfer, struct pl_database *db, struct pl_reason *why);
+int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_database *db,
+                              struct pl_reason *why);
+int pl_transfer_restore_time(const struct pl_transfer *transfer, struct pl_database *db,
+                             struct pl_reason *why);
+int pl_transfer_restore(const struct pl_transfer *transfer, struct pl_reason *why);
+
+#endif

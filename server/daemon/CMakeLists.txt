@@ -1,0 +1,25 @@
+add_subdirectory(peers)
+add_subdirectory(membership)
+add_subdirectory(loop)
+add_subdirectory(rpc)
+add_subdirectory(forward)
+add_subdirectory(backup)
+add_subdirectory(region)
+add_subdirectory(line)
+add_subdirectory(http)
+add_subdirectory(cache)
+add_subdirectory(proxy)
+add_subdirectory(admin)
+
+add_library(pl_daemon STATIC
+  banner.c
+  cache_server.c
+  config.c
+  frontend.c
+  io_thread.c
+  keyring.c
+  regions.c
+  rpc_handlers.c
+  rpc_operation.c
+  server.c)
+target_link_libraries(pl_daemon PUBLIC pl_daemon_membership pl_daemon_proxy pl_daemon_admin)

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/admin/pages.h"
+
+#include "base/machine.h"
+#include "base/prometheus.h"
+#include "daemon/cache/cache.h"
+#include "daemon/http/endpoint.h"
+#include "node/exposition.h"
+
+#include <time.h>
+
+static int check_cache(const struct pl_admin_subject *subject, struct pl_reason *why)
+{
+    return subject->loops[0]->options.backend->check_health(subject->loops[0], why);
+}
+
+static bool is_ready(const struct pl_admin_subject *subject)
+{
+    struct pl_reason why;
+
+    if (subject->cache != NULL)
+        return check_cache(subject, &why) == 0;
+    return subject->node != NULL && pl_node_failed(subject->node) == 0 &&
+           pl_endpoint_is_healthy(subject->loops[0]);
+}
+
+static unsigned write_readiness(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    struct pl_reason why = { "the server is starting or stopping" };
+
+    if (is_ready(subject)) {
+        pl_buf_append_bytes(out, pl_str("ready\n"));
+        return 200;
+    }
+    if (subject->cache != NULL)
+        (void)check_cache(subject, &why);
+    else if (subject->node != NULL && pl_node_failed(subject->node) == 0)
+        pl_node_tell_leader(subject->node, &why);
+    pl_buf_append_format(out, "not ready: %s\n", why.text);
+    return 503;
+}
+
+static void write_single(struct pl_buf *out, const char *name, const char *type, const char *help,
+                         double value)
+{
+    pl_prometheus_write_head(out, name, type, help);
+    pl_prometheus_write_sample(out, name, NULL, value);
+}
+
+static void write_process(struct pl_buf *out)
+{
+    struct pl_machine_usage memory = pl_machine_usage();
+    struct timespec cpu = { 0 };
+
+    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+    write_single(out, "process_cpu_seconds_total", "counter", "CPU time of all threads.",
+                 (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9);
+    if (memory.resident_bytes == 0)
+        return;
+    write_single(out, "process_resident_memory_bytes", "gauge",
+                 "Resident memory, with the mapped pages of the store.", (double)memory.resident_bytes);
+    write_single(out, "perilune_memory_bytes", "gauge", "Resident memory that no file backs.",
+                 (double)memory.anonymous_bytes);
+}
+
+static void write_info(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    struct pl_buf labels = { 0 };
+
+    pl_prometheus_add_label(&labels, "version", pl_str(PL_VERSION));
+    if (subject->node != NULL && pl_node_facts(subject->node)->node != 0)
+        pl_prometheus_add_label(&labels, "node", pl_str(pl_node_facts(subject->node)->name));
+    pl_prometheus_write_head(out, "perilune_info", "gauge",
+                             "The release, and the node's name in its cluster.");
+    pl_prometheus_write_sample(out, "perilune_info", &labels, 1);
+    pl_buf_deinit(&labels);
+}
+
+static void write_cache(struct pl_cache *cache, struct pl_buf *out)
+{
+    struct pl_clock clock = pl_clock_system();
+    struct pl_cache_metrics metrics;
+
+    pl_cache_measure(cache, pl_clock_monotonic_ns(&clock), &metrics);
+#define PL_CACHE_SERIES(name, grows, description)                                                            \
+    write_single(out, (grows) ? "perilune_cache_" #name "_total" : "perilune_cache_" #name,                  \
+                 (grows) ? "counter" : "gauge", description ".", (double)metrics.name);
+    PL_CACHE_METRIC_MAP(PL_CACHE_SERIES)
+#undef PL_CACHE_SERIES
+}
+
+static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    uint64_t connections = 0;
+
+    write_info(subject, out);
+    write_single(out, "perilune_ready", "gauge", "1 if /readyz answers with 200.", is_ready(subject));
+    write_process(out);
+    if (subject->node == NULL && subject->cache == NULL)
+        return;
+    for (uint32_t i = 0; i < subject->loop_count; i++)
+        connections += pl_loop_connection_count(subject->loops[i]);
+    write_single(out, "perilune_connections", "gauge", "Open connections of clients.", (double)connections);
+    if (subject->certificate_expiry != 0)
+        write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
+                     "When the certificate of the client ports expires.",
+                     (double)subject->certificate_expiry);
+    pl_request_metrics_write(subject->requests, out);
+    if (subject->cache != NULL)
+        write_cache(subject->cache, out);
+    else
+        pl_exposition_write(subject->node, out);
+}
+
+unsigned pl_admin_write_page(const struct pl_admin_subject *subject, struct pl_bytes path, struct pl_buf *out)
+{
+    if (pl_bytes_equal(path, pl_str("/readyz")))
+        return write_readiness(subject, out);
+    if (pl_bytes_equal(path, pl_str("/livez"))) {
+        pl_buf_append_bytes(out, pl_str("alive\n"));
+        return 200;
+    }
+    if (pl_bytes_equal(path, pl_str("/metrics"))) {
+        write_metrics(subject, out);
+        return 200;
+    }
+    pl_buf_append_bytes(out, pl_str("not found: this port has /livez, /readyz and /metrics\n"));
+    return 404;
+}

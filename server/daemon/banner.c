@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/banner.h"
+
+static void print_table(const struct pl_table *table, FILE *out)
+{
+    const char *separator = " (";
+
+    fprintf(out, "%.*s", (int)table->name.len, table->name.data);
+    if (table->index_count > 0) {
+        fprintf(out, "%s%u %s", separator, table->index_count, table->index_count == 1 ? "index" : "indexes");
+        separator = ", ";
+    }
+    if (table->trigger_count > 0) {
+        fprintf(out, "%s%u %s", separator, table->trigger_count,
+                table->trigger_count == 1 ? "trigger" : "triggers");
+        separator = ", ";
+    }
+    if (*separator == ',')
+        fputc(')', out);
+}
+
+static void print_tables(const struct pl_banner *banner, FILE *out)
+{
+    struct pl_router *router = pl_attachment_router(banner->attachment);
+    const struct pl_tables *all = pl_router_tables(router);
+
+    fprintf(out, "  tables         ");
+    if (all->count == 0 && (pl_attachment_replica(banner->attachment) == NULL ||
+                            (banner->cluster != NULL && !pl_node_standing(banner->node).whole)))
+        fprintf(out, "those of the cluster: see TABLES");
+    else if (all->count == 0)
+        fprintf(out, "none yet: HELP CREATE, or --scripts DIR");
+    for (uint32_t i = 0; i < all->count; i++) {
+        if (i > 0)
+            fputs("   ", out);
+        print_table(all->tables[i], out);
+    }
+    fputc('\n', out);
+    pl_router_release_snapshot(router);
+}
+
+enum { MISSING_SHOWN_MAX = 10 };
+
+struct missing {
+    FILE *out;
+    const char *scripts_path;
+    bool clustered;
+    uint32_t count;
+};
+
+static void print_missing(void *state, const struct pl_missing_module *module)
+{
+    struct missing *missing = state;
+
+    if (missing->count++ >= MISSING_SHOWN_MAX)
+        return;
+    fprintf(missing->out, "  %s %.*s: its module %.*s is not ",
+            module->refuses_writes ? "refuses writes" : "triggers wait ", (int)module->table.len,
+            module->table.data, (int)module->module.len, module->module.data);
+    if (missing->clustered)
+        fputs("loaded: see the log\n", missing->out);
+    else if (missing->scripts_path == NULL)
+        fputs("loaded, for --scripts DIR is missing\n", missing->out);
+    else
+        fprintf(missing->out, "in --scripts %s\n", missing->scripts_path);
+}
+
+/*
+ * A table that a module has defined cannot do much without it. Few people look for that in the log, so it is
+ * also printed.
+ */
+static void print_missing_modules(const struct pl_banner *banner, FILE *out)
+{
+    struct missing missing = { .out = out,
+                               .scripts_path = banner->config->engine.scripts,
+                               .clustered = banner->cluster != NULL };
+
+    pl_node_missing_modules(banner->node, print_missing, &missing);
+    if (missing.count > MISSING_SHOWN_MAX)
+        fprintf(out, "                 and %u more: see the log\n", missing.count - MISSING_SHOWN_MAX);
+}
+
+/* The flags of the ports that other machines reach and that ask for no access key; NULL: there is none. */
+static const char *open_ports(const struct pl_banner *banner)
+{
+    const struct pl_client_settings *clients = &banner->config->clients;
+    bool keys = banner->has_keys;
+    bool line =
+        !pl_address_is_loopback(banner->line) && (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
+    bool http = banner->http != NULL && !keys && !pl_address_is_loopback(banner->http);
+    bool dax = banner->dax != NULL && !keys && !pl_address_is_loopback(banner->dax);
+    static const char *const flags[] = {
+        NULL,    "--listen",           "--http",           "--listen and --http",
+        "--dax", "--listen and --dax", "--http and --dax", "--listen, --http and --dax",
+    };
+
+    return flags[line + 2 * http + 4 * dax];
+}
+
+static void warn_of_open_ports(const struct pl_banner *banner, FILE *out)
+{
+    const char *ports = open_ports(banner);
+
+    if (ports == NULL)
+        return;
+    pl_log(banner->logger, PL_LOG_WARN, "anybody may read and write everything",
+           "other machines reach %s, and no access key is asked for", ports);
+    fprintf(
+        out,
+        "  *** WARNING: anybody on the network may read and write everything through %s: no access key is "
+        "asked for ***\n",
+        ports);
+}
+
+void pl_banner_print(const struct pl_banner *banner, FILE *out)
+{
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(banner->line, address);
+    fprintf(out, "perilune %s  node %s  %u partitions  data %s  ready in %llu ms\n", PL_VERSION,
+            banner->cluster == NULL ? "n1" : pl_node_facts(banner->node)->name,
+            pl_node_partition_count(banner->node), banner->config->engine.path,
+            (unsigned long long)banner->ready_ms);
+    fprintf(out, "  line protocol  %-19s try: perilune shell", address);
+    if (banner->line->port != 7890)
+        fprintf(out, " --connect %s", address);
+    if (banner->has_tls)
+        fputs(" --tls", out);
+    if (banner->has_keys && banner->config->clients.line_access == PL_LINE_ACCESS_KEYS)
+        fputs(" --user ID", out);
+    fputc('\n', out);
+    if (banner->http != NULL) {
+        pl_address_format(banner->http, address);
+        fprintf(out, "  DynamoDB API   %s://%s\n", banner->has_tls ? "https" : "http", address);
+    }
+    if (banner->dax != NULL) {
+        pl_address_format(banner->dax, address);
+        fprintf(out, "  DAX            %s://%s\n", banner->has_tls ? "daxs" : "dax", address);
+    }
+    if (banner->admin != NULL) {
+        pl_address_format(banner->admin, address);
+        fprintf(out, "  metrics        http://%s/metrics\n", address);
+    }
+    if (banner->cluster != NULL)
+        pl_cluster_print(banner->cluster, out);
+    warn_of_open_ports(banner, out);
+    print_tables(banner, out);
+    print_missing_modules(banner, out);
+    fflush(out);
+}

@@ -1,0 +1,574 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/config.h"
+
+#include "base/config_file.h"
+#include "base/text.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+
+#define ROW(part, field, ...) PL_SETTING_ROW(offsetof(struct pl_config, part.field), field, __VA_ARGS__)
+#define ENGINE(...)           ROW(engine, __VA_ARGS__)
+#define CLIENTS(...)          ROW(clients, __VA_ARGS__)
+#define HTTP(...)             ROW(http, __VA_ARGS__)
+#define CLUSTER(...)          ROW(cluster, __VA_ARGS__)
+#define SERVER(...)           ROW(server, __VA_ARGS__)
+#define CACHE(...)            ROW(cache, __VA_ARGS__)
+
+static const struct pl_setting settings[PL_CONFIG_COUNT] = { PL_SETTINGS(
+    ENGINE, CLIENTS, HTTP, CLUSTER, SERVER) PL_CACHE_SETTINGS(CACHE, SERVER) };
+
+/* The settings of a server that a cache has too. */
+static const char *const shared[] = {
+    "dax",           "advertise-dax", "tls-cert",        "tls-key",        "access-keys",   "line-access",
+    "keys-file",     "region",        "account",         "io-threads",     "log-format",    "log-level",
+    "slow-ms",       "admin",         "max-connections", "max-line-bytes", "max-in-flight", "idle-timeout",
+    "stall-timeout", "drain-timeout",
+};
+
+static const char PREFIX[] = "PERILUNE_"; /* of variables */
+
+/* --- finding and storing texts --- */
+
+static bool applies(bool is_cache, int key)
+{
+    if (is_cache && key < PL_CONFIG_SERVE_COUNT)
+        for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
+            if (strcmp(settings[key].name, shared[i]) == 0)
+                return true;
+    return is_cache == (key >= PL_CONFIG_SERVE_COUNT);
+}
+
+/* The place of the command's setting in the list; PL_CONFIG_COUNT: it has none of that name. */
+static int find(bool is_cache, struct pl_bytes name)
+{
+    int i = 0;
+
+    while (i < PL_CONFIG_COUNT && !(pl_bytes_equal(name, pl_str(settings[i].name)) && applies(is_cache, i)))
+        i++;
+    return i;
+}
+
+static const char *see_help(bool is_cache)
+{
+    return is_cache ? "see perilune help cache" : "see perilune help serve";
+}
+
+static const char *default_file(bool is_cache)
+{
+    return is_cache ? "perilune-cache.conf" : "perilune.conf";
+}
+
+static int store(struct pl_config *config, int key, struct pl_bytes text, enum pl_config_origin origin)
+{
+    char *copy = strndup(text.len > 0 ? text.data : "", text.len);
+
+    if (copy == NULL)
+        return PL_ENOMEM;
+    free(config->texts[key]);
+    config->texts[key] = copy;
+    config->origins[key] = origin;
+    return 0;
+}
+
+static int store_defaults(struct pl_config *config)
+{
+    int rc = 0;
+
+    for (int i = 0; i < PL_CONFIG_COUNT && rc == 0; i++)
+        rc = store(config, i, pl_str(settings[i].fallback), PL_CONFIG_DEFAULT);
+    return rc;
+}
+
+/* --- names with typing errors --- */
+
+enum { NAME_BYTES_MAX = 63 };
+
+/* The name as the list has it: MAX_LINE_BYTES becomes max-line-bytes. */
+static struct pl_bytes plain_name(struct pl_bytes name, char plain[NAME_BYTES_MAX])
+{
+    size_t len = 0;
+
+    for (; len < name.len && len < NAME_BYTES_MAX; len++)
+        plain[len] = name.data[len] == '_' ? '-' : (char)tolower((unsigned char)name.data[len]);
+    return pl_bytes(plain, len);
+}
+
+/* The most similar of the names that are allowed there; NULL: none is similar enough. */
+static const char *find_nearest(bool is_cache, struct pl_bytes name, enum pl_config_origin origin)
+{
+    static const char *const others[] = { "config", "print-config" };
+    int other_count = origin == PL_CONFIG_FLAG ? 2 : origin == PL_CONFIG_ENVIRONMENT ? 1 : 0;
+    char plain[NAME_BYTES_MAX];
+    uint32_t nearest = 4; /* typing errors are fewer */
+    const char *found = NULL;
+
+    name = plain_name(name, plain);
+    while (name.len > 0 && name.data[0] == '-')
+        name = pl_bytes(name.data + 1, name.len - 1);
+    for (int i = 0; i < PL_CONFIG_COUNT + other_count; i++) {
+        const char *known = i < PL_CONFIG_COUNT ? settings[i].name : others[i - PL_CONFIG_COUNT];
+        uint32_t distance = pl_text_distance(name, pl_str(known));
+
+        if (distance < nearest && distance * 3 <= name.len &&
+            (i >= PL_CONFIG_COUNT || applies(is_cache, i))) {
+            nearest = distance;
+            found = known;
+        }
+    }
+    return found;
+}
+
+enum { ADVICE_MAX = 96 };
+
+/* The advice for an unknown name: "did you mean --data?", spelled as it must be there. */
+static const char *advise(bool is_cache, struct pl_bytes name, enum pl_config_origin origin,
+                          char advice[ADVICE_MAX])
+{
+    const char *meant = find_nearest(is_cache, name, origin);
+    int len;
+
+    if (meant == NULL)
+        return see_help(is_cache);
+    len = snprintf(advice, ADVICE_MAX, "did you mean %s",
+                   origin == PL_CONFIG_FLAG          ? "--"
+                   : origin == PL_CONFIG_ENVIRONMENT ? PREFIX
+                                                     : "");
+    for (; *meant != '\0'; meant++)
+        advice[len++] = origin != PL_CONFIG_ENVIRONMENT ? *meant
+                        : *meant == '-'                 ? '_'
+                                                        : (char)toupper((unsigned char)*meant);
+    memcpy(advice + len, "?", 2);
+    return advice;
+}
+
+/* A name that is close to a setting's is a typing error, and not a secret. */
+static bool may_quote_name(bool is_cache, struct pl_bytes name, enum pl_config_origin origin)
+{
+    return pl_config_may_quote(name) || find_nearest(is_cache, name, origin) != NULL;
+}
+
+/* --- flags --- */
+
+struct flag {
+    struct pl_bytes key;
+    const char *value; /* NULL: none was given */
+};
+
+/* `--found` alone says yes. */
+static bool may_stand_alone(struct pl_bytes key)
+{
+    int found = find(false, key);
+
+    return found != PL_CONFIG_COUNT && strcmp(settings[found].argument, "no|yes") == 0;
+}
+
+/* A word after the value of --access-keys is probably a part of that value, however it looks. */
+static int refuse_argument(char *const *args, int at, struct pl_reason *why)
+{
+    bool follows_keys = (at >= 1 && pl_bytes_has_prefix(pl_str(args[at - 1]), pl_str("--access-keys="))) ||
+                        (at >= 2 && strcmp(args[at - 2], "--access-keys") == 0);
+
+    if (follows_keys)
+        return pl_reason_set(why, PL_EINVALID,
+                             "expected a flag after --access-keys ID:SECRET,ID:SECRET, which has no spaces");
+    if (!pl_config_may_quote(pl_str(args[at])))
+        return pl_reason_set(why, PL_EINVALID,
+                             "expected a flag such as --data DIR as argument %d " PL_CONFIG_NOT_SHOWN,
+                             at + 1);
+    return pl_reason_set(why, PL_EINVALID, "expected a flag such as --data DIR, found '%s'", args[at]);
+}
+
+static int refuse_flag(bool is_cache, struct pl_bytes name, struct pl_reason *why)
+{
+    char advice[ADVICE_MAX];
+
+    if (!may_quote_name(is_cache, name, PL_CONFIG_FLAG))
+        return pl_reason_set(why, PL_EINVALID, "a flag is unknown " PL_CONFIG_NOT_SHOWN ": %s",
+                             see_help(is_cache));
+    return pl_reason_set(why, PL_EINVALID, "there is no flag --%.*s: %s", (int)name.len, name.data,
+                         advise(is_cache, name, PL_CONFIG_FLAG, advice));
+}
+
+/* `--key value` or `--key=value`. `*at` becomes the last argument that belongs to it. */
+static int read_flag(int count, char *const *args, int *at, struct flag *out, struct pl_reason *why)
+{
+    const char *text = args[*at], *equals;
+
+    if (strncmp(text, "--", 2) != 0 || text[2] == '\0')
+        return refuse_argument(args, *at, why);
+    text += 2;
+    equals = strchr(text, '=');
+    out->key = equals == NULL ? pl_str(text) : pl_bytes(text, (size_t)(equals - text));
+    out->value = equals == NULL ? NULL : equals + 1;
+    if (out->value != NULL || pl_bytes_equal(out->key, pl_str("print-config")))
+        return 0;
+    if (may_stand_alone(out->key) && (*at + 1 == count || strncmp(args[*at + 1], "--", 2) == 0))
+        out->value = "yes";
+    else if (*at + 1 < count)
+        out->value = args[++*at];
+    return 0;
+}
+
+/* `config` and `print-config` are flags for reading the settings, and no settings themselves. */
+static int take_flag(struct pl_config *config, const struct flag *flag, bool early, struct pl_reason *why)
+{
+    int key = find(config->is_cache, flag->key);
+
+    if (pl_bytes_equal(flag->key, pl_str("print-config"))) {
+        config->print = true;
+        return 0;
+    }
+    if (key == PL_CONFIG_COUNT && !pl_bytes_equal(flag->key, pl_str("config")))
+        return refuse_flag(config->is_cache, flag->key, why);
+    if (flag->value == NULL)
+        return pl_reason_set(why, PL_EINVALID, "--%.*s expects a value", (int)flag->key.len, flag->key.data);
+    if (key != PL_CONFIG_COUNT)
+        return early ? 0 : store(config, key, pl_str(flag->value), PL_CONFIG_FLAG);
+    if (!early)
+        return 0;
+    free(config->file);
+    config->file = strdup(flag->value);
+    return config->file == NULL ? PL_ENOMEM : 0;
+}
+
+/* Flags are read twice: first for the file's name, and again at the end, because they override everything else. */
+static int read_flags(struct pl_config *config, int count, char *const *args, bool early,
+                      struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (int i = 0; i < count && rc == 0; i++) {
+        struct flag flag = { 0 };
+
+        rc = read_flag(count, args, &i, &flag, why);
+        if (rc == 0)
+            rc = take_flag(config, &flag, early, why);
+    }
+    return rc;
+}
+
+/* --- environment --- */
+
+/*
+ * Container platforms set variables with the addresses of services, whose names begin with the service's
+ * name. For services called perilune or perilune-http these look like settings, and are ignored. A name that
+ * a person may have mistyped is not among them.
+ */
+static bool is_address_of_service(const char *after_prefix)
+{
+    static const char *const patterns[] = {
+        "SERVICE_HOST=*",     "SERVICE_PORT=*",      "SERVICE_PORT_*=*", "PORT=*://*", "PORT_[0-9]*_TCP*=*",
+        "PORT_[0-9]*_UDP*=*", "PORT_[0-9]*_SCTP*=*", "NAME=/*/*",        "ENV_*=*",
+    };
+    char inside[32];
+
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++) {
+        snprintf(inside, sizeof inside, "*_%s", patterns[i]);
+        if (fnmatch(patterns[i], after_prefix, 0) == 0 || fnmatch(inside, after_prefix, 0) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int read_variable(struct pl_config *config, const char *variable, struct pl_reason *why)
+{
+    const char *name = variable + sizeof PREFIX - 1, *equals = strchr(name, '=');
+    char plain[NAME_BYTES_MAX], advice[ADVICE_MAX];
+    struct pl_bytes written;
+    int key;
+
+    if (equals == NULL)
+        return 0;
+    if (strncmp(name, "CONFIG=", 7) == 0) {
+        if (config->file != NULL)
+            return 0;
+        config->file = strdup(equals + 1);
+        return config->file == NULL ? PL_ENOMEM : 0;
+    }
+    if (is_address_of_service(name)) /* PERILUNE_NAME is a setting too, but no node has a slash in its name */
+        return 0;
+    written = pl_bytes(name, (size_t)(equals - name));
+    key = find(config->is_cache, plain_name(written, plain));
+    if (key != PL_CONFIG_COUNT)
+        return store(config, key, pl_str(equals + 1), PL_CONFIG_ENVIRONMENT);
+    if (find(!config->is_cache, plain_name(written, plain)) != PL_CONFIG_COUNT)
+        return 0;
+    return pl_reason_set(why, PL_ECONFIG, "the environment has %.*s, and there is no such setting: %s",
+                         (int)(equals - variable), variable,
+                         advise(config->is_cache, written, PL_CONFIG_ENVIRONMENT, advice));
+}
+
+static int read_environment(struct pl_config *config, char *const *environment, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (; *environment != NULL && rc == 0; environment++)
+        if (strncmp(*environment, PREFIX, sizeof PREFIX - 1) == 0)
+            rc = read_variable(config, *environment, why);
+    return rc;
+}
+
+/* --- file --- */
+
+/* What the file says of a setting, found in line `number`. */
+static int store_line(struct pl_config *config, const struct pl_config_line *line, unsigned number,
+                      struct pl_reason *why)
+{
+    int key = find(config->is_cache, line->key), rc;
+    char advice[ADVICE_MAX];
+
+    if (key == PL_CONFIG_COUNT && !may_quote_name(config->is_cache, line->key, PL_CONFIG_FILE))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s:%u: the text before = is not the name of a setting " PL_CONFIG_NOT_SHOWN,
+                             config->file, number);
+    if (key == PL_CONFIG_COUNT)
+        return pl_reason_set(why, PL_ECONFIG, "%s:%u: there is no setting '%.*s': %s", config->file, number,
+                             (int)line->key.len, line->key.data,
+                             advise(config->is_cache, line->key, PL_CONFIG_FILE, advice));
+    rc = store(config, key, line->value, PL_CONFIG_FILE);
+    config->lines[key] = number;
+    return rc;
+}
+
+static int read_lines(struct pl_config *config, char *text, size_t len, struct pl_reason *why)
+{
+    char *end = text + len, *next;
+    int rc = 0;
+
+    for (unsigned number = 1; text < end && rc == 0; number++, text = next) {
+        char *newline = memchr(text, '\n', (size_t)(end - text));
+        struct pl_config_line line;
+        struct pl_reason said;
+
+        next = newline == NULL ? end : newline + 1;
+        rc = pl_config_line_read(text, (size_t)((newline == NULL ? end : newline) - text), &line, &said);
+        if (rc != 0)
+            pl_reason_set(why, rc, "%s:%u: %s", config->file, number, said.text);
+        else if (line.key.len > 0)
+            rc = store_line(config, &line, number, why);
+    }
+    return rc;
+}
+
+/* Read up to the first zero byte. No setting has one: it shows that the file has another encoding. */
+static int read_text(struct pl_config *config, FILE *file, struct pl_reason *why)
+{
+    char *text = NULL;
+    size_t capacity = 0, len;
+    ssize_t got = getdelim(&text, &capacity, '\0', file);
+    struct pl_reason said;
+    int rc;
+
+    if (got < 0 && ferror(file))
+        rc = pl_reason_set(why, PL_ECONFIG, "cannot read %s: %s", config->file, strerror(errno));
+    else {
+        len = got < 0 ? 0 : (size_t)got;
+        rc = pl_text_clean(text, &len, &said);
+        if (rc == 0 && len > 0 && text[len - 1] == '\0')
+            rc = pl_reason_set(&said, PL_ECONFIG, "the file has a zero byte: please save it as text");
+        rc = rc != 0 ? pl_reason_set(why, rc, "%s: %s", config->file, said.text)
+                     : read_lines(config, text, len, why);
+    }
+    free(text);
+    return rc;
+}
+
+/* A file that was named must exist. The default one may be missing. */
+static int read_file(struct pl_config *config, struct pl_reason *why)
+{
+    bool asked_for = config->file != NULL;
+    FILE *file;
+    int rc;
+
+    file = fopen(asked_for ? config->file : default_file(config->is_cache), "re");
+    if (file == NULL)
+        return !asked_for && errno == ENOENT
+                   ? 0
+                   : pl_reason_set(why, PL_ECONFIG, "cannot open %s: %s",
+                                   asked_for ? config->file : default_file(config->is_cache),
+                                   strerror(errno));
+    if (!asked_for)
+        config->file = strdup(default_file(config->is_cache));
+    rc = config->file == NULL ? PL_ENOMEM : read_text(config, file, why);
+    fclose(file);
+    return rc;
+}
+
+/* --- reading the texts --- */
+
+static int read_address(const struct pl_setting *setting, const char *text, void *out, struct pl_reason *why)
+{
+    struct pl_reason said;
+    bool may_be_off = setting->kind != PL_SETTING_ADDRESS;
+    int rc;
+
+    if (may_be_off && strcmp(text, "off") == 0) {
+        if (setting->kind == PL_SETTING_ADDRESS_OR_OFF) /* a row before it may have the same field */
+            *(struct pl_address *)out = (struct pl_address){ 0 };
+        return 0;
+    }
+    rc = setting->kind == PL_SETTING_ADDRESS_LIST ? pl_address_parse_list(text, out, &said)
+                                                  : pl_address_parse(text, out, &said);
+    return rc == 0
+               ? 0
+               : pl_reason_set(why, rc, "%s: %s%s", setting->name, said.text, may_be_off ? ", or off" : "");
+}
+
+/* What is wrong is told without what stands there: it may be a secret. */
+static int read_keys(const struct pl_setting *setting, const char *text, struct pl_access_keys *out,
+                     struct pl_reason *why)
+{
+    int rc = pl_access_keys_read(text, out);
+
+    if (rc != PL_ECONFIG)
+        return rc;
+    return pl_reason_set(
+        why, rc, "%s: expected ID:SECRET, or several with a comma between; an ID has no blank and no slash",
+        setting->name);
+}
+
+static int understand(struct pl_config *config, int key, struct pl_reason *why)
+{
+    const struct pl_setting *setting = &settings[key];
+    const char *text = config->texts[key];
+    void *field = (char *)config + setting->place;
+
+    switch (setting->kind) {
+    case PL_SETTING_ADDRESS:
+    case PL_SETTING_ADDRESS_OR_OFF:
+    case PL_SETTING_ADDRESS_LIST:
+        return read_address(setting, text, field, why);
+    case PL_SETTING_ACCESS_KEYS:
+        return read_keys(setting, text, field, why);
+    default:
+        return pl_setting_read(setting, text, config, why);
+    }
+}
+
+static const char *const origin_names[] = {
+    [PL_CONFIG_DEFAULT] = "default",
+    [PL_CONFIG_FILE] = "file",
+    [PL_CONFIG_ENVIRONMENT] = "environment",
+    [PL_CONFIG_FLAG] = "flag",
+};
+
+/* Read all settings, so that the error for a wrong one says where it stands. */
+static int understand_all(struct pl_config *config, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (int i = 0; i < (config->is_cache ? PL_CONFIG_COUNT : PL_CONFIG_SERVE_COUNT) && rc == 0; i++) {
+        enum pl_config_origin origin = config->origins[i];
+        struct pl_reason said = { { 0 } }, line = { { 0 } };
+
+        rc = understand(config, i, &said);
+        if (rc == 0)
+            continue;
+        if (origin == PL_CONFIG_FILE)
+            pl_reason_set(&line, 0, "%s:%u: ", config->file, config->lines[i]);
+        pl_reason_set(why, rc, "%s%s (from the %s)", line.text, said.text, origin_names[origin]);
+    }
+    return rc;
+}
+
+static int read_all(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                    struct pl_reason *why)
+{
+    int rc;
+
+    rc = store_defaults(config);
+    if (rc == 0)
+        rc = read_flags(config, arg_count, args, true, why);
+    for (char *const *each = environment; rc == 0 && *each != NULL; each++)
+        if (config->file == NULL && strncmp(*each, "PERILUNE_CONFIG=", 16) == 0)
+            rc = read_variable(config, *each, why);
+    if (rc == 0)
+        rc = read_file(config, why);
+    if (rc == 0)
+        rc = read_environment(config, environment, why);
+    if (rc == 0)
+        rc = read_flags(config, arg_count, args, false, why);
+    return rc == 0 ? understand_all(config, why) : rc;
+}
+
+int pl_config_read(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                   struct pl_reason *why)
+{
+    *config = (struct pl_config){ 0 };
+    return read_all(config, arg_count, args, environment, why);
+}
+
+int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
+                         struct pl_reason *why)
+{
+    *config = (struct pl_config){ .is_cache = true };
+    return read_all(config, arg_count, args, environment, why);
+}
+
+/* Keys are shown by their ids only: the printed text may be copied to places where no secret should be. */
+static void print_keys(const struct pl_config *config, const char *name, FILE *out)
+{
+    const struct pl_access_keys *keys = &config->clients.access_keys;
+
+    fprintf(out, "%s%s = ", keys->count > 0 ? "# " : "", name);
+    for (uint32_t i = 0; i < keys->count; i++)
+        fprintf(out, "%s%.*s:***", i > 0 ? "," : "", (int)keys->keys[i].id.len, keys->keys[i].id.data);
+}
+
+void pl_config_print(const struct pl_config *config, FILE *out)
+{
+    for (int i = 0; i < PL_CONFIG_COUNT; i++) {
+        if (!applies(config->is_cache, i))
+            continue;
+        if (settings[i].kind == PL_SETTING_ACCESS_KEYS)
+            print_keys(config, settings[i].name, out);
+        else
+            pl_config_line_write(out, settings[i].name, config->texts[i]);
+        fprintf(out, "  # %s", origin_names[config->origins[i]]);
+        if (config->origins[i] == PL_CONFIG_FILE)
+            fprintf(out, " %s", config->file);
+        fputc('\n', out);
+    }
+}
+
+static void print_flags(bool is_cache, FILE *out)
+{
+    char flag[64];
+
+    for (int n = 0; n < PL_CONFIG_COUNT; n++) {
+        int i = is_cache ? (n + PL_CONFIG_SERVE_COUNT) % PL_CONFIG_COUNT : n; /* its own come first */
+
+        if (!applies(is_cache, i))
+            continue;
+        snprintf(flag, sizeof flag, "--%s %s", settings[i].name, settings[i].argument);
+        fprintf(out, "  %-44s %s", flag, settings[i].help);
+        if (*settings[i].fallback != '\0')
+            fprintf(out, " [%s]", settings[i].fallback);
+        fputc('\n', out);
+    }
+    fprintf(out, "  %-44s configuration file with key = value lines [%s]\n", "--config FILE",
+            default_file(is_cache));
+    fprintf(out, "  %-44s %s\n", "--print-config", "print every setting and its source, then exit");
+}
+
+void pl_config_print_flags(FILE *out)
+{
+    print_flags(false, out);
+}
+
+void pl_config_print_cache_flags(FILE *out)
+{
+    print_flags(true, out);
+}
+
+void pl_config_deinit(struct pl_config *config)
+{
+    for (int i = 0; i < PL_CONFIG_COUNT; i++)
+        free(config->texts[i]);
+    free((void *)config->clients.access_keys.keys);
+    free(config->file);
+    *config = (struct pl_config){ 0 };
+}

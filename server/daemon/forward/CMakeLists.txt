@@ -1,0 +1,9 @@
+add_library(pl_daemon_forward STATIC
+  broadcast.c
+  leg.c
+  relayed.c
+  remote_operation.c
+  remote_tail.c
+  ring_walk.c
+  scatter.c)
+target_link_libraries(pl_daemon_forward PUBLIC pl_daemon_rpc)

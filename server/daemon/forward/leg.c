@@ -1,0 +1,371 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/forward/leg.h"
+
+#include "daemon/forward/remote_operation.h"
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "engine/execute/read.h"
+#include "model/wire.h"
+
+#include <limits.h>
+
+enum { PAUSE_MS = 2, PAUSE_MS_MAX = 40 };
+
+static uint32_t partition_count(const struct pl_loop *loop)
+{
+    return pl_node_partition_count(loop->options.node);
+}
+
+static bool is_transaction(const struct pl_operation *op)
+{
+    return op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE;
+}
+
+/* ---- which partitions it needs ------------------------------------------------------------------------ */
+
+bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
+                     bool with_sort_key, uint64_t *out)
+{
+    bool has_key = op->name == PL_OP_PUT || op->name == PL_OP_GET || op->name == PL_OP_UPDATE ||
+                   op->name == PL_OP_DELETE;
+    const struct pl_table *table = has_key ? pl_tables_find(tables, op->asked.table_name) : NULL;
+    struct pl_buf *pk = &loop->key_parts[0], *tail = &loop->key_parts[1];
+
+    pl_buf_clear(pk);
+    pl_buf_clear(tail);
+    if (table == NULL || pl_key_schema_encode(&table->keys, op->asked.item, pk, tail, NULL) != PL_KEY_WHOLE ||
+        pl_buf_status(pk) != 0 || pl_buf_status(tail) != 0)
+        return false;
+    *out = pl_key_hash(pl_buf_view(pk)) + (with_sort_key ? 3 * pl_key_hash(pl_buf_view(tail)) : 0);
+    return true;
+}
+
+/* `op` must stay as it is. */
+static int prepare_copy(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
+                        struct pl_operation *copy)
+{
+    struct pl_buf bytes = { 0 };
+    struct pl_reason why;
+    int rc;
+
+    pl_wire_write_request(op, &bytes);
+    rc = pl_buf_status(&bytes) != 0 ? PL_ENOMEM : pl_wire_read_request(pl_buf_view(&bytes), copy, &why);
+    pl_buf_deinit(&bytes);
+    if (rc != 0)
+        return rc;
+    if (is_transaction(op))
+        return pl_prepare_transaction(copy, tables, partition_count(loop));
+    if (pl_leg_is_batch(op))
+        return pl_prepare_batch(copy, tables, partition_count(loop));
+    return pl_prepare(copy, tables, partition_count(loop));
+}
+
+static int note_children(struct pl_leg *leg, const struct pl_operation *copy)
+{
+    leg->partitions = pl_arena_alloc(&leg->op->arena, copy->child_count * sizeof *leg->partitions);
+    for (uint32_t i = 0; leg->partitions != NULL && i < copy->child_count; i++)
+        leg->partitions[i] = copy->children[i].plan.partition;
+    return leg->partitions == NULL ? PL_ENOMEM : 0;
+}
+
+static int locate_copy(struct pl_leg *leg, struct pl_span *out)
+{
+    struct pl_operation copy;
+    int rc;
+
+    pl_operation_init(&copy, PL_OP_GET);
+    rc = prepare_copy(leg->loop, leg->tables, leg->op, &copy);
+    leg->is_valid_batch = rc == 0 && pl_leg_is_batch(&copy) && copy.child_count > 0;
+    if (rc == 0)
+        *out = pl_read_span(&copy, partition_count(leg->loop));
+    if (rc == 0 && is_transaction(&copy))
+        rc = note_children(leg, &copy);
+    pl_operation_deinit(&copy);
+    return rc;
+}
+
+static bool may_run_anywhere(const struct pl_operation *op)
+{
+    return op->name == PL_OP_CALL && op->asked.token.data == NULL;
+}
+
+static bool is_led_here(const struct pl_loop *loop, uint16_t group)
+{
+    const struct pl_port *port = loop->meta;
+
+    while (port != NULL && port->group != group)
+        port = port->next;
+    return port != NULL && pl_role_lead_term(port->role) != 0;
+}
+
+/* A partition of a group that is led here, if there is one and none has refused. Otherwise one whose group has a leader. */
+static uint16_t choose_partition(const struct pl_leg *leg)
+{
+    struct pl_loop *loop = leg->loop;
+    uint64_t now_ns = uv_hrtime();
+    uint32_t count = partition_count(loop), previous = UINT32_MAX;
+    uint16_t start = pl_key_partition(pl_key_hash(pl_bytes(&now_ns, sizeof now_ns)), count), chosen = start;
+    bool has_leader = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint16_t partition = (uint16_t)((start + i) % count);
+        uint16_t group = pl_routing_table_route(loop->routing, partition, leg->refusals).group;
+        const struct pl_port *port;
+
+        if (group == previous)
+            continue;
+        previous = group;
+        if (leg->refusals == 0 && is_led_here(loop, group))
+            return partition;
+        port = has_leader ? NULL : pl_port_of(loop, group);
+        if (port != NULL && pl_role_leader(port->role).node != 0) {
+            has_leader = true;
+            chosen = partition;
+        }
+    }
+    return chosen;
+}
+
+/* A token is stored in a new kind of record, and aim() must know that before the procedure has run. */
+static uint16_t locate_call(const struct pl_leg *leg)
+{
+    if (may_run_anywhere(leg->op))
+        return choose_partition(leg);
+    leg->op->features |= PL_FEATURE_PROCEDURES;
+    return pl_key_partition(pl_key_hash(leg->op->asked.token), partition_count(leg->loop));
+}
+
+/* What is not valid goes to partition 0. The meta group then words the error, and it knows all tables. */
+static int locate(struct pl_leg *leg, struct pl_span *out)
+{
+    const struct pl_operation *op = leg->op;
+    uint32_t count = partition_count(leg->loop);
+    uint64_t hash;
+
+    *out = (struct pl_span){ 0 };
+    leg->partitions = NULL;
+    leg->is_valid_batch = false;
+    if (pl_leg_hash_key(leg->loop, leg->tables, op, false, &hash))
+        out->first = out->last = pl_key_partition(hash, count);
+    else if (op->name == PL_OP_RECORDS)
+        out->first = out->last = op->asked.records.partition < count ? op->asked.records.partition : 0;
+    else if (op->name == PL_OP_REGION_READ || op->name == PL_OP_REGION_WRITE)
+        out->first = out->last = op->asked.region.partition < count ? op->asked.region.partition : 0;
+    else if (op->name == PL_OP_CALL)
+        out->first = out->last = locate_call(leg);
+    else if (pl_wire_needs_run(op))
+        out->last = (uint16_t)(count - 1);
+    else if (locate_copy(leg, out) == PL_ENOMEM)
+        return PL_ENOMEM;
+    if (leg->first > out->first)
+        out->first = (uint16_t)leg->first;
+    return 0;
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------ */
+
+static struct pl_route route_of(const struct pl_leg *leg, uint32_t partition)
+{
+    return pl_routing_table_route(leg->loop->routing, (uint16_t)partition, leg->refusals);
+}
+
+/* A partition that moves is read alone. */
+static int name_run(struct pl_leg *leg, struct pl_span span, struct pl_route route)
+{
+    struct pl_buf *epochs = &leg->loop->key_parts[0];
+    uint32_t end = span.first + 1U;
+
+    pl_buf_clear(epochs);
+    pl_fields_put(epochs, route.epoch, PL_RUN_EPOCH_BYTES);
+    for (; end <= span.last && !route.is_moving; end++) {
+        struct pl_route next = route_of(leg, end);
+
+        if (next.group != route.group || next.is_moving)
+            break;
+        pl_fields_put(epochs, next.epoch, PL_RUN_EPOCH_BYTES);
+    }
+    leg->next = end <= span.last ? end : 0;
+    leg->op->asked.run = (struct pl_asked_run){ .first = span.first, .epochs = pl_buf_view(epochs) };
+    return pl_buf_status(epochs);
+}
+
+static void expect_requests(struct pl_loop *loop, uint16_t group)
+{
+    struct pl_port *port = pl_port_of(loop, group);
+
+    if (port != NULL)
+        port->rpc_client.is_expected = true;
+}
+
+/* Only the meta group can enable a feature, which it does before it looks at the partition. */
+static int aim(struct pl_leg *leg)
+{
+    struct pl_span span;
+    struct pl_route route;
+    int rc = locate(leg, &span);
+
+    if (rc != 0 || leg->is_valid_batch)
+        return rc;
+    route = route_of(leg, span.first);
+    leg->partition = span.first;
+    if (route.is_moving)
+        expect_requests(leg->loop, route.other);
+    if (leg->partitions == NULL && (pl_operation_kind(leg->op->name) == PL_OPERATION_READ ||
+                                    pl_wire_needs_run(leg->op) || leg->op->name == PL_OP_CALL))
+        rc = name_run(leg, span, route);
+    leg->group = leg->op->features != 0 && leg->refusals % 5 == 2 ? PL_META_GROUP : route.group;
+    return rc;
+}
+
+static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why);
+
+/*
+ * After a write that may have reached other groups, this node's watermarks do not cover it. The next eventual read of each
+ * group therefore goes to its leader, whose reply raises the watermark.
+ */
+static bool lacks_watermark(struct pl_leg *leg, const struct pl_port *port)
+{
+    leg->role = port->role;
+    leg->crossings = atomic_load(&leg->loop->routing->crossings);
+    if (pl_rpc_client_needs_leader(leg->op) || leg->crossings == atomic_load(&port->role->crossings))
+        leg->crossings = 0;
+    return leg->crossings != 0;
+}
+
+static int write_request(struct pl_leg *leg, const struct pl_port *port)
+{
+    bool needs_lease = leg->op->asked.needs_lease;
+    int rc;
+
+    leg->forward = (struct pl_forward){
+        .client = leg->client, .is_routed = true, .reply = &leg->reply, .done = returned
+    };
+    leg->forward.raises_watermark = lacks_watermark(leg, port);
+    leg->op->asked.needs_lease = leg->forward.raises_watermark || needs_lease;
+    rc = pl_remote_operation_prepare(&leg->forward, port->role, leg->op, leg->tables, &leg->request);
+    leg->op->asked.needs_lease = needs_lease;
+    if (leg->refusals > 0)
+        leg->forward.is_eventual = false; /* the leader knows best */
+    if (leg->refusals > 1)
+        leg->forward.alone.resume_ms =
+            uv_now(&leg->loop->uv) +
+            (leg->refusals * PAUSE_MS < PAUSE_MS_MAX ? leg->refusals * PAUSE_MS : PAUSE_MS_MAX);
+    return rc;
+}
+
+/* The node may get newer tables at any moment. The group must compare its own with those that chose the partitions. */
+static bool try_to_send(struct pl_leg *leg)
+{
+    struct pl_port *port;
+    int rc;
+
+    pl_tables_unref(leg->tables);
+    leg->tables = pl_tables_ref((struct pl_tables *)pl_loop_tables(leg->loop));
+    rc = aim(leg);
+    if (leg->is_valid_batch)
+        return false;
+    port = rc == 0 ? pl_port_of(leg->loop, leg->group) : NULL;
+    if (rc == 0)
+        rc = port == NULL ? PL_ENOMEM : write_request(leg, port);
+    leg->op->asked.run = (struct pl_asked_run){ 0 };
+    leg->op->reply.rc = rc;
+    if (rc == 0)
+        pl_rpc_client_add(&port->rpc_client, NULL, &leg->forward);
+    return rc == 0;
+}
+
+bool pl_leg_send(struct pl_leg *leg)
+{
+    leg->refusals = 0;
+    leg->begun_ms = uv_now(&leg->loop->uv);
+    return try_to_send(leg);
+}
+
+void pl_leg_deinit(struct pl_leg *leg)
+{
+    pl_tables_unref(leg->tables);
+    pl_buf_deinit(&leg->request);
+    pl_buf_deinit(&leg->reply);
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+/* From then on, this node's reads of the partition go to no replica that is behind this reply. */
+static void learn(struct pl_leg *leg)
+{
+    const struct pl_operation *op = leg->op;
+    struct pl_routing_table *routing = leg->loop->routing;
+
+    if (op->reply.crosses_groups || op->reply.rc == PL_EUNSURE)
+        atomic_fetch_add(&routing->crossings, 1);
+    if (leg->crossings != 0)
+        pl_role_cover_crossings(leg->role, leg->crossings);
+    if (!may_run_anywhere(op))
+        pl_routing_table_learn(routing, (uint16_t)leg->partition, leg->group, op->reply.epoch);
+    for (uint32_t i = 0; leg->partitions != NULL && i < op->child_count; i++)
+        pl_routing_table_learn(routing, leg->partitions[i], leg->group, op->children[i].reply.epoch);
+}
+
+/* A group without a leader may have given the partition away, or have been dissolved. */
+static bool has_other_route(const struct pl_leg *leg)
+{
+    return (may_run_anywhere(leg->op) && !leg->loop->stopping) ||
+           pl_routing_table_route(leg->loop->routing, (uint16_t)leg->partition, leg->refusals + 1).group !=
+               leg->group;
+}
+
+static bool may_repeat(const struct pl_leg *leg)
+{
+    uint32_t wait_ms = pl_link_pool_options(leg->loop->options.link_pool)->wait_ms;
+    int rc = leg->op->reply.rc;
+
+    return (rc == PL_EMOVED || (rc == PL_ENOTLEADER && has_other_route(leg))) &&
+           uv_now(&leg->loop->uv) - leg->begun_ms < 2 * (uint64_t)wait_ms &&
+           (leg->client == NULL || !leg->client->closing);
+}
+
+static void explain(struct pl_leg *leg, bool is_stale)
+{
+    struct pl_operation *op = leg->op;
+    struct pl_buf missing = { 0 };
+
+    if (op->reply.rc == PL_EMOVED && is_stale) {
+        pl_operation_refuse(op, PL_EMOVED,
+                            "g%u has other tables than this node, and nothing was done: see perilune ring",
+                            leg->group);
+    } else if (op->reply.rc == PL_EMOVED) {
+        pl_operation_refuse(op, PL_EMOVED,
+                            "partition %u is between two groups, and nothing was done: see perilune ring",
+                            leg->partition);
+    } else if (op->reply.rc == PL_ENOTLEADER) {
+        pl_node_tell_missing(leg->loop->options.node, &missing);
+        pl_operation_refuse(op, PL_ENOTLEADER, "partition %u has no leader: %.*s", leg->partition,
+                            missing.len > 0 ? (int)missing.len : INT_MAX,
+                            missing.len > 0 ? missing.data : "try again in a moment");
+    }
+    pl_buf_deinit(&missing);
+}
+
+static void returned(struct pl_forward *forward, int rc, const struct pl_reason *why)
+{
+    struct pl_leg *leg = pl_container_of(forward, struct pl_leg, forward);
+    bool is_stale = rc == 0 && forward->status == PL_RPC_STALE;
+    struct pl_operation *op = leg->op;
+
+    op->reply = (struct pl_reply){ 0 };
+    if (rc != 0 || is_stale)
+        pl_operation_fail(op, is_stale ? PL_EMOVED : rc, why);
+    else
+        pl_remote_operation_complete(forward, leg->loop, leg->needs_plan ? leg->tables : NULL, op);
+    if (op->reply.rc == 0 || op->reply.rc == PL_EUNSURE)
+        learn(leg);
+    if (may_repeat(leg)) {
+        leg->refusals++;
+        op->reply = (struct pl_reply){ 0 };
+        pl_rpc_client_hurry(&leg->loop->meta->rpc_client);
+        if (try_to_send(leg))
+            return;
+    }
+    explain(leg, is_stale);
+    leg->done(leg);
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_LEG_H
+#define PL_FRONT_LEG_H
+
+#include "daemon/loop/loop.h"
+#include "daemon/rpc/port.h"
+
+/**
+ * One operation on its way to the group that owns its partitions. It is sent again while groups refuse it, because a
+ * partition is moving or their tables differ from this node's. Only scatter.c and ring_walk.c use this.
+ */
+struct pl_leg {
+    /* The owner sets these. The rest begins as zeroes, and pl_leg_deinit() frees it. */
+    struct pl_loop *loop;
+    struct pl_operation *op;      /* which no router has seen */
+    const struct pl_link *client; /* as in struct pl_forward */
+    bool needs_plan;              /* the reply also sets `plan.table` and `plan.index` */
+    uint32_t first;               /* SCAN, DESCRIBE: no earlier partition is read */
+    /** `op` has its rows and its reply. PL_ENOTLEADER: its group has no leader. Never called within pl_leg_send(). */
+    void (*done)(struct pl_leg *leg);
+    void *owner;
+
+    /** It was not sent, and has no reply: each child needs a leg. Newer tables may show that only after a refusal. */
+    bool is_valid_batch;
+
+    /* Where it was sent last. */
+    uint16_t group;
+    uint32_t partition,
+        next; /* `next`: of a SCAN or DESCRIBE, the partition to go on with; 0: none is left */
+
+    struct pl_forward forward;
+    struct pl_buf request, reply;
+    struct pl_tables *tables;
+    uint16_t *partitions; /* of a transaction's children */
+    struct pl_role *role; /* in `group` */
+    uint64_t crossings;   /* that its reply makes the watermark cover; 0: none */
+    uint32_t refusals;
+    uint64_t begun_ms;
+};
+
+/** False: `op` has failed at once, or `is_valid_batch`. It may be sent again afterwards, or after `done`. */
+bool pl_leg_send(struct pl_leg *leg);
+
+void pl_leg_deinit(struct pl_leg *leg);
+
+/**
+ * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation, or
+ * its table or key is not valid.
+ */
+bool pl_leg_hash_key(struct pl_loop *loop, const struct pl_tables *tables, const struct pl_operation *op,
+                     bool with_sort_key, uint64_t *out);
+
+static inline bool pl_leg_is_batch(const struct pl_operation *op)
+{
+    return op->name == PL_OP_BATCH_GET || op->name == PL_OP_BATCH_WRITE;
+}
+
+#endif

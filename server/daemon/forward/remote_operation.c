@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/forward/remote_operation.h"
+
+#include "model/wire.h"
+
+/* A leader of an older release takes a CALL only as the client's bytes. */
+bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_operation *op)
+{
+    return pl_role_is_ring(loop->role) && op->name != PL_OP_CALL && pl_wire_carries(op);
+}
+
+int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
+                                const struct pl_operation *op, const struct pl_tables *tables,
+                                struct pl_buf *bytes)
+{
+    pl_buf_clear(bytes);
+    pl_wire_write_request(op, bytes);
+    forward->kind = pl_forward_kind_of(op);
+    forward->is_eventual = !pl_rpc_client_needs_leader(op);
+    forward->request =
+        (struct pl_rpc_request){ .protocol = PL_RPC_OPERATION,
+                                 .body = pl_buf_view(bytes),
+                                 .watermark = forward->is_eventual ? pl_role_watermark(role) : 0,
+                                 .tables_digest = tables == NULL ? 0 : pl_wire_tables_digest(tables) };
+    return tables != NULL && forward->request.tables_digest == 0 ? PL_ENOMEM : pl_buf_status(bytes);
+}
+
+void pl_remote_operation_complete(const struct pl_forward *forward, const struct pl_loop *loop,
+                                  const struct pl_tables *tables, struct pl_operation *op)
+{
+    struct pl_bytes reply = pl_buf_view(forward->reply);
+    struct pl_reason why = { { 0 } }, told;
+    int rc;
+
+    if (forward->status != PL_RPC_DONE) {
+        pl_operation_fail(op, pl_rpc_read_failure(reply, &why), &why);
+        return;
+    }
+    rc = pl_wire_read_reply(reply, tables, op, &why);
+    if (rc == 0)
+        return;
+    if (rc == PL_ESYNTAX) {
+        pl_log(loop->options.logger, PL_LOG_WARN, "cannot read an RPC", "%s: %s", why.text,
+               PL_RPC_UNREADABLE_REMEDY);
+        rc = PL_EIO;
+    }
+    pl_reason_set(&told, rc, "another node's reply cannot be read: %s", pl_reason_text(&why, rc));
+    op->reply = (struct pl_reply){ 0 };
+    if (forward->outcome >= PL_OUTCOME_WRITTEN)
+        pl_operation_fail(op, PL_EUNSURE, NULL);
+    else
+        pl_operation_fail(op, rc, &told);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_SCATTER_H
+#define PL_FRONT_SCATTER_H
+
+#include "daemon/loop/loop.h"
+
+/**
+ * Runs an operation in a ring with several groups. Each part goes as an RPC to the group that owns its partition (leg.h), even
+ * when that is led here, and the replies are put together as one router would have made them.
+ *
+ *     an item, QUERY, RECORDS   to one group
+ *     a transaction             to one group, or it is refused
+ *     CALL                      to the group of its token. Without one to any group, and first to one that is led here
+ *     a batch                   all children at once. Those of a group without a leader come back unprocessed
+ *     SCAN                      runs of adjacent partitions in turn, until the page is full. It fails if any does
+ *     DESCRIBE                  the same, but the sizes leave out a group without a leader, and say so
+ *     dead letters              are taken too, but must be given to ring_walk.h
+ *
+ * Operations do not keep their order among each other. order.h sees to that.
+ */
+
+/** True if the loop has several groups, and `op`, which no router has seen, is one of the above. */
+bool pl_scatter_takes(const struct pl_loop *loop, const struct pl_operation *op);
+
+/**
+ * As pl_router_run(), but `op->row` may be called at any time before `op->done`, and also if the operation then fails. The
+ * reply's items are the operation's own. A group without a leader gives PL_ECLOSED. `client` is as in struct pl_forward. With
+ * `needs_plan`, the reply also sets `plan.table` and `plan.index`.
+ */
+bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct pl_link *client,
+                    bool needs_plan);
+
+#endif

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/frontend.h"
+
+#include "base/descriptors.h"
+#include "base/folder.h"
+#include "daemon/admin/port.h"
+#include "daemon/http/dax_connection.h"
+#include "daemon/http/dax_shared.h"
+#include "daemon/http/http_connection.h"
+#include "daemon/io_thread.h"
+#include "daemon/line/connection.h"
+#include "storage/disk/datadir.h"
+
+#include <stdlib.h>
+
+static int failed(struct pl_frontend *f, const char *what, int rc, const struct pl_reason *why)
+{
+    pl_log(f->logger, PL_LOG_ERROR, what, "%s", pl_reason_text(why, rc));
+    return rc;
+}
+
+void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv)
+{
+    f->uv = uv;
+    uv_timer_init(uv, &f->balance_soon);
+    f->balance_soon.data = f;
+}
+
+void pl_frontend_close_handles(struct pl_frontend *f)
+{
+    uv_close((uv_handle_t *)&f->balance_soon, NULL);
+}
+
+void pl_frontend_reload_keys(struct pl_frontend *f)
+{
+    if (f->keyring != NULL)
+        pl_keyring_reload(f->keyring, f->config->server.keys_file, &f->config->clients.access_keys, f->loops,
+                          f->loop_count, f->logger);
+}
+
+const struct pl_access_keys *pl_frontend_keys(const struct pl_frontend *f)
+{
+    return f->keyring != NULL ? pl_key_set_keys(f->keyring->set) : &f->config->clients.access_keys;
+}
+
+uint32_t pl_frontend_loop_count(const struct pl_config *config)
+{
+    return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : uv_available_parallelism();
+}
+
+static bool speaks_http(const struct pl_config *config)
+{
+    return config->server.http.host[0] != '\0';
+}
+
+bool pl_frontend_has_keys(const struct pl_frontend *f)
+{
+    return f->config->clients.access_keys.count > 0 || f->keyring != NULL;
+}
+
+int pl_frontend_load_keys(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+    struct pl_reason why = { { 0 } };
+    int rc = 0;
+
+    if (f->keyring != NULL && f->keyring->set == NULL)
+        rc = pl_keyring_load(f->keyring, config->server.keys_file, &config->clients.access_keys, &why);
+    return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);
+}
+
+enum {
+    HTTP_BODY_BYTES_MAX = 16 << 20, /* DynamoDB's own limit */
+    HTTP_GATHERED_BYTES_MAX = 256 << 20,
+    HTTP_HEAD_TIMEOUT_MS = 10000,
+    HTTP_BODY_RATE_MIN = 4096,
+};
+
+static const struct pl_http_options *http_options(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+
+    f->http = (struct pl_http_options){
+        .body_bytes_max = HTTP_BODY_BYTES_MAX,
+        .gathered_bytes_max = HTTP_GATHERED_BYTES_MAX,
+        .head_timeout_ms = HTTP_HEAD_TIMEOUT_MS,
+        .body_rate_min = HTTP_BODY_RATE_MIN,
+        .settings = config->http,
+        .region = config->engine.region,
+        .clock = pl_clock_system(),
+        .random = pl_random_system(),
+    };
+    return speaks_http(config) || f->dax != NULL ? &f->http : NULL;
+}
+
+static int open_dax(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+    struct pl_reason why = { { 0 } };
+    char path[PATH_MAX];
+    int rc;
+
+    if (config->server.dax.host[0] == '\0')
+        return 0;
+    if (config->cache.dax_names != NULL && config->cache.dax_names[0] != '\0')
+        rc = pl_path_format(path, &why, "%s", config->cache.dax_names);
+    else
+        rc = pl_path_format(path, &why, "%s/" PL_DATADIR_DAX_NAMES, config->engine.path);
+    if (rc == 0)
+        rc = pl_dax_shared_open(path, &config->server.advertise_dax, &f->dax, &why);
+    return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);
+}
+
+static int open_request_metrics(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+
+    if (!f->has_admin && config->server.slow_ms == 0)
+        return 0;
+    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), config->server.slow_ms, f->logger);
+    return f->requests != NULL ? 0 : failed(f, "cannot start", PL_ENOMEM, NULL);
+}
+
+struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
+{
+    return (struct pl_loop_options){
+        .logger = f->logger,
+        .settings = f->config->clients,
+        .keyring = f->keyring,
+        .unsent_bytes_max = 1 << 20,
+        .random = pl_random_system(),
+        .tls = f->tls->keys,
+    };
+}
+
+int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options options)
+{
+    const struct pl_config *config = f->config;
+    uint32_t count = pl_frontend_loop_count(config);
+    int rc = open_request_metrics(f);
+
+    if (rc == 0)
+        rc = open_dax(f);
+    if (rc != 0)
+        return rc;
+    options.http = http_options(f);
+    options.dax = f->dax;
+    f->loops = calloc(count, sizeof *f->loops);
+    if (f->loops == NULL)
+        return failed(f, "cannot start", PL_ENOMEM, NULL);
+    while (f->loop_count < count && rc == 0) {
+        options.meter = pl_request_metrics_meter(f->requests, f->loop_count);
+        rc = pl_loop_start(&options, &f->loops[f->loop_count]);
+        if (rc == 0)
+            f->loop_count++;
+    }
+    if (config->server.io_threads == 0)
+        f->balance = (struct pl_balance){ .loops = f->loops, .count = f->loop_count };
+    return rc == 0 ? 0 : failed(f, "cannot start an I/O thread", rc, NULL);
+}
+
+/*
+ * Descriptors that clients do not get. They are for listening sockets, journal segments (up to 8 spares may
+ * be open), and files that RELOAD and CHECK open for a while. Connections that are refused with a sentence also
+ * need one.
+ */
+enum { DESCRIPTORS_RESERVED = 32 };
+
+/* The remaining descriptors are for connections. A server that uses them all up cannot write its files either. */
+static int limit_connections(struct pl_frontend *f, uint64_t reserved)
+{
+    uint32_t wanted = f->config->clients.connections_max;
+    uint64_t left = pl_descriptors_left();
+    struct pl_reason why;
+
+    reserved += DESCRIPTORS_RESERVED;
+    reserved += f->has_admin ? PL_ADMIN_CONNECTIONS_MAX : 0;
+    if (left <= reserved) {
+        pl_reason_set(
+            &why, PL_ECONFIG,
+            "the limit of open files leaves %llu for connections and new files, and %llu are needed: "
+            "raise it (ulimit -n, or LimitNOFILE= of the service)",
+            (unsigned long long)left, (unsigned long long)reserved + 1);
+        return failed(f, "cannot start", PL_ECONFIG, &why);
+    }
+    left -= reserved;
+    f->connections_max = left < wanted ? (uint32_t)left : wanted;
+    if (left < wanted)
+        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --max-connections",
+               "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the "
+               "service)",
+               f->connections_max, wanted);
+    return 0;
+}
+
+static int listen_at(struct pl_frontend *f, struct pl_address address, const struct pl_client_kind *kind,
+                     struct pl_listener *listener, bool *listening)
+{
+    struct pl_listener_options options = {
+        .uv = f->uv,
+        .address = address,
+        .kind = kind,
+        .loops = f->loops,
+        .loop_count = f->loop_count,
+        .open_loop_count = f->loop_count - (f->balance.count > 1),
+        .connections_max = f->connections_max,
+        .logger = f->logger,
+    };
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    rc = pl_listener_open(listener, &options, &why);
+    if (rc != 0)
+        return failed(f, "cannot listen", rc, &why);
+    *listening = true;
+    return 0;
+}
+
+int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors)
+{
+    const struct pl_config *config = f->config;
+    int rc = limit_connections(f, descriptors);
+
+    if (rc == 0)
+        rc = listen_at(f, config->server.listen, &pl_connection_kind, &f->listener, &f->listening);
+    if (rc == 0 && speaks_http(config))
+        rc = listen_at(f, config->server.http, &pl_http_connection_kind, &f->http_listener,
+                       &f->http_listening);
+    if (rc == 0 && f->dax != NULL)
+        rc = listen_at(f, config->server.dax, &pl_dax_connection_kind, &f->dax_listener, &f->dax_listening);
+    return rc;
+}
+
+void pl_frontend_close_listeners(struct pl_frontend *f)
+{
+    if (f->listening)
+        pl_listener_close(&f->listener, NULL);
+    if (f->http_listening)
+        pl_listener_close(&f->http_listener, NULL);
+    if (f->dax_listening)
+        pl_listener_close(&f->dax_listener, NULL);
+    f->listening = f->http_listening = f->dax_listening = false;
+}
+
+static void tick_balance(uv_timer_t *timer)
+{
+    struct pl_frontend *f = timer->data;
+
+    if (pl_balance_tick(&f->balance))
+        uv_timer_start(timer, tick_balance, PL_BALANCE_SOON_MS, 0);
+}
+
+struct pl_logger pl_frontend_logger(const struct pl_config *config)
+{
+    return (struct pl_logger){ .out = stderr,
+                               .least = config->server.log_level,
+                               .format = config->server.log_format };
+}
+
+void pl_frontend_tick(struct pl_frontend *f)
+{
+    if (!uv_is_active((uv_handle_t *)&f->balance_soon))
+        tick_balance(&f->balance_soon);
+}
+
+void pl_frontend_stop_loops(struct pl_frontend *f)
+{
+    for (uint32_t i = 0; i < f->loop_count; i++)
+        pl_loop_stop(f->loops[i]);
+}
+
+void pl_frontend_join_loops(struct pl_frontend *f)
+{
+    pl_loop_join_all(f->loops, f->loop_count);
+    free(f->loops);
+    pl_dax_shared_close(f->dax);
+    pl_request_metrics_free(f->requests);
+}

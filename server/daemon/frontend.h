@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONTEND_H
+#define PL_FRONTEND_H
+
+#include "daemon/config.h"
+#include "daemon/keyring.h"
+#include "daemon/loop/balance.h"
+#include "daemon/loop/client_tls.h"
+#include "daemon/loop/listener.h"
+
+/**
+ * What a server and a cache have in common: the I/O threads, the listeners, and their keys and limits. Only the main thread
+ * calls these functions. They log their failures.
+ */
+struct pl_frontend {
+    /* The owner sets these, and zeroes the rest. */
+    const struct pl_config *config;
+    const struct pl_logger *logger;
+    struct pl_client_tls *tls;
+    struct pl_keyring *keyring; /* NULL: there is no keys file */
+    bool has_admin;
+
+    uv_loop_t *uv;
+    struct pl_request_metrics *requests; /* NULL: --admin and --slow-ms are off */
+    struct pl_loop **loops;
+    uint32_t loop_count;
+    struct pl_balance balance; /* of the loops; does nothing when their number is a setting */
+    uv_timer_t balance_soon;   /* while it runs, pl_frontend_tick() leaves the balance to it */
+    struct pl_listener listener, http_listener, dax_listener;
+    bool listening, http_listening, dax_listening;
+    struct pl_dax_shared *dax; /* NULL: --dax is off */
+    uint32_t connections_max;
+    struct pl_http_options http;
+};
+
+struct pl_logger pl_frontend_logger(const struct pl_config *config);
+
+/** By default one for each core. The last of them is the reserve of daemon/loop/balance.h. */
+uint32_t pl_frontend_loop_count(const struct pl_config *config);
+
+void pl_frontend_open_handles(struct pl_frontend *f, uv_loop_t *uv);
+void pl_frontend_close_handles(struct pl_frontend *f);
+
+/** Read the keys file, unless it was read before. */
+int pl_frontend_load_keys(struct pl_frontend *f);
+void pl_frontend_reload_keys(struct pl_frontend *f);
+bool pl_frontend_has_keys(const struct pl_frontend *f);
+/** Good until the next reload. */
+const struct pl_access_keys *pl_frontend_keys(const struct pl_frontend *f);
+
+/** The caller adds what stands behind the loops: a node or a backend. */
+struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f);
+int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options options);
+
+/** Call this when everything else is open. `descriptors` are those that the owner may open later. */
+int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors);
+void pl_frontend_close_listeners(struct pl_frontend *f);
+
+/** Call this every PL_FRONTEND_TICK_MS. */
+enum { PL_FRONTEND_TICK_MS = 250 };
+void pl_frontend_tick(struct pl_frontend *f);
+
+/** Also after a start that has failed. */
+void pl_frontend_stop_loops(struct pl_frontend *f);
+void pl_frontend_join_loops(struct pl_frontend *f);
+
+#endif

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/http/api_call.h"
+
+#include "daemon/forward/remote_operation.h"
+#include "daemon/forward/scatter.h"
+#include "daemon/loop/audit.h"
+#include "daemon/region/region_driver.h"
+
+static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
+{
+    return (struct pl_dynamo_context){
+        .tables = pl_loop_tables(call->loop),
+        .region = call->asked.region,
+        .account = call->asked.account,
+        .endpoint = endpoint,
+        .now_ms = pl_clock_wall_ms(&call->clock),
+        .partition_count = pl_node_partition_count(call->loop->options.node),
+        .table_delay_ms = call->asked.table_delay_ms,
+    };
+}
+
+/* --- in a cluster --- */
+
+static bool is_named_as_read(struct pl_bytes target)
+{
+    static const char *const names[] = { ".Get",         ".Query",    ".Scan", ".BatchGet",
+                                         ".TransactGet", ".Describe", ".List" };
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (memmem(target.data, target.len, names[i], strlen(names[i])) != NULL)
+            return true;
+    return false;
+}
+
+/* Of PartiQL and transactions only the operation tells. A call that changes a table may describe it first. */
+enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call)
+{
+    if (call->dynamo.step > 0 && call->dynamo.op.name != PL_OP_DESCRIBE)
+        return pl_forward_kind_of(&call->dynamo.op);
+    return is_named_as_read(call->asked.head) ? PL_FORWARD_READ : PL_FORWARD_WRITE;
+}
+
+/* The codec goes by this node's tables, and the leader's may be newer. So a follower keeps only answers to reads that it has done. */
+static bool is_for_leader(const struct pl_api_call *call)
+{
+    const struct pl_role *role = call->loop->role;
+    const struct pl_dynamo_request *dynamo = &call->dynamo;
+
+    if (role == NULL || pl_role_lead_term(role) != 0 || call->outcome != PL_OUTCOME_UNCHANGED ||
+        dynamo->input == NULL || call->was_sent)
+        return false;
+    if (dynamo->access.key != NULL && dynamo->verdict != PL_DYNAMO_ALLOWED)
+        return false; /* the leader does not check permissions */
+    if (dynamo->status != 200)
+        return dynamo->op.reply.rc != PL_ETHROUGHPUT &&
+               !(pl_role_is_isolated(role) && pl_role_serves_reads(role));
+    return pl_api_call_kind(call) != PL_FORWARD_READ || (dynamo->step == 0 && !pl_role_serves_reads(role));
+}
+
+/* A call that may write in several steps travels whole: its later steps could not be repeated if the tables were to differ. */
+static bool may_send(const struct pl_api_call *call)
+{
+    static const char batch[] = ".BatchExecuteStatement";
+
+    return call->send != NULL && call->outcome == PL_OUTCOME_UNCHANGED &&
+           pl_remote_operation_takes(call->loop, &call->dynamo.op) &&
+           memmem(call->asked.head.data, call->asked.head.len, batch, sizeof batch - 1) == NULL;
+}
+
+/* --- running --- */
+
+/* A call travels whole. Once a part of it is written, a part that is refused fails alone, with a code that programs repeat. */
+static enum pl_dynamo_step advance(struct pl_api_call *call)
+{
+    static const struct pl_reason not_done = {
+        "the leader has changed, and this was not done: send it again"
+    };
+    enum pl_outcome outcome =
+        call->loop->role == NULL ? PL_OUTCOME_UNCHANGED : pl_outcome_of(&call->dynamo.op);
+    struct pl_dynamo_context context;
+
+    if (outcome == PL_OUTCOME_REFUSED && call->outcome == PL_OUTCOME_UNCHANGED) {
+        call->outcome = PL_OUTCOME_REFUSED;
+        return PL_DYNAMO_ANSWERED;
+    }
+    if (outcome == PL_OUTCOME_REFUSED)
+        pl_operation_fail(&call->dynamo.op, PL_EOVERLOAD, &not_done);
+    if (outcome > call->outcome)
+        call->outcome = outcome;
+    context = context_of(call, pl_bytes(NULL, 0));
+    return pl_dynamo_advance(&call->dynamo, &context);
+}
+
+static void resume(struct pl_operation *op)
+{
+    struct pl_api_call *call = op->owner;
+
+    if (pl_router_run(call->loop->router, op))
+        op->done(op);
+}
+
+static void commanded(struct pl_region_question *question)
+{
+    struct pl_api_call *call = question->owner;
+
+    pl_region_question_conclude(question, &call->dynamo.op);
+    pl_buf_deinit(question->answer);
+    pl_router_renew_tables(call->loop->router);
+    call->dynamo.op.done(&call->dynamo.op);
+}
+
+/* As a change of the schema, it runs where the meta group is led. True: it has failed at once. */
+static bool run_command(struct pl_api_call *call)
+{
+    struct pl_operation *op = &call->dynamo.op;
+    struct pl_bytes line = call->dynamo.command;
+    size_t verb_len = strlen("REGION ");
+    struct command {
+        struct pl_region_question question;
+        struct pl_buf answer;
+    } *command = pl_arena_zalloc(&call->dynamo.arena, 1, sizeof *command);
+    struct pl_reason why = { { 0 } };
+    int rc = command == NULL ? PL_ENOMEM : pl_rpc_client_takes(call->loop->role, op) ? PL_ENOTLEADER : 0;
+
+    if (rc == 0) {
+        command->question =
+            (struct pl_region_question){ .loop = call->loop,
+                                         .text = pl_bytes(line.data + verb_len, line.len - verb_len),
+                                         .answer = &command->answer,
+                                         .done = commanded,
+                                         .owner = call };
+        rc = pl_region_ask(&command->question, &why);
+    }
+    return rc != 0 && pl_operation_fail(op, rc, &why) != 0;
+}
+
+/* Waiting for locks implies the leader's lease. Unlike a consistent read it costs no more, and suits a global index. */
+static void mark_fill(struct pl_operation *op)
+{
+    if (op->name != PL_OP_GET && op->name != PL_OP_BATCH_GET && op->name != PL_OP_QUERY &&
+        op->name != PL_OP_SCAN)
+        return;
+    op->asked.is_fill = op->asked.waits_for_locks = true;
+    for (uint32_t i = 0; i < op->child_count; i++)
+        mark_fill(&op->children[i]);
+}
+
+/* Run the call's operations. Those that do not end at once continue in done(). */
+static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
+{
+    struct pl_operation *op = &call->dynamo.op;
+
+    for (; step != PL_DYNAMO_ANSWERED; step = advance(call)) {
+        op->asked.deferrable = call->deferrable;
+        if (call->asked.is_fill)
+            mark_fill(op);
+        if (step == PL_DYNAMO_COMMAND) {
+            if (!run_command(call))
+                return;
+        } else if (pl_scatter_takes(call->loop, op)) {
+            call->was_sent =
+                call->was_sent || op->name != PL_OP_DESCRIBE || is_named_as_read(call->asked.head);
+            if (!pl_scatter_run(call->loop, op, call->client, true))
+                return;
+        } else if (!pl_rpc_client_takes(call->loop->role, op)) {
+            /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
+            op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
+            if (!pl_router_run(call->loop->router, op))
+                return;
+        } else if (may_send(call)) {
+            call->was_sent = true;
+            call->send(call);
+            return;
+        } else {
+            pl_operation_fail(op, PL_ENOTLEADER, NULL);
+        }
+    }
+    if (is_for_leader(call))
+        call->outcome = PL_OUTCOME_REFUSED;
+    call->done(call);
+}
+
+void pl_api_call_resume(struct pl_api_call *call)
+{
+    enum pl_dynamo_step step = advance(call);
+
+    if (step == PL_DYNAMO_RUN || call->outcome == PL_OUTCOME_REFUSED)
+        pl_rpc_client_hurry(&call->loop->meta->rpc_client);
+    go_on(call, step);
+}
+
+static void done(struct pl_operation *op)
+{
+    struct pl_api_call *call = op->owner;
+
+    call->loop->touched = true;
+    if (call->loop->is_spread || call->was_sent)
+        pl_api_call_resume(call);
+    else
+        go_on(call, advance(call));
+}
+
+void pl_api_call_audit(const struct pl_api_call *call)
+{
+    const struct pl_dynamo_request *dynamo = &call->dynamo;
+
+    if (dynamo->verdict == PL_DYNAMO_DENIED)
+        pl_audit_refusal(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo));
+    else if (dynamo->access.permission == PL_PERMISSION_ADMIN)
+        pl_audit_action(call->loop, call->client, &dynamo->access, pl_dynamo_call_name(dynamo),
+                        dynamo->access.name);
+}
+
+static void run_in_engine(struct pl_api_call *call)
+{
+    struct pl_dynamo_context context = context_of(call, call->asked.host);
+    enum pl_dynamo_step step;
+
+    call->outcome = PL_OUTCOME_UNCHANGED;
+    call->was_sent = false;
+    call->dynamo.op.done = done;
+    call->dynamo.op.owner = call;
+    step = pl_dynamo_read(&call->dynamo, call->asked.head, call->asked.body, &context);
+    if (call->dynamo.verdict != PL_DYNAMO_UNDECIDED)
+        pl_api_call_audit(call);
+    go_on(call, step);
+}
+
+void pl_api_call_run(struct pl_api_call *call)
+{
+    if (call->loop->options.backend != NULL)
+        call->loop->options.backend->run_call(call);
+    else
+        run_in_engine(call);
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_API_CALL_H
+#define PL_FRONT_API_CALL_H
+
+#include "daemon/loop/loop.h"
+#include "daemon/rpc/port.h"
+#include "protocol/dynamo/dynamo.h"
+
+/** One call of DynamoDB's API whose signature is good, from its target and body to its answer. A client has sent it, or a node. */
+struct pl_api_call {
+    /* The owner sets these. Views are lent until `done`; outside a cluster `head` and `host` only while the call begins. */
+    struct pl_loop *loop;
+    struct pl_rpc_request asked;
+    const struct pl_link *client; /* as in struct pl_forward */
+    struct pl_clock clock;
+    bool deferrable; /* a GetItem may wait for the end of the turn */
+    /** `dynamo` has status and body, unless `outcome` is PL_OUTCOME_REFUSED: then the call is the leader's to answer. */
+    void (*done)(struct pl_api_call *call);
+    /** Run `dynamo.op` at another node, and then call pl_api_call_resume(). NULL: such a call is refused whole. */
+    void (*send)(struct pl_api_call *call);
+
+    /* Set by a cache, and cleared by the owner in `done`. */
+    const char *cache_result; /* "hit" or "miss"; NULL: it was passed through, or refused */
+    struct pl_bytes
+        cached_body; /* if not empty, the answer instead of `dynamo.body`; good only during `done` */
+
+    bool was_sent; /* one of its operations */
+    enum pl_outcome outcome;
+    struct pl_dynamo_request dynamo; /* fresh, or reset */
+};
+
+/** `done` is called exactly once: now, or when the call's operations are back. */
+void pl_api_call_run(struct pl_api_call *call);
+
+/** The operation that was sent has its reply. */
+void pl_api_call_resume(struct pl_api_call *call);
+
+/** Log a refusal or an administrative action. Only for a call whose verdict is decided. */
+void pl_api_call_audit(const struct pl_api_call *call);
+
+/** Of one that was refused. */
+enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call);
+
+#endif

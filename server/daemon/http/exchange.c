@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/http/exchange.h"
+
+#include "protocol/access/key_set.h"
+
+#include <stdlib.h>
+
+enum { SPARES_MAX = 128, KEPT_BYTES_MAX = 64 * 1024 };
+
+struct pl_exchange *pl_exchange_take(struct pl_http_shared *shared)
+{
+    struct pl_exchange *exchange = shared->spare;
+
+    if (exchange != NULL) {
+        shared->spare = exchange->next;
+        shared->spare_count--;
+        return exchange;
+    }
+    exchange = calloc(1, sizeof *exchange);
+    if (exchange != NULL)
+        pl_dynamo_request_init(&exchange->call.dynamo);
+    return exchange;
+}
+
+void pl_exchange_free(struct pl_exchange *exchange)
+{
+    pl_dynamo_request_deinit(&exchange->call.dynamo);
+    pl_buf_deinit(&exchange->head_text);
+    pl_buf_deinit(&exchange->body);
+    pl_buf_deinit(&exchange->unpacked);
+    pl_buf_deinit(&exchange->more);
+    pl_buf_deinit(&exchange->rpc_request);
+    pl_buf_deinit(&exchange->rpc_reply);
+    pl_key_set_unref(exchange->keys);
+    free(exchange);
+}
+
+/* Memory that a large request needed is not kept for small ones. */
+static void keep_small(struct pl_buf *buf)
+{
+    if (buf->capacity > KEPT_BYTES_MAX)
+        pl_buf_deinit(buf);
+    else
+        pl_buf_clear(buf);
+}
+
+void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exchange)
+{
+    shared->gathered_bytes -= exchange->gathered_bytes;
+    exchange->gathered_bytes = 0;
+    if (shared->spare_count == SPARES_MAX) {
+        pl_exchange_free(exchange);
+        return;
+    }
+    pl_dynamo_request_reset(&exchange->call.dynamo);
+    keep_small(&exchange->head_text);
+    keep_small(&exchange->body);
+    keep_small(&exchange->unpacked);
+    keep_small(&exchange->more);
+    keep_small(&exchange->rpc_request);
+    keep_small(&exchange->rpc_reply);
+    exchange->client = NULL;
+    exchange->head.text = pl_bytes(NULL, 0);
+    exchange->reply = (struct pl_http_reply){ 0 };
+    exchange->answer = pl_bytes(NULL, 0);
+    exchange->accepts = PL_ENCODING_IDENTITY;
+    exchange->keep_alive = exchange->head_only = false;
+    exchange->next = shared->spare;
+    shared->spare = exchange;
+    shared->spare_count++;
+}

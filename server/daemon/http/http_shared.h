@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_HTTP_SHARED_H
+#define PL_FRONT_HTTP_SHARED_H
+
+#include "base/clock.h"
+#include "base/settings.h"
+#include "protocol/http/encoding.h"
+#include "protocol/http/sigv4.h"
+
+struct pl_http_settings {
+    PL_HTTP_SETTINGS(PL_SETTING_FIELD)
+};
+
+/** The options of HTTP, the same for every loop. */
+struct pl_http_options {
+    size_t body_bytes_max;     /* as sent, and as unpacked: a longer one is refused with 413 */
+    size_t gathered_bytes_max; /* of all incomplete bodies on a loop: more are refused with 503 */
+    uint64_t head_timeout_ms;  /* from a request's first byte to the end of its head; 0: no limit */
+    uint32_t body_rate_min; /* average bytes a second; checked once a body has taken as long as a head may */
+    struct pl_http_settings settings;
+    struct pl_bytes region; /* in ARNs */
+    struct pl_clock clock;
+    struct pl_random random;
+};
+
+enum { PL_HTTP_REQUEST_ID_LEN = 52 };
+
+/**
+ * What the HTTP connections of one loop share: spare exchanges, the coder's memory, the date as text. Only the
+ * loop's thread uses it.
+ */
+struct pl_http_shared {
+    const struct pl_http_options *options;
+    struct pl_exchange *spare;
+    uint32_t spare_count;
+    size_t gathered_bytes; /* of bodies that are only partly there */
+    struct pl_coder coder;
+    struct pl_sigv4 sigv4;
+    struct pl_buf words; /* scratch: for signatures and for packed bodies */
+    uint64_t id_state;
+    int64_t date_s; /* the second that `date` shows */
+    char date[PL_HTTP_DATE_LEN];
+};
+
+/** NULL: no memory. `options` and `keys` are lent until it is freed. */
+struct pl_http_shared *pl_http_shared_new(const struct pl_http_options *options,
+                                          const struct pl_access_keys *keys);
+void pl_http_shared_free(struct pl_http_shared *shared);
+
+int64_t pl_http_shared_now_ms(const struct pl_http_shared *shared);
+
+/** Now, as HTTP writes it; good until the next call. */
+struct pl_bytes pl_http_shared_date(struct pl_http_shared *shared);
+
+/** A new request id: 52 characters of 0-9 and A-V. */
+void pl_http_shared_write_request_id(struct pl_http_shared *shared, char id[PL_HTTP_REQUEST_ID_LEN]);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/keyring.h"
+
+#include "daemon/http/http_shared.h"
+#include "daemon/line/connection.h"
+
+#include <sys/stat.h>
+
+int pl_keyring_load(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
+                    struct pl_reason *why)
+{
+    struct pl_key_set *set, *old;
+    int rc = pl_key_set_read(path, others, &set, why);
+
+    if (rc != 0)
+        return rc;
+    pthread_mutex_lock(&keyring->lock);
+    old = keyring->set;
+    keyring->set = set;
+    pthread_mutex_unlock(&keyring->lock);
+    pl_key_set_unref(old);
+    return 0;
+}
+
+void pl_keyring_reload(struct pl_keyring *keyring, const char *path, const struct pl_access_keys *others,
+                       struct pl_loop *const *loops, uint32_t loop_count, const struct pl_logger *logger)
+{
+    struct pl_reason why = { { 0 } };
+    struct pl_logger without_quota = *logger; /* an operator must see whether a revocation has worked */
+    struct stat info;
+    int rc = pl_keyring_load(keyring, path, others, &why);
+
+    without_quota.quota = NULL;
+    if (rc != 0) {
+        pl_log(&without_quota, PL_LOG_ERROR, "kept the old access keys", "%s", pl_reason_text(&why, rc));
+        return;
+    }
+    for (uint32_t i = 0; i < loop_count; i++)
+        uv_async_send(&loops[i]->wake);
+    if (stat(path, &info) == 0 && (info.st_mode & (S_IROTH | S_IWOTH)) != 0)
+        pl_log(logger, PL_LOG_WARN, "the keys file is open to all users", "run chmod o-rw %s", path);
+    pl_log(&without_quota, PL_LOG_INFO, "loaded the keys file", "keys=%u file=%s",
+           pl_key_set_count_of_file(keyring->set), path);
+}
+
+void pl_keyring_deinit(struct pl_keyring *keyring)
+{
+    pl_key_set_unref(keyring->set);
+    keyring->set = NULL;
+}
+
+void pl_keyring_adopt(struct pl_loop *loop)
+{
+    struct pl_keyring *keyring = loop->options.keyring;
+    struct pl_key_set *old = loop->keys;
+
+    pthread_mutex_lock(&keyring->lock);
+    if (keyring->set != old)
+        loop->keys = pl_key_set_ref(keyring->set);
+    pthread_mutex_unlock(&keyring->lock);
+    if (loop->keys == old)
+        return;
+    loop->options.settings.access_keys = *pl_key_set_keys(loop->keys);
+    if (loop->http_shared != NULL)
+        loop->http_shared->sigv4.cached_key = NULL;
+    for (struct pl_client *client = loop->clients; client != NULL; client = client->links.next)
+        pl_auth_renew(client);
+    pl_key_set_unref(old);
+}

@@ -1,0 +1,11 @@
+add_library(pl_daemon_line STATIC
+  auth.c
+  backup.c
+  connection.c
+  line_metrics.c
+  order.c
+  request.c
+  tail.c
+  watch.c
+  watch_reply.c)
+target_link_libraries(pl_daemon_line PUBLIC pl_daemon_backup pl_daemon_region)

@@ -1,0 +1,731 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/line/connection.h"
+
+#include "daemon/line/line_metrics.h"
+
+#include "node/stats.h"
+#include "protocol/line/line_authorize.h"
+
+static struct pl_connection *of_client(struct pl_client *client)
+{
+    return pl_container_of(client, struct pl_connection, client);
+}
+
+static struct pl_buf *out(struct pl_connection *c)
+{
+    return pl_client_out(&c->client);
+}
+
+static struct pl_loop *loop_of(const struct pl_connection *c)
+{
+    return c->client.loop;
+}
+
+static bool is_in_cache(const struct pl_connection *c)
+{
+    return loop_of(c)->options.backend != NULL;
+}
+
+static void mark_dirty(struct pl_connection *c)
+{
+    pl_client_mark_dirty(&c->client);
+}
+
+/* --- answering --- */
+
+static void answer(struct pl_connection *c, struct pl_request *request)
+{
+    if (!pl_client_is_open(&c->client))
+        return;
+    if (request->written)
+        pl_link_append(&c->client.link, pl_buf_view(&request->reply));
+    else
+        pl_request_write_reply(request, out(c));
+    mark_dirty(c);
+}
+
+static void refuse_line(struct pl_connection *c, const struct pl_line *line, int rc,
+                        const struct pl_reason *why)
+{
+    pl_line_write_error(out(c), line->tag, rc, why);
+    pl_request_meter_refuse_line(loop_of(c)->options.meter, line->verb, rc);
+}
+
+/* The request is over, answered or not. May free the connection, when it has disconnected. */
+static void release(struct pl_connection *c, struct pl_request *request)
+{
+    if (loop_of(c)->options.meter != NULL)
+        pl_request_meter_end_line(loop_of(c)->options.meter, request);
+    pl_request_release(request);
+    pl_client_release(&c->client);
+}
+
+static void queue_in_order(struct pl_connection *c, struct pl_request *request)
+{
+    request->next = NULL;
+    if (c->first == NULL)
+        c->first = request;
+    else
+        c->last->next = request;
+    c->last = request;
+}
+
+/* The first request without a tag, when its reply is known. */
+static struct pl_request *take_answerable(struct pl_connection *c)
+{
+    struct pl_request *request = c->first;
+
+    if (request == NULL || !request->complete)
+        return NULL;
+    c->first = request->next;
+    if (c->first == NULL) {
+        c->last = NULL;
+    }
+    return request;
+}
+
+/*
+ * A wait may be over, so look at the input again at the end of this turn. One of the requests in flight is
+ * the caller's own.
+ */
+static void reconsider(struct pl_connection *c)
+{
+    if (!c->client.blocked)
+        return;
+    if (c->client.in_order ? c->first == NULL
+                           : c->client.in_flight - 1 <= loop_of(c)->options.settings.in_flight_max / 2)
+        pl_client_defer(&c->client);
+}
+
+static void let_held_leave(struct pl_connection *c)
+{
+    struct pl_request *held = c->held;
+
+    if (held == NULL || !pl_order_may_leave(c->first, held))
+        return;
+    c->held = NULL;
+    if (c->client.blocked)
+        pl_client_defer(&c->client);
+    pl_rpc_client_hurry(&loop_of(c)->meta->rpc_client);
+    pl_request_leave(held);
+}
+
+/* The reply of a request that did not end at once has come. */
+static void came_back(struct pl_request *request)
+{
+    struct pl_connection *c = request->owner;
+
+    pl_client_heard(&c->client);
+    /* Keep the connection while the requests below are released. */
+    pl_client_hold(&c->client);
+    request->complete = true;
+    if (request->in_order) {
+        while ((request = take_answerable(c)) != NULL) {
+            answer(c, request);
+            release(c, request);
+        }
+    } else {
+        answer(c, request);
+        release(c, request);
+    }
+    mark_dirty(c);
+    let_held_leave(c);
+    reconsider(c);
+    pl_client_release(&c->client);
+}
+
+/* --- forwarding --- */
+
+/*
+ * Replies of the leader are always read. So a client that does not read its own is held back beforehand, by what its requests
+ * weigh, and by the page that each reply of rows may be.
+ */
+enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
+
+static size_t weight_of(const struct pl_request *request)
+{
+    bool is_read = request->is_scattered || is_in_cache(request->owner)
+                       ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
+                       : request->forward.kind == PL_FORWARD_READ;
+    bool has_rows = is_read && request->op.name != PL_OP_GET;
+
+    return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
+}
+
+static bool is_refused(const struct pl_request *request)
+{
+    return request->op.reply.rc == PL_ENOTLEADER && request->loop->role != NULL &&
+           pl_request_may_travel(request);
+}
+
+static void fail(struct pl_request *request, int rc, const struct pl_reason *why)
+{
+    request->op.reply = (struct pl_reply){ 0 };
+    pl_operation_fail(&request->op, rc, why);
+}
+
+static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason *why)
+{
+    struct pl_request *request = pl_container_of(forward, struct pl_request, forward);
+    struct pl_connection *c = request->owner;
+
+    c->forwarded_bytes -= weight_of(request);
+    if (rc == 0)
+        rc = pl_request_complete_forward(request);
+    if (rc == 0 && request->line.verb == &pl_verbs[PL_VERB_TABLES] && request->authenticated != NULL) {
+        pl_line_filter_tables(&request->reply, request->line.tag, c->auth.key);
+        rc = pl_buf_status(&request->reply);
+    }
+    request->written = rc == 0;
+    if (rc != 0)
+        fail(request, rc, why);
+    came_back(request);
+}
+
+static void forward(struct pl_connection *c, struct pl_request *request)
+{
+    pl_request_prepare_forward(request);
+    request->op.reply.rc = 0;
+    request->forward.done = forwarded;
+    c->forwarded_bytes += weight_of(request);
+    pl_rpc_client_add(&loop_of(c)->meta->rpc_client, request->in_order ? &c->forwarded : NULL,
+                      &request->forward);
+}
+
+/* A lost lead gives requests back in any order. One without a tag is forwarded only when none is under way here any more. */
+static void forward_in_turn(struct pl_connection *c, struct pl_request *request)
+{
+    if (request->in_order && (c->running > 0 || c->has_refused))
+        c->has_refused = true;
+    else
+        forward(c, request);
+}
+
+/* All are back. As in retry_queue.h, nothing is repeated that a later write has overtaken. */
+static void forward_refused(struct pl_connection *c)
+{
+    struct pl_request *request, *written = NULL;
+
+    for (request = c->first; request != NULL; request = request->next)
+        if (request->complete && pl_request_outcome(request) >= PL_OUTCOME_WRITTEN)
+            written = request;
+    for (request = c->first; request != NULL; request = request->next) {
+        if (request == written)
+            written = NULL;
+        if (request->complete || !is_refused(request))
+            continue;
+        request->complete = written != NULL;
+        if (request->complete)
+            fail(request, PL_ECLOSED, &pl_forward_overtaken);
+        else
+            forward(c, request);
+    }
+    c->has_refused = false;
+}
+
+/* A GET's item is a view of the database, and cannot wait for the leader's replies to the requests before it. */
+static void write_ahead(struct pl_request *request)
+{
+    pl_buf_clear(&request->reply);
+    pl_request_write_reply(request, &request->reply);
+    request->written = pl_buf_status(&request->reply) == 0;
+    if (!request->written)
+        fail(request, PL_ENOMEM, NULL);
+}
+
+/* One of this node's own that keeps order with others, in a cluster. */
+static void came_back_in_order(struct pl_connection *c, struct pl_request *request)
+{
+    if (c->has_refused && request->op.asked.consistent)
+        fail(request, PL_ENOTLEADER, NULL); /* it must not show an older state than the GET before it will */
+    request->complete = !is_refused(request);
+    if (!request->complete)
+        c->has_refused = true;
+    else if (request != c->first && request->op.name == PL_OP_GET)
+        write_ahead(request);
+    if (c->has_refused && c->running == 0)
+        forward_refused(c);
+    if (c->first->complete)
+        came_back(c->first);
+}
+
+/* --- running --- */
+
+static void done(struct pl_request *request)
+{
+    struct pl_connection *c = request->owner;
+
+    if (request->is_scattered) {
+        if (request->in_order)
+            pl_order_remove(&c->order, request);
+        c->scattered--;
+        c->forwarded_bytes -= weight_of(request);
+        came_back(request);
+        return;
+    }
+    c->running -= request->in_order;
+    if (is_in_cache(c))
+        c->forwarded_bytes -= weight_of(request);
+    if (request->in_order && loop_of(c)->role != NULL)
+        came_back_in_order(c, request);
+    else if (is_refused(request))
+        forward(c, request);
+    else
+        came_back(request);
+}
+
+static bool is_write(enum pl_operation_name name)
+{
+    return pl_operation_kind(name) == PL_OPERATION_WRITE;
+}
+
+/* Which requests without a tag this one may run with: they keep the order in which they began. */
+static enum pl_pipeline pipeline_of(const struct pl_verb *verb, enum pl_operation_name name)
+{
+    if (verb->kind != PL_VERB_OPERATION || verb == &pl_verbs[PL_VERB_DEADLETTERS] || name == PL_OP_RUN_JOB ||
+        name == PL_OP_CALL)
+        return PL_PIPELINE_NONE;
+    return is_write(name) ? PL_PIPELINE_WRITES : name == PL_OP_GET ? PL_PIPELINE_GETS : PL_PIPELINE_NONE;
+}
+
+/* Answer the request now, or after those before it. */
+static void finish(struct pl_connection *c, struct pl_request *request)
+{
+    if (request->in_order && c->first != NULL) {
+        request->complete = true;
+        queue_in_order(c, request);
+        return;
+    }
+    answer(c, request);
+    release(c, request);
+}
+
+static void wait_for_reply(struct pl_connection *c, struct pl_request *request)
+{
+    if (!request->in_order)
+        return;
+    queue_in_order(c, request);
+    c->pipeline = pipeline_of(request->line.verb, request->op.name);
+}
+
+static bool may_leave(struct pl_request *request)
+{
+    struct pl_connection *c = request->owner;
+
+    if (!request->in_order)
+        return true;
+    if (pl_order_add(&c->order, request) && c->running == 0 && c->forwarded.first == NULL && !c->has_refused)
+        return true;
+    if (!pl_order_may_leave(c->first, request)) {
+        c->held = request;
+        pl_node_count_order_wait(loop_of(c)->options.node);
+    }
+    return c->held == NULL;
+}
+
+static bool is_single_read(const struct pl_verb *verb)
+{
+    return verb == &pl_verbs[PL_VERB_GET] || verb == &pl_verbs[PL_VERB_QUERY];
+}
+
+static void run(struct pl_connection *c, const struct pl_line *line)
+{
+    struct pl_request *request = pl_request_take(loop_of(c));
+
+    if (request == NULL) {
+        pl_line_write_error(out(c), line->tag, PL_ENOMEM, NULL);
+        return;
+    }
+    request->line = *line;
+    request->link = &c->client.link;
+    request->rows = out(c);
+    request->deferrable = request->may_park = true;
+    request->sequence = line->tag.len > 0 && is_single_read(line->verb) ? NULL : &c->sequence;
+    request->began_ns = c->read_ns;
+    request->may_leave = may_leave;
+    request->done = done;
+    request->owner = c;
+    if (c->auth.key != NULL)
+        request->authenticated = c;
+    request->in_order = line->tag.len == 0;
+    request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
+    pl_client_hold(&c->client);
+    if (!pl_request_run(request)) {
+        wait_for_reply(c, request);
+        c->running += request->in_order && !request->is_scattered;
+        c->scattered += request->is_scattered;
+        c->forwarded_bytes += request->is_scattered || is_in_cache(c) ? weight_of(request) : 0;
+    } else if (is_refused(request)) {
+        wait_for_reply(c, request);
+        forward_in_turn(c, request);
+    } else {
+        if (request->is_scattered && request->in_order)
+            pl_order_remove(&c->order, request);
+        finish(c, request);
+    }
+}
+
+/* --- verbs that are answered here --- */
+
+static void write_nodes(struct pl_connection *c, struct pl_bytes tag)
+{
+    struct pl_buf *words = &loop_of(c)->words;
+
+    pl_buf_clear(words);
+    pl_node_nodes(loop_of(c)->options.node, words);
+    if (pl_buf_status(words) != 0)
+        pl_line_write_error(out(c), tag, PL_ENOMEM, NULL);
+    else
+        pl_line_write_ok(out(c), tag, pl_buf_view(words));
+}
+
+static void hello(struct pl_connection *c, const struct pl_line *line)
+{
+    const struct pl_datadir_facts *facts = pl_node_facts(loop_of(c)->options.node);
+    struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
+
+    if (pl_line_write_hello(out(c), line, database) == 2)
+        c->heartbeat_ms = uv_now(&loop_of(c)->uv);
+}
+
+static void quit(struct pl_connection *c, struct pl_bytes tag)
+{
+    pl_line_write_ok(out(c), tag, pl_str(""));
+    c->client.ignores_input = true;
+    c->client.ending = true;
+}
+
+static int parse(struct pl_connection *c, struct pl_line *line, struct pl_operation *op,
+                 struct pl_reason *why)
+{
+    int rc = pl_line_parse(line, op, why);
+
+    if (rc != 0 || c->auth.key == NULL || pl_auth_authorize(c, line, op) == 0)
+        return rc;
+    return pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
+}
+
+/* A control verb fills no operation, so an empty one on the stack is enough. */
+static void control(struct pl_connection *c, struct pl_line *line)
+{
+    struct pl_operation op;
+    struct pl_reason why;
+    int rc;
+
+    pl_operation_init(&op, PL_OP_TABLES);
+    why.text[0] = '\0';
+    rc = parse(c, line, &op, &why);
+    pl_operation_deinit(&op);
+    if (rc != 0) {
+        refuse_line(c, line, rc, &why);
+        return;
+    }
+    switch ((enum pl_verb_name)(line->verb - pl_verbs)) {
+    case PL_VERB_PING:
+        pl_line_write_ok(out(c), line->tag, pl_str(""));
+        break;
+    case PL_VERB_HELLO:
+        hello(c, line);
+        break;
+    case PL_VERB_HELP:
+        pl_line_write_help(out(c), line);
+        break;
+    case PL_VERB_QUIT:
+        quit(c, line->tag);
+        break;
+    case PL_VERB_ORDER:
+        c->order.scope = line->order;
+        pl_line_write_ok(out(c), line->tag, pl_str(""));
+        break;
+    case PL_VERB_NODES:
+        write_nodes(c, line->tag);
+        break;
+    default:
+        PL_ASSERT(!"a control verb without an answer");
+    }
+}
+
+/* As for a control verb, there is no operation to fill. */
+static void follow(struct pl_connection *c, struct pl_line *line)
+{
+    struct pl_operation op;
+    struct pl_reason why = { .text = "" };
+    struct pl_bytes from;
+    int rc;
+
+    pl_operation_init(&op, PL_OP_TABLES);
+    rc = parse(c, line, &op, &why);
+    from = line->word.len > 0 ? line->word : pl_str("latest");
+    if (rc == 0 && line->verb == &pl_verbs[PL_VERB_BACKUP])
+        rc = pl_backup_sender_begin(c, line->tag, line->word);
+    else if (rc == 0)
+        rc = pl_tail_begin(c, line->tag, op.asked.table_name, from, &why);
+    if (rc != 0)
+        refuse_line(c, line, rc, &why);
+    pl_operation_deinit(&op);
+}
+
+/* --- reading requests --- */
+
+/* As far as it is known before the arguments are read: the word after BATCH says whether it writes. */
+static enum pl_operation_name operation_of(const struct pl_line *line)
+{
+    if (line->verb == &pl_verbs[PL_VERB_BATCH] && pl_bytes_has_prefix(line->rest, pl_str(" WRITE ")))
+        return PL_OP_BATCH_WRITE;
+    return line->verb->operation;
+}
+
+/*
+ * In a cluster a GET may have to be repeated, so no write follows it. And a node that has begun to lead lets what it has
+ * forwarded come back, or a busy connection would go on forwarding to itself.
+ */
+static bool may_follow_in_cluster(const struct pl_connection *c, enum pl_pipeline next)
+{
+    if (loop_of(c)->is_spread)
+        return true; /* see order.h */
+    return next == c->pipeline && !c->has_refused && c->scattered == 0 &&
+           (c->forwarded.first == NULL || pl_role_lead_term(loop_of(c)->role) == 0);
+}
+
+/*
+ * May a request without a tag run now? Writes may follow writes. Both GETs and writes may follow GETs, which
+ * are done before this turn's writes are sent. Everything else waits.
+ */
+static bool may_follow(struct pl_connection *c, const struct pl_line *line)
+{
+    enum pl_pipeline next;
+
+    if (c->first == NULL)
+        return true;
+    next = line->verb == NULL ? PL_PIPELINE_NONE : pipeline_of(line->verb, operation_of(line));
+    if (next == PL_PIPELINE_NONE || c->pipeline == PL_PIPELINE_NONE)
+        return false;
+    if (is_in_cache(c)) /* a fill must not see a later write */
+        return next == c->pipeline;
+    return loop_of(c)->role == NULL ? next >= c->pipeline : may_follow_in_cluster(c, next);
+}
+
+static bool must_wait(struct pl_connection *c, const struct pl_line *line)
+{
+    c->client.in_order = c->backup != NULL || c->held != NULL || (line->tag.len == 0 && !may_follow(c, line));
+    return c->client.in_order;
+}
+
+/* These need the node, which a cache does not have. */
+static bool is_for_backend(const struct pl_connection *c, const struct pl_verb *verb)
+{
+    return is_in_cache(c) && (verb->kind == PL_VERB_LASTING || verb == &pl_verbs[PL_VERB_HELLO] ||
+                              verb == &pl_verbs[PL_VERB_NODES]);
+}
+
+static void serve(struct pl_connection *c, struct pl_line *line)
+{
+    if (pl_auth_is_due(c) && !line->verb->open)
+        refuse_line(c, line, PL_ENEEDAUTH, NULL);
+    else if (pl_request_takes(line->verb) || is_for_backend(c, line->verb))
+        run(c, line);
+    else if (line->verb->kind == PL_VERB_LASTING)
+        follow(c, line);
+    else
+        control(c, line);
+}
+
+/* False when the line must wait, and nothing was done. */
+static bool begin(struct pl_connection *c, struct pl_bytes text)
+{
+    struct pl_line line;
+    struct pl_reason why;
+    int rc;
+
+    if (pl_line_is_blank(text))
+        return true;
+    why.text[0] = '\0';
+    rc = pl_line_read(text, &line, &why);
+    if (must_wait(c, &line))
+        return false;
+    if (rc != 0)
+        refuse_line(c, &line, rc, &why);
+    else if (line.verb != &pl_verbs[PL_VERB_AUTH])
+        serve(c, &line);
+    else if (!pl_auth_answer(c, &line))
+        return false;
+    mark_dirty(c);
+    return true;
+}
+
+/* Before a client has authenticated it needs no long lines, and must not make the server hold memory. */
+enum { OPEN_LINE_BYTES_MAX = 1024 };
+
+static size_t line_bytes_max(const struct pl_connection *c)
+{
+    return pl_auth_is_due(c) ? OPEN_LINE_BYTES_MAX : loop_of(c)->options.settings.line_bytes_max;
+}
+
+enum { TAG_WINDOW_BYTES = PL_LINE_TAG_MAX + 8 };
+
+/* The same for a line that is too long; only its tag is read. */
+static bool refuse_long(struct pl_connection *c, struct pl_bytes text)
+{
+    int rc = pl_auth_is_due(c) ? PL_ENEEDAUTH : PL_ESYNTAX;
+    struct pl_line line;
+    struct pl_reason why = { .text = "" };
+
+    (void)pl_line_read(pl_bytes(text.data, text.len < TAG_WINDOW_BYTES ? text.len : TAG_WINDOW_BYTES), &line,
+                       NULL);
+    line.verb = NULL;
+    if (must_wait(c, &line))
+        return false;
+    if (rc == PL_ESYNTAX)
+        pl_reason_set(&why, rc, "a request has at most %zu bytes: this one was longer, and was not looked at",
+                      line_bytes_max(c));
+    refuse_line(c, &line, rc, &why);
+    mark_dirty(c);
+    return true;
+}
+
+static const char *line_end(struct pl_connection *c, struct pl_bytes rest)
+{
+    size_t known = c->scanned_bytes < rest.len ? c->scanned_bytes : rest.len;
+
+    return memchr(rest.data + known, '\n', rest.len - known);
+}
+
+/* Handle the first line of `rest`. Returns its bytes, or 0 when it is incomplete or must wait (then `blocked`). */
+static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
+{
+    size_t most = line_bytes_max(c);
+    const char *newline = line_end(c, rest);
+    size_t len = newline == NULL ? rest.len : (size_t)(newline - rest.data);
+
+    if (c->skipping) {
+        c->skipping = newline == NULL;
+        return len + (newline != NULL);
+    }
+    if (newline == NULL && len <= most) {
+        c->scanned_bytes = len;
+        return 0;
+    }
+    if (c->tail != NULL && !c->tail->opening)
+        pl_tail_end(c->tail);
+    c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) ||
+                        c->forwarded_bytes >= FORWARDED_BYTES_MAX ||
+                        (len > most ? !refuse_long(c, rest)
+                                    : !begin(c, pl_bytes(rest.data, len - (len > 0 && newline[-1] == '\r'))));
+    if (c->client.blocked)
+        return 0;
+    c->scanned_bytes = 0;
+    c->skipping = newline == NULL;
+    return len + (newline != NULL);
+}
+
+enum { PAUSED_MS = 3000 };
+
+/*
+ * While this process was paused, the client may have reset the connection and gone on at another node. The kernel
+ * still delivers its old requests, which would overwrite newer writes.
+ */
+static void ignore_if_abandoned(struct pl_connection *c)
+{
+    struct pl_remote remote;
+
+    if (c->heartbeat_ms == 0 || uv_now(&loop_of(c)->uv) < c->heartbeat_ms + PAUSED_MS)
+        return;
+    pl_link_remote(&c->client.link, &remote);
+    if (remote.host[0] != '\0')
+        return;
+    c->client.ignores_input = c->client.ending = true;
+    mark_dirty(c);
+}
+
+/* A client with many requests delays the others by this time at most. */
+enum { SLICE_NS = 5 * 1000 * 1000, SLICE_LINES = 16 };
+
+static size_t consume(struct pl_client *client, struct pl_bytes in)
+{
+    struct pl_connection *c = of_client(client);
+    uint64_t start_ns = c->read_ns = uv_hrtime();
+    size_t used = 0, len;
+
+    ignore_if_abandoned(c);
+    for (uint32_t lines = 1; used < in.len && !client->ignores_input; lines++) {
+        len = consume_line(c, pl_bytes(in.data + used, in.len - used));
+        if (len == 0)
+            break;
+        used += len;
+        if (lines % SLICE_LINES == 0 && uv_hrtime() - start_ns > SLICE_NS) {
+            pl_client_defer(client);
+            break;
+        }
+    }
+    return used;
+}
+
+static bool is_owed_more(const struct pl_client *client)
+{
+    const struct pl_connection *c = pl_container_of(client, const struct pl_connection, client);
+
+    return c->skipping || (client->input.len > 0 && !client->blocked && client->in_flight == 0);
+}
+
+static bool is_quiet(const struct pl_client *client)
+{
+    const struct pl_connection *c = pl_container_of(client, const struct pl_connection, client);
+
+    return c->first == NULL && c->scattered == 0 && c->tail == NULL && !c->skipping && c->auth.due_ms == 0;
+}
+
+static void notified(struct pl_client *client)
+{
+    struct pl_connection *c = of_client(client);
+
+    if (c->tail != NULL)
+        pl_tail_resume(c->tail);
+    else if (c->backup != NULL)
+        pl_backup_sender_resume(c->backup);
+}
+
+static void send_heartbeat(struct pl_connection *c, uint64_t now_ms)
+{
+    struct pl_client *client = &c->client;
+
+    ignore_if_abandoned(c);
+    c->heartbeat_ms = now_ms;
+    if (!pl_client_is_open(client) || pl_link_unsent(&client->link) > 0 ||
+        (client->in_flight == 0 && client->input.len == 0))
+        return;
+    pl_buf_append_byte(out(c), '\n');
+    mark_dirty(c);
+}
+
+static void tick(struct pl_client *client, uint64_t now_ms)
+{
+    struct pl_connection *c = of_client(client);
+
+    if (c->auth.due_ms != 0) /* the verdict on a proof may be due */
+        pl_client_defer(client);
+    if (c->heartbeat_ms != 0)
+        send_heartbeat(c, now_ms);
+    if (c->tail != NULL)
+        pl_tail_tick(c->tail, now_ms);
+}
+
+static void deinit(struct pl_client *client)
+{
+    pl_auth_deinit(&of_client(client)->auth);
+}
+
+static void refuse(struct pl_buf *to, int rc, const struct pl_reason *why)
+{
+    pl_line_write_error(to, pl_str(""), rc, why);
+}
+
+const struct pl_client_kind pl_connection_kind = {
+    .size_bytes = sizeof(struct pl_connection),
+    .consume = consume,
+    .is_owed_more = is_owed_more,
+    .notified = notified,
+    .is_quiet = is_quiet,
+    .tick = tick,
+    .deinit = deinit,
+    .refuse = refuse,
+};

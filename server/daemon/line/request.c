@@ -1,0 +1,735 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/line/request.h"
+
+#include "daemon/backup/ring_snapshot.h"
+#include "daemon/forward/remote_operation.h"
+#include "daemon/forward/ring_walk.h"
+#include "daemon/forward/scatter.h"
+#include "daemon/line/connection.h"
+#include "daemon/line/watch.h"
+#include "daemon/region/region_driver.h"
+#include "engine/execute/prepare.h"
+#include "protocol/line/line_authorize.h"
+
+#include <stdlib.h>
+
+enum {
+    SPARES_MAX = 1024,
+    SPREAD_SPARES_MAX = 4096, /* with several groups, a loop also serves the requests of other nodes */
+    KEPT_BYTES_MAX = 64 * 1024,
+    KEPT_REPLY_BYTES_MAX = 4096,
+    FORGOTTEN_AT = offsetof(struct pl_request, line)
+};
+
+/* --- memory --- */
+
+struct pl_request *pl_request_take(struct pl_loop *loop)
+{
+    struct pl_request *request = loop->spare;
+
+    if (request != NULL) {
+        loop->spare = request->next;
+        loop->spare_count--;
+        request->next = NULL;
+        return request;
+    }
+    request = calloc(1, sizeof *request);
+    if (request == NULL)
+        return NULL;
+    request->loop = loop;
+    pl_operation_init(&request->op, PL_OP_GET);
+    return request;
+}
+
+static void request_free(struct pl_request *request)
+{
+    pl_operation_deinit(&request->op);
+    pl_buf_deinit(&request->text);
+    pl_buf_deinit(&request->answer);
+    pl_buf_deinit(&request->reply);
+    free(request);
+}
+
+void pl_request_release(struct pl_request *request)
+{
+    struct pl_loop *loop = request->loop;
+
+    /* Memory that a large request needed is not kept for small ones. */
+    if (loop->spare_count >= (loop->is_spread ? SPREAD_SPARES_MAX : SPARES_MAX) ||
+        request->op.bytes.capacity > KEPT_BYTES_MAX || request->reply.capacity > KEPT_REPLY_BYTES_MAX) {
+        request_free(request);
+        return;
+    }
+    pl_operation_reset(&request->op, PL_OP_GET);
+    pl_buf_deinit(&request->text);
+    pl_buf_deinit(&request->answer);
+    memset((char *)request + FORGOTTEN_AT, 0, sizeof *request - FORGOTTEN_AT);
+    request->next = loop->spare;
+    loop->spare = request;
+    loop->spare_count++;
+}
+
+void pl_request_free_spares(struct pl_loop *loop)
+{
+    while (loop->spare != NULL) {
+        struct pl_request *request = loop->spare;
+
+        loop->spare = request->next;
+        request_free(request);
+    }
+    loop->spare_count = 0;
+}
+
+/* --- the line --- */
+
+static int copy_line(struct pl_request *request)
+{
+    struct pl_line *line = &request->line;
+    struct pl_bytes copy = pl_arena_copy(&request->op.arena, line->text);
+    const char *before = line->text.data;
+
+    if (copy.data == NULL)
+        return PL_ENOMEM;
+    line->text = copy;
+    if (line->tag.len > 0)
+        line->tag.data = copy.data + (line->tag.data - before);
+    line->rest.data = copy.data + (line->rest.data - before);
+    return 0;
+}
+
+static bool is_verb(const struct pl_request *request, enum pl_verb_name name)
+{
+    return request->line.verb == &pl_verbs[name];
+}
+
+/* The request will outlive the input. A COUNT outlives its operation's arena too. */
+static int keep_line(struct pl_request *request)
+{
+    request->kept = true;
+    if (!is_verb(request, PL_VERB_COUNT))
+        return copy_line(request);
+    pl_buf_append_bytes(&request->text, request->line.text);
+    return pl_buf_status(&request->text) != 0
+               ? PL_ENOMEM
+               : pl_line_read(pl_buf_view(&request->text), &request->line, NULL);
+}
+
+/* Most reads do, so they use the input's bytes. In a ring, those of a node that does not lead may become RPCs. */
+static bool ends_at_once(const struct pl_request *request)
+{
+    const struct pl_verb *verb = request->line.verb;
+
+    if (request->loop->is_spread)
+        return false;
+    if (is_verb(request, PL_VERB_GET))
+        return !request->deferrable && !request->may_park;
+    if (request->loop->options.backend != NULL)
+        return false;
+    if (is_verb(request, PL_VERB_QUERY) && request->may_park)
+        return false;
+    if (pl_role_is_ring(request->loop->role) && pl_role_lead_term(request->loop->role) == 0)
+        return false;
+    return verb->kind == PL_VERB_OPERATION && pl_operation_kind(verb->operation) == PL_OPERATION_READ &&
+           !is_verb(request, PL_VERB_BATCH) && !is_verb(request, PL_VERB_COUNT);
+}
+
+/* False: the request has failed. */
+static bool parse(struct pl_request *request)
+{
+    struct pl_reason why;
+    int rc;
+
+    why.text[0] = '\0';
+    rc = pl_line_parse(&request->line, &request->op, &why);
+    if (rc != 0)
+        pl_operation_fail(&request->op, rc, &why);
+    return rc == 0;
+}
+
+/* For the functions that return whether the request has its reply. */
+static bool end_with(struct pl_request *request, int rc)
+{
+    request->op.reply.rc = rc;
+    return true;
+}
+
+/* --- operations --- */
+
+static int row(struct pl_operation *op, struct pl_item item)
+{
+    struct pl_request *request = op->owner;
+
+    pl_line_write_row(request->rows, request->line.tag, op, item);
+    return pl_buf_status(request->rows);
+}
+
+/* Add a page to the reply, which is for all pages. */
+static void add_page(struct pl_request *request)
+{
+    struct pl_reply *reply = &request->op.reply;
+    struct pl_capacity *used = &reply->capacity;
+
+    reply->count = request->pages.count += reply->count;
+    reply->scanned = request->pages.scanned += reply->scanned;
+    used->table_halves = request->pages.table_halves += used->table_halves;
+    if (used->index_count > 0)
+        used->indexes[0].halves = request->pages.index_halves += used->indexes[0].halves;
+}
+
+/* True when a COUNT has another page to read; it is then on the loop's list. */
+static bool goes_on_counting(struct pl_request *request)
+{
+    struct pl_reply *reply = &request->op.reply;
+
+    if (!is_verb(request, PL_VERB_COUNT) || reply->rc != 0)
+        return false;
+    add_page(request);
+    if (!reply->has_last_key || request->link->closing)
+        return false;
+    pl_buf_clear(&request->answer);
+    pl_buf_append_bytes(&request->answer, reply->last_key.bytes);
+    if (pl_buf_status(&request->answer) != 0) {
+        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
+        return false;
+    }
+    request->next_counting = request->loop->counting;
+    request->loop->counting = request;
+    return true;
+}
+
+static void altered_table_described(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    if (op->reply.rc != 0)
+        op->reply = (struct pl_reply){ 0 }; /* the table was altered all the same */
+    op->name = PL_OP_ALTER;
+    request->done(request);
+}
+
+/* The reply describes the table, and the router here has only its own group's counts. */
+static void describe_altered_table(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    op->name = PL_OP_DESCRIBE;
+    op->done = altered_table_described;
+    if (pl_scatter_run(request->loop, op, request->link, false))
+        altered_table_described(op);
+}
+
+static void operation_done(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    if (op->name == PL_OP_ALTER && op->reply.rc == 0 && request->loop->is_spread)
+        describe_altered_table(request);
+    else if (!goes_on_counting(request))
+        request->done(request);
+}
+
+/* As in pl_request_run(), a lease may end between two rows. */
+static void resume(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+    size_t before_rows = request->rows->len;
+
+    if (request->link->closing)
+        op->row = NULL;
+    if (!pl_router_run(request->loop->router, op))
+        return;
+    if (op->reply.rc == PL_ENOTLEADER)
+        request->rows->len = before_rows;
+    operation_done(op);
+}
+
+static bool is_for_leader(const struct pl_request *request)
+{
+    return pl_rpc_client_takes(request->loop->role, &request->op) ||
+           (request->behind_forwarded && pl_rpc_client_needs_leader(&request->op));
+}
+
+/* The pages of a COUNT are read where the data is. */
+static bool leave_to_others(struct pl_request *request)
+{
+    request->is_rpc = request->kept && !is_verb(request, PL_VERB_COUNT) &&
+                      pl_remote_operation_takes(request->loop, &request->op);
+    return end_with(request, PL_ENOTLEADER);
+}
+
+static void own_operation(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    op->owner = request;
+    op->done = operation_done;
+    op->row = row;
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        op->children[i].owner = request;
+        op->children[i].row = row;
+    }
+}
+
+static bool scatter(struct pl_request *request)
+{
+    if (pl_ring_walk_takes(&request->op))
+        return pl_ring_walk_run(request->loop, &request->op, request->link);
+    return pl_scatter_run(request->loop, &request->op, request->link, false) && !goes_on_counting(request);
+}
+
+void pl_request_leave(struct pl_request *request)
+{
+    if (scatter(request))
+        request->done(request);
+}
+
+/* A COUNT goes on as it has begun. */
+static bool is_for_groups(const struct pl_request *request)
+{
+    return pl_scatter_takes(request->loop, &request->op) && request->pages.scanned == 0;
+}
+
+static bool run_operation(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    if (request->is_scattered || is_for_groups(request)) {
+        bool is_held = !request->is_scattered && request->may_leave != NULL && !request->may_leave(request);
+
+        request->is_scattered = true;
+        request->rows = &request->answer;
+        own_operation(request);
+        return !is_held && scatter(request);
+    }
+    if (is_for_leader(request))
+        return leave_to_others(request);
+    own_operation(request);
+    op->asked.deferrable = request->deferrable;
+    op->resume = request->may_park && request->kept ? resume : NULL;
+    op->sequence = request->sequence;
+    return pl_router_run(request->loop->router, op) && !goes_on_counting(request);
+}
+
+static bool count_page(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+    struct pl_item start_key = { .bytes = pl_buf_view(&request->answer),
+                                 .size_bytes = op->reply.last_key.size_bytes };
+
+    pl_operation_reset(op, PL_OP_SCAN);
+    if (!parse(request))
+        return true;
+    op->asked.walk.has_start_key = true;
+    op->asked.walk.start_key = start_key;
+    return run_operation(request);
+}
+
+void pl_request_count_on(struct pl_request *request)
+{
+    if (request->link->closing ? end_with(request, PL_ECLOSED) : count_page(request))
+        request->done(request);
+}
+
+/* --- verbs about the node --- */
+
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
+{
+    struct pl_request *request = state;
+
+    if (rc == 0 || rc == PL_ENOTLEADER)
+        pl_buf_append_bytes(&request->answer, answer);
+    if (pl_buf_status(&request->answer) != 0)
+        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
+    else
+        pl_operation_fail(&request->op, rc, why);
+    request->done(request);
+}
+
+static void commanded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
+{
+    struct pl_request *request = state;
+
+    pl_buf_append_bytes(&request->answer, answer);
+    pl_operation_fail(&request->op, rc, why);
+    request->done(request);
+}
+
+static void checked_groups(void *state, int rc, struct pl_bytes report)
+{
+    struct pl_request *request = state;
+
+    if (rc != 0)
+        request->op.reply.rc = pl_operation_refuse(&request->op, rc, "%.*s", (int)report.len, report.data);
+    else
+        pl_buf_append_bytes(&request->answer, report);
+    request->done(request);
+}
+
+static void checked(void *state, int rc, struct pl_bytes report)
+{
+    struct pl_request *request = state;
+
+    if (rc == PL_EMOVED && pl_ring_snapshot_check(request->loop, request->link, checked_groups, request) == 0)
+        return;
+    pl_operation_fail(&request->op, rc, NULL);
+    if (rc != 0)
+        pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
+                            (int)pl_bytes_shortened(report, 900).len, report.len > 0 ? report.data : "");
+    pl_buf_append_bytes(&request->answer, report);
+    request->done(request);
+}
+
+static bool run_command(struct pl_request *request, struct pl_node_command command)
+{
+    int rc = pl_node_run_command(request->loop->attachment, &command, commanded, request);
+
+    return rc != 0 && end_with(request, rc);
+}
+
+static bool run_node(struct pl_request *request)
+{
+    struct pl_node_command command = { .kind = PL_NODE_CHECK, .name = request->line.word };
+
+    if (command.name.len > 0)
+        command.kind = request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD;
+    return run_command(request, command);
+}
+
+static bool asks_about_ring(const struct pl_request *request)
+{
+    return is_verb(request, PL_VERB_RING) && request->line.ring.action <= PL_LINE_RING_WHERE;
+}
+
+/* The leader's tables and metadata are the newest. */
+static bool run_where(struct pl_request *request)
+{
+    struct pl_loop *loop = request->loop;
+    struct pl_node_command command = { .kind = PL_NODE_RING_WHERE };
+
+    if (pl_role_is_ring(loop->role) && pl_role_lead_term(loop->role) == 0 &&
+        pl_role_leader(loop->role).node != 0 && !pl_role_is_isolated(loop->role))
+        return end_with(request, PL_ENOTLEADER);
+    if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
+        return true;
+    command.order.partition = request->op.plan.partition;
+    return run_command(request, command);
+}
+
+static bool run_ring_question(struct pl_request *request)
+{
+    if (request->line.ring.action == PL_LINE_RING_WHERE)
+        return run_where(request);
+    if (pl_role_is_ring(request->loop->role))
+        return run_command(request, (struct pl_node_command){ .kind = PL_NODE_RING_SHOW });
+    pl_node_ring(request->loop->options.node, &request->answer);
+    return true;
+}
+
+static bool run_ring(struct pl_request *request)
+{
+    static const int orders[] = { [PL_LINE_RING_MOVE] = PL_PLANNER_MOVE,
+                                  [PL_LINE_RING_PAUSE] = PL_PLANNER_PAUSE,
+                                  [PL_LINE_RING_RESUME] = PL_PLANNER_RESUME,
+                                  [PL_LINE_RING_GROUPS] = PL_PLANNER_GROUPS };
+    const struct pl_line_ring *ring = &request->line.ring;
+    struct pl_node_command command = {
+        .kind = ring->action == PL_LINE_RING_ON ? PL_NODE_RING_ON : PL_NODE_RING_ORDER,
+        .order = { .kind = orders[ring->action],
+                   .partition = ring->partition,
+                   .group = ring->group,
+                   .count = ring->count },
+    };
+
+    return asks_about_ring(request) ? run_ring_question(request) : run_command(request, command);
+}
+
+static bool run_admin(struct pl_request *request)
+{
+    struct pl_attachment *attachment = request->loop->attachment;
+    int rc;
+
+    if (is_verb(request, PL_VERB_RELOAD) && request->line.only_checks)
+        rc = pl_node_check_reload(attachment, request->modules, reloaded, request);
+    else if (is_verb(request, PL_VERB_RELOAD))
+        rc = pl_node_reload(attachment, request->modules, reloaded, request);
+    else if (pl_ring_snapshot_is_needed(request->loop))
+        rc = pl_ring_snapshot_check(request->loop, request->link, checked_groups, request);
+    else
+        rc = pl_node_check(attachment, checked, request);
+    return rc != 0 && end_with(request, rc);
+}
+
+static void stats_summed(struct pl_operation *op)
+{
+    struct pl_request *request = op->owner;
+
+    pl_buf_append_bytes(&request->answer, op->reply.text);
+    request->done(request);
+}
+
+static bool sum_stats(struct pl_request *request)
+{
+    struct pl_operation *op = &request->op;
+
+    op->name = PL_OP_DESCRIBE;
+    op->asked.table_name = request->line.word;
+    op->asked.wants_metrics = true;
+    op->owner = request;
+    op->done = stats_summed;
+    return pl_ring_walk_run(request->loop, op, request->link);
+}
+
+static bool refuse_table(struct pl_request *request, struct pl_bytes table)
+{
+    return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
+                                                 "Requested resource not found: Table: %.*s not found",
+                                                 (int)pl_bytes_shortened(table, 256).len, table.data));
+}
+
+/* A table's figures are the leader's, where its writes and triggers run. */
+static bool run_stats(struct pl_request *request)
+{
+    const struct pl_role *role = request->loop->role;
+    struct pl_bytes table = request->line.word;
+
+    /* The walk would find a backup by this name, and the permission is not that of the backup's table. */
+    if (pl_bytes_has_prefix(table, pl_str(PL_BACKUP_PREFIX)))
+        return refuse_table(request, table);
+    if (table.len > 0 && request->loop->is_spread)
+        return sum_stats(request);
+    if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
+        !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
+        return end_with(request, PL_ENOTLEADER);
+    if (table.len > 0 && pl_tables_find(pl_loop_tables(request->loop), table) == NULL)
+        return refuse_table(request, table);
+    pl_node_stats(request->loop->attachment, table, &request->answer);
+    return true;
+}
+
+/* A node that may lack a table must not answer with a shorter list. Older leaders do not take TABLES from other nodes. */
+static bool run_tables(struct pl_request *request)
+{
+    const struct pl_role *role = request->loop->role;
+
+    if (role == NULL || pl_role_knows_tables(role)) {
+        pl_line_write_tables(&request->answer, request->line.tag, pl_router_tables(request->loop->router));
+        if (request->authenticated != NULL)
+            pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->auth.key);
+        return true;
+    }
+    if (pl_role_is_ring(role))
+        return end_with(request, PL_ENOTLEADER);
+    return end_with(
+        request,
+        pl_operation_refuse(&request->op, PL_ECLOSED,
+                            "this node has not caught up with its cluster: try again, or ask another node"));
+}
+
+static void region_answered(struct pl_region_question *question)
+{
+    struct pl_request *request = question->owner;
+
+    pl_region_question_conclude(question, &request->op);
+    request->done(request);
+}
+
+/* An operator's request must find a table that was created a moment ago. LIST should also work without a leader. */
+static bool needs_newest_tables(const struct pl_request *request)
+{
+    const struct pl_line *line = &request->line;
+
+    if (line->region == PL_LINE_REGION_LIST && line->word.len > 0 && !request->is_broadcast)
+        return pl_tables_find(pl_loop_tables(request->loop), line->word) == NULL;
+    return line->region == PL_LINE_REGION_CHANGE || line->region == PL_LINE_REGION_INSPECT;
+}
+
+static bool run_region(struct pl_request *request)
+{
+    const struct pl_role *role = request->loop->role;
+    struct pl_region_question *question;
+    struct pl_reason why;
+    int rc;
+
+    if (role != NULL && pl_role_lead_term(role) == 0 && needs_newest_tables(request))
+        return end_with(request, PL_ENOTLEADER);
+    question = pl_arena_alloc(&request->op.arena, sizeof *question);
+    if (question == NULL)
+        return end_with(request, PL_ENOMEM);
+    *question = (struct pl_region_question){ .loop = request->loop,
+                                             .text = pl_bytes_trim(request->line.rest),
+                                             .is_from_node = request->is_broadcast,
+                                             .answer = &request->answer,
+                                             .done = region_answered,
+                                             .owner = request };
+    rc = pl_region_ask(question, &why);
+    return rc != 0 && end_with(request, pl_operation_fail(&request->op, rc, &why));
+}
+
+static bool run_about_node(struct pl_request *request)
+{
+    if (is_verb(request, PL_VERB_INVALIDATE)) /* so that a program runs with and without a cache */
+        return true;
+    if (is_verb(request, PL_VERB_REGION))
+        return run_region(request);
+    if (is_verb(request, PL_VERB_WATCH))
+        return pl_watch_run(request);
+    if (is_verb(request, PL_VERB_STATS))
+        return run_stats(request);
+    if (is_verb(request, PL_VERB_TABLES))
+        return run_tables(request);
+    if (is_verb(request, PL_VERB_NODE))
+        return run_node(request);
+    return is_verb(request, PL_VERB_RING) ? run_ring(request) : run_admin(request);
+}
+
+/* --- from line to reply --- */
+
+/*
+ * The leader parses what is forwarded. Of the most frequent writes the verb alone tells that they will be. But the leader
+ * checks no permissions, so a line that may need more than the key has is parsed here too.
+ */
+static bool travels_unparsed(struct pl_request *request)
+{
+    if (request->loop->role == NULL || pl_role_is_ring(request->loop->role) ||
+        !(is_verb(request, PL_VERB_PUT) || is_verb(request, PL_VERB_UPDATE) || is_verb(request, PL_VERB_DEL)))
+        return false;
+    request->op.name = request->line.verb->operation;
+    return is_for_leader(request) &&
+           (request->authenticated == NULL ||
+            pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
+}
+
+static bool run(struct pl_request *request)
+{
+    if (!ends_at_once(request) && keep_line(request) != 0)
+        return end_with(request, PL_ENOMEM);
+    if (travels_unparsed(request))
+        return end_with(request, PL_ENOTLEADER);
+    if (!parse(request))
+        return true;
+    if (request->authenticated != NULL &&
+        !pl_auth_was_allowed(&request->authenticated->auth, &request->line, &request->op) &&
+        pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
+        return true;
+    if (request->loop->options.backend != NULL)
+        return request->loop->options.backend->lines->run(request);
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        return run_operation(request);
+    return run_about_node(request);
+}
+
+/* A lease may end between two rows. */
+bool pl_request_run(struct pl_request *request)
+{
+    size_t before_rows = request->rows->len;
+
+    if (!run(request))
+        return false;
+    if (request->op.reply.rc != PL_ENOTLEADER)
+        return true;
+    request->rows->len = before_rows;
+    if (!request->kept && keep_line(request) != 0)
+        request->op.reply = (struct pl_reply){ .rc = PL_ENOMEM };
+    return true;
+}
+
+/* The leader was lost while RING was on its way there. */
+static void write_own_ring(const struct pl_request *request, struct pl_buf *out)
+{
+    struct pl_buf ring = { 0 };
+
+    pl_node_ring(request->loop->options.node, &ring);
+    if (pl_buf_status(&ring) != 0)
+        pl_line_write_error(out, request->line.tag, PL_ENOMEM, NULL);
+    else
+        pl_line_write_ok(out, request->line.tag, pl_buf_view(&ring));
+    pl_buf_deinit(&ring);
+}
+
+void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out)
+{
+    const struct pl_reply *reply = &request->op.reply;
+
+    if (request->is_scattered && reply->rc == 0 && !is_verb(request, PL_VERB_COUNT))
+        pl_buf_append_bytes(out, pl_buf_view(&request->answer));
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        pl_line_write_reply(out, request->line.tag, &request->op);
+    else if (reply->rc == PL_ENOTLEADER && is_verb(request, PL_VERB_RING) &&
+             request->line.ring.action == PL_LINE_RING_SHOW)
+        write_own_ring(request, out);
+    else if (reply->rc != 0 || pl_buf_status(&request->answer) != 0)
+        pl_line_write_error(out, request->line.tag, reply->rc != 0 ? reply->rc : PL_ENOMEM, reply->why);
+    else if (is_verb(request, PL_VERB_TABLES))
+        pl_buf_append_bytes(out, pl_buf_view(&request->answer));
+    else
+        pl_line_write_ok(out, request->line.tag, pl_buf_view(&request->answer));
+}
+
+/* --- in a cluster --- */
+
+/* CHECK is about this node's disk, unless a ring has put the data elsewhere. WATCH is about this node's buffer. */
+bool pl_request_may_travel(const struct pl_request *request)
+{
+    if (is_verb(request, PL_VERB_WATCH))
+        return false;
+    return !is_verb(request, PL_VERB_CHECK) || pl_role_is_ring(request->loop->role);
+}
+
+static bool changes_cluster(const struct pl_request *request)
+{
+    return (is_verb(request, PL_VERB_RELOAD) && !request->line.only_checks) ||
+           (is_verb(request, PL_VERB_REGION) && request->line.region == PL_LINE_REGION_CHANGE) ||
+           is_verb(request, PL_VERB_NODE) || (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
+}
+
+enum pl_outcome pl_request_outcome(const struct pl_request *request)
+{
+    int rc = request->op.reply.rc;
+
+    if (request->line.verb->kind == PL_VERB_OPERATION || rc == PL_ENOTLEADER)
+        return pl_outcome_of(&request->op);
+    return changes_cluster(request) && rc == 0 ? PL_OUTCOME_ALTERED : PL_OUTCOME_UNCHANGED;
+}
+
+static enum pl_forward_kind kind_of(const struct pl_request *request)
+{
+    if (request->line.verb->kind == PL_VERB_OPERATION)
+        return pl_forward_kind_of(&request->op);
+    return changes_cluster(request) ? PL_FORWARD_WRITE : PL_FORWARD_READ;
+}
+
+void pl_request_prepare_forward(struct pl_request *request)
+{
+    request->forward = (struct pl_forward){
+        .request = { .protocol = PL_RPC_LINE, .head = request->line.text },
+        .kind = kind_of(request),
+        .client = request->link,
+        .reply = &request->reply,
+    };
+    if (is_verb(request, PL_VERB_RELOAD))
+        request->forward.request.body = pl_buf_view(&request->answer);
+    if (!request->is_rpc || pl_remote_operation_prepare(&request->forward, request->loop->role, &request->op,
+                                                        NULL, &request->answer) == 0)
+        return;
+    /* The line needs no more memory. */
+    request->is_rpc = false;
+    pl_request_prepare_forward(request);
+}
+
+int pl_request_complete_forward(struct pl_request *request)
+{
+    struct pl_buf encoded = request->reply;
+
+    if (!request->is_rpc)
+        return 0;
+    pl_buf_clear(&request->answer);
+    request->rows = &request->answer;
+    own_operation(request);
+    pl_remote_operation_complete(&request->forward, request->loop, NULL, &request->op);
+    pl_request_write_reply(request, &request->answer);
+    request->reply = request->answer;
+    request->answer = encoded;
+    if (pl_buf_status(&request->reply) == 0)
+        return 0;
+    return request->forward.outcome >= PL_OUTCOME_WRITTEN ? PL_EUNSURE : PL_ENOMEM;
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_REQUEST_H
+#define PL_FRONT_REQUEST_H
+
+#include "daemon/loop/loop.h"
+#include "daemon/rpc/port.h"
+#include "protocol/line/line.h"
+
+/**
+ * One request of the line protocol, from its line to its reply. A client has sent it, or a node. A loop keeps finished ones with
+ * their memory for the next requests. So a request normally needs no allocation.
+ */
+struct pl_request {
+    struct pl_operation op;
+    struct pl_loop *loop;
+    struct pl_forward forward; /* set when it is forwarded */
+    struct pl_buf reply;       /* the leader's, or one that was written ahead of its turn */
+
+    /* What follows is zeroes in an empty request. The owner sets these: */
+    struct pl_line line;        /* views into the input, into op.arena, or into `text` */
+    struct pl_bytes modules;    /* of a RELOAD that another node has forwarded; lent while it begins */
+    const struct pl_link *link; /* once it is closing, nobody waits for the reply */
+    struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
+    struct pl_connection *authenticated;    /* whose key must allow the request; NULL: nothing is checked */
+    bool is_broadcast;                      /* another node has sent it to all (broadcast.h) */
+    bool deferrable;                        /* a GET may wait for the end of the turn */
+    bool may_park;                          /* it may wait for the disk elsewhere (node/router/parking.h) */
+    struct pl_operation_sequence *sequence; /* see struct pl_operation */
+    bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
+    /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
+    bool (*may_leave)(struct pl_request *request);
+    void (*done)(struct pl_request *request);
+    void *owner;
+
+    /* The owner's own. */
+    struct pl_request *next; /* in a connection's queue, or among the spares */
+    uint64_t began_ns;       /* see request_metrics.h */
+    uint32_t number;         /* of the frame that has brought it */
+    size_t frame_bytes;      /* of the operation in that frame */
+    bool in_order;           /* no tag: its reply waits for the replies before it */
+    bool complete;           /* its reply is known and waits for its turn */
+    bool written;            /* that reply is the bytes of `reply` */
+
+    struct pl_request_order {
+        uint64_t key; /* the hash of its partition key, or of its whole key */
+        bool has_key, is_eventual;
+    } order; /* see order.h */
+
+    bool is_scattered; /* see scatter.h. Its rows wait in `answer` */
+    bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
+    bool kept;         /* the line is a copy */
+    struct pl_request *next_counting; /* in the loop's list of COUNTs */
+    struct pl_buf text;               /* COUNT: the line, which is read again for each page */
+    /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES:
+ * the reply. Other verbs: the reply's JSON. */
+    struct pl_buf answer;
+    struct {
+        uint64_t count, scanned, table_halves, index_halves;
+    } pages; /* COUNT: the sums of the pages so far */
+};
+
+/** In a cache (backend.h), this takes every request once it is parsed and allowed. Its `owner` is its connection. */
+struct pl_line_backend {
+    /** As pl_request_run(). It may set `written`, with the reply in `reply`. */
+    bool (*run)(struct pl_request *request);
+};
+
+/** An empty request, or NULL: no memory. */
+struct pl_request *pl_request_take(struct pl_loop *loop);
+
+/** Release what the request holds, and the request itself. */
+void pl_request_release(struct pl_request *request);
+
+/** Frees the loop's spare requests. */
+void pl_request_free_spares(struct pl_loop *loop);
+
+/** Is the verb one that pl_request_run() takes? The others concern the connection, which answers them. */
+static inline bool pl_request_takes(const struct pl_verb *verb)
+{
+    return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN ||
+           verb == &pl_verbs[PL_VERB_STATS] || verb == &pl_verbs[PL_VERB_TABLES] ||
+           verb == &pl_verbs[PL_VERB_RING] || verb == &pl_verbs[PL_VERB_INVALIDATE];
+}
+
+/** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */
+bool pl_request_run(struct pl_request *request);
+
+/** Scatter a request that `may_leave` has held back. `done` is called exactly once: now, or later. */
+void pl_request_leave(struct pl_request *request);
+
+/** Read the next page of a COUNT. */
+void pl_request_count_on(struct pl_request *request);
+
+/** Append what follows its rows. Call it before the router rests: an item may be a view of the database. */
+void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out);
+
+/* --- in a cluster --- */
+
+/** May the leader answer such a request in this node's place? */
+bool pl_request_may_travel(const struct pl_request *request);
+
+/** Of one that has its reply. One that is refused has left no rows, and its line is kept. */
+enum pl_outcome pl_request_outcome(const struct pl_request *request);
+
+/** Make `forward` of one that is refused, all but its `done`. */
+void pl_request_prepare_forward(struct pl_request *request);
+
+/** Its forward is answered: leave the client's reply in `reply`. PL_ENOMEM, or PL_EUNSURE for a write. */
+int pl_request_complete_forward(struct pl_request *request);
+
+#endif

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/line/tail.h"
+
+#include "daemon/line/connection.h"
+
+#include <stdlib.h>
+
+static struct pl_loop *loop_of(const struct pl_tail *tail)
+{
+    return tail->connection->client.loop;
+}
+
+static struct pl_buf *out(struct pl_tail *tail)
+{
+    return pl_client_out(&tail->connection->client);
+}
+
+/* ---- beginning and ending --------------------------------------------------------------------------- */
+
+static void enlist(struct pl_tail *tail)
+{
+    struct pl_loop *loop = loop_of(tail);
+
+    if (tail->listed)
+        return;
+    tail->listed = true;
+    tail->next = NULL;
+    if (loop->tailing_last == NULL)
+        loop->tailing = tail;
+    else
+        loop->tailing_last->next = tail;
+    loop->tailing_last = tail;
+}
+
+static void ready(void *state)
+{
+    struct pl_tail *tail = state;
+
+    loop_of(tail)->touched = true;
+    if (!tail->waits)
+        enlist(tail);
+}
+
+static void free_tail(struct pl_tail *tail)
+{
+    pl_buf_deinit(&tail->tag);
+    pl_buf_deinit(&tail->table);
+    free(tail);
+}
+
+/* The node has no replica, or its replica does not have all partitions. */
+static bool is_elsewhere(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EMOVED;
+}
+
+static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remote, struct pl_reason *why)
+{
+    struct pl_stream_reader_options options = {
+        .table_name = pl_buf_view(&tail->table), .from = from, .ready = ready, .state = tail
+    };
+    int rc = is_remote ? PL_ENOTLEADER
+                       : pl_stream_reader_open(loop_of(tail)->attachment, &options, &tail->reader, why);
+
+    return is_elsewhere(rc)
+               ? pl_remote_tail_open(loop_of(tail), &options, tail->reader != NULL, &tail->remote)
+               : rc;
+}
+
+int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes table, struct pl_bytes from,
+                  struct pl_reason *why)
+{
+    struct pl_tail *tail = calloc(1, sizeof *tail);
+    const struct pl_role *role = c->client.loop->role;
+    int rc;
+
+    if (tail == NULL)
+        return PL_ENOMEM;
+    tail->connection = c;
+    pl_buf_append_bytes(&tail->tag, tag);
+    pl_buf_append_bytes(&tail->table, table);
+    rc = pl_buf_status(&tail->tag) != 0 ? PL_ENOMEM : pl_buf_status(&tail->table);
+    if (rc == 0)
+        rc = open_reader(
+            tail, from, c->client.loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)), why);
+    if (rc != 0) {
+        free_tail(tail);
+        return rc;
+    }
+    tail->opening = tail->remote != NULL;
+    c->tail = tail;
+    pl_client_hold(&c->client);
+    enlist(tail);
+    return 0;
+}
+
+/*
+ * End the tail. While it is on the loop's list it is freed only in its turn, because the list may be in use.
+ * May free the connection.
+ */
+static void leave(struct pl_tail *tail)
+{
+    struct pl_connection *c = tail->connection;
+
+    if (tail->reader != NULL)
+        pl_stream_reader_close(tail->reader);
+    else
+        pl_remote_tail_close(tail->remote);
+    c->tail = NULL;
+    if (tail->listed)
+        tail->over = true;
+    else
+        free_tail(tail);
+    pl_client_heard(&c->client);
+    pl_client_release(&c->client);
+}
+
+/* ---- telling ---------------------------------------------------------------------------------------- */
+
+static int tell_record(void *state, struct pl_bytes json)
+{
+    struct pl_tail *tail = state;
+
+    pl_line_write_row_of(out(tail), pl_buf_view(&tail->tag), json);
+    tail->count++;
+    tail->told = false;
+    return pl_buf_status(out(tail));
+}
+
+/* {"position":".."} with further members, in the loop's scratch buffer. */
+static struct pl_bytes position_object(struct pl_tail *tail, bool end, bool stream_ended)
+{
+    struct pl_buf *words = &loop_of(tail)->words;
+
+    pl_buf_clear(words);
+    pl_buf_append_byte(words, '{');
+    if (end)
+        pl_buf_append_format(words, "\"count\":%llu,", (unsigned long long)tail->count);
+    if (stream_ended)
+        pl_buf_append_bytes(words, pl_str("\"ended\":true,"));
+    pl_buf_append_bytes(words, pl_str("\"position\":\""));
+    if (tail->reader != NULL)
+        pl_stream_reader_position(tail->reader, words);
+    else
+        pl_remote_tail_position(tail->remote, words);
+    pl_buf_append_bytes(words, pl_str("\"}"));
+    return pl_buf_view(words);
+}
+
+/* Without memory the connection is closed: an incomplete line must not look complete. */
+static void tell(struct pl_tail *tail, void (*write)(struct pl_buf *, struct pl_bytes, struct pl_bytes),
+                 struct pl_bytes object)
+{
+    if (pl_buf_status(&loop_of(tail)->words) != 0)
+        out(tail)->failed = true;
+    write(out(tail), pl_buf_view(&tail->tag), object);
+    tail->told = true;
+    pl_client_mark_dirty(&tail->connection->client);
+}
+
+static void end(struct pl_tail *tail, bool stream_ended)
+{
+    if (pl_client_is_open(&tail->connection->client))
+        tell(tail, pl_line_write_end_of, position_object(tail, true, stream_ended));
+    leave(tail);
+}
+
+void pl_tail_end(struct pl_tail *tail)
+{
+    end(tail, false);
+}
+
+static void fail(struct pl_tail *tail, int rc, const char *sentence)
+{
+    struct pl_reason why = { .text = "" };
+
+    if (sentence != NULL)
+        pl_reason_set(&why, rc, "%s", sentence);
+    else if (rc == PL_ETRIMMED)
+        pl_reason_set(&why, rc, "records that were not told yet are kept no longer: start from oldest");
+    pl_line_write_error(out(tail), pl_buf_view(&tail->tag), rc, &why);
+    pl_client_mark_dirty(&tail->connection->client);
+    leave(tail);
+}
+
+/* ---- reading on ------------------------------------------------------------------------------------- */
+
+/* Limits the memory for a client that reads more slowly than records are written. */
+static bool has_room(const struct pl_tail *tail)
+{
+    return pl_link_unsent(&tail->connection->client.link) < loop_of(tail)->options.unsent_bytes_max;
+}
+
+/* The replica was retired or has lost a partition, so the leaders are read from the same position. */
+static int move_to_leaders(struct pl_tail *tail)
+{
+    struct pl_buf position = { 0 };
+    int rc;
+
+    pl_stream_reader_position(tail->reader, &position);
+    rc = pl_buf_status(&position) != 0 ? PL_ENOMEM : open_reader(tail, pl_buf_view(&position), true, NULL);
+    pl_buf_deinit(&position);
+    if (rc != 0)
+        return rc;
+    pl_stream_reader_close(tail->reader);
+    tail->reader = NULL;
+    return 0;
+}
+
+static int read_remotely(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
+{
+    struct pl_client *client = &tail->connection->client;
+    int rc = pl_remote_tail_read_json(tail->remote, client->ending, tell_record, tail, progress);
+
+    if (tail->opening && !progress->pending) {
+        tail->opening = false;
+        pl_client_defer(client);
+    }
+    return rc;
+}
+
+static int read_records(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
+{
+    int rc = tail->reader == NULL ? 0 : pl_stream_reader_read_json(tail->reader, tell_record, tail, progress);
+
+    if (is_elsewhere(rc))
+        rc = move_to_leaders(tail);
+    return rc == 0 && tail->reader == NULL ? read_remotely(tail, progress) : rc;
+}
+
+static void read_on(struct pl_tail *tail)
+{
+    struct pl_stream_reader_progress progress = { 0 };
+    uint64_t before = tail->count;
+    int rc = read_records(tail, &progress);
+
+    if (rc == 0 && progress.pending && tail->count == before)
+        return;
+    if (tail->count > before)
+        pl_client_mark_dirty(&tail->connection->client);
+    if (rc == 0 && !progress.ended && !tail->told)
+        tell(tail, pl_line_write_row_of, position_object(tail, false, false));
+    if (rc != 0)
+        fail(tail, rc, progress.sentence);
+    else if (progress.ended)
+        end(tail, true);
+    else if (progress.more)
+        enlist(tail);
+    else if (tail->connection->client.ending && !progress.pending)
+        end(tail, false);
+}
+
+void pl_tail_go_on(struct pl_tail *tail)
+{
+    tail->listed = false;
+    if (tail->over) {
+        free_tail(tail);
+        return;
+    }
+    if (!pl_client_is_open(&tail->connection->client))
+        return; /* its END is on its way */
+    tail->waits = !has_room(tail);
+    if (!tail->waits)
+        read_on(tail);
+}
+
+void pl_tail_resume(struct pl_tail *tail)
+{
+    struct pl_client *client = &tail->connection->client;
+
+    if (client->gone)
+        leave(tail);
+    else if (client->ending || (tail->waits && has_room(tail)))
+        enlist(tail);
+}
+
+void pl_tail_tick(struct pl_tail *tail, uint64_t now_ms)
+{
+    const struct pl_role *role = loop_of(tail)->role;
+
+    if (tail->remote != NULL)
+        ready(tail);
+    else if (role == NULL || !pl_role_is_isolated(role))
+        tail->cut_ms = 0;
+    else if (tail->cut_ms == 0)
+        tail->cut_ms = now_ms;
+    else if (now_ms >= tail->cut_ms + PL_TAIL_WAIT_MS_MAX && !tail->listed && !tail->waits &&
+             pl_client_is_open(&tail->connection->client))
+        fail(tail, PL_ECLOSED, PL_TAIL_CUT_OFF);
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_FRONT_CLIENT_H
+#define PL_FRONT_CLIENT_H
+
+#include "daemon/loop/loop.h"
+
+/**
+ * One client's connection for any protocol: reading, writing, waiting, closing. The client's kind knows the
+ * protocol. A kind's own struct begins with a struct pl_client.
+ *
+ *      received ─▸ kind->consume() ─▸ requests run, replies are gathered in pl_client_out()
+ *                     ▲    └─ what it left stays in `input`; when it says `blocked`, nothing more is read
+ *                     └── pl_client_resume() when the loop has it in its list of deferred clients
+ *
+ * From a client that does not read its replies, no more requests are read. After a time it is disconnected.
+ */
+struct pl_client {
+    struct pl_link link;
+    struct pl_tls *tls; /* NULL: plain text. It outlives the link when the client moves */
+    const struct pl_client_kind *kind;
+    struct pl_loop *loop;
+    struct pl_loop_links links;      /* among the loop's clients */
+    struct pl_client *next_dirty;    /* has output to send this turn */
+    struct pl_client *next_deferred; /* goes on next turn */
+    bool dirty, deferred;
+
+    struct pl_buf input;  /* read and not yet consumed; empty most of the time */
+    bool blocked;         /* a whole request stands in the input and must wait */
+    bool in_order;        /* ... for the replies to the requests before it */
+    bool ignores_input;   /* whatever follows is dropped */
+    bool ending;          /* no more input; close when everything is answered */
+    bool lingers;         /* before closing, shut down the output and wait until the client has closed */
+    bool gone;            /* the link is closed, but requests may still be on their way back */
+    bool moves;           /* to the loop of `loop->migration`, as soon as it is quiet */
+    uint32_t round;       /* the migration in which it was last looked at */
+    int moving_fd;        /* while the link closes because the client moves; 0: it does not */
+    struct pl_loop *home; /* where it was opened */
+
+    uint32_t in_flight;  /* requests taken and not released; they hold the connection */
+    uint64_t heard_ms;   /* when bytes were last read or written, or a request ended */
+    size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
+    uint64_t lingers_since_ms;
+};
+
+/** A protocol. */
+struct pl_client_kind {
+    size_t size_bytes;  /* of the struct that begins with a struct pl_client; it starts zeroed */
+    bool is_never_idle; /* --idle-timeout does not apply */
+    /**
+     * Handle the whole requests in `in`, and return how many bytes that was. Sets `blocked` when the next one
+     * must wait, and defers the client when it will continue in the next turn.
+     */
+    size_t (*consume)(struct pl_client *client, struct pl_bytes in);
+    /** Part of a request has come, and the client must send the rest. */
+    bool (*is_owed_more)(const struct pl_client *client);
+    /**
+     * Output was sent, the client sends no more (`ending`), or it has disconnected (`gone`). For kinds that
+     * also send without a request. May be NULL.
+     */
+    void (*notified)(struct pl_client *client);
+    /** Called about once a second: it may refuse a client that is too slow. May be NULL. */
+    void (*tick)(struct pl_client *client, uint64_t now_ms);
+    /**
+     * Is the client between two requests, with no state that belongs to its loop? It may then move to another one. NULL:
+     * never.
+     */
+    bool (*is_quiet)(const struct pl_client *client);
+    /** Free the kind's own members of the struct. May be NULL. */
+    void (*deinit)(struct pl_client *client);
+    /** Append to `out` why a client cannot be served, before it is disconnected. `why` may be NULL. */
+    void (*refuse)(struct pl_buf *out, int rc, const struct pl_reason *why);
+};
+
+/** Take over `fd` as a client of `loop`. It frees itself when it is closed. On failure `fd` is closed. */
+void pl_client_open(struct pl_loop *loop, const struct pl_client_kind *kind, int fd);
+
+/** Take over a client of another loop, whose socket is now `fd`. */
+void pl_client_arrive(struct pl_loop *loop, struct pl_client *client, int fd);
+
+/** Continue to consume input, after a wait. */
+void pl_client_resume(struct pl_client *client);
+
+/** Send the turn's replies. */
+void pl_client_flush(struct pl_client *client);
+
+/** Read no more, answer what was read, then close. */
+void pl_client_drain(struct pl_client *client);
+
+/** Close now; unsent replies are lost. */
+void pl_client_cut(struct pl_client *client);
+
+/** Call this about once a second: it disconnects clients that have been silent or stalled for too long. */
+void pl_client_tick(struct pl_client *client, uint64_t now_ms);
+
+/* --- for kinds --- */
+
+/** Read no more, and close when everything is answered and sent. */
+void pl_client_finish(struct pl_client *client);
+
+static inline struct pl_buf *pl_client_out(struct pl_client *client)
+{
+    return pl_link_out(&client->link);
+}
+
+/** False: nobody can receive a reply any more. */
+static inline bool pl_client_is_open(const struct pl_client *client)
+{
+    return !client->gone && !client->link.closing;
+}
+
+/** There is output to send this turn. */
+void pl_client_mark_dirty(struct pl_client *client);
+
+/** Consume more next turn. */
+void pl_client_defer(struct pl_client *client);
+
+/** May another request begin? When not, `in_order` is cleared: it waits for room. */
+bool pl_client_has_room(struct pl_client *client);
+
+/** End a request that pl_client_hold() took. May free the client, when it has disconnected. */
+void pl_client_release(struct pl_client *client);
+
+static inline void pl_client_hold(struct pl_client *client)
+{
+    client->in_flight++;
+}
+
+/** A reply has come from another thread, so this turn has something to finish. */
+void pl_client_heard(struct pl_client *client);
+
+#endif

@@ -1,0 +1,16 @@
+add_library(pl_daemon_membership STATIC
+  clocks.c
+  cluster.c
+  command.c
+  discovery.c
+  gossip.c
+  groups.c
+  health.c
+  neighbours.c
+  rebuild.c
+  report.c
+  ring_view.c
+  roster.c
+  status.c
+  waiting.c)
+target_link_libraries(pl_daemon_membership PUBLIC pl_node pl_daemon_peers)

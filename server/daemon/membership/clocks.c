@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/membership/clocks.h"
+
+#include <stdlib.h>
+
+#define WALL_MS_MAX (INT64_MAX / 4) /* differences do not overflow */
+
+uint64_t pl_clocks_now_ms(const struct pl_clocks *clocks)
+{
+    return pl_clock_monotonic_ns(&clocks->machine) / 1000000;
+}
+
+static int64_t offset_of(const struct pl_clocks *clocks, int64_t wall_ms)
+{
+    return (wall_ms < 0             ? 0
+            : wall_ms > WALL_MS_MAX ? WALL_MS_MAX
+                                    : wall_ms) -
+           (int64_t)pl_clocks_now_ms(clocks);
+}
+
+void pl_clocks_init(struct pl_clocks *clocks, struct pl_clock machine)
+{
+    clocks->machine = machine;
+    clocks->began_ms = pl_clocks_now_ms(clocks);
+    atomic_init(&clocks->agreed_offset_ms, offset_of(clocks, pl_clock_wall_ms(&machine)));
+}
+
+void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node, int64_t wall_ms)
+{
+    node->has_clock = true;
+    node->clock_offset_ms = offset_of(clocks, wall_ms);
+}
+
+/* ---- comparing -------------------------------------------------------------------------------------- */
+
+/* Of the members that have been heard. */
+struct readings {
+    int64_t offsets_ms[1 + PL_PEERS_MAX]; /* ascending */
+    int count, voters;
+};
+
+static struct readings gather(const struct pl_roster *roster)
+{
+    struct readings all = { .count = 0 };
+
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        int at = all.count;
+
+        if (!node->has_clock || !pl_roster_is_member(roster, node))
+            continue;
+        for (; at > 0 && all.offsets_ms[at - 1] > node->clock_offset_ms; at--)
+            all.offsets_ms[at] = all.offsets_ms[at - 1];
+        all.offsets_ms[at] = node->clock_offset_ms;
+        all.count++;
+        all.voters += pl_roster_votes(roster, node);
+    }
+    return all;
+}
+
+/* A single voter leads before it has heard anybody, and must be able to go on without its followers. */
+static bool are_enough(const struct pl_clocks *clocks, const struct readings *all,
+                       const struct pl_members *members)
+{
+    return 2 * all->count > members->voter_count + members->learner_count ||
+           (2 * all->voters > members->voter_count &&
+            pl_clocks_now_ms(clocks) - clocks->began_ms >= PL_CLOCKS_WAIT_MS);
+}
+
+static bool are_near(int64_t a_ms, int64_t b_ms)
+{
+    return llabs(a_ms - b_ms) <= PL_CLOCKS_NEAR_MS;
+}
+
+enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster)
+{
+    struct pl_roster_node *self = &roster->each[0];
+    struct readings all;
+    int64_t median_ms;
+    int near = 0;
+
+    pl_clocks_note(clocks, self, pl_clock_wall_ms(&clocks->machine));
+    all = gather(roster);
+    if (!are_enough(clocks, &all, &roster->standing.members))
+        return PL_CLOCK_UNCOMPARED;
+    median_ms = all.offsets_ms[all.count / 2];
+    for (int i = 0; i < all.count; i++)
+        near += are_near(all.offsets_ms[i], median_ms);
+    if (2 * near <= all.count)
+        return PL_CLOCK_DISPUTED;
+    atomic_store(&clocks->agreed_offset_ms, median_ms);
+    return are_near(self->clock_offset_ms, median_ms) ? PL_CLOCK_RIGHT : PL_CLOCK_WRONG;
+}
+
+/* ---- the engine's clock ----------------------------------------------------------------------------- */
+
+static uint64_t monotonic_ns(void *state)
+{
+    return pl_clock_monotonic_ns(&((struct pl_clocks *)state)->machine);
+}
+
+static int64_t corrected_ms(void *state)
+{
+    struct pl_clocks *clocks = state;
+    int64_t own_ms = pl_clock_wall_ms(&clocks->machine);
+    int64_t agreed_ms = (int64_t)pl_clocks_now_ms(clocks) + atomic_load(&clocks->agreed_offset_ms);
+
+    return are_near(own_ms, agreed_ms) ? own_ms : agreed_ms;
+}
+
+struct pl_clock pl_clocks_corrected(struct pl_clocks *clocks)
+{
+    return (struct pl_clock){ .monotonic_ns = monotonic_ns, .wall_ms = corrected_ms, .state = clocks };
+}

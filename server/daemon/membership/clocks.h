@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLUSTER_CLOCKS_H
+#define PL_CLUSTER_CLOCKS_H
+
+#include "daemon/membership/roster.h"
+
+#include <stdatomic.h>
+
+/**
+ * The members' wall clocks, compared. One that is ahead would delete what is not due. One that is behind would give tokens and
+ * stream records a time by which the next leader finds them old.
+ *
+ * The *agreed time* is the median, when most clocks are near it. It is carried on by the monotonic clock, so a jump of this
+ * machine's wall clock shows at once, and not only with the next comparison.
+ */
+struct pl_clocks {
+    struct pl_clock machine;
+    uint64_t began_ms;
+    _Atomic int64_t agreed_offset_ms; /* from the monotonic clock */
+};
+
+enum {
+    PL_CLOCKS_NEAR_MS = 10000,
+    PL_CLOCKS_WAIT_MS = 10000, /* after a start, for the clocks of members without a vote */
+};
+
+enum pl_clock_verdict {
+    PL_CLOCK_UNCOMPARED, /* too few others have been heard since the start */
+    PL_CLOCK_RIGHT,
+    PL_CLOCK_WRONG,    /* most agree on another time */
+    PL_CLOCK_DISPUTED, /* no time has a majority */
+};
+
+void pl_clocks_init(struct pl_clocks *clocks, struct pl_clock machine);
+
+/** Monotonic. */
+uint64_t pl_clocks_now_ms(const struct pl_clocks *clocks);
+
+/** The node's clock shows this now. */
+void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node, int64_t wall_ms);
+
+/** Read this machine's clock, judge it, and renew the agreed time if there is one. One thread at a time. */
+enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster);
+
+/** The machine's clock while that is near the time that was agreed last, else that time. Any thread, as long as `clocks` lives. */
+struct pl_clock pl_clocks_corrected(struct pl_clocks *clocks);
+
+#endif

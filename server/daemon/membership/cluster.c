@@ -1,0 +1,556 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/membership/cluster.h"
+
+#include "base/text.h"
+#include "daemon/membership/discovery.h"
+#include "daemon/membership/neighbours.h"
+#include "daemon/membership/waiting.h"
+
+#include <stdlib.h>
+#include <sys/utsname.h>
+
+enum { GROUPS_MAX = 16, CORES_FOR_A_GROUP = 8 };
+enum { QUIET_WAIT_MS = 5000 }; /* a shorter wait for the voters is not reported */
+
+struct pl_cluster {
+    struct pl_cluster_options options;
+    struct pl_secrets secrets;
+    struct pl_address listen;
+    struct pl_node_cluster member;
+    struct pl_discovery discovery; /* zeroes unless the directory was empty */
+    char name[PL_DATADIR_NAME_MAX];
+
+    struct pl_node *node; /* set before there are links */
+    _Atomic(struct pl_peers *) peers;
+    struct pl_neighbours neighbours;
+    pthread_mutex_t wake_lock; /* of `options.wake` */
+};
+
+/* Nodes without a replica learn of a leader only from its status, and their requests wait for that. */
+static void tick_soon(struct pl_cluster *cluster)
+{
+    pthread_mutex_lock(&cluster->wake_lock);
+    if (cluster->options.wake != NULL)
+        cluster->options.wake(cluster->options.state);
+    pthread_mutex_unlock(&cluster->wake_lock);
+}
+
+void pl_cluster_stop_waking(struct pl_cluster *cluster)
+{
+    if (cluster == NULL)
+        return;
+    pthread_mutex_lock(&cluster->wake_lock);
+    cluster->options.wake = NULL;
+    pthread_mutex_unlock(&cluster->wake_lock);
+}
+
+/* ---- what the engine asks for ----------------------------------------------------------------------- */
+
+static struct pl_peers *peers_of(void *state)
+{
+    return atomic_load(&((struct pl_cluster *)state)->peers);
+}
+
+static void send_messages(void *state, struct pl_group_message *first)
+{
+    struct pl_peers *peers = peers_of(state);
+
+    if (peers != NULL) {
+        pl_peers_send(peers, first);
+        return;
+    }
+    while (first != NULL) {
+        struct pl_group_message *next = first->next;
+
+        pl_group_message_free(first);
+        first = next;
+    }
+}
+
+static void take_back(void *state, struct pl_group_message *message)
+{
+    pl_peers_take_back(peers_of(state), message);
+}
+
+static void beat(void *state, uint16_t member, uint64_t lead_term)
+{
+    struct pl_peers *peers = peers_of(state);
+
+    if (peers != NULL)
+        pl_peers_beat(peers, member, lead_term);
+}
+
+static void announce(void *state)
+{
+    tick_soon(state);
+}
+
+static void address(void *state, uint16_t node, struct pl_buf *out)
+{
+    struct pl_peers *peers = peers_of(state);
+
+    if (peers != NULL)
+        pl_peers_client_address(peers, node, out);
+}
+
+/* What finds no memory is asked for again. */
+static void post(void *state, uint16_t node, enum pl_frame_kind kind, uint16_t group, struct pl_bytes bytes)
+{
+    struct pl_peers *peers = peers_of(state);
+
+    if (peers != NULL)
+        (void)pl_peers_post(peers, node, kind, group, bytes);
+}
+
+static void ask_copy(void *state, uint16_t from, uint16_t group, struct pl_bytes request)
+{
+    post(state, from, PL_FRAME_COPY_REQUEST, group, request);
+}
+
+static void send_copy(void *state, uint16_t to, uint16_t group, struct pl_bytes answer)
+{
+    post(state, to, PL_FRAME_COPY_ANSWER, group, answer);
+}
+
+static void send_rpc(void *state, uint16_t to, uint16_t group, struct pl_bytes rpc)
+{
+    post(state, to, PL_FRAME_GROUP_RPC, group, rpc);
+}
+
+static int check_features(void *state, const struct pl_members *members, uint32_t features,
+                          struct pl_reason *why)
+{
+    struct pl_cluster *cluster = state;
+    struct pl_peers *peers = peers_of(state);
+
+    if (peers != NULL)
+        return pl_neighbours_check_features(&cluster->neighbours, peers, members, features, why);
+    /* A founder loads its modules before it has links. */
+    if (members->voter_count + members->learner_count <= 1)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID,
+                         "the feature %s cannot be enabled before the other nodes are connected",
+                         pl_feature_word(features));
+}
+
+/* ---- what comes from others ------------------------------------------------------------------------- */
+
+static int admit(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    return pl_neighbours_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
+}
+
+static bool may_share_name(void *state, uint16_t node, uint16_t other)
+{
+    return pl_neighbours_may_share_name(&((struct pl_cluster *)state)->neighbours, node, other);
+}
+
+static void calling(void *state, const struct pl_address *to, struct pl_hello *hello)
+{
+    pl_neighbours_calling(&((struct pl_cluster *)state)->neighbours, to, hello);
+}
+
+static void met_foreign(void *state, const struct pl_hello *hello)
+{
+    pl_neighbours_met_foreign(&((struct pl_cluster *)state)->neighbours, hello);
+}
+
+static void received(void *state, struct pl_group_message *message)
+{
+    pl_node_receive(((struct pl_cluster *)state)->node, message);
+}
+
+static void posted(void *state, uint16_t from, const struct pl_frame *frame)
+{
+    struct pl_cluster *cluster = state;
+
+    if (frame->kind == PL_FRAME_COPY_REQUEST) {
+        pl_node_answer_copy(cluster->node, from, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_COPY_ANSWER) {
+        pl_node_take_copy(cluster->node, from, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_GROUP_RPC) {
+        pl_node_receive_rpc(cluster->node, frame->group, frame->payload);
+    } else if (frame->kind == PL_FRAME_CHARGES) {
+        pl_node_hear_charges(cluster->node, frame->payload);
+    } else if (frame->kind != PL_FRAME_STATUS) {
+        pl_gossip_hear(&cluster->neighbours.gossip, frame->kind, frame->payload);
+        tick_soon(cluster);
+    } else if (pl_neighbours_hear(&cluster->neighbours, from, frame->payload)) {
+        tick_soon(cluster);
+    }
+}
+
+static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
+{
+    struct pl_cluster *cluster = state;
+
+    cluster->options.linked(cluster->options.state, node, origin, socket);
+}
+
+/* ---- who this node is ------------------------------------------------------------------------------- */
+
+static bool is_given(const struct pl_address *address)
+{
+    return address->host[0] != '\0';
+}
+
+static bool cannot_be_dialled(const struct pl_address *address)
+{
+    return is_given(address) &&
+           (address->port == 0 || strcmp(address->host, "0.0.0.0") == 0 || strcmp(address->host, "::") == 0);
+}
+
+int pl_cluster_count_groups(const struct pl_cluster_settings *settings)
+{
+    char *end;
+    long count = settings->groups == NULL ? (long)uv_available_parallelism() / CORES_FOR_A_GROUP
+                                          : strtol(settings->groups, &end, 10);
+
+    if (settings->groups == NULL)
+        return count < 1 ? 1 : count > GROUPS_MAX ? GROUPS_MAX : (int)count;
+    return end == settings->groups || *end != '\0' || count < 0 || count > GROUPS_MAX ? -1 : (int)count;
+}
+
+int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason *why)
+{
+    const struct pl_cluster_settings *settings = &options->settings;
+    const char *lonely = settings->join.count > 0              ? "join"
+                         : settings->bootstrap_expect > 0      ? "bootstrap-expect"
+                         : settings->found                     ? "found"
+                         : settings->ring                      ? "ring"
+                         : settings->cluster_secret != NULL    ? "cluster-secret"
+                         : settings->node_name != NULL         ? "name"
+                         : is_given(&settings->advertise)      ? "advertise"
+                         : is_given(&settings->advertise_peer) ? "advertise-peer"
+                         : settings->zone != NULL              ? "zone"
+                         : settings->groups != NULL            ? "groups"
+                                                               : NULL;
+
+    if (!is_given(&settings->peer))
+        return lonely == NULL ? 0
+                              : pl_reason_set(why, PL_ECONFIG,
+                                              "%s is for a node of a cluster: say with --peer HOST:PORT "
+                                              "where other nodes reach it",
+                                              lonely);
+    if (settings->join.count > 0 && settings->found)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "a node founds a cluster or joins one: leave out --found or --join");
+    if (settings->bootstrap_expect > PL_MEMBERS_MAX && !settings->ring)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "bootstrap-expect: expected a number from 0 to %d, or more with --ring",
+                             PL_MEMBERS_MAX);
+    if (settings->bootstrap_expect > 1 && settings->join.count == 0)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "bootstrap-expect: give the addresses of all nodes with --join");
+    if (settings->bootstrap_expect >= 3 && settings->voters == 0)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "bootstrap-expect: a cluster created this way has three voters: "
+                             "leave out --voters 1 or --bootstrap-expect");
+    if (settings->bootstrap_expect == 0 && settings->join.count == 1 &&
+        pl_address_equal(settings->join.each, &settings->peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "join: expected the address of another node, and this is the node's own");
+    if (cannot_be_dialled(&settings->advertise) || cannot_be_dialled(&settings->advertise_peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s: others connect to this address, so it needs a host that is no wildcard, "
+                             "and a port that is not 0",
+                             cannot_be_dialled(&settings->advertise) ? "advertise" : "advertise-peer");
+    if (settings->cluster_secret == NULL && is_given(&settings->advertise_peer) &&
+        !pl_address_is_loopback(&settings->advertise_peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "advertise-peer: an address beyond this machine needs a --cluster-secret: "
+                             "perilune secret makes one");
+    if (settings->cluster_secret == NULL && !pl_address_is_loopback(&settings->peer))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "peer: other machines reach this address, so the nodes need a --cluster-secret: "
+                             "perilune secret makes one");
+    if (settings->cluster_secret == NULL && options->has_access_keys)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "access-keys: who joins copies all data without one, so the nodes need a "
+                             "--cluster-secret: perilune secret makes one");
+    if (pl_cluster_count_groups(settings) < 0)
+        return pl_reason_set(why, PL_ECONFIG, "groups: expected a number from 0 to %d", GROUPS_MAX);
+    if (settings->zone != NULL && strlen(settings->zone) >= PL_HELLO_TEXT_MAX)
+        return pl_reason_set(why, PL_ECONFIG, "zone: a name has up to %d bytes", PL_HELLO_TEXT_MAX - 1);
+    return pl_shard_check_member_settings(&options->engine, why);
+}
+
+/* The last part of the path. */
+static void name_after_directory(const char *path, char name[PL_DATADIR_NAME_MAX])
+{
+    size_t end = strlen(path), begin;
+
+    while (end > 1 && path[end - 1] == '/')
+        end--;
+    for (begin = end; begin > 0 && path[begin - 1] != '/';)
+        begin--;
+    snprintf(name, PL_DATADIR_NAME_MAX, "%.*s", (int)(end - begin), path + begin);
+}
+
+static struct pl_peers_options peers_options(struct pl_cluster *cluster)
+{
+    struct pl_peers_options options = {
+        .listen = cluster->listen,
+        .secrets = cluster->secrets.count > 0 ? &cluster->secrets : NULL,
+        .clock = pl_clock_system(),
+        .random = pl_random_system(),
+        .logger = cluster->options.logger,
+        .events = { .received = received,
+                    .admit = admit,
+                    .may_share_name = may_share_name,
+                    .calling = calling,
+                    .met_foreign = met_foreign,
+                    .posted = posted,
+                    .linked = linked,
+                    .state = cluster },
+    };
+
+    if (is_given(&cluster->options.settings.advertise_peer))
+        pl_address_format(&cluster->options.settings.advertise_peer, options.self.peer_address);
+    options.self.features = pl_features_supported();
+    options.self.expects = (uint8_t)cluster->options.settings.bootstrap_expect;
+    options.self.named = cluster->options.settings.node_name != NULL || options.self.expects > 0 ||
+                         cluster->options.former != NULL || cluster->discovery.replaces;
+    pl_text_fill(options.self.release, sizeof options.self.release, PL_VERSION);
+    pl_text_fill(options.self.zone, sizeof options.self.zone, cluster->options.settings.zone);
+    return options;
+}
+
+/* ---- opening ----------------------------------------------------------------------------------------- */
+
+static void choose_name(struct pl_cluster *cluster)
+{
+    const struct pl_cluster_options *options = &cluster->options;
+    struct utsname host;
+
+    if (options->former != NULL)
+        pl_text_fill(cluster->name, sizeof cluster->name, options->former->name);
+    else if (options->settings.node_name != NULL)
+        pl_text_fill(cluster->name, sizeof cluster->name, options->settings.node_name);
+    else if (options->settings.bootstrap_expect > 0 && uname(&host) == 0)
+        pl_text_fill(cluster->name, sizeof cluster->name, host.nodename);
+    else
+        name_after_directory(options->engine.path, cluster->name);
+    if (options->former != NULL || options->settings.node_name == NULL)
+        cluster->member.name = pl_str(cluster->name);
+}
+
+/* A directory is made for one cluster, and with its number of partitions, so both must be known before. */
+static int discover(struct pl_cluster *cluster, struct pl_reason *why)
+{
+    const struct pl_cluster_settings *settings = &cluster->options.settings;
+    const struct pl_datadir_facts *former = cluster->options.former;
+    struct pl_peers_options options = peers_options(cluster);
+    struct pl_discovery *discovery = &cluster->discovery;
+    int rc;
+
+    if (former != NULL) {
+        discovery->found = true;
+        discovery->partitions = former->partition_count;
+        discovery->number = pl_discovery_draw_number(&former->node, 1);
+        memcpy(discovery->cluster, former->cluster, sizeof discovery->cluster);
+        return 0;
+    }
+    /* No member can be calling a port that the system has yet to choose. */
+    if (settings->join.count == 0 && (settings->peer.port == 0 || settings->bootstrap_expect == 1))
+        return 0;
+    pl_text_fill(options.self.name, sizeof options.self.name, cluster->name);
+    rc = pl_discovery_run(options, &settings->join, cluster->options.out, discovery, why);
+    if (rc == 0)
+        cluster->listen = discovery->listen;
+    return rc;
+}
+
+/* What the directory says already counts. */
+static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
+{
+    const struct pl_cluster_settings *settings = &cluster->options.settings;
+    struct pl_disk disk = pl_disk_system();
+    struct pl_datadir_facts facts = { 0 };
+    struct pl_reason ignored;
+    int rc = pl_datadir_look(&disk, cluster->options.engine.path, &facts, &ignored);
+
+    if (settings->node_name != NULL)
+        cluster->member.name = pl_str(settings->node_name);
+    if (facts.node != 0)
+        return 0;
+    choose_name(cluster);
+    cluster->member.found = settings->found;
+    cluster->member.joins = settings->join.count > 0;
+    cluster->member.features = settings->ring ? PL_FEATURE_RING : 0;
+    if (rc != PL_ENOTFOUND)
+        return 0;
+    rc = discover(cluster, why);
+    if (cluster->discovery.found)
+        cluster->member.features = 0; /* the cluster decides */
+    cluster->member.joins = cluster->discovery.found;
+    cluster->member.id = cluster->discovery.found ? cluster->discovery.cluster : NULL;
+    cluster->member.number = cluster->discovery.number;
+    return rc;
+}
+
+int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster **out, struct pl_reason *why)
+{
+    struct pl_cluster *cluster = calloc(1, sizeof *cluster);
+    int rc = 0;
+
+    if (cluster == NULL)
+        return PL_ENOMEM;
+    cluster->options = *options;
+    pthread_mutex_init(&cluster->wake_lock, NULL);
+    cluster->listen = options->settings.peer;
+    cluster->member = (struct pl_node_cluster){ .transport = { .send = send_messages,
+                                                               .take_back = take_back,
+                                                               .beat = beat,
+                                                               .ask_copy = ask_copy,
+                                                               .send_copy = send_copy,
+                                                               .send_rpc = send_rpc,
+                                                               .announce = announce,
+                                                               .state = cluster },
+                                                .address = address };
+    cluster->member.feature_check = (struct pl_feature_check){ .run = check_features, .state = cluster };
+    cluster->member.copy_bytes_per_second = options->settings.copy_bytes_per_second;
+    pl_neighbours_init(&cluster->neighbours, &cluster->options, &cluster->member);
+    if (options->settings.cluster_secret != NULL)
+        rc = pl_secrets_read(options->settings.cluster_secret, &cluster->secrets, why);
+    if (rc == 0)
+        rc = choose_identity(cluster, why);
+    if (rc != 0) {
+        pl_cluster_close(cluster);
+        return rc;
+    }
+    *out = cluster;
+    return 0;
+}
+
+const struct pl_node_cluster *pl_cluster_node(const struct pl_cluster *cluster)
+{
+    return &cluster->member;
+}
+
+uint32_t pl_cluster_partitions(const struct pl_cluster *cluster)
+{
+    return cluster->discovery.partitions;
+}
+
+/* ---- links ------------------------------------------------------------------------------------------ */
+
+static void dial_all(struct pl_peers *peers, const struct pl_address_list *addresses)
+{
+    for (uint32_t i = 0; i < addresses->count; i++)
+        (void)pl_peers_dial(peers, &addresses->each[i]);
+}
+
+/* A write that the founder acknowledged as the only voter would be lost with its disk, so clients wait until there are three. */
+static int poll_voters(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct pl_cluster *cluster = state;
+    struct pl_roster roster;
+    const struct pl_members *members = &roster.standing.members;
+    int rc;
+
+    pl_neighbours_look(&cluster->neighbours, &roster);
+    if (cluster->options.settings.bootstrap_expect < 3 ||
+        (members->voter_count > 1 && members->old_voter_count != 1) || pl_node_failed(cluster->node) != 0)
+        return 0;
+    rc = pl_neighbours_tick(&cluster->neighbours, why);
+    if (rc != 0)
+        return rc;
+    if (elapsed_ms < QUIET_WAIT_MS)
+        return PL_WAITING;
+    pl_reason_set(why, 0,
+                  "its place in a cluster with three voters. If two voters have lost their data, "
+                  "restore the cluster as backup.md in the manual describes");
+    if (cluster->options.waiting != NULL)
+        cluster->options.waiting(cluster->options.state);
+    return PL_WAITING;
+}
+
+int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,
+                       struct pl_reason *why)
+{
+    const struct pl_datadir_facts *facts = pl_node_facts(node);
+    struct pl_peers_options options = peers_options(cluster);
+    struct pl_hello *self = &options.self;
+    struct pl_peers *peers;
+    int rc;
+
+    cluster->node = node;
+    memcpy(self->cluster, facts->cluster, sizeof self->cluster);
+    memcpy(self->directory, facts->id, sizeof self->directory);
+    self->node = facts->node;
+    self->partitions = facts->partition_count;
+    pl_text_fill(self->name, sizeof self->name, facts->name);
+    pl_address_format(clients, self->address);
+    rc = pl_neighbours_open(&cluster->neighbours, node, self, why);
+    if (rc == 0)
+        rc = pl_peers_start(&options, &peers, why);
+    pl_secrets_wipe(&cluster->secrets);
+    if (rc != 0)
+        return rc;
+    cluster->listen = *pl_peers_address(peers);
+    atomic_store(&cluster->peers, peers);
+    pl_peers_open_inbox(peers, true);
+    dial_all(peers, &cluster->options.settings.join);
+    dial_all(peers, &cluster->discovery.met);
+    pl_neighbours_dial(&cluster->neighbours, peers);
+    return pl_waiting_run(poll_voters, cluster, cluster->options.out, why);
+}
+
+void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin)
+{
+    struct pl_peers *peers = peers_of(cluster);
+
+    if (peers != NULL)
+        pl_peers_dial_for_requests(peers, node, origin);
+}
+
+int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)
+{
+    return cluster == NULL || atomic_load(&cluster->peers) == NULL
+               ? 0
+               : pl_neighbours_tick(&cluster->neighbours, why);
+}
+
+void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out)
+{
+    pl_neighbours_look(&cluster->neighbours, out);
+}
+
+void pl_cluster_print(struct pl_cluster *cluster, FILE *out)
+{
+    char text[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(&cluster->listen, text);
+    fprintf(out, "  other nodes    %-19s ", text);
+    pl_neighbours_print(&cluster->neighbours, out);
+    fputc('\n', out);
+}
+
+/* ---- ending ----------------------------------------------------------------------------------------- */
+
+void pl_cluster_leave(struct pl_cluster *cluster)
+{
+    if (cluster == NULL || atomic_load(&cluster->peers) == NULL)
+        return;
+    pl_node_leave(cluster->node);
+    pl_neighbours_close(&cluster->neighbours);
+}
+
+void pl_cluster_close_inbox(struct pl_cluster *cluster)
+{
+    if (cluster != NULL && atomic_load(&cluster->peers) != NULL)
+        pl_peers_open_inbox(atomic_load(&cluster->peers), false);
+}
+
+void pl_cluster_close(struct pl_cluster *cluster)
+{
+    if (cluster == NULL)
+        return;
+    if (atomic_load(&cluster->peers) != NULL)
+        pl_peers_stop(atomic_load(&cluster->peers));
+    pl_secrets_wipe(&cluster->secrets);
+    pl_neighbours_deinit(&cluster->neighbours);
+    pthread_mutex_destroy(&cluster->wake_lock);
+    free(cluster);
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLUSTER_CLUSTER_H
+#define PL_CLUSTER_CLUSTER_H
+
+#include "base/settings.h"
+#include "node/node.h"
+#include "protocol/net/address.h"
+#include "protocol/peer/peer_link.h"
+
+#include <stdio.h>
+
+struct pl_cluster_settings {
+    PL_CLUSTER_SETTINGS(PL_SETTING_FIELD)
+};
+
+/**
+ * This server as a node of a cluster. It joins the engine, which has no sockets, with the links to other nodes:
+ *
+ *     pl_cluster_open      who this node is. One that joins asks another node for its cluster first
+ *     pl_node_open         with pl_cluster_node()
+ *     pl_cluster_connect   once clients are listened for, whose address the others are told
+ *     pl_cluster_tick      a few times a second
+ *     pl_cluster_leave     before anything is closed: another node leads
+ *     pl_cluster_close_inbox, pl_node_close(), pl_cluster_close
+ *
+ * All is called on the main thread. Messages that come or go while there are no links are lost, which consensus allows.
+ */
+struct pl_cluster;
+
+/** What the settings point to, and `logger`, outlive the cluster. */
+struct pl_cluster_options {
+    struct pl_cluster_settings settings;
+    struct pl_engine_settings engine;
+    /** Who this node was before its damaged files were set aside, or NULL. It rejoins under a new number, and replaces itself. */
+    const struct pl_datadir_facts *former;
+    bool has_access_keys; /* clients must prove who they are */
+    const struct pl_logger *logger;
+    FILE *out; /* for start lines */
+    /** Takes a link for forwarded requests (daemon/peers/peers.h). Called on the peers thread, until pl_cluster_close_inbox(). */
+    void (*linked)(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket);
+    /** Called often once pl_cluster_connect() has waited some seconds for three voters. May be NULL. */
+    void (*waiting)(void *state);
+    /** pl_cluster_tick() should be called soon. Any thread, until pl_cluster_stop_waking(). May be NULL. */
+    void (*wake)(void *state);
+    void *state;
+};
+
+/** How many groups this node should lead in a ring. Negative: --groups is not valid. */
+int pl_cluster_count_groups(const struct pl_cluster_settings *settings);
+
+/** PL_ECONFIG, with a sentence: flags of a cluster that do not go together, or go without --peer. */
+int pl_cluster_check(const struct pl_cluster_options *options, struct pl_reason *why);
+
+/**
+ * A node with an empty directory waits here for other nodes (discovery.h). PL_ECONFIG, with a sentence: the secret, or the
+ * directory. PL_ECLOSED: a signal ended the wait.
+ */
+int pl_cluster_open(const struct pl_cluster_options *options, struct pl_cluster **out, struct pl_reason *why);
+
+/** For pl_node_open(); as long as the cluster is open. */
+const struct pl_node_cluster *pl_cluster_node(const struct pl_cluster *cluster);
+
+/** Of the cluster that this node joins; 0: the directory says it, or the settings. */
+uint32_t pl_cluster_partitions(const struct pl_cluster *cluster);
+
+/**
+ * `clients` is where they reach this server. PL_ECONFIG, PL_EINUSE, with a sentence: it cannot listen for other nodes.
+ * With --bootstrap-expect 3 or more, it waits until the founder is no longer the only voter. PL_ECLOSED: a signal ended that.
+ */
+int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,
+                       struct pl_reason *why);
+
+/** Ask for a link to `node`, which comes by `linked` or not at all. Any thread. */
+void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin);
+
+/**
+ * Take in who is new, remember where the others are, and log what has changed. NULL is allowed. PL_ECONFIG, with a sentence: the
+ * others keep this node out for good, and the server is to end.
+ */
+int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why);
+
+/** `wake` is not called once this has returned. NULL is allowed. */
+void pl_cluster_stop_waking(struct pl_cluster *cluster);
+
+struct pl_roster;
+/** A copy of what this node knows of the others. Only after pl_cluster_connect(). */
+void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out);
+
+/** A start line: what this node is doing. */
+void pl_cluster_print(struct pl_cluster *cluster, FILE *out);
+
+/** Hand over the lead, if there is anybody to take it. Waits for up to a second. NULL is allowed, here and below. */
+void pl_cluster_leave(struct pl_cluster *cluster);
+/** Hear nobody any more. */
+void pl_cluster_close_inbox(struct pl_cluster *cluster);
+void pl_cluster_close(struct pl_cluster *cluster);
+
+#endif

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/membership/discovery.h"
+
+#include "daemon/membership/waiting.h"
+#include "node/node.h"
+
+#include <arpa/inet.h>
+#include <stdatomic.h>
+
+enum {
+    LISTEN_LOOPBACK_MS = 2600, /* members dial again within 2.4 s of a refusal */
+    LISTEN_MS = 9000,          /* on a network their last attempt may first have to time out */
+    SETTLE_MS = 1500,          /* for names to be resolved again, and for nodes to introduce each other */
+    FIRST_DRAWN_NUMBER = 2,
+};
+
+struct search {
+    const struct pl_hello *self;
+    struct pl_peers *peers;
+    struct pl_peer_status others[PL_PEERS_MAX];
+    uint32_t count;
+    uint64_t unsettled_ms;   /* when this node last had a reason not to create the cluster */
+    atomic_bool is_expected; /* a member has called this node by its name */
+};
+
+/* ---- who creates the cluster ------------------------------------------------------------------------ */
+
+static int family_of(const struct pl_address *address)
+{
+    struct in_addr parsed;
+
+    if (strchr(address->host, ':') != NULL)
+        return AF_INET6;
+    return inet_pton(AF_INET, address->host, &parsed) == 1 ? AF_INET : AF_UNSPEC;
+}
+
+/*
+ * An address that does not answer may belong to a node with data. There are two exceptions: its node now answers elsewhere, or
+ * the nodes use IPv4 and their names also have IPv6 addresses, or the reverse.
+ */
+static bool may_hide_a_node(const struct pl_peer_status *silent, const struct pl_peer_status *others,
+                            uint32_t count)
+{
+    int family = family_of(&silent->address);
+    bool any_answers = false, family_answers = false;
+
+    for (const struct pl_peer_status *other = others; other < others + count; other++) {
+        if (!other->connected)
+            continue;
+        if (strcmp(other->hello.name, silent->hello.name) == 0)
+            return false;
+        any_answers = true;
+        family_answers = family_answers || (family_of(&other->address) == AF_INET6) == (family == AF_INET6);
+    }
+    return silent->hello.name[0] != '\0' || family == AF_UNSPEC || family_answers || !any_answers;
+}
+
+static void await_address(const struct pl_peer_status *other, struct pl_reason *awaited)
+{
+    char text[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(&other->address, text);
+    if (other->trouble.text[0] != '\0')
+        pl_reason_set(awaited, 0, "%s, to join its cluster: %s", text, other->trouble.text);
+}
+
+bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_status *others, uint32_t count,
+                             struct pl_reason *awaited)
+{
+    const char *first = self->name;
+    uint32_t known = 1;
+
+    for (const struct pl_peer_status *other = others; other < others + count; other++) {
+        if (other->hello.node != 0 || (!other->connected && may_hide_a_node(other, others, count))) {
+            await_address(other, awaited);
+            return false;
+        }
+        if (!other->connected)
+            continue;
+        if (other->hello.expects != self->expects) {
+            pl_reason_set(awaited, 0, "%s to be started with --bootstrap-expect %u", other->hello.name,
+                          self->expects);
+            return false;
+        }
+        known++;
+        if (strcmp(other->hello.name, first) < 0)
+            first = other->hello.name;
+    }
+    if (known != self->expects)
+        pl_reason_set(awaited, 0, "exactly %u nodes, to create a cluster: it knows %u", self->expects, known);
+    else if (first != self->name)
+        pl_reason_set(awaited, 0, "%s to create the cluster", first);
+    return known == self->expects && first == self->name;
+}
+
+/* ---- looking for a cluster -------------------------------------------------------------------------- */
+
+/* On the peers thread. */
+static int note_caller(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    struct search *search = state;
+
+    (void)why;
+    if (strcmp(hello->callee, search->self->name) == 0)
+        atomic_store(&search->is_expected, true);
+    return 0;
+}
+
+static const struct pl_peer_status *find_member(const struct search *search)
+{
+    for (const struct pl_peer_status *other = search->others; other < search->others + search->count; other++)
+        if (other->connected && other->hello.node != 0 && other->hello.partitions != 0)
+            return other;
+    return NULL;
+}
+
+static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct search *search = state;
+
+    search->count = pl_peers_list(search->peers, search->others);
+    if (find_member(search) != NULL)
+        return 0;
+    if (search->self->expects == 0) {
+        for (uint32_t i = 0; i < search->count && why->text[0] == '\0'; i++)
+            await_address(&search->others[i], why);
+        return PL_WAITING;
+    }
+    if (!pl_discovery_may_create(search->self, search->others, search->count, why))
+        search->unsettled_ms = elapsed_ms;
+    if (elapsed_ms < SETTLE_MS)
+        why->text[0] = '\0'; /* the others have had no time to answer */
+    return elapsed_ms - search->unsettled_ms >= SETTLE_MS ? 0 : PL_WAITING;
+}
+
+uint32_t pl_discovery_listen_ms(const struct pl_address *peer)
+{
+    return pl_address_is_loopback(peer) ? LISTEN_LOOPBACK_MS : LISTEN_MS;
+}
+
+static int poll_callers(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct search *search = state;
+    const struct pl_peer_status *member;
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    search->count = pl_peers_list(search->peers, search->others);
+    member = find_member(search);
+    if (atomic_load(&search->is_expected))
+        return member != NULL ? 0 : PL_WAITING;
+    if (elapsed_ms < pl_discovery_listen_ms(pl_peers_address(search->peers)))
+        return PL_WAITING;
+    if (member == NULL)
+        return 0;
+    pl_address_format(&member->address, address);
+    return pl_reason_set(why, PL_ECONFIG,
+                         "the directory is empty, but %s expects a member of its cluster at this address: "
+                         "add --join %s and that member's --name, or use another --peer for a new cluster",
+                         member->hello.name, address);
+}
+
+/* Numbers are drawn so that nobody has to hand them out. A node that draws its former one is excluded as forgetful. */
+uint16_t pl_discovery_draw_number(const uint16_t *taken, uint32_t count)
+{
+    struct pl_random random = pl_random_system();
+
+    for (;;) {
+        uint16_t number = (uint16_t)pl_random_next(&random);
+        uint32_t i = 0;
+
+        while (i < count && taken[i] != number)
+            i++;
+        if (i == count && number >= FIRST_DRAWN_NUMBER && number != PL_DATADIR_ANY_NODE)
+            return number;
+    }
+}
+
+static void conclude(const struct search *search, struct pl_discovery *out)
+{
+    const struct pl_peer_status *member = find_member(search);
+    uint16_t taken[PL_PEERS_MAX] = { 0 };
+
+    *out = (struct pl_discovery){ .found = member != NULL, .listen = *pl_peers_address(search->peers) };
+    for (uint32_t i = 0; i < search->count; i++) {
+        const struct pl_peer_status *other = &search->others[i];
+
+        taken[i] = other->hello.node;
+        if (other->connected && other->address.host[0] != '\0' && out->met.count < PL_ADDRESS_LIST_MAX)
+            out->met.each[out->met.count++] = other->address;
+    }
+    if (member == NULL)
+        return;
+    memcpy(out->cluster, member->hello.cluster, sizeof out->cluster);
+    out->partitions = member->hello.partitions;
+    out->number = pl_discovery_draw_number(taken, search->count);
+    out->replaces = atomic_load(&search->is_expected);
+}
+
+int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
+                     struct pl_discovery *out, struct pl_reason *why)
+{
+    struct search search = { .self = &options.self };
+    int rc;
+
+    /* Nodes tell each other apart by their directories, and this one has none yet. */
+    pl_put_le64(options.self.directory, pl_random_next(&options.random));
+    options.events = (struct pl_peers_events){ .admit = note_caller, .state = &search };
+    rc = pl_peers_start(&options, &search.peers, why);
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i < join->count && rc == 0; i++)
+        rc = pl_peers_dial(search.peers, &join->each[i]);
+    if (rc == 0)
+        rc = pl_waiting_run(join->count > 0 ? poll_addresses : poll_callers, &search, progress, why);
+    if (rc == 0)
+        conclude(&search, out);
+    pl_peers_stop(search.peers);
+    return rc;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CLUSTER_DISCOVERY_H
+#define PL_CLUSTER_DISCOVERY_H
+
+#include "daemon/peers/peers.h"
+
+#include <stdio.h>
+
+/**
+ * A node with an empty directory cannot know whether it is new or has lost its disk. Before it creates the directory, it finds
+ * out whether its cluster exists:
+ *
+ *     --join                 wait for any member, and join its cluster
+ *     and --bootstrap-expect the same, but if exactly N nodes are known and all are empty, the first by name creates the cluster
+ *     neither                listen for as long as members take to dial again. Create a cluster only if none calls
+ */
+struct pl_discovery {
+    bool found;    /* a cluster exists. False: this node is to create it */
+    bool replaces; /* the cluster expects a member with this node's name at this address */
+    uint8_t cluster[PL_HELLO_ID_BYTES];
+    uint32_t partitions;
+    uint16_t number;            /* for this node, if `found` */
+    struct pl_address listen;   /* with the port that was chosen */
+    struct pl_address_list met; /* the nodes that answered */
+};
+
+/**
+ * Blocks until it is decided, and prints to `progress` what it waits for. `options.self` has the node's name and `expects`.
+ * PL_ECONFIG: a cluster calls that this node was not told to join. Otherwise fails like pl_peers_start() and pl_waiting_run().
+ */
+int pl_discovery_run(struct pl_peers_options options, const struct pl_address_list *join, FILE *progress,
+                     struct pl_discovery *out, struct pl_reason *why);
+
+/** The rule of --bootstrap-expect. If it returns false, `awaited` says what the node waits for, or is unchanged. */
+bool pl_discovery_may_create(const struct pl_hello *self, const struct pl_peer_status *others, uint32_t count,
+                             struct pl_reason *awaited);
+
+/** How long an empty node without --join listens at `peer` for members before it creates a cluster. */
+uint32_t pl_discovery_listen_ms(const struct pl_address *peer);
+
+/** A random node number that is neither the founder's nor in `taken`. */
+uint16_t pl_discovery_draw_number(const uint16_t *taken, uint32_t count);
+
+#endif

@@ -1,0 +1,785 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/membership/neighbours.h"
+
+#include "base/text.h"
+#include "daemon/membership/command.h"
+#include "daemon/membership/groups.h"
+#include "daemon/membership/health.h"
+#include "daemon/membership/report.h"
+#include "daemon/membership/ring_view.h"
+
+#include <stdlib.h>
+
+enum {
+    PROGRESS_MS = 2000,   /* between two lines of the log */
+    KEEP_MS = 60000,      /* between two writes of the roster, when only marks have changed */
+    REMOVAL_MS = 2000,    /* for the replies that are on their way to a node that was removed */
+    CONNECTING_MS = 3000, /* a node that has just started may not have its links yet */
+    ABSENT_MS = 5000,     /* then a node that the ring does not list is dialled no more */
+    NAMES_SHOWN_MAX = 8,
+};
+
+static uint64_t now_ms(const struct pl_neighbours *neighbours)
+{
+    return pl_clocks_now_ms(&neighbours->clocks);
+}
+
+/* ---- what the engine asks for ----------------------------------------------------------------------- */
+
+static bool has_link(const struct pl_peer_status *links, uint32_t count, uint16_t node)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (links[i].connected && links[i].hello.node == node)
+            return true;
+    return false;
+}
+
+/* A node that was lost since the last tick must not be reported as up. */
+static void note_lost_links(struct pl_roster *roster, struct pl_peers *peers)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = peers == NULL ? 0 : pl_peers_list(peers, links);
+
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        node->connected = node->connected && has_link(links, count, node->node);
+}
+
+void pl_neighbours_look(struct pl_neighbours *neighbours, struct pl_roster *out)
+{
+    struct pl_node_standing standing = pl_node_standing(neighbours->node);
+
+    pthread_mutex_lock(&neighbours->lock);
+    *out = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+    note_lost_links(out, neighbours->peers);
+    pl_roster_set_standing(out, &standing);
+    pl_health_track(out, now_ms(neighbours));
+}
+
+static void show_nodes(void *state, struct pl_buf *out)
+{
+    struct pl_roster roster;
+
+    pl_neighbours_look(state, &roster);
+    pl_report_nodes(&roster, out);
+}
+
+static void show_ring(void *state, struct pl_buf *out)
+{
+    struct pl_roster roster;
+
+    pl_neighbours_look(state, &roster);
+    pl_report_ring(&roster, NULL, out);
+}
+
+static uint32_t count_copies(void *state)
+{
+    struct pl_roster roster;
+    uint32_t count = 0;
+
+    pl_neighbours_look(state, &roster);
+    if (pl_groups_are_several(&roster)) {
+        for (const struct pl_roster_node *node = roster.each; node < roster.each + roster.count; node++)
+            count += node->connected && pl_groups_held_by(&roster, node).copies > 0;
+        return count;
+    }
+    count = !roster.standing.whole && roster.standing.replica != 0;
+    for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
+        count += node->status_ms != 0 && !node->status.whole && pl_roster_holds_replica(&roster, node);
+    return count;
+}
+
+static int run_command(void *state, const struct pl_node_command *command, struct pl_buf *answer,
+                       struct pl_reason *why)
+{
+    return pl_command_run(state, command, answer, why);
+}
+
+/* ---- features --------------------------------------------------------------------------------------- */
+
+/* The word for one of `features` that the node lacks; NULL: it supports them all. */
+static const char *find_unsupported(const struct pl_hello *hello, uint32_t features)
+{
+    return pl_feature_word(features & ~hello->features);
+}
+
+/* A member that is down blocks the feature too, because it may come back with an older release. */
+int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
+                                 const struct pl_members *members, uint32_t features, struct pl_reason *why)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(peers, links);
+    struct pl_roster roster;
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        const char *word = find_unsupported(&link->hello, features);
+
+        if (link->connected && word != NULL)
+            return pl_reason_set(why, PL_EINVALID,
+                                 "the feature %s cannot be enabled while node %s runs an older release: "
+                                 "upgrade all nodes first",
+                                 word, link->hello.name);
+    }
+    pthread_mutex_lock(&neighbours->lock);
+    roster = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+    if (!pl_roster_is_ring(&roster))
+        pl_roster_set_standing(&roster, &(struct pl_node_standing){ .members = *members });
+    for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++)
+        if (pl_roster_holds_replica(&roster, node) && !has_link(links, count, node->node))
+            return pl_reason_set(why, PL_EINVALID,
+                                 "the feature %s cannot be enabled while node %s is missing: "
+                                 "start, replace or remove that node first",
+                                 pl_feature_word(features), node->name);
+    return 0;
+}
+
+/* ---- beginning and ending --------------------------------------------------------------------------- */
+
+void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluster_options *options,
+                        struct pl_node_cluster *member)
+{
+    neighbours->options = options;
+    neighbours->said_verdict = PL_CLOCK_RIGHT;
+    pthread_mutex_init(&neighbours->lock, NULL);
+    pl_gossip_init(&neighbours->gossip, options->logger);
+    pl_clocks_init(&neighbours->clocks, pl_clock_system());
+    atomic_store(&neighbours->clock_in_doubt, true);
+    member->clock = pl_clocks_corrected(&neighbours->clocks);
+    member->clock_in_doubt = &neighbours->clock_in_doubt;
+    member->roster = (struct pl_node_roster){ .nodes = show_nodes,
+                                              .ring = show_ring,
+                                              .copies = count_copies,
+                                              .command = run_command,
+                                              .state = neighbours };
+}
+
+void pl_neighbours_deinit(struct pl_neighbours *neighbours)
+{
+    pthread_mutex_destroy(&neighbours->lock);
+    pl_gossip_deinit(&neighbours->gossip);
+    pl_buf_deinit(&neighbours->kept);
+}
+
+static void note_hello(struct pl_roster_node *node, const struct pl_hello *hello)
+{
+    node->node = hello->node;
+    node->connected = true;
+    node->named = hello->named;
+    node->run = hello->run;
+    node->start_entry = hello->start_entry;
+    memcpy(node->directory, hello->directory, sizeof node->directory);
+    pl_text_fill(node->name, sizeof node->name, hello->name);
+    pl_text_fill(node->zone, sizeof node->zone, hello->zone);
+    pl_text_fill(node->release, sizeof node->release, hello->release);
+    pl_text_fill(node->address, sizeof node->address, hello->peer_address);
+    pl_text_fill(node->clients, sizeof node->clients, hello->address);
+}
+
+static void format_if_given(const struct pl_address *address, char text[PL_ADDRESS_TEXT_MAX])
+{
+    if (address->host[0] != '\0')
+        pl_address_format(address, text);
+}
+
+int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, struct pl_hello *self,
+                       struct pl_reason *why)
+{
+    const struct pl_cluster_settings *settings = &neighbours->options->settings;
+    struct pl_roster *roster = &neighbours->roster;
+    struct pl_random random = pl_random_system();
+    struct pl_ring ring;
+    int rc = pl_node_neighbours(node, &neighbours->kept, why);
+
+    if (rc != 0)
+        return rc;
+    neighbours->node = node;
+    pl_node_ring_metadata(node, &ring);
+    if (ring.version != 0)
+        pl_role_hear(pl_node_role(node), &(struct pl_role_news){ 0 });
+    self->ring_version = ring.version;
+    roster->standing = pl_node_standing(node);
+    self->run = pl_random_next(&random);
+    self->start_entry = roster->standing.last_entry;
+    format_if_given(&settings->advertise, self->address);
+    note_hello(&roster->each[roster->count++], self);
+    roster->each[0].status_ms = UINT64_MAX; /* always the newest */
+    roster->voters_wanted = settings->voters == 0 ? 1 : 3;
+    roster->partitions = self->partitions;
+    roster->replace_after_ms = settings->replace_after_ms;
+    roster->balance_window_ms = settings->balance_window_ms;
+    roster->balance_min_writes = settings->balance_min_writes;
+    roster->each[0].replica = self->node;
+    pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
+    pl_roster_set_ring(roster, &ring);
+    pl_board_follow(&roster->board, &ring, now_ms(neighbours));
+    roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
+    roster->own.has_set_groups = settings->groups != NULL;
+    return pl_roster_explain_exclusion(roster, why);
+}
+
+void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers)
+{
+    struct pl_address at = *pl_peers_address(peers);
+    struct pl_roster roster;
+
+    neighbours->peers = peers;
+    neighbours->said_ms = now_ms(neighbours); /* at first nobody is connected, and that is no news */
+    pthread_mutex_lock(&neighbours->lock);
+    if (neighbours->roster.each[0].address[0] == '\0')
+        pl_address_format(&at, neighbours->roster.each[0].address);
+    roster = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+    for (uint32_t i = 1; i < roster.count; i++)
+        if (pl_address_parse(roster.each[i].address, &at, NULL) == 0)
+            (void)pl_peers_dial(peers, &at);
+}
+
+void pl_neighbours_print(struct pl_neighbours *neighbours, FILE *out)
+{
+    struct pl_roster roster;
+    bool is_copying;
+
+    pl_neighbours_look(neighbours, &roster);
+    is_copying = roster.standing.replica != 0 && !roster.standing.whole;
+    if (roster.standing.replica == 0 && pl_ring_count_held(&roster.ring, roster.each[0].node) == 0)
+        fprintf(out, "holds no replica%s", roster.count > 1 ? "; " : "");
+    else if (is_copying && roster.standing.copying.percent == 0) /* in a ring it may never get this replica */
+        fprintf(out, "joins its cluster%s", roster.count > 1 ? "; " : "");
+    else if (is_copying)
+        fprintf(out, "copies the state of its cluster: %u %%%s", roster.standing.copying.percent,
+                roster.count > 1 ? "; " : "");
+    else if (roster.count == 1)
+        fprintf(out, "join with: perilune serve --join %s --peer HOST:PORT", roster.each[0].address);
+    /* A replacement does not look for the member whose name it has taken. */
+    for (uint32_t i = 1, shown = 0; i < roster.count && i <= NAMES_SHOWN_MAX; i++)
+        if (strcmp(roster.each[i].name, roster.each[0].name) != 0)
+            fprintf(out, "%s %s", shown++ == 0 ? "looks for" : ",", roster.each[i].name);
+    if (roster.count > 1 + NAMES_SHOWN_MAX)
+        fprintf(out, " and %u more", roster.count - 1 - NAMES_SHOWN_MAX);
+}
+
+/* Written only when it has changed. A failure is no loss now, and is tried again. */
+static void keep(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_buf text = { 0 };
+
+    pl_roster_print(roster, &text);
+    if (pl_buf_status(&text) != 0 ||
+        (!pl_bytes_equal(pl_buf_view(&text), pl_buf_view(&neighbours->kept)) &&
+         pl_node_keep_neighbours(neighbours->node, pl_buf_view(&text), NULL) != 0)) {
+        pl_buf_deinit(&text);
+        return;
+    }
+    pl_buf_deinit(&neighbours->kept);
+    neighbours->kept = text;
+    neighbours->kept_ms = now_ms(neighbours);
+    neighbours->must_keep = false;
+}
+
+/* A link may come and go between two ticks. A node that has just joined has no other way back to its cluster. */
+static void note_missing_addresses(struct pl_roster *roster, const struct pl_peer_status *links,
+                                   uint32_t count)
+{
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        for (const struct pl_peer_status *link = links; link < links + count; link++)
+            if (node->address[0] == '\0' && link->hello.node == node->node)
+                format_if_given(&link->address, node->address);
+}
+
+void pl_neighbours_close(struct pl_neighbours *neighbours)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    struct pl_roster roster;
+
+    pl_neighbours_look(neighbours, &roster);
+    if (neighbours->peers != NULL)
+        note_missing_addresses(&roster, links, pl_peers_list(neighbours->peers, links));
+    keep(neighbours, &roster);
+}
+
+/* ---- what others say -------------------------------------------------------------------------------- */
+
+/* Under the lock. */
+static enum pl_clock_verdict compare_clocks(struct pl_neighbours *neighbours)
+{
+    enum pl_clock_verdict verdict = pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
+
+    atomic_store(&neighbours->clock_in_doubt, verdict != PL_CLOCK_RIGHT);
+    return verdict;
+}
+
+/* As of the last tick. The peers thread outlives the engine, so it must not ask the engine itself. */
+static struct pl_node_standing last_standing(struct pl_neighbours *neighbours)
+{
+    struct pl_node_standing standing;
+
+    pthread_mutex_lock(&neighbours->lock);
+    standing = neighbours->roster.standing;
+    pthread_mutex_unlock(&neighbours->lock);
+    return standing;
+}
+
+/* A node that started with newer metadata may have retired the replica whose mark is kept here. */
+static enum pl_exclusion judge(const struct pl_roster *roster, const struct pl_hello *hello)
+{
+    if (hello->ring_version > roster->ring.version)
+        return PL_NOT_EXCLUDED;
+    return pl_roster_judge(roster, hello->node, hello->run, hello->start_entry);
+}
+
+/* This comes before any vote: so a forgetful node gives none, and a new leader knows the clocks of those that have elected it. */
+int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why)
+{
+    const char *unsupported = find_unsupported(hello, last_standing(neighbours).features);
+    struct pl_roster_node *node;
+    enum pl_exclusion exclusion;
+
+    if (unsupported != NULL)
+        return pl_reason_set(
+            why, PL_EFORMAT,
+            "the cluster uses the feature %s, which node %s does not have: upgrade that node", unsupported,
+            hello->name);
+    pthread_mutex_lock(&neighbours->lock);
+    exclusion = judge(&neighbours->roster, hello);
+    node = exclusion == PL_NOT_EXCLUDED ? pl_roster_find_or_add(&neighbours->roster, hello->node) : NULL;
+    if (node != NULL) {
+        pl_text_fill(node->name, sizeof node->name, hello->name);
+        pl_clocks_note(&neighbours->clocks, node, hello->wall_ms);
+        compare_clocks(neighbours);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+    return pl_exclusion_explain(exclusion, hello->name, why);
+}
+
+/*
+ * A member shares its name with its replacement. A node that a ring has replaced must connect too, because only the
+ * metadata tells it so. A new node has no number yet, and is refused.
+ */
+bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other)
+{
+    const struct pl_roster *roster = &neighbours->roster;
+    bool may_share;
+
+    pthread_mutex_lock(&neighbours->lock);
+    may_share = pl_roster_is_member(roster, &(struct pl_roster_node){ .node = node }) ||
+                (node != 0 && pl_ring_find_node(&roster->ring, other) != NULL);
+    pthread_mutex_unlock(&neighbours->lock);
+    return may_share;
+}
+
+void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_address *address,
+                           struct pl_hello *hello)
+{
+    const struct pl_roster *roster = &neighbours->roster;
+    char text[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(address, text);
+    pthread_mutex_lock(&neighbours->lock);
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (strcmp(node->address, text) == 0 && pl_roster_is_member(roster, node))
+            pl_text_fill(hello->callee, sizeof hello->callee, node->name);
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
+/* A wiped founder that started while the others were unreachable learns of its cluster only now. */
+void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello)
+{
+    struct pl_roster *roster = &neighbours->roster;
+
+    pthread_mutex_lock(&neighbours->lock);
+    if (roster->standing.members.voter_count + roster->standing.members.learner_count == 1 &&
+        pl_roster_votes(roster, roster->each) && strcmp(hello->callee, roster->each[0].name) == 0)
+        roster->exclusion = PL_EXCLUDED_DUPLICATE;
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
+/* Under the lock. True if the news should not wait for the next regular tick. */
+static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node *from,
+                         struct pl_bytes reports)
+{
+    struct pl_roster *roster = &neighbours->roster;
+    enum pl_board_news urgent = roster->standing.leads ? PL_BOARD_FOR_PLANNER : PL_BOARD_FOR_ALL;
+    struct pl_fields in = { .rest = reports };
+    bool has_news = false;
+
+    while (in.rest.len > 0) {
+        struct pl_replica_report report;
+
+        pl_replica_report_decode(&in, &report);
+        if (in.failed)
+            break;
+        /* Its HELLO speaks only of group 0. The next tick excludes this run of the node. */
+        if (report.group != PL_META_GROUP && pl_board_is_forgetful(&roster->board, &report)) {
+            from->forgetful_run = from->run;
+            return true;
+        }
+        if (pl_board_hear(&roster->board, from->node, &report, now_ms(neighbours)) >= urgent)
+            has_news = true;
+    }
+    return has_news;
+}
+
+bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload)
+{
+    struct pl_roster_node *node;
+    struct pl_status status;
+    struct pl_marks marks;
+    struct pl_bytes reports;
+    bool has_news = false;
+
+    if (!pl_status_decode(payload, &status, &marks, &reports)) {
+        pl_log(neighbours->options->logger, PL_LOG_WARN, "left out a message",
+               "the status of node %u cannot be read", from);
+        return false;
+    }
+    pthread_mutex_lock(&neighbours->lock);
+    node = pl_roster_find_or_add(&neighbours->roster, from);
+    if (node != NULL) {
+        has_news =
+            hear_reports(neighbours, node, reports) || status.ring.lead_term != node->status.ring.lead_term;
+        node->status = status;
+        node->status_ms = now_ms(neighbours);
+        pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
+        /* Without the metadata, replica ids would be taken for nodes. */
+        if (status.ring.version == 0 || pl_roster_is_ring(&neighbours->roster))
+            pl_roster_raise_marks(&neighbours->roster, &marks);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+    return has_news;
+}
+
+/* ---- the tick: what has changed, under the lock ----------------------------------------------------- */
+
+static void note_refusal(struct pl_roster *roster, const struct pl_reason *trouble)
+{
+    struct pl_reason sentence;
+
+    for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++) {
+        pl_exclusion_explain(i, roster->each[0].name, &sentence);
+        /* Without words before it, it is this node's own, to one that had its name. */
+        if (strstr(trouble->text, sentence.text) != NULL && strcmp(trouble->text, sentence.text) != 0)
+            roster->exclusion = i;
+    }
+}
+
+static void note_link(struct pl_neighbours *neighbours, const struct pl_peer_status *link)
+{
+    struct pl_roster_node *node = pl_roster_find_or_add(&neighbours->roster, link->hello.node);
+
+    if (node == NULL)
+        return;
+    if (node->run != link->hello.run)
+        neighbours->must_keep = true;
+    note_hello(node, &link->hello);
+    format_if_given(&link->address, node->address);
+    pl_peer_client_address(link, node->clients);
+}
+
+static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_status *links, uint32_t count)
+{
+    struct pl_roster *roster = &neighbours->roster;
+
+    for (uint32_t i = 1; i < roster->count; i++)
+        roster->each[i].connected = false;
+    for (uint32_t i = 0; i < count; i++)
+        if (links[i].connected)
+            note_link(neighbours, &links[i]);
+        else
+            note_refusal(roster, &links[i].trouble);
+    note_missing_addresses(roster, links, count);
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (!node->connected && node->status_ms != 0) {
+            node->status = (struct pl_status){ 0 };
+            node->status_ms = 0;
+            neighbours->must_keep = true;
+        }
+}
+
+static void note_own(struct pl_neighbours *neighbours, const struct pl_replica_report *reports,
+                     uint32_t count)
+{
+    struct pl_roster *roster = &neighbours->roster;
+
+    roster->own.catalog_version = pl_node_catalog_version(neighbours->node);
+    roster->own.cannot_place = pl_node_cannot_place(neighbours->node);
+    for (uint32_t i = 0; i < count; i++)
+        pl_board_hear(&roster->board, roster->each[0].node, &reports[i], now_ms(neighbours));
+}
+
+/* ---- the tick: what follows from it ----------------------------------------------------------------- */
+
+static void describe_role(struct pl_neighbours *neighbours, struct pl_ring_status *status)
+{
+    struct pl_leader leader = pl_role_leader(pl_node_role(neighbours->node));
+
+    status->lead_term = leader.node == pl_node_facts(neighbours->node)->node ? leader.term : 0;
+    status->tables_digest = status->has_replica ? 0 : pl_gossip_tables_digest(neighbours->node);
+}
+
+/* What finds no memory is said with the next tick. */
+static void send_status(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                        const struct pl_replica_report *reports, uint32_t report_count)
+{
+    struct pl_status status = roster->each[0].status;
+    struct pl_buf payload = { 0 };
+    struct pl_marks marks;
+
+    status.wall_ms = pl_clock_wall_ms(&neighbours->clocks.machine);
+    pl_health_describe(roster, &status);
+    if (pl_roster_is_ring(roster))
+        describe_role(neighbours, &status.ring);
+    status.ring.misses_partner = pl_groups_misses_partner(roster);
+    pl_roster_marks(roster, &marks);
+    pl_status_encode(&status, &marks, &payload);
+    for (uint32_t i = 0; i < report_count; i++)
+        pl_replica_report_encode(&reports[i], &payload);
+    for (uint32_t i = 1; i < roster->count && pl_buf_status(&payload) == 0; i++)
+        if (roster->each[i].connected)
+            (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_STATUS, 0,
+                                pl_buf_view(&payload));
+    pl_buf_deinit(&payload);
+}
+
+/* Without the ring, other nodes may run a release that does not know this frame. */
+static void send_charges(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_buf payload = { 0 };
+
+    pl_node_report_charges(neighbours->node, &payload);
+    if (pl_roster_is_ring(roster) && payload.len > 0 && pl_buf_status(&payload) == 0)
+        for (uint32_t i = 1; i < roster->count; i++)
+            if (roster->each[i].connected)
+                (void)pl_peers_post(neighbours->peers, roster->each[i].node, PL_FRAME_CHARGES, 0,
+                                    pl_buf_view(&payload));
+    pl_buf_deinit(&payload);
+}
+
+static void let_members_grow(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_connected_node connected[PL_PEERS_MAX];
+    uint32_t count = 0;
+
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
+        uint16_t namesake = pl_roster_namesake(roster, node);
+
+        if (node->connected && pl_roster_is_welcome(roster, node))
+            connected[count++] = (struct pl_connected_node){ .node = node->node, .in_place_of = namesake };
+    }
+    pl_node_heed_others(neighbours->node, connected, count, pl_roster_voters_agreed(roster));
+}
+
+static bool has_left_ring(const struct pl_roster *roster, const struct pl_peer_status *link)
+{
+    return pl_roster_is_ring(roster) && link->hello.node != 0 && !link->connected &&
+           link->silent_ms >= ABSENT_MS && pl_ring_find_node(&roster->ring, link->hello.node) == NULL;
+}
+
+/* They are dialled no more. One that is running comes again by itself, and the answer to its HELLO tells it why. */
+static void drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                          const struct pl_peer_status *links, uint32_t count)
+{
+    uint64_t now = now_ms(neighbours), since = neighbours->removal_ms == 0 ? now : neighbours->removal_ms;
+
+    neighbours->removal_ms = 0;
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        enum pl_exclusion exclusion = judge(roster, &link->hello);
+        /* It may have connected just before a feature was enabled. */
+        bool too_old = find_unsupported(&link->hello, roster->standing.features) != NULL;
+
+        if (has_left_ring(roster, link))
+            exclusion = PL_EXCLUDED_REMOVED;
+        if (exclusion == PL_EXCLUDED_REMOVED && now - since < REMOVAL_MS)
+            neighbours->removal_ms = since;
+        else if (exclusion == PL_EXCLUDED_REMOVED ||
+                 ((exclusion == PL_EXCLUDED_FORGETFUL || too_old) && link->connected))
+            (void)pl_peers_forget(neighbours->peers, link->hello.node);
+    }
+}
+
+static void show_missing(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_buf missing = { 0 };
+
+    pl_report_missing(roster, &missing);
+    if (pl_buf_status(&missing) == 0)
+        pl_node_show_missing(neighbours->node, &missing);
+    pl_buf_deinit(&missing);
+}
+
+static void log_part(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_buf sentence = { 0 };
+
+    if (now_ms(neighbours) - neighbours->said_ms < PROGRESS_MS)
+        return;
+    pl_report_part(roster, &sentence);
+    pl_buf_append_byte(&sentence, '\0');
+    if (pl_buf_status(&sentence) == 0 && strcmp(sentence.data, neighbours->said) != 0) {
+        pl_log(neighbours->options->logger, PL_LOG_INFO, "this node's part in its cluster", "%s",
+               sentence.data);
+        pl_text_fill(neighbours->said, sizeof neighbours->said, sentence.data);
+        neighbours->said_ms = now_ms(neighbours);
+    }
+    pl_buf_deinit(&sentence);
+}
+
+static void log_clock(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                      enum pl_clock_verdict verdict)
+{
+    static const char rest[] =
+        "while this node leads, nothing expires, no stream is trimmed, and no token is forgotten";
+    const struct pl_logger *logger = neighbours->options->logger;
+    double ahead_s =
+        (double)(roster->each[0].clock_offset_ms - atomic_load(&neighbours->clocks.agreed_offset_ms)) / 1000;
+
+    if (verdict == PL_CLOCK_UNCOMPARED || verdict == neighbours->said_verdict)
+        return;
+    neighbours->said_verdict = verdict;
+    if (verdict == PL_CLOCK_RIGHT)
+        pl_log(logger, PL_LOG_INFO, "the clocks agree again", "%s", "");
+    else if (verdict == PL_CLOCK_WRONG)
+        pl_log(logger, PL_LOG_WARN, "the clocks differ",
+               "this machine's is off by %+.0f s: set it. Until then, %s", ahead_s, rest);
+    else
+        pl_log(logger, PL_LOG_WARN, "the clocks differ",
+               "no time has a majority: NODES shows them. Until they are set, %s", rest);
+}
+
+/* ---- the tick: the ring ------------------------------------------------------------------------------- */
+
+static void take_ring(struct pl_neighbours *neighbours)
+{
+    uint64_t old_version = neighbours->roster.ring.version;
+    uint32_t node_count = neighbours->roster.ring.node_count;
+    struct pl_ring ring;
+    /* Only this thread changes the version. */
+    int rc = pl_gossip_take(&neighbours->gossip, neighbours->node, neighbours->roster.ring.version, &ring);
+
+    if (rc == 0)
+        return;
+    pthread_mutex_lock(&neighbours->lock);
+    if (rc == 1) {
+        pl_roster_set_ring(&neighbours->roster, &ring);
+        pl_board_follow(&neighbours->roster.board, &ring, now_ms(neighbours));
+    } else {
+        neighbours->roster.exclusion = PL_EXCLUDED_REMOVED;
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+    /* Most versions only move partitions, and the file has nothing about those. */
+    neighbours->must_keep = neighbours->must_keep || rc != 1 || ring.node_count != node_count;
+    for (uint32_t i = 0; rc == 1 && i < ring.group_count; i++)
+        neighbours->must_keep = neighbours->must_keep || ring.groups[i].version > old_version;
+}
+
+/* Leaders also ask the planner. */
+static void visit_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster, bool founds)
+{
+    struct pl_ring_request request;
+    bool asks = founds || pl_roster_is_ring(roster);
+
+    if (asks) {
+        request.kind = founds ? PL_RING_FOUND : PL_RING_NEXT_STEP;
+        request.ring = roster->ring;
+        pl_ring_view_plan(roster, &request.view);
+    }
+    pl_node_visit_ring(neighbours->node, roster->ring.version, asks ? &request : NULL);
+}
+
+static bool has_connected(const struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    return roster->now_ms - neighbours->clocks.began_ms >= CONNECTING_MS;
+}
+
+static void route_to_groups(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    for (uint32_t i = 1; i < roster->ring.group_count; i++) {
+        struct pl_role *role = pl_node_role_in(neighbours->node, roster->ring.groups[i].id);
+        bool is_isolated;
+        struct pl_role_news news = pl_ring_view_routes_to(roster, &roster->ring.groups[i], &is_isolated);
+
+        if (role == NULL)
+            continue;
+        pl_role_hear(role, &news);
+        pl_role_set_isolated(role, is_isolated && has_connected(neighbours, roster));
+    }
+    pl_node_dissolve_roles(neighbours->node, &roster->ring);
+}
+
+static void run_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    struct pl_role_news news = pl_ring_view_routes(roster);
+    struct pl_role *role = pl_node_role(neighbours->node);
+
+    pl_role_hear(role, &news);
+    pl_role_set_isolated(role, news.leader.node == 0 && pl_ring_view_is_isolated(roster) &&
+                                   has_connected(neighbours, roster));
+    route_to_groups(neighbours, roster);
+    pl_node_follow_ring(neighbours->node);
+    pl_gossip_spread(&neighbours->gossip, neighbours->node, neighbours->peers, roster);
+    visit_ring(neighbours, roster, false);
+}
+
+/* The first step of `ring on`: one member after the other keeps older releases out. A failure is tried again. */
+static void prepare_with_others(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (node->status.has_ring && pl_roster_is_member(roster, node))
+            (void)pl_node_prepare_ring(neighbours->node, NULL);
+}
+
+static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    const struct pl_members *members = &roster->standing.members;
+    bool is_wanted = neighbours->options->settings.ring, is_prepared = roster->each[0].status.has_ring;
+    bool founds = is_wanted && is_prepared && members->voter_count + members->learner_count == 1;
+
+    if (is_prepared)
+        visit_ring(neighbours, roster, founds);
+    else
+        prepare_with_others(neighbours, roster);
+    if (!founds)
+        let_members_grow(neighbours, roster);
+    if (!is_wanted || is_prepared || !roster->standing.whole || neighbours->told_ring_off)
+        return;
+    neighbours->told_ring_off = true;
+    pl_log(neighbours->options->logger, PL_LOG_WARN, "the ring is off", "%s",
+           "--ring counts only on the node that creates the cluster: run perilune ring on");
+}
+
+int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(neighbours->peers, links);
+    struct pl_node_standing standing;
+    enum pl_clock_verdict verdict;
+    struct pl_replica_report reports[PL_RING_HELD_MAX];
+    uint32_t report_count;
+    struct pl_roster roster;
+
+    take_ring(neighbours);
+    standing = pl_node_standing(neighbours->node);
+    report_count = pl_roster_is_ring(&neighbours->roster) ? pl_node_reports(neighbours->node, reports) : 0;
+    pthread_mutex_lock(&neighbours->lock);
+    note_own(neighbours, reports, report_count);
+    note_links(neighbours, links, count);
+    pl_roster_set_standing(&neighbours->roster, &standing);
+    pl_health_track(&neighbours->roster, now_ms(neighbours));
+    verdict = compare_clocks(neighbours);
+    roster = neighbours->roster;
+    pthread_mutex_unlock(&neighbours->lock);
+
+    send_status(neighbours, &roster, reports, report_count);
+    send_charges(neighbours, &roster);
+    if (pl_roster_is_ring(&roster))
+        run_ring(neighbours, &roster);
+    else
+        run_without_ring(neighbours, &roster);
+    drop_excluded(neighbours, &roster, links, count);
+    show_missing(neighbours, &roster);
+    log_part(neighbours, &roster);
+    log_clock(neighbours, &roster, verdict);
+    if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
+        keep(neighbours, &roster);
+    return pl_roster_explain_exclusion(&roster, why);
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/peers/internal.h"
+
+/*
+ * A link for forwarded requests is only made here. Once both sides have said HELLO it leaves for a thread that serves clients,
+ * so no request passes this one, and none holds up a heartbeat:
+ *
+ *     want ─▸ dial ─┬▸ HELLO, HELLO ─▸ detach ┄▸ closed here: hand over
+ *          accept ──┘
+ */
+
+static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t number)
+{
+    struct pl_peer_node *node = pl_peer_node_find(peers, number);
+
+    return node != NULL && node->links[PL_LINK_CONSENSUS] != NULL ? node : NULL;
+}
+
+void pl_request_link_want(struct pl_peers *peers, uint16_t number, uint32_t origin)
+{
+    struct pl_peer_node *node = find_connected(peers, number);
+
+    if (node == NULL)
+        return;
+    if (node->is_guess)
+        pl_lookup_start(&node->lookup, &node->status.address);
+    (void)pl_peer_node_connect(node, PL_LINK_REQUESTS, origin);
+    node->attempts += node->is_guess;
+}
+
+int pl_request_link_judge(const struct pl_contact *contact, struct pl_reason *why)
+{
+    const struct pl_peer_node *node = find_connected(contact->peers, contact->hello.node);
+
+    if (node != NULL && node->status.hello.run == contact->hello.run)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "%s forwards requests, and is not connected as a node",
+                         contact->hello.name);
+}
+
+void pl_request_link_hand_over(struct pl_contact *contact)
+{
+    struct pl_peers *peers = contact->peers;
+    const struct pl_peers_events *events = &peers->options.events;
+    struct pl_peer_node *node = find_connected(peers, contact->hello.node);
+    struct pl_peer_socket socket;
+
+    if (!pl_peer_link_take_socket(&contact->link, &socket))
+        return;
+    if (node != NULL && contact->link.dials) {
+        node->endpoint = contact->endpoint;
+        node->is_guess = false;
+    }
+    uv_mutex_lock(&peers->inbox_lock);
+    if (peers->inbox_open && events->linked != NULL)
+        events->linked(events->state, contact->hello.node, contact->origin, socket);
+    else
+        pl_peer_socket_close(socket);
+    uv_mutex_unlock(&peers->inbox_lock);
+}

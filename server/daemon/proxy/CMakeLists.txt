@@ -1,0 +1,16 @@
+add_library(pl_daemon_proxy STATIC
+  call.c
+  credentials.c
+  fetch.c
+  health.c
+  line_origin.c
+  line_read.c
+  line_request.c
+  origin.c
+  origin_watcher.c
+  proxy.c
+  reads.c
+  tables.c
+  urls.c
+  writes.c)
+target_link_libraries(pl_daemon_proxy PUBLIC pl_daemon_line pl_daemon_http pl_daemon_cache)

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROXY_FETCH_H
+#define PL_PROXY_FETCH_H
+
+#include "daemon/proxy/proxy.h"
+
+/** One GetItem or BatchGetItem to the origin, for whole items of one table in their newest state. It belongs to no client. */
+struct pl_fetch;
+
+/** Gets the answer for a key that has no fill. `value` is good during the call. */
+typedef void (*pl_fetch_done_fn)(void *state, const struct pl_cache_value *value);
+
+/** For up to `count` keys, at most 100. NULL: no memory. */
+struct pl_fetch *pl_fetch_new(struct pl_proxy_thread *thread, struct pl_table *table, uint32_t count);
+
+/** `key` has the table's key attributes, and may have others. Its answer ends `fill`, or without one goes to `done`. */
+void pl_fetch_add(struct pl_fetch *fetch, struct pl_item key, struct pl_cache_fill *fill,
+                  pl_fetch_done_fn done, void *state);
+
+/** Each key gets one answer: later, or at once after a failure. A key that is unprocessed gets PL_ETHROUGHPUT. Takes `fetch`. */
+void pl_fetch_send(struct pl_fetch *fetch);
+
+#endif

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/proxy/line_origin.h"
+
+#include "daemon/cache/cache.h"
+
+#include <stdlib.h>
+
+/* Of all threads together. */
+enum { WAITING_MAX = 10000, WAITING_BYTES_MAX = 64 << 20 };
+
+enum { SHARED = 0, KEPT_BYTES_MAX = 64 * 1024, REFUSING_MS = 2000 };
+
+struct lane {
+    struct pl_proxy_dialer dialer;
+    struct pl_proxy_thread *thread;
+    struct pl_line_client *client; /* NULL: not opened yet */
+    uint32_t client_count;         /* that have requests here */
+    enum pl_line_order order;      /* as the origin has last confirmed it, or will */
+    uint64_t refusing_since_ms;    /* 0: its last reply was no refusal */
+};
+
+struct pl_proxy_lines {
+    struct pl_buf scratch;
+    uint32_t waiting;
+    size_t waiting_bytes;
+    uint32_t lane_count;
+    struct lane lanes[]; /* the first is SHARED */
+};
+
+int pl_proxy_lines_attach(struct pl_proxy_thread *thread)
+{
+    const struct pl_proxy_options *options = &thread->proxy->options;
+    uint32_t count = (uint32_t)options->settings.origin_connections / options->loop_count;
+
+    count = count < 2 ? 2 : count;
+    thread->lines = calloc(1, sizeof *thread->lines + count * sizeof thread->lines->lanes[0]);
+    if (thread->lines == NULL)
+        return PL_ENOMEM;
+    thread->lines->lane_count = count;
+    return 0;
+}
+
+struct pl_buf *pl_proxy_lines_scratch(struct pl_proxy_thread *thread)
+{
+    struct pl_buf *scratch = &thread->lines->scratch;
+
+    if (scratch->capacity > KEPT_BYTES_MAX)
+        pl_buf_deinit(scratch);
+    pl_buf_clear(scratch);
+    return scratch;
+}
+
+/* --- lanes --- */
+
+static void lane_closed(struct pl_proxy_dialer *dialer)
+{
+    pl_proxy_release(pl_container_of(dialer, struct lane, dialer)->thread);
+}
+
+static int open_lane(struct pl_proxy_thread *thread, struct lane *lane)
+{
+    struct pl_line_client_options options;
+
+    lane->thread = thread;
+    lane->dialer = (struct pl_proxy_dialer){ .proxy = thread->proxy, .closed = lane_closed };
+    options = pl_proxy_line_options(&lane->dialer, &thread->loop->uv, &thread->loop->scratch->wire);
+    options.patience_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
+    options.requests_max = 2 * WAITING_MAX; /* each may have an ORDER before it */
+    return pl_line_client_open(&options, &lane->client);
+}
+
+static uint32_t choose_lane(const struct pl_proxy_lines *lines, const struct pl_connection *c)
+{
+    uint32_t best = SHARED + 1;
+
+    if (c == NULL)
+        return SHARED;
+    if (c->at_origin.count > 0)
+        return c->at_origin.lane;
+    for (uint32_t i = best + 1; i < lines->lane_count && lines->lanes[best].client_count > 0; i++)
+        if (lines->lanes[i].client_count < lines->lanes[best].client_count)
+            best = i;
+    return best;
+}
+
+static void order_answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes reply)
+{
+    (void)state, (void)rc, (void)why, (void)reply;
+}
+
+/* A new connection begins with ORDER ALL, which is right for every client, only slower. So a lost ORDER does no harm. */
+static int pass_order_on(struct lane *lane, enum pl_line_order order, uint32_t timeout_ms)
+{
+    static const char *const requests[] = { [PL_LINE_ORDER_ALL] = "ORDER ALL",
+                                            [PL_LINE_ORDER_KEY] = "ORDER KEY",
+                                            [PL_LINE_ORDER_ITEM] = "ORDER ITEM" };
+    int rc = pl_line_client_send_as(lane->client, pl_str(requests[order]), PL_LINE_CLIENT_IN_ORDER,
+                                    timeout_ms, order_answered, NULL);
+
+    if (rc == 0)
+        lane->order = order;
+    return rc;
+}
+
+/* --- replies --- */
+
+static int error_of_code(struct pl_bytes code)
+{
+    static const int errors[] = {
+#define PL_ERROR_ENTRY(name, number, code, sentence) PL_##name,
+        PL_ERROR_MAP(PL_ERROR_ENTRY)
+#undef PL_ERROR_ENTRY
+    };
+
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
+        if (pl_bytes_equal(code, pl_str(pl_error_code(errors[i]))))
+            return errors[i];
+    return PL_EIO;
+}
+
+static struct pl_origin_reply read_reply(struct pl_bytes lines)
+{
+    struct pl_origin_reply reply = { .lines = lines };
+    const char *end = lines.data + lines.len - 1, *before = memrchr(lines.data, '\n', lines.len - 1);
+    const char *code = before == NULL ? lines.data : before + 1, *space;
+
+    if (!pl_bytes_has_prefix(pl_bytes(code, (size_t)(end - code)), pl_str("ERR ")))
+        return reply;
+    code += strlen("ERR ");
+    space = memchr(code, ' ', (size_t)(end - code));
+    reply.rc = error_of_code(pl_bytes(code, (size_t)((space == NULL ? end : space) - code)));
+    reply.sentence = space == NULL ? pl_str("") : pl_bytes(space + 1, (size_t)(end - space - 1));
+    if (memmem(reply.sentence.data, reply.sentence.len, "may or may not", strlen("may or may not")) != NULL)
+        reply.rc = PL_EUNSURE;
+    return reply;
+}
+
+static void fail(struct pl_origin_request *request, int rc, const char *what, const char *cause)
+{
+    static const char no_memory[] = "ERR InternalServerError the write may or may not have happened\n";
+    struct pl_buf line = { 0 };
+    struct pl_origin_reply reply;
+    struct pl_reason why;
+
+    pl_cache_count_origin_error(request->thread->cache);
+    pl_reason_set(&why, rc, "%s: %s", what, cause);
+    pl_line_write_error(&line, pl_str(""), rc, &why);
+    reply = read_reply(pl_buf_status(&line) == 0 ? pl_buf_view(&line) : pl_str(no_memory));
+    request->done(request, &reply);
+    pl_buf_deinit(&line);
+}
+
+static void deny(struct pl_origin_request *request, struct pl_origin_reply reply)
+{
+    struct pl_buf lines = { 0 };
+
+    if (pl_proxy_reword_denial(reply.lines, &lines))
+        reply = read_reply(pl_buf_view(&lines));
+    request->done(request, &reply);
+    pl_buf_deinit(&lines);
+}
+
+/* A node that is cut off from its cluster still answers, but only with refusals. The next address may do better. */
+static void leave_if_cut_off(struct lane *lane, int rc)
+{
+    uint64_t now_ms = uv_now(&lane->thread->loop->uv);
+
+    if (rc != PL_ENOTLEADER && rc != PL_ECLOSED) {
+        lane->refusing_since_ms = 0;
+    } else if (lane->refusing_since_ms == 0) {
+        lane->refusing_since_ms = now_ms;
+    } else if (now_ms - lane->refusing_since_ms > REFUSING_MS && lane->client != NULL) {
+        lane->refusing_since_ms = 0;
+        pl_line_client_move_on(lane->client);
+    }
+}
+
+static void answered(void *state, int rc, const struct pl_reason *why, struct pl_bytes lines)
+{
+    struct pl_origin_request *request = state;
+    struct pl_proxy_lines *own = request->thread->lines;
+    struct pl_origin_reply reply = rc == 0 ? read_reply(lines) : (struct pl_origin_reply){ 0 };
+
+    own->waiting--;
+    own->waiting_bytes -= request->size_bytes;
+    if (request->in_order != NULL && --request->in_order->at_origin.count == 0)
+        own->lanes[request->lane].client_count--;
+    leave_if_cut_off(&own->lanes[request->lane], reply.rc);
+    request->thread->loop->touched = true;
+    if (rc == PL_EUNSURE)
+        fail(request, rc, pl_error_sentence(rc), pl_reason_text(why, rc));
+    else if (rc != 0)
+        fail(request, PL_ECLOSED, "the origin is unavailable", pl_reason_text(why, rc));
+    else if (reply.rc == PL_ENEEDAUTH)
+        fail(request, PL_ECLOSED, "the origin asks for an access key", "start the cache with --origin-user");
+    else if (reply.rc == PL_EDENIED)
+        deny(request, reply);
+    else
+        request->done(request, &reply);
+}
+
+/* --- requests --- */
+
+static bool has_room(const struct pl_proxy_thread *thread)
+{
+    uint32_t shares = thread->proxy->options.loop_count;
+
+    return thread->lines->waiting < WAITING_MAX / shares &&
+           thread->lines->waiting_bytes < WAITING_BYTES_MAX / shares;
+}
+
+int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *line)
+{
+    struct pl_proxy_thread *thread = request->thread;
+    struct pl_connection *c = request->in_order;
+    uint32_t timeout_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
+    uint32_t index = choose_lane(thread->lines, c);
+    struct lane *lane = &thread->lines->lanes[index];
+    unsigned flags = (c != NULL ? PL_LINE_CLIENT_IN_ORDER : 0) |
+                     (request->is_write ? PL_LINE_CLIENT_WRITE : 0) |
+                     (request->is_write || request->travels_with_writes ? 0 : PL_LINE_CLIENT_REPEATABLE);
+    int rc = thread->is_closing ? PL_ECLOSED : has_room(thread) ? pl_buf_status(line) : PL_EOVERLOAD;
+
+    if (rc == 0 && lane->client == NULL)
+        rc = open_lane(thread, lane);
+    /* A client that asks for less order says so whenever it enters a lane, whose connection may be a new one. */
+    if (rc == 0 && c != NULL &&
+        (lane->order != c->order.scope || (c->order.scope != PL_LINE_ORDER_ALL && lane->client_count == 0)))
+        rc = pass_order_on(lane, c->order.scope, timeout_ms);
+    if (rc == 0)
+        rc = pl_line_client_send_as(lane->client, pl_buf_view(line), flags, timeout_ms, answered, request);
+    if (rc != 0)
+        return rc;
+    request->size_bytes = line->len;
+    request->lane = index;
+    thread->lines->waiting++;
+    thread->lines->waiting_bytes += line->len;
+    if (c != NULL && c->at_origin.count++ == 0) {
+        c->at_origin.lane = index;
+        lane->client_count++;
+    }
+    return 0;
+}
+
+void pl_proxy_lines_close(struct pl_proxy_thread *thread)
+{
+    for (uint32_t i = 0; thread->lines != NULL && i < thread->lines->lane_count; i++) {
+        struct lane *lane = &thread->lines->lanes[i];
+
+        if (lane->client == NULL)
+            continue;
+        thread->holds++;
+        pl_line_client_close(lane->client);
+        lane->client = NULL;
+    }
+}
+
+void pl_proxy_lines_detach(struct pl_proxy_thread *thread)
+{
+    if (thread->lines != NULL)
+        pl_buf_deinit(&thread->lines->scratch);
+    free(thread->lines);
+    thread->lines = NULL;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/region/region_poll.h"
+
+#include "daemon/rpc/long_poll.h"
+#include "daemon/rpc/port.h"
+#include "model/region_request.h"
+
+#include <stdlib.h>
+
+/* What a pull has seen of its partition. */
+struct sight {
+    uint64_t sequence;
+    uint16_t owner;
+};
+
+struct pl_region_poll {
+    struct pl_long_poll poll;
+    struct pl_operation *op;
+    struct pl_region_request request; /* its `after` skips entries that the other region does not need */
+    uint32_t versions_id;
+    struct sight sight; /* from before the last attempt */
+    bool was_caught_up;
+    struct pl_operation attempt;
+};
+
+static struct sight look(const struct pl_region_poll *read, const struct pl_replica *replica)
+{
+    const struct pl_routing_table *routing = read->poll.port->loop->routing;
+    uint16_t partition = read->request.partition;
+
+    if (replica == NULL || partition >= replica->sequences->partition_count)
+        return (struct sight){ 0 };
+    return (struct sight){ pl_sequences_applied_of(replica->sequences, partition, read->versions_id),
+                           routing == NULL ? 0 : pl_routing_table_route(routing, partition, 0).group };
+}
+
+static bool has_news(struct pl_long_poll *poll, const struct pl_replica *replica)
+{
+    const struct pl_region_poll *read = pl_container_of(poll, struct pl_region_poll, poll);
+    struct sight now = look(read, replica);
+
+    return now.sequence != read->sight.sequence || now.owner != read->sight.owner;
+}
+
+/* An operation that may not be parked, and waits for no lock, ends at once. */
+static void read_now(struct pl_port *port, struct pl_operation *op)
+{
+    bool is_complete = pl_router_run(port->router, op);
+
+    PL_ASSERT(is_complete);
+}
+
+/* True if there is nothing to tell the other region yet. */
+static bool read_in_vain(struct pl_region_poll *read, struct pl_operation *op)
+{
+    struct pl_region_result result;
+    bool is_same;
+
+    read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
+    read_now(read->poll.port, op);
+    if (pl_region_result_read(op, &result) != 0 || result.row_count > 0 || !result.is_at_end ||
+        result.is_ahead)
+        return false;
+    is_same = op == read->op || result.is_caught_up == read->was_caught_up;
+    read->was_caught_up = result.is_caught_up;
+    read->request.after = result.to;
+    return is_same;
+}
+
+static void finish(struct pl_region_poll *read)
+{
+    struct pl_operation *op = read->op, *attempt = &read->attempt;
+    struct pl_buf unused = op->bytes;
+
+    op->bytes = attempt->bytes;
+    attempt->bytes = unused;
+    op->reply = (struct pl_reply){ .text = attempt->reply.text, .epoch = attempt->reply.epoch };
+    pl_operation_fail(op, attempt->reply.rc, attempt->reply.why);
+    pl_operation_deinit(attempt);
+    free(read);
+    op->done(op);
+}
+
+static void read_again(struct pl_long_poll *poll)
+{
+    struct pl_region_poll *read = pl_container_of(poll, struct pl_region_poll, poll);
+    struct pl_operation *attempt = &read->attempt;
+
+    pl_operation_reset(attempt, PL_OP_REGION_READ);
+    attempt->asked.run = read->op->asked.run;
+    attempt->reply.rc = pl_region_request_write(&read->request, attempt);
+    if (attempt->reply.rc != 0 || !read_in_vain(read, attempt) || !pl_long_poll_begin(poll))
+        finish(read);
+}
+
+void pl_region_poll_end(struct pl_region_poll *read)
+{
+    pl_long_poll_cancel(&read->poll);
+    read->poll.deadline_ms = 0;
+    read_again(&read->poll);
+}
+
+/* NULL: it is no pull that may wait, or there is no memory for that. */
+static struct pl_region_poll *new_read(struct pl_port *port, struct pl_operation *op)
+{
+    const struct pl_table *table = pl_tables_find(pl_router_tables(port->router), op->asked.table_name);
+    struct pl_region_request request;
+    struct pl_region_poll *read;
+
+    if (table == NULL || pl_region_request_read(op, &request) != 0 || request.kind != PL_REGION_PULL ||
+        request.wait_ms == 0)
+        return NULL;
+    read = malloc(sizeof *read);
+    if (read == NULL)
+        return NULL;
+    *read = (struct pl_region_poll){ .poll = { .port = port,
+                                               .deadline_ms = uv_now(&port->loop->uv) + request.wait_ms,
+                                               .has_news = has_news,
+                                               .ended = read_again },
+                                     .op = op,
+                                     .request = request,
+                                     .versions_id = table->versions_id };
+    pl_operation_init(&read->attempt, PL_OP_REGION_READ);
+    return read;
+}
+
+struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operation *op)
+{
+    struct pl_region_poll *read = new_read(port, op);
+
+    if (read == NULL) {
+        read_now(port, op);
+        return NULL;
+    }
+    if (read_in_vain(read, op) && pl_long_poll_begin(&read->poll))
+        return read;
+    pl_operation_deinit(&read->attempt);
+    free(read);
+    return NULL;
+}

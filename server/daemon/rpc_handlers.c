@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/rpc_handlers.h"
+
+#include "daemon/backup/barrier.h"
+#include "daemon/backup/remote_backup.h"
+#include "daemon/backup/remote_part.h"
+#include "daemon/forward/remote_tail.h"
+#include "daemon/http/api_call.h"
+#include "daemon/line/request.h"
+#include "daemon/rpc/port.h"
+#include "daemon/rpc_operation.h"
+#include "node/backup/backup.h"
+
+#include <stdlib.h>
+
+enum { SPARES_MAX = 128 };
+
+/* A call of DynamoDB's API, with a copy of its frame's payload in its arena. */
+struct served_call {
+    struct pl_api_call call;
+    struct pl_rpc_server *connection;
+    uint32_t number;
+    struct served_call *next; /* among the spares */
+};
+
+struct link_state {
+    struct pl_request *writes, **writes_end; /* that are scattered; only the first has left */
+    struct served_call *spare;
+    uint32_t spare_count;
+};
+
+static struct link_state *state_of(struct pl_rpc_server *c)
+{
+    return pl_rpc_server_state(c);
+}
+
+/* --- lines --- */
+
+/* Its rows, if it has any, stand in the reply that was begun. */
+static void answer_line(struct pl_rpc_server *c, struct pl_request *request, size_t begun)
+{
+    struct pl_rpc_reply reply = { .outcome = pl_request_outcome(request) };
+
+    if (reply.outcome != PL_OUTCOME_REFUSED)
+        pl_request_write_reply(request, pl_rpc_server_out(c));
+    if (!pl_rpc_server_try_reply(c, begun, request->number, reply)) {
+        begun = pl_rpc_server_begin_reply(c);
+        pl_line_write_error(pl_rpc_server_out(c), request->line.tag, PL_ELIMIT, &pl_rpc_reply_too_long);
+        pl_rpc_server_try_reply(c, begun, request->number, reply);
+    }
+    if (request == state_of(c)->writes)
+        state_of(c)->writes = request->next;
+    pl_request_release(request);
+}
+
+/* A node that has just joined sends lines, and relies on their order, until it learns that the data is spread. */
+static bool may_leave(struct pl_request *request)
+{
+    struct pl_rpc_server *c = request->owner;
+
+    if (pl_operation_kind(request->op.name) == PL_OPERATION_READ)
+        return true;
+    *(state_of(c)->writes == NULL ? &state_of(c)->writes : state_of(c)->writes_end) = request;
+    state_of(c)->writes_end = &request->next;
+    return state_of(c)->writes == request;
+}
+
+static void line_done(struct pl_request *request)
+{
+    struct pl_rpc_server *c = request->owner;
+    struct pl_request *next = request == state_of(c)->writes ? request->next : NULL;
+
+    pl_rpc_server_release(c, request->line.text.len);
+    answer_line(c, request, pl_rpc_server_begin_reply(c));
+    if (next == NULL)
+        return;
+    pl_rpc_client_hurry(&pl_rpc_server_loop(c)->meta->rpc_client);
+    pl_request_leave(next);
+}
+
+/* Reads are not deferred: unless it is parked, each is answered before the next begins, so unsent replies can hold the link in time. */
+static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_line *line,
+                     struct pl_bytes modules)
+{
+    struct pl_request *request = pl_request_take(pl_rpc_server_loop(c));
+    size_t begun;
+
+    if (request == NULL) {
+        pl_rpc_server_fail(c, number, PL_ENOTLEADER, NULL);
+        return;
+    }
+    request->line = *line;
+    request->modules = modules;
+    request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
+    request->link = pl_rpc_server_link(c);
+    request->rows = pl_rpc_server_out(c);
+    request->may_park = line->verb == &pl_verbs[PL_VERB_GET]; /* rows must stand inside their reply's frame */
+    request->sequence = pl_rpc_server_sequence(c);
+    request->done = line_done;
+    request->may_leave = may_leave;
+    request->owner = c;
+    request->number = number;
+    begun = pl_rpc_server_begin_reply(c);
+    if (pl_request_run(request)) {
+        answer_line(c, request, begun);
+    } else {
+        pl_frame_cancel(pl_rpc_server_out(c), begun);
+        pl_rpc_server_hold(c, line->text.len);
+    }
+}
+
+/* The outcome makes the follower wait until it has applied the reply's entry. */
+static void serve_barrier(struct pl_rpc_server *c, uint32_t number)
+{
+    size_t begun;
+
+    if (!pl_node_has_newest_state(pl_rpc_server_loop(c)->options.node)) {
+        pl_rpc_server_fail(c, number, PL_ENOTLEADER, NULL);
+        return;
+    }
+    begun = pl_rpc_server_begin_reply(c);
+    pl_line_write_ok(pl_rpc_server_out(c), pl_str(""), pl_str(""));
+    pl_rpc_server_try_reply(c, begun, number, (struct pl_rpc_reply){ .outcome = PL_OUTCOME_ALTERED });
+}
+
+static int serve_line(struct pl_rpc_server *c, uint32_t number, const struct pl_rpc_request *asked,
+                      struct pl_reason *why)
+{
+    struct pl_line line;
+
+    if (pl_line_read(asked->head, &line, NULL) != 0 || !pl_request_takes(line.verb))
+        return pl_reason_set(why, PL_ESYNTAX, "it forwards a line that is no request for the leader");
+    run_line(c, number, &line, asked->body);
+    return 0;
+}
+
+/* --- calls --- */
+
+static void free_call(struct served_call *served)
+{
+    pl_dynamo_request_deinit(&served->call.dynamo);
+    free(served);
+}
+
+static void free_spare_calls(struct pl_rpc_server *c)
+{
+    struct link_state *state = state_of(c);
+
+    while (state->spare != NULL) {
+        struct served_call *served = state->spare;
+
+        state->spare = served->next;
+        free_call(served);
+    }
+}
+
+static struct served_call *take_call(struct pl_rpc_server *c)
+{
+    struct served_call *served = state_of(c)->spare;
+
+    if (served != NULL) {
+        state_of(c)->spare = served->next;
+        state_of(c)->spare_count--;
+        return served;
+    }
+    served = calloc(1, sizeof *served);
+    if (served != NULL)
+        pl_dynamo_request_init(&served->call.dynamo);
+    return served;
+}
+
+static void release_call(struct pl_rpc_server *c, struct served_call *served)
+{
+    if (state_of(c)->spare_count == SPARES_MAX) {
+        free_call(served);
+        return;
+    }
+    pl_dynamo_request_reset(&served->call.dynamo);
+    served->next = state_of(c)->spare;
+    state_of(c)->spare = served;
+    state_of(c)->spare_count++;
+}
+
+static bool answer_call(struct pl_rpc_server *c, const struct served_call *served)
+{
+    const struct pl_api_call *call = &served->call;
+    size_t begun = pl_rpc_server_begin_reply(c);
+
+    if (call->outcome != PL_OUTCOME_REFUSED)
+        pl_buf_append_bytes(pl_rpc_server_out(c), pl_buf_view(&call->dynamo.body));
+    return pl_rpc_server_try_reply(
+        c, begun, served->number,
+        (struct pl_rpc_reply){ .outcome = call->outcome, .status = call->dynamo.status });
+}
+
+static void call_done(struct pl_api_call *call)
+{
+    struct served_call *served = pl_container_of(call, struct served_call, call);
+    struct pl_rpc_server *c = served->connection;
+
+    pl_rpc_server_release(c, call->asked.body.len);
+    if (!answer_call(c, served)) {
+        pl_dynamo_fail(&call->dynamo, PL_ELIMIT, &pl_rpc_reply_too_long);
+        answer_call(c, served);
+    }
+    release_call(c, served);
+}
+
+static void serve_call(struct pl_rpc_server *c, const struct pl_frame *frame)
+{
+    struct served_call *served = take_call(c);
+    struct pl_bytes payload =
+        served == NULL ? pl_bytes(NULL, 0) : pl_arena_copy(&served->call.dynamo.arena, frame->payload);
+
+    if (payload.data == NULL) {
+        if (served != NULL)
+            release_call(c, served);
+        pl_rpc_server_fail(c, frame->request, PL_ENOTLEADER, NULL);
+        return;
+    }
+    (void)pl_rpc_read_request(payload, &served->call.asked, NULL); /* the original was read */
+    served->connection = c;
+    served->number = frame->request;
+    served->call.loop = pl_rpc_server_loop(c);
+    served->call.clock = pl_clock_system();
+    served->call.done = call_done;
+    pl_rpc_server_hold(c, served->call.asked.body.len);
+    pl_api_call_run(&served->call);
+}
+
+/* --- choosing --- */
+
+static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, struct pl_reason *why)
+{
+    const struct pl_port *port = pl_rpc_server_port(c);
+    uint64_t term = pl_rpc_server_term(c);
+    struct pl_rpc_request asked;
+    int rc = pl_rpc_read_request(frame->payload, &asked, why);
+
+    if (rc != 0)
+        return rc;
+    if (term == PL_RPC_ANY_TERM && asked.protocol == PL_RPC_OPERATION) {
+        pl_remote_operation_serve(c, frame->request, &asked, true);
+        return 0;
+    }
+    if (asked.protocol == PL_RPC_SNAPSHOT)
+        pl_remote_part_serve(c, frame->request, &asked);
+    else if (asked.protocol == PL_RPC_LINE && term == PL_RPC_ANY_TERM &&
+             pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
+        rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
+    else if (term != pl_role_lead_term(port->role))
+        pl_rpc_server_fail(c, frame->request, PL_ENOTLEADER, NULL);
+    else if (asked.protocol == PL_RPC_OPERATION)
+        pl_remote_operation_serve(c, frame->request, &asked, false);
+    else if (asked.protocol == PL_RPC_TAIL)
+        pl_remote_tail_serve(c, frame->request, &asked);
+    else if (asked.protocol == PL_RPC_BACKUP)
+        pl_remote_backup_serve(c, frame->request, &asked);
+    else if (port->group != PL_META_GROUP)
+        rc = pl_reason_set(why, PL_ESYNTAX, "it sends a client's own request to g%u", port->group);
+    else if (asked.protocol == PL_RPC_HTTP)
+        serve_call(c, frame);
+    else if (pl_bytes_equal(asked.head, pl_str(PL_BARRIER_REQUEST)))
+        serve_barrier(c, frame->request);
+    else
+        rc = serve_line(c, frame->request, &asked, why);
+    return rc;
+}
+
+const struct pl_rpc_handlers pl_rpc_handlers = { .state_bytes = sizeof(struct link_state),
+                                                 .serve = hear_request,
+                                                 .deinit = free_spare_calls };

@@ -1,0 +1,664 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/server.h"
+
+#include "base/descriptors.h"
+#include "daemon/admin/port.h"
+#include "daemon/banner.h"
+#include "daemon/frontend.h"
+#include "daemon/io_thread.h"
+#include "daemon/membership/cluster.h"
+#include "daemon/membership/rebuild.h"
+#include "daemon/regions.h"
+#include "daemon/rpc/link_pool.h"
+#include "storage/disk/quarantine.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+/*
+ * A node, the loops that serve its clients, the listeners, and the signals:
+ *
+ *     main thread    signals, accepting, one attachment of its own for RELOAD by SIGHUP
+ *     loop threads   connections, each with an attachment
+ *     regions thread one more loop, without clients, for global tables
+ *     admin thread   probes and metrics, from before the first start until after the last stop
+ *
+ * Everything opens in that order and closes in reverse. To rebuild a corrupt replica, the server closes everything,
+ * sets the files aside and starts again in the same process.
+ */
+struct server {
+    const struct pl_config *config;
+    struct pl_logger logger;
+    struct pl_log_quota log_quota;
+    struct pl_frontend front;    /* its certificate and its keys survive a rebuild */
+    struct pl_admin_port *admin; /* NULL: --admin is off */
+    struct pl_cluster *cluster;  /* NULL: this node is in none */
+    struct pl_node *node;
+    struct pl_link_pool *link_pool; /* in a cluster */
+    struct pl_server_regions regions;
+
+    uv_loop_t uv;
+    uv_async_t wake;
+    atomic_bool has_cluster_news;
+    uv_signal_t terminate, interrupt, hangup;
+    uv_timer_t watch;
+    struct pl_attachment *attachment;
+    uint32_t reloads; /* under way: the attachment must wait for them */
+    bool stopping;
+    int exit_code;
+
+    struct pl_datadir_facts former; /* the member that this one is replacing; node 0: none */
+    uint64_t corrupt_since_ms;      /* 0: no corruption was found while running */
+    struct pl_reason obstacle;      /* to a rebuild, as last logged */
+    enum { REBUILD_NO, REBUILD_IF_OTHERS_ANSWER, REBUILD_NOW } rebuild; /* after everything is closed */
+};
+
+/* --- opening --- */
+
+static int failed(struct server *server, const char *what, int rc, const struct pl_reason *why)
+{
+    pl_log(&server->logger, PL_LOG_ERROR, what, "%s", pl_reason_text(why, rc));
+    return rc;
+}
+
+static void reload_keys(struct server *server)
+{
+    pl_frontend_reload_keys(&server->front);
+    if (server->regions.loop != NULL)
+        uv_async_send(&server->regions.loop->wake);
+}
+
+static int read_regions(struct server *server)
+{
+    struct pl_reason why = { { 0 } };
+    int rc = pl_server_regions_read(&server->regions, server->config, pl_frontend_keys(&server->front), &why);
+
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
+static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
+{
+    pl_link_pool_adopt(((struct server *)state)->link_pool, node, origin, socket);
+}
+
+static void refuse_clients(void *state)
+{
+    static const struct pl_reason why = {
+        "this node is waiting for its place in a cluster with three voters"
+    };
+    struct server *server = state;
+
+    pl_listener_refuse_waiting(&server->front.listener, &why);
+    if (server->front.http_listening)
+        pl_listener_refuse_waiting(&server->front.http_listener, &why);
+}
+
+static void wake_for_cluster(void *state)
+{
+    struct server *server = state;
+
+    atomic_store(&server->has_cluster_news, true);
+    uv_async_send(&server->wake);
+}
+
+static struct pl_cluster_options cluster_options(struct server *server, FILE *out)
+{
+    return (struct pl_cluster_options){
+        .settings = server->config->cluster,
+        .engine = server->config->engine,
+        .has_access_keys = pl_frontend_has_keys(&server->front),
+        .logger = &server->logger,
+        .out = out,
+        .linked = linked,
+        .waiting = refuse_clients,
+        .wake = wake_for_cluster,
+        .state = server,
+    };
+}
+
+static int open_cluster(struct server *server, FILE *out)
+{
+    struct pl_cluster_options options = cluster_options(server, out);
+    struct pl_disk disk = pl_disk_system();
+    struct pl_reason why = { { 0 } };
+    int rc = pl_cluster_check(&options, &why);
+
+    if (rc == 0 && options.settings.peer.host[0] != '\0')
+        rc = pl_quarantine_resume(&disk, options.engine.path, &server->former, &why);
+    if (server->former.node != 0)
+        options.former = &server->former;
+    if (rc == 0 && options.settings.peer.host[0] != '\0')
+        rc = pl_cluster_open(&options, &server->cluster, &why);
+    return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
+}
+
+static int open_node(struct server *server)
+{
+    const struct pl_config *config = server->config;
+    struct pl_reason why = { { 0 } };
+    struct pl_node_options options = {
+        .settings = config->engine,
+        .reader_count = pl_frontend_loop_count(config) + 5,
+        .threads = true,
+        .clock = pl_clock_system(),
+        .random = pl_random_system(),
+        .logger = &server->logger,
+    };
+    int rc;
+
+    if (server->cluster != NULL) {
+        options.cluster = pl_cluster_node(server->cluster);
+        if (pl_cluster_partitions(server->cluster) != 0)
+            options.settings.partitions = pl_cluster_partitions(server->cluster);
+    }
+    rc = pl_node_open(&options, &server->node, &why);
+    if (rc == PL_ECORRUPT && server->cluster != NULL)
+        server->rebuild = REBUILD_IF_OTHERS_ANSWER;
+    if (rc == 0)
+        rc = pl_server_regions_open(&server->regions, config, server->node, server->cluster, &server->logger);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
+enum {
+    ELECTION_WAIT_MS = 2400, /* for a new leader, after the election time-out has passed */
+    WAITING_MAX = 10000,
+    WAITING_BYTES_MAX = 64 << 20
+};
+
+static void dial(void *cluster, uint16_t node, uint32_t origin)
+{
+    pl_cluster_dial_for_requests(cluster, node, origin);
+}
+
+static int open_forwarding(struct server *server)
+{
+    struct pl_link_pool_options options = {
+        .role = pl_node_role(server->node),
+        .self = pl_node_facts(server->node)->node,
+        .loop_count = pl_frontend_loop_count(server->config),
+        .dial = dial,
+        .state = server->cluster,
+        .wait_ms = 2 * (uint32_t)server->config->engine.election_timeout_ms + ELECTION_WAIT_MS,
+        .waiting_max = WAITING_MAX,
+        .waiting_bytes_max = WAITING_BYTES_MAX,
+    };
+
+    server->link_pool = pl_link_pool_new(&options);
+    return server->link_pool != NULL ? 0 : failed(server, "cannot start", PL_ENOMEM, NULL);
+}
+
+static struct pl_loop_options loop_options(struct server *server)
+{
+    struct pl_loop_options options = pl_frontend_loop_options(&server->front);
+
+    options.node = server->node;
+    options.link_pool = server->link_pool;
+    options.regions = server->regions.driver;
+    return options;
+}
+
+enum { DESCRIPTORS_OF_CLUSTER = 32, DESCRIPTORS_OF_REGIONS = 64 };
+
+/* Each I/O thread of each member has a link to the leader. In a ring, the links between all nodes count too. */
+static uint64_t descriptors_of_cluster(const struct server *server)
+{
+    struct pl_ring ring;
+
+    if (server->cluster == NULL)
+        return 0;
+    pl_node_ring_metadata(server->node, &ring);
+    if (ring.version == 0 && server->config->cluster.bootstrap_expect > PL_MEMBERS_MAX)
+        ring.node_count = server->config->cluster.bootstrap_expect;
+    return DESCRIPTORS_OF_CLUSTER + (PL_MEMBERS_MAX + 1) * server->front.loop_count +
+           (uint64_t)ring.node_count * (2 + server->front.loop_count);
+}
+
+/* The others are told where clients reach this server, so it listens for them already. */
+static int connect_to_cluster(struct server *server)
+{
+    struct pl_reason why = { { 0 } };
+    int rc = server->cluster == NULL
+                 ? 0
+                 : pl_cluster_connect(server->cluster, server->node, &server->front.listener.address, &why);
+
+    return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
+}
+
+/* A node that joins knows the tables only now. */
+static int start_regions(struct server *server)
+{
+    struct pl_loop_options options = loop_options(server);
+    struct pl_reason why = { { 0 } };
+    int rc = pl_server_regions_check(server->node, server->config, &why);
+
+    options.runs_regions = true;
+    if (rc == 0 && options.regions != NULL)
+        rc = pl_loop_start(&options, &server->regions.loop);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
+/* --- signals and news --- */
+
+static void close_own_handles(struct server *server)
+{
+    pl_cluster_stop_waking(server->cluster);
+    uv_close((uv_handle_t *)&server->terminate, NULL);
+    uv_close((uv_handle_t *)&server->interrupt, NULL);
+    uv_close((uv_handle_t *)&server->hangup, NULL);
+    uv_close((uv_handle_t *)&server->watch, NULL);
+    pl_frontend_close_handles(&server->front);
+    uv_close((uv_handle_t *)&server->wake, NULL);
+}
+
+/* Stop now or, while modules are being loaded, a little later: look_after_node() then calls this again. */
+static void stop(struct server *server)
+{
+    server->stopping = true;
+    pl_admin_port_show(server->admin, NULL);
+    if (server->attachment == NULL)
+        return;
+    pl_frontend_close_listeners(&server->front);
+    if (server->reloads > 0)
+        return;
+    pl_attachment_close(server->attachment);
+    server->attachment = NULL;
+    /* From now on a second signal ends the process at once. All acknowledged writes are on the disk. */
+    close_own_handles(server);
+}
+
+static void told_to_stop(uv_signal_t *handle, int number)
+{
+    struct server *server = handle->data;
+
+    pl_log(&server->logger, PL_LOG_INFO, "stopping", "signal %d: finishing what was asked", number);
+    stop(server);
+}
+
+static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
+{
+    struct server *server = state;
+
+    (void)modules;
+    server->reloads--;
+    if (rc == 0)
+        pl_log(&server->logger, PL_LOG_INFO, "loaded the Lua modules anew", "%s", "");
+    else
+        pl_log(&server->logger, PL_LOG_ERROR, "kept the old Lua modules", "%s", pl_reason_text(why, rc));
+}
+
+static void show_at_admin_port(struct server *server)
+{
+    struct pl_admin_subject subject = {
+        .node = server->node,
+        .loops = server->front.loops,
+        .loop_count = server->front.loop_count,
+        .requests = server->front.requests,
+        .certificate_expiry =
+            server->front.tls->keys != NULL ? pl_tls_keys_expiry(server->front.tls->keys) : 0,
+    };
+
+    if (!server->stopping)
+        pl_admin_port_show(server->admin, &subject);
+}
+
+static void told_to_reload(uv_signal_t *handle, int number)
+{
+    struct server *server = handle->data;
+    int rc;
+
+    (void)number;
+    pl_client_tls_reload(server->front.tls, &server->logger);
+    show_at_admin_port(server);
+    reload_keys(server);
+    if (server->cluster != NULL) {
+        pl_log(&server->logger, PL_LOG_WARN, "kept the cluster's Lua modules", "%s",
+               "SIGHUP does not change them; RELOAD does");
+        return;
+    }
+    server->reloads++;
+    rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
+    if (rc != 0)
+        reloaded(server, rc, NULL, pl_bytes(NULL, 0));
+    pl_attachment_flush(server->attachment);
+}
+
+static void look_after_node(struct server *server)
+{
+    int rc;
+
+    if (server->attachment == NULL)
+        return;
+    if (server->stopping) {
+        stop(server);
+        return;
+    }
+    rc = pl_node_failed(server->node);
+    if (rc == 0)
+        return;
+    if (rc == PL_ECORRUPT && server->cluster != NULL)
+        server->rebuild = REBUILD_IF_OTHERS_ANSWER;
+    server->exit_code = PL_EXIT_FAILURE;
+    failed(server, "stopping: the shard has failed for good", rc, NULL);
+    stop(server);
+}
+
+/* A node that is kept out would serve ever older data. */
+static void look_after_cluster(struct server *server)
+{
+    struct pl_reason why;
+    int rc = pl_cluster_tick(server->cluster, &why);
+
+    if (rc == 0 || server->stopping)
+        return;
+    server->exit_code = PL_EXIT_CONFIG;
+    failed(server, "stopping: this node is no member any more", rc, &why);
+    stop(server);
+}
+
+static void woken(uv_async_t *async)
+{
+    struct server *server = async->data;
+
+    if (server->attachment == NULL)
+        return;
+    pl_attachment_deliver(server->attachment);
+    pl_router_release_snapshot(pl_attachment_router(server->attachment));
+    if (atomic_exchange(&server->has_cluster_news, false))
+        look_after_cluster(server);
+    look_after_node(server);
+}
+
+/* Until it can be spared, a corrupt node keeps its files and its vote. */
+static void consider_rebuild(struct server *server)
+{
+    struct pl_clock clock = pl_clock_system();
+    uint64_t now_ms = pl_clock_monotonic_ns(&clock) / 1000000;
+    struct pl_disk disk = pl_disk_system();
+    struct pl_reason why = { { 0 } };
+    struct pl_roster roster;
+
+    if (server->corrupt_since_ms == 0)
+        server->corrupt_since_ms = now_ms;
+    if (now_ms - server->corrupt_since_ms < PL_REBUILD_ANNOUNCE_MS)
+        return;
+    pl_cluster_roster(server->cluster, &roster);
+    if (pl_rebuild_check(&roster, &why) == 0 &&
+        pl_quarantine_check(&disk, server->config->engine.path, &why) == 0) {
+        server->rebuild = REBUILD_NOW;
+        stop(server);
+    } else if (strcmp(why.text, server->obstacle.text) != 0) {
+        pl_log(&server->logger, PL_LOG_WARN, "the rebuild has to wait", "%s", why.text);
+        server->obstacle = why;
+    }
+}
+
+static void finish_rebuild(struct server *server)
+{
+    struct pl_disk disk = pl_disk_system();
+    struct pl_reason why = { { 0 } };
+    struct pl_roster roster;
+    int rc;
+
+    pl_cluster_roster(server->cluster, &roster);
+    if (!pl_rebuild_is_complete(&roster, server->former.node))
+        return;
+    server->former.node = 0;
+    rc = pl_quarantine_discard(&disk, server->config->engine.path, &why);
+    pl_log(&server->logger, PL_LOG_INFO, "rebuilt this replica", "%s",
+           rc == 0 ? "the damaged files are deleted" : pl_reason_text(&why, rc));
+}
+
+static void look_after_replica(struct server *server)
+{
+    if (server->cluster == NULL || server->stopping)
+        return;
+    if (server->former.node != 0)
+        finish_rebuild(server);
+    if (pl_node_is_corrupt(server->node))
+        consider_rebuild(server);
+}
+
+static void watched(uv_timer_t *timer)
+{
+    struct server *server = timer->data;
+
+    pl_node_tick_log(server->node);
+    pl_frontend_tick(&server->front);
+    look_after_cluster(server);
+    look_after_replica(server);
+    look_after_node(server);
+}
+
+static void wake(void *state)
+{
+    struct server *server = state;
+
+    uv_async_send(&server->wake);
+}
+
+static int open_handles(struct server *server)
+{
+    int rc;
+
+    rc = uv_loop_init(&server->uv);
+    if (rc != 0)
+        return failed(server, "cannot start", PL_ENOMEM, NULL);
+    rc = uv_async_init(&server->uv, &server->wake, woken);
+    if (rc != 0) {
+        PL_ASSERT(uv_loop_close(&server->uv) == 0);
+        return failed(server, "cannot start", PL_EIO, NULL);
+    }
+    uv_signal_init(&server->uv, &server->terminate);
+    uv_signal_init(&server->uv, &server->interrupt);
+    uv_signal_init(&server->uv, &server->hangup);
+    uv_timer_init(&server->uv, &server->watch);
+    pl_frontend_open_handles(&server->front, &server->uv);
+    server->wake.data = server->terminate.data = server->interrupt.data = server->hangup.data = server;
+    server->watch.data = server;
+    return 0;
+}
+
+static int watch_signals(struct server *server)
+{
+    if (uv_signal_start(&server->terminate, told_to_stop, SIGTERM) != 0 ||
+        uv_signal_start(&server->interrupt, told_to_stop, SIGINT) != 0 ||
+        uv_signal_start(&server->hangup, told_to_reload, SIGHUP) != 0 ||
+        uv_timer_start(&server->watch, watched, PL_FRONTEND_TICK_MS, PL_FRONTEND_TICK_MS) != 0)
+        return failed(server, "cannot watch signals", PL_EIO, NULL);
+    return 0;
+}
+
+/* --- start to end --- */
+
+static int start(struct server *server, FILE *out)
+{
+    int rc;
+
+    rc = pl_frontend_load_keys(&server->front);
+    if (rc == 0)
+        rc = read_regions(server);
+    if (rc == 0)
+        rc = open_cluster(server, out);
+    if (rc == 0)
+        rc = open_node(server);
+    if (rc == 0 && server->cluster != NULL)
+        rc = open_forwarding(server);
+    if (rc == 0)
+        rc = pl_frontend_start_loops(&server->front, loop_options(server));
+    if (rc == 0)
+        rc = pl_frontend_listen(&server->front,
+                                descriptors_of_cluster(server) +
+                                    (server->regions.driver == NULL ? 0 : DESCRIPTORS_OF_REGIONS));
+    if (rc == 0)
+        rc = connect_to_cluster(server);
+    if (rc == 0)
+        rc = start_regions(server);
+    /* Not earlier: until the loop runs, its attachment would keep a replica from being retired. */
+    if (rc == 0)
+        rc = pl_node_attach(server->node, wake, server, &server->attachment);
+    return rc == 0 ? watch_signals(server) : rc;
+}
+
+static void close_all(struct server *server)
+{
+    pl_cluster_leave(server->cluster); /* first: clients may need long to take their replies */
+    pl_frontend_stop_loops(&server->front);
+    if (server->regions.loop != NULL)
+        pl_loop_stop(server->regions.loop);
+    /* The loops wait for every request that is under way. */
+    if (server->node != NULL)
+        pl_node_end_triggers(server->node);
+    pl_loop_join_all(&server->regions.loop, server->regions.loop != NULL);
+    pl_frontend_join_loops(&server->front);
+    pl_server_regions_close(&server->regions);
+    pl_cluster_close_inbox(server->cluster);
+    pl_link_pool_free(server->link_pool);
+    if (server->node != NULL)
+        pl_node_close(server->node);
+    pl_cluster_close(server->cluster);
+}
+
+/* The server may have started only in part: close what is open, including the handles on the loop. */
+static void close_handles(struct server *server)
+{
+    if (server->attachment != NULL) {
+        stop(server);
+    } else if (!uv_is_closing((uv_handle_t *)&server->wake)) {
+        pl_frontend_close_listeners(&server->front);
+        close_own_handles(server);
+    }
+    uv_run(&server->uv, UV_RUN_DEFAULT);
+    PL_ASSERT(uv_loop_close(&server->uv) == 0);
+}
+
+/* Returns the exit code. */
+static void print_start(struct server *server, uint64_t start_ns, FILE *out)
+{
+    struct pl_banner banner = {
+        .config = server->config,
+        .logger = &server->logger,
+        .node = server->node,
+        .attachment = server->attachment,
+        .cluster = server->cluster,
+        .line = &server->front.listener.address,
+        .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
+        .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
+        .admin = server->admin != NULL ? &server->config->server.admin : NULL,
+        .has_keys = pl_frontend_has_keys(&server->front),
+        .has_tls = server->front.tls->keys != NULL,
+        .ready_ms = (uv_hrtime() - start_ns) / 1000000,
+    };
+
+    pl_banner_print(&banner, out);
+}
+
+static int serve(struct server *server, FILE *out)
+{
+    uint64_t start_ns = uv_hrtime();
+    int rc = open_handles(server);
+
+    if (rc != 0)
+        return PL_EXIT_FAILURE;
+    rc = pl_client_tls_open(server->front.tls, &server->logger);
+    if (rc == 0)
+        rc = start(server, out);
+    if (rc == 0) {
+        /* SIGHUP was ignored until now, and a node may have waited long. */
+        pl_client_tls_reload_if_changed(server->front.tls, &server->logger);
+        reload_keys(server);
+        show_at_admin_port(server);
+        print_start(server, start_ns, out);
+        uv_run(&server->uv, UV_RUN_DEFAULT);
+    }
+    close_handles(server);
+    close_all(server);
+    if (rc == 0 || rc == PL_ECLOSED) /* PL_ECLOSED: a signal came while it waited for other nodes */
+        return server->exit_code;
+    return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+}
+
+static int begin_rebuild(struct server *server, FILE *out)
+{
+    struct pl_cluster_options options = cluster_options(server, out);
+    struct pl_disk disk = pl_disk_system();
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    signal(SIGHUP, SIG_IGN); /* its handler is closed, and it must not end the process */
+    rc = server->rebuild == REBUILD_NOW ? 0 : pl_rebuild_probe(&options, &why);
+    if (rc == 0)
+        rc = pl_quarantine_begin(&disk, options.engine.path, &why);
+    if (rc == 0)
+        pl_log(&server->logger, PL_LOG_WARN, "rebuilding this replica",
+               "the damaged files stay in %s/" PL_DATADIR_DAMAGED " until the data is copied from the leader",
+               options.engine.path);
+    else
+        pl_log(
+            &server->logger, PL_LOG_ERROR, "cannot rebuild this replica",
+            "%s. Keep this directory. If the other nodes have a leader, start this node again, or replace it "
+            "using an empty directory, --join and --name",
+            pl_reason_text(&why, rc));
+    return rc;
+}
+
+/* A port that the system has chosen stays the same for the life of the process. */
+static void keep_port(struct pl_address *setting, const struct pl_listener *listener)
+{
+    if (setting->port == 0)
+        setting->port = listener->address.port;
+}
+
+static int serve_and_rebuild(struct pl_config *current, struct pl_client_tls *tls, struct pl_keyring *keyring,
+                             struct pl_admin_port *admin, FILE *out)
+{
+    for (;;) {
+        struct server server = {
+            .config = current,
+            .logger = pl_frontend_logger(current),
+            .front = { .config = current,
+                       .logger = &server.logger,
+                       .tls = tls,
+                       .keyring = current->server.keys_file != NULL ? keyring : NULL,
+                       .has_admin = admin != NULL },
+            .admin = admin,
+            .log_quota = { .lock = PTHREAD_MUTEX_INITIALIZER },
+        };
+        int exit_code;
+
+        server.logger.quota = &server.log_quota;
+        exit_code = serve(&server, out);
+        if (server.rebuild == REBUILD_NO) {
+            if (exit_code == PL_EXIT_OK)
+                pl_log(&server.logger, PL_LOG_INFO, "stopped", "%s", "");
+            return exit_code;
+        }
+        if (begin_rebuild(&server, out) != 0)
+            return PL_EXIT_FAILURE;
+        keep_port(&current->server.listen, &server.front.listener);
+        keep_port(&current->server.http, &server.front.http_listener);
+        keep_port(&current->server.dax, &server.front.dax_listener);
+    }
+}
+
+int pl_server_run(const struct pl_config *config, FILE *out)
+{
+    struct pl_config current = *config;
+    struct pl_logger logger = pl_frontend_logger(config);
+    struct pl_client_tls tls = { .chain_path = config->server.tls_cert, .key_path = config->server.tls_key };
+    struct pl_keyring keyring = { .lock = PTHREAD_MUTEX_INITIALIZER };
+    struct pl_admin_port *admin = NULL;
+    struct pl_reason why = { { 0 } };
+    int rc, exit_code;
+
+    pl_descriptors_raise_limit();
+    rc = current.server.admin.host[0] == '\0' ? 0 : pl_admin_port_open(&current.server.admin, &admin, &why);
+    if (rc != 0) {
+        pl_log(&logger, PL_LOG_ERROR, "cannot listen", "admin: %s", pl_reason_text(&why, rc));
+        return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
+    }
+    exit_code = serve_and_rebuild(&current, &tls, &keyring, admin, out);
+    pl_keyring_deinit(&keyring);
+    pl_tls_keys_free(tls.keys);
+    pl_admin_port_close(admin);
+    return exit_code;
+}

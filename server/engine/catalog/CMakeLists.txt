@@ -1,0 +1,8 @@
+add_library(pl_engine_catalog STATIC
+  catalog.c
+  schema.c
+  schema_recovery.c
+  schema_region.c
+  schema_request.c
+  sync.c)
+target_link_libraries(pl_engine_catalog PUBLIC pl_engine_execute)

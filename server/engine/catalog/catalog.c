@@ -1,0 +1,538 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/catalog/catalog.h"
+
+#include "base/fields.h"
+#include "engine/records/change.h"
+#include "engine/script/pack.h"
+#include "model/key.h"
+
+#include <stdlib.h>
+
+#define FEATURES_ID UINT32_MAX
+
+enum { KEY_BYTES = 2 + 1 + 4, BUILD_KEY_BYTES = KEY_BYTES + 1 + 4 };
+enum { RECORD_TABLE = 1, RECORD_GARBAGE = 2, RECORD_NEXT_ID = 3, RECORD_CLOSED = 4, RECORD_FEATURES = 5 };
+
+static struct pl_bytes catalog_key(uint8_t key[KEY_BYTES], uint32_t id)
+{
+    pl_put_be16(key, 0);
+    key[2] = PL_KIND_CATALOG;
+    pl_put_be32(key + 3, id);
+    return pl_bytes(key, KEY_BYTES);
+}
+
+struct pl_bytes pl_catalog_modules_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 0 };
+
+    return pl_bytes(key, sizeof key);
+}
+
+struct pl_bytes pl_catalog_bookmark_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 1 };
+
+    return pl_bytes(key, sizeof key);
+}
+
+struct pl_bytes pl_catalog_version_key(void)
+{
+    static const uint8_t key[KEY_BYTES + 1] = { 0, 0, PL_KIND_CATALOG, 0xFF, 0xFF, 0xFF, 0xFF, 2 };
+
+    return pl_bytes(key, sizeof key);
+}
+
+static struct pl_bytes build_key(uint8_t key[BUILD_KEY_BYTES], uint32_t index_id)
+{
+    catalog_key(key, UINT32_MAX);
+    key[KEY_BYTES] = 3;
+    pl_put_be32(key + KEY_BYTES + 1, index_id);
+    return pl_bytes(key, BUILD_KEY_BYTES);
+}
+
+static bool is_build_key(struct pl_bytes key)
+{
+    uint8_t first[BUILD_KEY_BYTES];
+
+    return key.len == BUILD_KEY_BYTES && memcmp(key.data, build_key(first, 0).data, KEY_BYTES + 1) == 0;
+}
+
+bool pl_catalog_is_of_cluster(struct pl_bytes key)
+{
+    return pl_bytes_equal(key, pl_catalog_modules_key()) || pl_bytes_equal(key, pl_catalog_bookmark_key()) ||
+           pl_bytes_equal(key, pl_catalog_version_key());
+}
+
+int pl_catalog_init(struct pl_catalog *catalog)
+{
+    *catalog = (struct pl_catalog){ .next_id = 1, .tables = pl_tables_new() };
+    return catalog->tables == NULL ? PL_ENOMEM : 0;
+}
+
+void pl_catalog_deinit(struct pl_catalog *catalog)
+{
+    pl_tables_unref(catalog->tables);
+    free(catalog->garbage);
+    free(catalog->codes);
+    *catalog = (struct pl_catalog){ 0 };
+}
+
+static void *duplicate(const void *array, size_t len)
+{
+    void *copy = malloc(len + 1); /* an empty array is copied too */
+
+    if (copy != NULL && len > 0)
+        memcpy(copy, array, len);
+    return copy;
+}
+
+int pl_catalog_copy(const struct pl_catalog *catalog, struct pl_catalog *out)
+{
+    struct pl_catalog copy = *catalog;
+
+    copy.garbage = duplicate(catalog->garbage, catalog->garbage_count * sizeof *catalog->garbage);
+    copy.codes = duplicate(catalog->codes, catalog->code_count * sizeof *catalog->codes);
+    if (copy.garbage == NULL || copy.codes == NULL) {
+        free(copy.garbage);
+        free(copy.codes);
+        return PL_ENOMEM;
+    }
+    copy.tables = pl_tables_ref(catalog->tables);
+    *out = copy;
+    return 0;
+}
+
+/* ---- in memory -------------------------------------------------------------------------------------- */
+
+/* Takes `tables`; NULL: there was no memory for them. */
+static int adopt_tables(struct pl_catalog *catalog, struct pl_tables *tables)
+{
+    if (tables == NULL)
+        return PL_ENOMEM;
+    pl_tables_unref(catalog->tables);
+    catalog->tables = tables;
+    return 0;
+}
+
+static int replace_tables(struct pl_catalog *catalog, uint32_t id, struct pl_table *table)
+{
+    if (table != NULL && table->backup.kind == PL_BACKUP_NONE &&
+        (catalog->limiters != NULL ? pl_limiters_share(catalog->limiters, table)
+                                   : pl_table_share(table, pl_tables_find_id(catalog->tables, id))) != 0)
+        return PL_ENOMEM;
+    return adopt_tables(catalog, pl_tables_with(catalog->tables, id, table));
+}
+
+static int remember_closed(struct pl_catalog *catalog, struct pl_table *table, int64_t closed_ms)
+{
+    return adopt_tables(catalog, pl_tables_with_closed(catalog->tables, table, closed_ms));
+}
+
+/* No other thread has seen `table` yet. */
+static int remember_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t hash)
+{
+    uint32_t table_id = table->id;
+    struct pl_code *codes;
+
+    table->code_hash = hash;
+    for (uint32_t i = 0; i < catalog->code_count; i++) {
+        if (catalog->codes[i].table_id == table_id) {
+            catalog->codes[i].hash = hash;
+            return 0;
+        }
+    }
+    codes = realloc(catalog->codes, (catalog->code_count + 1) * sizeof *codes);
+    if (codes == NULL)
+        return PL_ENOMEM;
+    codes[catalog->code_count++] = (struct pl_code){ .table_id = table_id, .hash = hash };
+    catalog->codes = codes;
+    return 0;
+}
+
+static int remember_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind)
+{
+    struct pl_garbage *garbage = realloc(catalog->garbage, (catalog->garbage_count + 1) * sizeof *garbage);
+
+    if (garbage == NULL)
+        return PL_ENOMEM;
+    garbage[catalog->garbage_count++] = (struct pl_garbage){ .id = id, .kind = kind };
+    catalog->garbage = garbage;
+    return 0;
+}
+
+void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool all_enforced,
+                          uint64_t now_ns)
+{
+    if (catalog->limiters != NULL) {
+        pl_limiters_provision(catalog->limiters, catalog->tables, group, all_enforced, now_ns);
+        return;
+    }
+    for (uint32_t i = 0; i < catalog->tables->count; i++)
+        pl_table_provision(catalog->tables->tables[i], all_enforced, now_ns);
+}
+
+uint64_t pl_catalog_code(const struct pl_catalog *catalog, uint32_t table_id)
+{
+    for (uint32_t i = 0; i < catalog->code_count; i++)
+        if (catalog->codes[i].table_id == table_id)
+            return catalog->codes[i].hash;
+    return 0;
+}
+
+/* ---- from the store --------------------------------------------------------------------------------- */
+
+/* A table behind a number, which is its code's hash or the time when its stream was closed. */
+static int read_table(struct pl_bytes value, uint64_t *number, struct pl_table **table)
+{
+    if (value.len < 8)
+        return PL_ECORRUPT;
+    *number = pl_get_le64(value.data);
+    return pl_table_decode(pl_bytes(value.data + 8, value.len - 8), table);
+}
+
+static int load_table(struct pl_catalog *catalog, uint32_t id, struct pl_bytes value)
+{
+    struct pl_table *table;
+    uint64_t code_hash;
+    int rc = read_table(value, &code_hash, &table);
+
+    if (rc != 0)
+        return rc;
+    rc = table->id != id ? PL_ECORRUPT : remember_code(catalog, table, code_hash);
+    if (rc == 0)
+        rc = replace_tables(catalog, id, table);
+    pl_table_unref(table);
+    return rc;
+}
+
+static int load_closed(struct pl_catalog *catalog, uint32_t id, struct pl_bytes value)
+{
+    struct pl_table *table;
+    uint64_t closed_ms;
+    int rc = read_table(value, &closed_ms, &table);
+
+    if (rc != 0)
+        return rc;
+    rc = table->stream_id != id ? PL_ECORRUPT : remember_closed(catalog, table, (int64_t)closed_ms);
+    pl_table_unref(table);
+    return rc;
+}
+
+static int load_features(struct pl_catalog *catalog, struct pl_bytes value)
+{
+    if (value.len != 4)
+        return PL_ECORRUPT;
+    if ((pl_get_le32(value.data) & ~pl_features_supported()) != 0)
+        return PL_EFORMAT;
+    catalog->features = pl_get_le32(value.data);
+    return 0;
+}
+
+static int load_record(struct pl_catalog *catalog, uint32_t id, struct pl_bytes value)
+{
+    struct pl_bytes rest = pl_bytes(value.data + 1, value.len == 0 ? 0 : value.len - 1);
+
+    switch (value.len == 0 ? 0 : value.data[0]) {
+    case RECORD_TABLE:
+        return load_table(catalog, id, rest);
+    case RECORD_GARBAGE:
+        return rest.len != 1 ? PL_ECORRUPT
+                             : remember_garbage(catalog, id, (enum pl_key_kind)(uint8_t)rest.data[0]);
+    case RECORD_CLOSED:
+        return load_closed(catalog, id, rest);
+    case RECORD_FEATURES:
+        return load_features(catalog, rest);
+    case RECORD_NEXT_ID:
+        if (rest.len != 4)
+            return PL_ECORRUPT;
+        catalog->next_id = pl_get_le32(rest.data);
+        return 0;
+    default:
+        return PL_ECORRUPT;
+    }
+}
+
+static int load_modules_hash(struct pl_catalog *catalog, struct pl_bytes value, struct pl_reason *why)
+{
+    if (value.len < 8)
+        return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of the Lua modules cannot be read");
+    catalog->modules_hash = pl_get_le64(value.data);
+    catalog->modules_bytes = value.len - 8;
+    return 0;
+}
+
+/* The table was loaded just before, so nobody else has seen it. An older release may have removed the index. */
+static int load_build(struct pl_catalog *catalog, uint32_t index_id, struct pl_bytes value,
+                      struct pl_reason *why)
+{
+    struct pl_fields in = { .rest = value };
+    struct pl_table *table = pl_tables_find_id(catalog->tables, pl_fields_take_u32(&in));
+    uint64_t code_hash = pl_fields_take_u64(&in);
+
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++) {
+        struct pl_index *index = &table->indexes[i];
+
+        if (index->id != index_id)
+            continue;
+        index->version = pl_fields_take_u32(&in);
+        index->rebuild_id = pl_fields_take_u32(&in);
+        index->is_rebuilding = pl_fields_take(&in, 1, index->rebuild_id != 0) == 1;
+        if (in.failed || in.rest.len > 0 || index->projection != PL_PROJECT_FUNCTION)
+            return pl_reason_set(why, PL_ECORRUPT, "the catalog's record of index %u cannot be read",
+                                 index_id);
+        return remember_code(catalog, table, code_hash);
+    }
+    return 0;
+}
+
+static int remember_version(struct pl_catalog *catalog, uint64_t version)
+{
+    int rc = replace_tables(catalog, 0, NULL);
+
+    if (rc == 0)
+        catalog->tables->catalog_version = version;
+    return rc;
+}
+
+int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
+                           struct pl_reason *why)
+{
+    int rc;
+
+    if (pl_bytes_equal(key, pl_catalog_modules_key()))
+        return load_modules_hash(catalog, value, why);
+    if (pl_bytes_equal(key, pl_catalog_version_key()))
+        return value.len == 8 ? remember_version(catalog, pl_get_le64(value.data))
+                              : pl_reason_set(why, PL_ECORRUPT, "the catalog's version cannot be read");
+    if (is_build_key(key))
+        return load_build(catalog, pl_get_be32(key.data + KEY_BYTES + 1), value, why);
+    if (key.len != KEY_BYTES)
+        return 0;
+    rc = load_record(catalog, pl_get_be32(key.data + 3), value);
+    if (rc == PL_ECORRUPT)
+        pl_reason_set(why, rc, "the catalog's record %u cannot be read", pl_get_be32(key.data + 3));
+    return rc;
+}
+
+int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, struct pl_reason *why)
+{
+    struct pl_bytes key, value;
+    uint8_t first[KEY_BYTES];
+    int rc = pl_snapshot_seek(snapshot, catalog_key(first, 0), &key, &value);
+
+    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(first, 3))) {
+        rc = pl_catalog_load_record(catalog, key, value, why);
+        if (rc == 0)
+            rc = pl_snapshot_next(snapshot, &key, &value);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+{
+    struct pl_table *table;
+    uint64_t code_hash;
+    int rc;
+
+    if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0 ||
+        value.data[0] != RECORD_TABLE)
+        return 0;
+    rc = read_table(pl_bytes(value.data + 1, value.len - 1), &code_hash, &table);
+    if (rc != 0)
+        return rc;
+    if (table->global != NULL) {
+        table->global->state = PL_GLOBAL_DETACHED;
+        table->global->is_dropped = false;
+        pl_buf_append_byte(out, RECORD_TABLE);
+        pl_fields_put(out, code_hash, 8);
+        pl_table_encode_base(table, out);
+        rc = pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+    }
+    pl_table_unref(table);
+    return rc;
+}
+
+int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out)
+{
+    struct pl_bytes value;
+    int rc = pl_snapshot_get(snapshot, pl_catalog_modules_key(), &value);
+
+    if (rc != 0)
+        return rc;
+    if (value.len < 8 || pl_get_le64(value.data) != pl_pack_hash(pl_bytes(value.data + 8, value.len - 8)))
+        return PL_ECORRUPT;
+    *out = pl_bytes(value.data + 8, value.len - 8);
+    return 0;
+}
+
+/* ---- changes ---------------------------------------------------------------------------------------- */
+
+static int put_record(struct pl_buf *change, uint32_t id, struct pl_buf *record)
+{
+    uint8_t key[KEY_BYTES];
+    int rc = pl_buf_status(record);
+
+    if (rc == 0)
+        pl_change_put(change, catalog_key(key, id), pl_buf_view(record));
+    pl_buf_deinit(record);
+    return rc != 0 ? rc : pl_buf_status(change);
+}
+
+static void put_build(struct pl_buf *change, const struct pl_table *table, const struct pl_index *index,
+                      uint64_t code_hash)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+    size_t begun = pl_change_begin_put(change, build_key(key, index->id));
+
+    pl_fields_put(change, table->id, 4);
+    pl_fields_put(change, code_hash, 8);
+    pl_fields_put(change, index->version, 4);
+    pl_fields_put(change, index->rebuild_id, 4);
+    pl_fields_put(change, index->is_rebuilding, 1);
+    pl_change_end_put(change, begun);
+}
+
+int pl_catalog_set_table(struct pl_catalog *catalog, struct pl_table *table, uint64_t code_hash,
+                         struct pl_buf *change)
+{
+    struct pl_buf record = { 0 };
+    bool is_rebuilding = false;
+    uint8_t hash[8];
+    int rc;
+
+    catalog->features |= pl_table_features(table);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        if (pl_index_has_build(&table->indexes[i]))
+            put_build(change, table, &table->indexes[i], code_hash);
+        is_rebuilding = is_rebuilding || table->indexes[i].is_rebuilding;
+    }
+    pl_put_le64(hash, is_rebuilding ? ~code_hash : code_hash);
+    pl_buf_append_byte(&record, RECORD_TABLE);
+    pl_buf_append(&record, hash, sizeof hash);
+    pl_table_encode_base(table, &record);
+    rc = put_record(change, table->id, &record);
+    if (rc == 0)
+        rc = remember_code(catalog, table, code_hash);
+    return rc != 0 ? rc : replace_tables(catalog, table->id, table);
+}
+
+int pl_catalog_set_modules(struct pl_catalog *catalog, struct pl_bytes packed, struct pl_buf *change)
+{
+    uint64_t hash = pl_pack_hash(packed);
+    uint8_t head[8];
+    size_t begun;
+
+    catalog->modules_hash = hash;
+    catalog->modules_bytes = packed.len;
+    pl_put_le64(head, hash);
+    begun = pl_change_begin_put(change, pl_catalog_modules_key());
+    pl_buf_append(change, head, sizeof head);
+    pl_buf_append_bytes(change, packed);
+    pl_change_end_put(change, begun);
+    return pl_buf_status(change);
+}
+
+int pl_catalog_set_version(struct pl_catalog *catalog, uint64_t version, struct pl_buf *change)
+{
+    uint8_t value[8];
+
+    pl_put_le64(value, version);
+    pl_change_put(change, pl_catalog_version_key(), pl_bytes(value, sizeof value));
+    return pl_buf_status(change) != 0 ? PL_ENOMEM : remember_version(catalog, version);
+}
+
+int pl_catalog_write_features(const struct pl_catalog *catalog, struct pl_buf *change)
+{
+    uint8_t key[KEY_BYTES], record[5] = { RECORD_FEATURES };
+
+    pl_put_le32(record + 1, catalog->features);
+    pl_change_put(change, catalog_key(key, FEATURES_ID), pl_bytes(record, sizeof record));
+    return pl_buf_status(change);
+}
+
+int pl_catalog_forget_table(struct pl_catalog *catalog, uint32_t id)
+{
+    for (uint32_t i = 0; i < catalog->code_count; i++)
+        if (catalog->codes[i].table_id == id)
+            catalog->codes[i--] = catalog->codes[--catalog->code_count];
+    return replace_tables(catalog, id, NULL);
+}
+
+int pl_catalog_add_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind,
+                           struct pl_buf *change)
+{
+    struct pl_buf record = { 0 };
+    int rc;
+
+    pl_buf_append_byte(&record, RECORD_GARBAGE);
+    pl_buf_append_byte(&record, (uint8_t)kind);
+    rc = put_record(change, id, &record);
+    return rc != 0 ? rc : remember_garbage(catalog, id, kind);
+}
+
+int pl_catalog_discard_index(struct pl_catalog *catalog, const struct pl_index *index, struct pl_buf *change)
+{
+    uint8_t key[BUILD_KEY_BYTES];
+
+    if (pl_index_has_build(index))
+        pl_change_delete(change, build_key(key, index->id));
+    return pl_catalog_add_garbage(catalog, index->id,
+                                  index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, change);
+}
+
+void pl_catalog_remove_garbage(struct pl_catalog *catalog, uint32_t id, struct pl_buf *change)
+{
+    uint8_t key[KEY_BYTES];
+
+    pl_change_delete(change, catalog_key(key, id));
+    for (uint32_t i = 0; i < catalog->garbage_count; i++) {
+        if (catalog->garbage[i].id != id)
+            continue;
+        catalog->garbage[i] = catalog->garbage[--catalog->garbage_count];
+        return;
+    }
+}
+
+int pl_catalog_close_stream(struct pl_catalog *catalog, struct pl_table *table, int64_t closed_ms,
+                            struct pl_buf *change)
+{
+    struct pl_buf record = { 0 };
+    uint8_t at[8];
+    int rc;
+
+    pl_put_le64(at, (uint64_t)closed_ms);
+    pl_buf_append_byte(&record, RECORD_CLOSED);
+    pl_buf_append(&record, at, sizeof at);
+    pl_table_encode_base(table, &record);
+    rc = put_record(change, table->stream_id, &record);
+    return rc != 0 ? rc : remember_closed(catalog, table, closed_ms);
+}
+
+/* The garbage record replaces the stream's record: both have the stream's id as their key. */
+int pl_catalog_forget_stream(struct pl_catalog *catalog, uint32_t stream_id, struct pl_buf *change)
+{
+    int rc = pl_catalog_add_garbage(catalog, stream_id, PL_KIND_STREAM, change);
+
+    return rc != 0 ? rc : adopt_tables(catalog, pl_tables_without_closed(catalog->tables, stream_id));
+}
+
+uint32_t pl_catalog_draw_id(struct pl_catalog *catalog, struct pl_buf *change)
+{
+    uint8_t key[KEY_BYTES], record[5] = { RECORD_NEXT_ID };
+    uint32_t id = catalog->next_id++;
+
+    pl_put_le32(record + 1, catalog->next_id);
+    pl_change_put(change, catalog_key(key, 0), pl_bytes(record, sizeof record));
+    return id;
+}
+
+bool pl_catalog_is_changed_by(struct pl_bytes change)
+{
+    struct pl_effect effect;
+
+    while (pl_change_take(&change, &effect) == 1)
+        if (effect.kind != PL_EFFECT_COUNT && effect.key.len > 2 && effect.key.data[2] == PL_KIND_CATALOG &&
+            !pl_bytes_equal(effect.key, pl_catalog_bookmark_key()))
+            return true;
+    return false;
+}

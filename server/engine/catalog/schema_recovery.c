@@ -1,0 +1,569 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/catalog/schema_recovery.h"
+
+#include "base/timestamp.h"
+#include "engine/catalog/schema.h"
+#include "engine/records/history.h"
+
+#include <stdio.h>
+
+#define NAME(bytes) (int)(bytes).len, (bytes).data
+
+enum {
+    TRIM_STEP_MS = 10 * 60 * 1000, /* each step is a change of the catalog */
+    HINT_BYTES = 128,
+};
+
+/* ---- tables that nobody has seen yet ------------------------------------------------------------------ */
+
+static int set_text(struct pl_table *table, struct pl_bytes *field, struct pl_bytes text)
+{
+    *field = pl_arena_copy(&table->arena, text);
+    return field->data == NULL ? PL_ENOMEM : 0;
+}
+
+static int copy_next_version(const struct pl_table *table, struct pl_table **out)
+{
+    int rc = pl_table_copy(table, out);
+
+    if (rc == 0)
+        (*out)->version++;
+    return rc;
+}
+
+/* Takes `table`, which may be NULL after a failure. Unless `rc` is 0, it is only returned. */
+static int store(struct pl_catalog *catalog, int rc, struct pl_table *table, struct pl_buf *change)
+{
+    if (rc == 0)
+        rc = pl_catalog_set_table(catalog, table, pl_catalog_code(catalog, table->id), change);
+    pl_table_unref(table);
+    return rc;
+}
+
+/* A backup stores nothing beside its items, and has no module. The rest of its definition only describes the source. */
+static int copy_for_backup(const struct pl_table *table, struct pl_table **out)
+{
+    struct pl_table *copy;
+    uint32_t kept = 0;
+    int rc = copy_next_version(table, &copy);
+
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i < copy->index_count; i++) {
+        struct pl_index index = copy->indexes[i];
+
+        index.id = 0;
+        index.state = PL_INDEX_ACTIVE;
+        if (index.projection != PL_PROJECT_FUNCTION)
+            copy->indexes[kept++] = index;
+    }
+    copy->index_count = kept;
+    copy->expiry_id = copy->stream_id = copy->collection_id = copy->versions_id = 0;
+    copy->trigger_count = copy->condition_count = copy->region_count = 0;
+    copy->expiry_filling = copy->versions_filling = copy->has_before_write = copy->deletion_protection =
+        false;
+    copy->module = (struct pl_bytes){ 0 };
+    copy->global = NULL;
+    *out = copy;
+    return 0;
+}
+
+/* ---- histories ---------------------------------------------------------------------------------------- */
+
+static void raise_floor(struct pl_table_history *history, int64_t restorable_ms)
+{
+    if (history->floor_ms <= restorable_ms)
+        history->floor_ms = restorable_ms + 1;
+}
+
+static void raise_start(struct pl_table_history *history, int64_t since_ms)
+{
+    if (history->since_ms < since_ms)
+        history->since_ms = since_ms;
+    raise_floor(history, history->since_ms);
+}
+
+static void begin_history(struct pl_catalog *catalog, struct pl_table *table, uint64_t version,
+                          struct pl_buf *change)
+{
+    if (table->history.id == 0)
+        table->history =
+            (struct pl_table_history){ .id = pl_catalog_draw_id(catalog, change), .since_version = version };
+}
+
+static bool has_unused_history(const struct pl_catalog *catalog, const struct pl_table *table)
+{
+    return table->history.id != 0 && table->recovery_days == 0 &&
+           pl_tables_find_reader(catalog->tables, table->id) == NULL;
+}
+
+static int end_history(struct pl_catalog *catalog, struct pl_table *table, struct pl_buf *change)
+{
+    uint32_t id = table->history.id;
+
+    table->history = (struct pl_table_history){ 0 };
+    return pl_catalog_add_garbage(catalog, id, PL_KIND_HISTORY, change);
+}
+
+int pl_schema_carry_over_recovery(struct pl_catalog *catalog, const struct pl_table *current,
+                                  struct pl_table *table, int64_t now_ms, struct pl_buf *change)
+{
+    uint32_t days = table->recovery_days, days_before = current == NULL ? 0 : current->recovery_days;
+
+    table->history = current == NULL ? (struct pl_table_history){ 0 } : current->history;
+    if (current != NULL && current->origin.source_id != 0) {
+        table->origin = current->origin;
+        if (set_text(table, &table->origin.table_name, current->origin.table_name) != 0)
+            return PL_ENOMEM;
+    }
+    if (days != 0 && days != days_before) {
+        begin_history(catalog, table, current == NULL ? 1 : current->version + 1, change);
+        raise_start(&table->history, now_ms - (days < days_before ? days : days_before) * PL_DAY_MS);
+    }
+    return has_unused_history(catalog, table) ? end_history(catalog, table, change) : 0;
+}
+
+bool pl_schema_shortens_recovery(const struct pl_catalog *before, const struct pl_catalog *after)
+{
+    for (uint32_t i = 0; i < before->tables->count && after->next_id == before->next_id; i++) {
+        const struct pl_table *old = before->tables->tables[i],
+                              *new = pl_tables_find(after->tables, old->name);
+
+        if (new != NULL &&new->recovery_days < old->recovery_days)
+            return true;
+    }
+    return false;
+}
+
+/* ---- dropping ----------------------------------------------------------------------------------------- */
+
+/* The garbage record replaces the table's record: both have the table's id as their key. */
+static int erase(struct pl_catalog *catalog, const struct pl_table *table, struct pl_buf *change)
+{
+    struct pl_table_origin origin = table->origin; /* the table may be freed below */
+    int rc = pl_catalog_add_garbage(catalog, table->id, PL_KIND_ITEM, change);
+
+    if (rc == 0 && table->history.id != 0)
+        rc = pl_catalog_add_garbage(catalog, table->history.id, PL_KIND_HISTORY, change);
+    if (rc == 0)
+        rc = pl_catalog_forget_table(catalog, table->id);
+    return rc != 0 || origin.fill_id == 0 ? rc : pl_schema_end_restore(catalog, origin, change);
+}
+
+static int erase_when_unread(struct pl_catalog *catalog, const struct pl_table *table, struct pl_buf *change)
+{
+    struct pl_table *remains = NULL;
+    int rc;
+
+    if (pl_tables_find_reader(catalog->tables, table->id) == NULL)
+        return erase(catalog, table, change);
+    rc = copy_for_backup(table, &remains);
+    if (rc == 0)
+        remains->backup = (struct pl_table_backup){ .kind = PL_BACKUP_REMAINS };
+    return store(catalog, rc, remains, change);
+}
+
+int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
+                            struct pl_buf *change)
+{
+    char name[PL_TABLE_NAME_MAX + sizeof "$DeletedTableBackup"];
+    struct pl_table *backup;
+    int rc;
+
+    if (table->recovery_days == 0)
+        return erase_when_unread(catalog, table, change);
+    rc = copy_for_backup(table, &backup);
+    if (rc != 0)
+        return rc;
+    backup->backup = (struct pl_table_backup){ .kind = PL_BACKUP_SYSTEM,
+                                               .table_id = table->id,
+                                               .created_ms = now_ms,
+                                               .expires_ms = now_ms + table->recovery_days * PL_DAY_MS };
+    snprintf(name, sizeof name, "%.*s$DeletedTableBackup", NAME(table->name));
+    return store(catalog, set_text(backup, &backup->backup.name, pl_str(name)), backup, change);
+}
+
+int pl_schema_end_restore(struct pl_catalog *catalog, struct pl_table_origin origin, struct pl_buf *change)
+{
+    const struct pl_table *source = pl_tables_find_stored(catalog->tables, origin.source_id);
+    struct pl_table *next = NULL;
+    int rc = pl_catalog_add_garbage(catalog, origin.fill_id, PL_KIND_RESTORE, change);
+
+    if (rc != 0 || source == NULL)
+        return rc;
+    if (source->backup.kind == PL_BACKUP_REMAINS)
+        return erase_when_unread(catalog, source, change);
+    if (!has_unused_history(catalog, source))
+        return 0;
+    rc = copy_next_version(source, &next);
+    if (rc == 0)
+        rc = end_history(catalog, next, change);
+    return store(catalog, rc, next, change);
+}
+
+/* ---- as time passes ----------------------------------------------------------------------------------- */
+
+static bool has_expired(const struct pl_table *backup, int64_t now_ms)
+{
+    return backup->backup.kind == PL_BACKUP_SYSTEM && backup->backup.expires_ms <= now_ms;
+}
+
+static bool begins_before_window(const struct pl_table *table, int64_t now_ms)
+{
+    return table->backup.kind == PL_BACKUP_NONE && table->recovery_days != 0 &&
+           table->history.since_ms < pl_recovery_window(table, now_ms).earliest_ms;
+}
+
+bool pl_schema_recovery_is_due(const struct pl_tables *tables, int64_t now_ms)
+{
+    const struct pl_table *table;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (has_expired(table, now_ms) || begins_before_window(table, now_ms - TRIM_STEP_MS))
+            return true;
+    return false;
+}
+
+int pl_schema_age_recovery(struct pl_catalog *catalog, int64_t now_ms, struct pl_buf *change)
+{
+    struct pl_tables *before = pl_tables_ref(catalog->tables);
+    const struct pl_table *table;
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && (table = pl_tables_stored_at(before, i)) != NULL; i++) {
+        struct pl_table *next = NULL;
+
+        if (has_expired(table, now_ms)) {
+            rc = erase_when_unread(catalog, table, change);
+        } else if (begins_before_window(table, now_ms)) {
+            rc = pl_table_copy(table, &next); /* it keeps its version, because no request is affected */
+            if (rc == 0)
+                raise_start(&next->history, pl_recovery_window(table, now_ms).earliest_ms);
+            rc = store(catalog, rc, next, change);
+        }
+    }
+    pl_tables_unref(before);
+    return rc;
+}
+
+/* ---- requests ----------------------------------------------------------------------------------------- */
+
+struct recovery {
+    struct pl_catalog *catalog;
+    const struct pl_writer *writer;
+    struct pl_operation *op;
+    const struct pl_recovery_request *request;
+    int64_t now_ms, tolerance_ms;
+    struct pl_buf *change;
+};
+
+int pl_schema_check_restored(const struct pl_table *table, struct pl_reason *why)
+{
+    if (table->origin.fill_id == 0)
+        return 0;
+    return pl_reason_set(why, PL_EINUSE,
+                         "the table %.*s is being restored: wait until it is active, or drop it",
+                         NAME(table->name));
+}
+
+static int check_name(const struct recovery *r, const char *what)
+{
+    if (pl_table_name_is_valid(r->request->name))
+        return 0;
+    return pl_operation_refuse(r->op, PL_EINVALID,
+                               "the name of a %s has 3 to 255 of the characters a-z A-Z 0-9 _ . -", what);
+}
+
+static int refuse_table(const struct recovery *r)
+{
+    return pl_operation_refuse(r->op, PL_ENOTABLE, "Table not found: %.*s", NAME(r->op->asked.table_name));
+}
+
+static int refuse_backup(const struct recovery *r)
+{
+    return pl_operation_refuse(r->op, PL_ENOBACKUP, "Backup not found: %u", r->request->backup_id);
+}
+
+/* `target` has the rest of its origin. A user's backup never changes, so it needs no cut. */
+static int cut(const struct recovery *r, const struct pl_table *source, struct pl_table *target)
+{
+    struct pl_table_origin *origin = &target->origin;
+    struct pl_table *next;
+    int rc = set_text(target, &origin->table_name, source->name);
+
+    origin->fill_id = pl_catalog_draw_id(r->catalog, r->change);
+    origin->source_id = source->id;
+    if (rc != 0 || source->backup.kind == PL_BACKUP_USER)
+        return rc;
+    rc = copy_next_version(source, &next);
+    if (rc != 0)
+        return rc;
+    origin->cut_version = next->version;
+    begin_history(r->catalog, next, next->version, r->change);
+    raise_floor(&next->history, origin->at_ms);
+    return store(r->catalog, 0, next, r->change);
+}
+
+static int check_backup_count(const struct recovery *r)
+{
+    const struct pl_tables *tables = r->catalog->tables;
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < tables->backup_count; i++)
+        count += tables->backups[i]->backup.kind == PL_BACKUP_USER;
+    if (count < PL_BACKUPS_MAX)
+        return 0;
+    return pl_operation_refuse(r->op, PL_ELIMIT, "a database keeps at most %d backups: delete some first",
+                               PL_BACKUPS_MAX);
+}
+
+static int reply_with_id(struct pl_operation *op, uint32_t id)
+{
+    char text[sizeof "{\"backup\":4294967295}"];
+
+    snprintf(text, sizeof text, "{\"backup\":%u}", id);
+    op->reply.position = id;
+    op->reply.text = pl_arena_copy(&op->arena, pl_str(text));
+    return op->reply.text.data == NULL ? PL_ENOMEM : 0;
+}
+
+static int create_backup(const struct recovery *r)
+{
+    const struct pl_table *source = pl_tables_find(r->catalog->tables, r->op->asked.table_name);
+    struct pl_table *backup;
+    int rc = check_name(r, "backup");
+
+    if (rc != 0 || source == NULL)
+        return rc != 0 ? rc : refuse_table(r);
+    rc = pl_schema_check_restored(source, pl_operation_why(r->op));
+    if (rc == 0)
+        rc = check_backup_count(r);
+    if (rc == 0)
+        rc = copy_for_backup(source, &backup);
+    if (rc != 0)
+        return rc;
+    backup->id = pl_catalog_draw_id(r->catalog, r->change);
+    backup->recovery_days = 0;
+    backup->history = (struct pl_table_history){ 0 };
+    backup->origin = (struct pl_table_origin){ .at_ms = r->now_ms };
+    backup->backup =
+        (struct pl_table_backup){ .kind = PL_BACKUP_USER, .table_id = source->id, .created_ms = r->now_ms };
+    rc = set_text(backup, &backup->backup.name, r->request->name);
+    if (rc == 0)
+        rc = cut(r, source, backup);
+    if (rc == 0)
+        rc = reply_with_id(r->op, backup->id);
+    return store(r->catalog, rc, backup, r->change);
+}
+
+/* Permissions go by the table's name, so a backup of another table is not found. NULL: there is none. */
+static const struct pl_table *find_backup(const struct recovery *r)
+{
+    const struct pl_table *backup = pl_tables_find_backup(r->catalog->tables, r->request->backup_id);
+    struct pl_bytes name = r->op->asked.table_name;
+
+    return backup != NULL && (name.len == 0 || pl_bytes_equal(name, backup->name)) ? backup : NULL;
+}
+
+static int delete_backup(const struct recovery *r)
+{
+    const struct pl_table *backup = find_backup(r), *reader;
+
+    if (backup == NULL)
+        return refuse_backup(r);
+    reader = pl_tables_find_reader(r->catalog->tables, backup->id);
+    if (reader != NULL && reader->backup.kind == PL_BACKUP_NONE)
+        return pl_operation_refuse(
+            r->op, PL_EBACKUPINUSE,
+            "Backup is being used to restore the table %.*s: wait until that is active, or drop it",
+            NAME(reader->name));
+    return erase_when_unread(r->catalog, backup, r->change);
+}
+
+/* The end of an error's sentence. It is empty unless a dropped table with the same name has the time that was asked for. */
+static const char *point_to_dropped(char hint[HINT_BYTES], const struct recovery *r, struct pl_bytes name)
+{
+    const struct pl_tables *tables = r->catalog->tables;
+
+    for (uint32_t i = tables->backup_count; r->request->has_time && i-- > 0;) {
+        const struct pl_table *backup = tables->backups[i];
+        struct pl_recovery_window window = pl_recovery_window(backup, r->now_ms);
+
+        if (backup->backup.kind != PL_BACKUP_SYSTEM || !pl_bytes_equal(backup->name, name) ||
+            r->request->at_ms < window.earliest_ms || r->request->at_ms > window.latest_ms)
+            continue;
+        snprintf(hint, HINT_BYTES,
+                 ". A dropped table of that name has this time: use RECOVERY RESTORE with BACKUP %u AT %lld",
+                 backup->id, (long long)r->request->at_ms);
+        return hint;
+    }
+    return "";
+}
+
+static int check_time(const struct recovery *r, const struct pl_table *source)
+{
+    const struct pl_recovery_request *request = r->request;
+    struct pl_recovery_window window = pl_recovery_window(source, r->now_ms);
+    int64_t beyond_ms = source->backup.kind == PL_BACKUP_NONE ? 1 + r->tolerance_ms : 0;
+    char earliest[PL_TIMESTAMP_BYTES], latest[PL_TIMESTAMP_BYTES], asked[PL_TIMESTAMP_BYTES],
+        hint[HINT_BYTES];
+
+    if (source->backup.kind == PL_BACKUP_USER)
+        return request->has_time
+                   ? pl_operation_refuse(r->op, PL_ERESTORETIME,
+                                         "this backup has only the state in which it was created")
+                   : 0;
+    if (source->recovery_days == 0)
+        return pl_operation_refuse(r->op, PL_ENORECOVERY,
+                                   "Point in time recovery is not enabled for table '%.*s'%s",
+                                   NAME(source->name), point_to_dropped(hint, r, source->name));
+    if (!request->has_time ||
+        (request->at_ms >= window.earliest_ms && request->at_ms <= window.latest_ms + beyond_ms))
+        return 0;
+    pl_timestamp_format(window.earliest_ms, earliest);
+    pl_timestamp_format(window.latest_ms, latest);
+    pl_timestamp_format(request->at_ms, asked);
+    return pl_operation_refuse(
+        r->op, PL_ERESTORETIME, "the table %.*s can be restored to times from %s to %s, but not to %s%s",
+        NAME(source->name), earliest, latest, asked, point_to_dropped(hint, r, source->name));
+}
+
+/* A later time in the source's history comes from a wrong clock. */
+static int64_t newest_possible_ms(const struct recovery *r, const struct pl_table *source)
+{
+    const struct pl_history_clock *clock = &r->writer->evaluator->history;
+    bool is_ahead = clock->ahead_since_ms != 0 && pl_history_clock_is_ahead(clock, r->now_ms);
+    int64_t at_ms = is_ahead && clock->ahead_since_ms < r->now_ms ? clock->ahead_since_ms : r->now_ms;
+
+    return source->backup.kind == PL_BACKUP_SYSTEM && source->backup.created_ms < at_ms
+               ? source->backup.created_ms
+               : at_ms;
+}
+
+/*
+ * After a clock was far ahead, the history has times that have not come yet, and all later writes get such times too. A restore
+ * would undo them all. They began at an unknown moment after the last write with a plausible time.
+ */
+static int check_clock(const struct recovery *r, const struct pl_table *source)
+{
+    int64_t limit_ms = newest_possible_ms(r, source) + PL_HISTORY_AHEAD_MS_MAX;
+    int64_t plausible_ms = source->history.since_ms, ahead_ms = 0;
+    char plausible[PL_TIMESTAMP_BYTES], ahead[PL_TIMESTAMP_BYTES];
+
+    for (uint32_t p = 0; p < r->writer->partition_count; p++) {
+        struct pl_history_walk walk = { r->writer->view->snapshot, source->history.id, (uint16_t)p };
+        int rc = pl_history_seek_before(&walk, UINT64_MAX);
+
+        if (rc == 0 && walk.record.stored.at_ms > limit_ms) {
+            ahead_ms = walk.record.stored.at_ms > ahead_ms ? walk.record.stored.at_ms : ahead_ms;
+            rc = pl_history_seek_time(&walk, limit_ms);
+        }
+        if (rc == 0 && walk.record.stored.at_ms > plausible_ms)
+            plausible_ms = walk.record.stored.at_ms;
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+    }
+    if (ahead_ms == 0 || r->request->at_ms <= plausible_ms)
+        return 0;
+    pl_timestamp_format(plausible_ms, plausible);
+    pl_timestamp_format(ahead_ms, ahead);
+    return pl_operation_refuse(r->op, PL_ERESTORETIME,
+                               "a clock was wrong, and writes to the table %.*s have times up to %s: restore "
+                               "the latest state, or a time up to %s",
+                               NAME(source->name), ahead, plausible);
+}
+
+/* These would take the restore's writes for those of clients. */
+static int check_patched(const struct recovery *r, const struct pl_table *source,
+                         const struct pl_table *target)
+{
+    if (target->ttl_attribute.len > 0 || target->stream != PL_STREAM_OFF || target->region_count > 0 ||
+        target->recovery_days != 0)
+        return pl_operation_refuse(
+            r->op, PL_EINVALID,
+            "ttl, stream, regions, recovery_days: set these when the restored table is active");
+    return pl_schema_check_keys(source, target, true, pl_operation_why(r->op));
+}
+
+static int define_base(const struct pl_table *source, struct pl_table **out, struct pl_reason *why)
+{
+    static const char unrestored[] = "{\"dynamodb\":{\"tags\":null,\"stream_ms\":null,\"replicas\":null}}";
+    struct pl_table *copy;
+    int rc = copy_for_backup(source, &copy);
+
+    if (rc != 0)
+        return rc;
+    copy->ttl_attribute = (struct pl_bytes){ 0 };
+    copy->stream = PL_STREAM_OFF;
+    copy->recovery_days = 0;
+    rc = pl_schema_patch(copy, pl_str(copy->dynamodb.len > 0 ? unrestored : "{}"), out, why);
+    pl_table_unref(copy);
+    return rc;
+}
+
+/* `*out` may be set after a failure too. */
+static int define_target(const struct recovery *r, const struct pl_table *source, struct pl_table **out)
+{
+    struct pl_bytes patch = r->request->patch.len > 0 ? r->request->patch : pl_str("{}");
+    struct pl_table *base;
+    int rc = define_base(source, &base, pl_operation_why(r->op));
+
+    if (rc != 0)
+        return rc;
+    rc = pl_schema_patch(base, patch, out, pl_operation_why(r->op));
+    pl_table_unref(base);
+    if (rc == 0)
+        rc = check_patched(r, source, *out);
+    return rc != 0 ? rc : set_text(*out, &(*out)->name, r->request->name);
+}
+
+static struct pl_table_origin origin_of(const struct recovery *r, const struct pl_table *source)
+{
+    int64_t latest_ms = source->backup.kind == PL_BACKUP_NONE ? r->now_ms : source->backup.created_ms;
+
+    return (struct pl_table_origin){
+        .is_timed = r->request->has_time,
+        .at_ms = r->request->has_time ? r->request->at_ms : latest_ms,
+        .backup_created_ms = r->request->backup_id != 0 ? source->backup.created_ms : 0,
+    };
+}
+
+static int restore(const struct recovery *r)
+{
+    const struct pl_table *source =
+        r->request->backup_id != 0 ? find_backup(r)
+                                   : pl_tables_find_recoverable(r->catalog->tables, r->op->asked.table_name);
+    struct pl_table *target = NULL;
+    int rc = check_name(r, "table");
+
+    if (rc != 0)
+        return rc;
+    if (source == NULL)
+        return r->request->backup_id != 0 ? refuse_backup(r) : refuse_table(r);
+    rc = check_time(r, source);
+    if (rc == 0 && r->request->has_time)
+        rc = check_clock(r, source);
+    if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
+        rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
+    if (rc == 0)
+        rc = define_target(r, source, &target);
+    if (rc == 0) {
+        target->origin = origin_of(r, source);
+        rc = cut(r, source, target);
+    }
+    if (rc == 0)
+        rc = pl_schema_create(r->catalog, target, 0, r->now_ms, r->change, pl_operation_why(r->op));
+    pl_table_unref(target);
+    return rc;
+}
+
+int pl_schema_recover(struct pl_catalog *catalog, const struct pl_writer *writer, struct pl_operation *op,
+                      int64_t tolerance_ms, struct pl_buf *change)
+{
+    struct recovery r = { catalog,      writer, op, op->asked.recovery, pl_clock_wall_ms(writer->clock),
+                          tolerance_ms, change };
+
+    if (r.request->action == PL_RECOVERY_CREATE_BACKUP)
+        return create_backup(&r);
+    return r.request->action == PL_RECOVERY_DELETE_BACKUP ? delete_backup(&r) : restore(&r);
+}

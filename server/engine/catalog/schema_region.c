@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/catalog/schema_region.h"
+
+#include "base/text.h"
+#include "engine/catalog/schema.h"
+#include "engine/catalog/schema_recovery.h"
+#include "model/region_request.h"
+
+#include <stdlib.h>
+
+#define NAME(bytes) (int)(bytes).len, (bytes).data
+
+static bool is_founder(const struct pl_global *global)
+{
+    return global != NULL && global->own != 0 && global->own == global->founder;
+}
+
+/* `global` is NULL for a local table. Appends nothing if the table has that state. */
+static int set_global(struct pl_catalog *next, const struct pl_table *current, const struct pl_global *global,
+                      struct pl_buf *change)
+{
+    struct pl_table *table;
+    bool is_same = true;
+    int rc = pl_table_copy(current, &table);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_schema_copy_global(table, global);
+    if (global == NULL)
+        table->versions_id = 0;
+    else if (table->versions_id == 0)
+        table->versions_id = pl_catalog_draw_id(next, change);
+    table->versions_filling =
+        is_founder(global) && (current->versions_filling || !is_founder(current->global));
+    if (rc == 0)
+        rc = pl_schema_compare(current, table, &is_same);
+    if (rc == 0 && table->versions_id == 0 && current->versions_id != 0)
+        rc = pl_catalog_add_garbage(next, current->versions_id, PL_KIND_VERSION, change);
+    table->version++;
+    if (rc == 0 && !is_same)
+        rc = pl_catalog_set_table(next, table, pl_catalog_code(next, table->id), change);
+    pl_table_unref(table);
+    return rc;
+}
+
+/* A table that has never been active has no writes of its own, so it leaves at once. */
+int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *table, struct pl_buf *change)
+{
+    struct pl_global global = *table->global;
+    struct pl_incarnation *list = calloc(global.incarnation_count, sizeof *list);
+    int rc;
+
+    if (list == NULL)
+        return PL_ENOMEM;
+    global.state = global.state >= PL_GLOBAL_ACTIVE ? PL_GLOBAL_LEAVING : PL_GLOBAL_DETACHED;
+    global.is_dropped = true;
+    for (uint32_t i = 0; i < global.incarnation_count; i++) {
+        list[i] = global.incarnations[i];
+        if (list[i].id == global.own && global.state == PL_GLOBAL_DETACHED)
+            list[i].is_removed = true;
+    }
+    global.incarnations = list;
+    rc = set_global(next, table, &global, change);
+    free(list);
+    return rc;
+}
+
+static bool names_region(const struct pl_table *table, struct pl_bytes region)
+{
+    for (uint32_t i = 0; table != NULL && i < table->region_count; i++)
+        if (pl_bytes_equal(table->regions[i], region))
+            return true;
+    return false;
+}
+
+/* `list` is the value of --regions. */
+static struct pl_bytes closest_region(struct pl_bytes name, struct pl_bytes own, const char *list)
+{
+    struct pl_bytes closest = own;
+
+    while (*list != '\0') {
+        struct pl_bytes other = pl_bytes_trim(pl_bytes(list, strcspn(list, "=,")));
+
+        if (pl_text_distance(name, other) < pl_text_distance(name, closest))
+            closest = other;
+        list += strcspn(list, ",");
+        list += *list == ',';
+    }
+    return closest;
+}
+
+int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
+                            struct pl_bytes own, const char *list, struct pl_reason *why)
+{
+    for (uint32_t t = 0; list != NULL && t < after->count; t++) {
+        const struct pl_table *table = after->tables[t];
+
+        for (uint32_t i = 0; i < table->region_count; i++) {
+            struct pl_bytes name = table->regions[i], closest = closest_region(name, own, list);
+            struct pl_bytes place = table->module.len > 0 ? table->module : table->name;
+
+            if (pl_bytes_equal(name, closest) || names_region(pl_tables_find(before, table->name), name))
+                continue;
+            if (pl_text_distance(name, closest) > 2)
+                return pl_reason_set(why, PL_EINVALID, "%.*s: there is no region %.*s in --regions",
+                                     NAME(place), NAME(name));
+            return pl_reason_set(why, PL_EINVALID,
+                                 "%.*s: there is no region %.*s in --regions: did you mean %.*s?",
+                                 NAME(place), NAME(name), NAME(closest));
+        }
+    }
+    return 0;
+}
+
+int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_bytes own,
+                            struct pl_buf *change)
+{
+    static const struct pl_global undecided = { .state = PL_GLOBAL_JOINING };
+    struct pl_tables *before = pl_tables_ref(next->tables);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < before->count && rc == 0; i++) {
+        const struct pl_table *table = before->tables[i];
+
+        if (table->id >= first_id && names_region(table, own) && table->global == NULL)
+            rc = set_global(next, table, &undecided, change);
+    }
+    pl_tables_unref(before);
+    return rc;
+}
+
+/* ---- the requests ------------------------------------------------------------------------------------- */
+
+struct alteration {
+    struct pl_catalog *next;
+    struct pl_region_request request;
+    int64_t now_ms;
+    struct pl_buf *change;
+    struct pl_reason *why;
+};
+
+/* Gives the table in `next` the request's state. */
+static int finish(struct alteration *a)
+{
+    struct pl_table *table = pl_table_ref(pl_tables_find(a->next->tables, a->request.table));
+    int rc = set_global(a->next, table, a->request.global, a->change);
+
+    pl_table_unref(table);
+    return rc;
+}
+
+static int check_name(struct alteration *a, const struct pl_table *definition)
+{
+    if (pl_bytes_equal(definition->name, a->request.table))
+        return 0;
+    return pl_reason_set(a->why, PL_EINVALID, "table: expected %.*s", NAME(a->request.table));
+}
+
+static int create(struct alteration *a)
+{
+    struct pl_table *definition;
+    int rc = pl_schema_parse(a->request.definition, &definition, a->why);
+
+    if (rc != 0)
+        return rc;
+    rc = check_name(a, definition);
+    if (rc == 0)
+        rc = pl_schema_create(a->next, definition, 0, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc != 0 ? rc : finish(a);
+}
+
+static int patch(struct alteration *a, const struct pl_table *table)
+{
+    struct pl_table *definition;
+    int rc;
+
+    if (table->module.len > 0)
+        return pl_reason_set(a->why, PL_EINVALID, "the table %.*s is defined by %.*s", NAME(table->name),
+                             NAME(table->module));
+    rc = pl_schema_patch(table, a->request.definition, &definition, a->why);
+    if (rc != 0)
+        return rc;
+    rc = check_name(a, definition);
+    if (rc == 0)
+        rc = pl_schema_alter(a->next, table, definition, 0, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc;
+}
+
+static int set(struct alteration *a, const struct pl_table *table)
+{
+    int rc;
+
+    if (table->global != NULL && table->global->own != 0 && table->global->own != a->request.global->own)
+        return pl_reason_set(a->why, PL_EINVALID, "%.*s must be emptied before it gets another incarnation",
+                             NAME(table->name));
+    rc = a->request.definition.len > 0 ? patch(a, table) : 0;
+    return rc != 0 ? rc : finish(a);
+}
+
+/* Make a copy of a table the definition of a new one. pl_schema_create() draws all ids again. */
+static void forget_data(struct pl_table *table)
+{
+    table->global = NULL;
+    table->versions_id = 0;
+    table->versions_filling = false;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        table->indexes[i].state = PL_INDEX_ACTIVE;
+        table->indexes[i].rebuild_id = 0;
+        table->indexes[i].is_rebuilding = false;
+    }
+}
+
+static int empty(struct alteration *a, const struct pl_table *table)
+{
+    uint64_t code_hash = pl_catalog_code(a->next, table->id);
+    struct pl_table *definition;
+    int rc = pl_table_copy(table, &definition);
+
+    if (rc != 0)
+        return rc;
+    forget_data(definition);
+    rc = pl_schema_discard(a->next, table, a->now_ms, a->change);
+    if (rc == 0)
+        rc = pl_schema_create(a->next, definition, code_hash, a->now_ms, a->change, a->why);
+    pl_table_unref(definition);
+    return rc != 0 ? rc : finish(a);
+}
+
+int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int64_t now_ms,
+                           struct pl_buf *change)
+{
+    struct alteration a = { .next = next, .now_ms = now_ms, .change = change, .why = pl_operation_why(op) };
+    const struct pl_table *table = pl_tables_find(next->tables, op->asked.table_name);
+    int rc = pl_region_request_read(op, &a.request);
+
+    if (rc != 0)
+        return rc;
+    if (a.request.global == NULL && a.request.kind <= PL_REGION_EMPTY)
+        return pl_reason_set(a.why, PL_EINVALID, "the request has no global state");
+    if (a.request.kind == PL_REGION_CREATE)
+        return create(&a);
+    if (table == NULL)
+        return PL_ENOTABLE;
+    if (table->id != a.request.table_id || table->version != a.request.table_version)
+        return pl_reason_set(a.why, PL_EINUSE, "%.*s has changed meanwhile", NAME(table->name));
+    if (pl_schema_check_restored(table, a.why) != 0)
+        return PL_EINUSE;
+    if (a.request.kind == PL_REGION_KEEP)
+        return set_global(next, table, NULL, change);
+    if (a.request.kind == PL_REGION_DROP)
+        return pl_schema_discard(next, table, now_ms, change);
+    return a.request.kind == PL_REGION_SET ? set(&a, table) : empty(&a, table);
+}

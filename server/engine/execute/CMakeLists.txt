@@ -1,0 +1,20 @@
+add_library(pl_engine_execute STATIC
+  admission.c
+  commit.c
+  dead_letter.c
+  evaluate.c
+  expiry.c
+  index.c
+  invalidations.c
+  lock.c
+  lock_table.c
+  prepare.c
+  prepare_request.c
+  prepare_transaction.c
+  prepare_walk.c
+  read.c
+  read_set.c
+  region_plan.c
+  region_read.c
+  transact.c)
+target_link_libraries(pl_engine_execute PUBLIC pl_engine_script pl_engine_records)

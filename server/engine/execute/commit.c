@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/commit.h"
+
+#include <stdio.h>
+
+void pl_request_set_actor(struct pl_operation *request, enum pl_actor actor, uint8_t cascade_depth)
+{
+    request->asked.actor = actor;
+    request->asked.cascade_depth = cascade_depth;
+    for (uint32_t i = 0; i < request->child_count; i++)
+        pl_request_set_actor(&request->children[i], actor, cascade_depth);
+}
+
+const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op, int rc)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].reply.rc != 0 || (rc == PL_ENOTABLE && op->children[i].plan.table == NULL))
+            return &op->children[i];
+    return op;
+}
+
+static const char *action_of(enum pl_operation_name name)
+{
+    switch (name) {
+    case PL_OP_PUT:
+        return "put to ";
+    case PL_OP_UPDATE:
+        return "update of ";
+    case PL_OP_DELETE:
+        return "delete from ";
+    case PL_OP_GET:
+        return "get from ";
+    case PL_OP_QUERY:
+        return "query of ";
+    case PL_OP_SCAN:
+        return "scan of ";
+    default:
+        return "";
+    }
+}
+
+int pl_commit_explain(const struct pl_operation *request, struct pl_call_site site, int rc,
+                      struct pl_reason *why)
+{
+    struct pl_bytes table =
+        request->plan.table != NULL ? request->plan.table->name : request->asked.table_name;
+    char at[PL_REASON_MAX] = "";
+
+    if (site.line > 0)
+        snprintf(at, sizeof at, "%.*s:%u: ", (int)site.file.len, site.file.data, site.line);
+    return pl_reason_set(why, rc, "%s%s%.*s%s%s", at, action_of(request->name), (int)table.len,
+                         table.len > 0 ? table.data : "", table.len > 0 ? ": " : "",
+                         pl_reason_text(request->reply.why, rc));
+}

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_COMMIT_H
+#define PL_PARTITION_COMMIT_H
+
+#include "engine/execute/lock.h"
+#include "engine/execute/read_set.h"
+
+/**
+ * What a function transaction (node/procedure/runner.h) asks of the shard, in `plan.commit` of the operation.
+ *
+ * A commit is a CALL, COMMIT or UPDATE_PROGRESS whose children are the buffered writes, in order. The shard
+ * looks up the token, validates the read set (PL_ECONFLICT), and makes the writes in one change.
+ *
+ * A DRY_RUN evaluates one request on top of buffered writes, and stores nothing. It is answered at once, even
+ * if it saw writes that are not yet durable: its items join the read set, and the commit waits for them.
+ */
+struct pl_commit {
+    struct pl_bytes reads; /* the entries of a read set */
+    uint64_t seed;
+    int failure;         /* not 0: the function has failed. This is the reply if the read set is valid */
+    const char *message; /* of `failure` */
+    struct pl_dry_run *dry_run;
+    bool exceeds_limit; /* out: the writes are too large, or their hooks too slow, for one transaction */
+
+    /* With several groups. */
+    bool awaits_indexes; /* answer only when the index entries that this group has queued are delivered */
+    /* The caller counts the conflicts, and hands the rest from one run's commit to the next. Zeroes for the first run. */
+    struct pl_commit_history {
+        uint32_t conflicts;
+        struct pl_priority priority;
+        struct pl_lock_id reservation; /* of what the last run has read (lock_table.h) */
+    } history;
+};
+
+struct pl_dry_run {
+    /*
+     * Buffered writes of the request's items, in order. Each becomes *final*: a PUT of the item that it
+     * produced, or a DELETE. If one is refused, the DRY_RUN fails.
+     */
+    struct pl_operation **writes;
+    uint32_t write_count;
+    struct pl_operation *request; /* prepared; gets its own reply */
+    /* Out, if the request writes: each part's item afterwards, in that part's arena. NULL bytes: absent. */
+    struct pl_item *images;
+    struct pl_read_set *read_set;
+    /* With several groups: each part's item as its owner has it, with NULL bytes if it is absent. Otherwise NULL. */
+    const struct pl_item *stored;
+};
+
+/** The operations on single items that `request` consists of: its children, or else itself. */
+static inline struct pl_operation *pl_request_parts(struct pl_operation *request, uint32_t *count)
+{
+    *count = request->child_count > 0 ? request->child_count : 1;
+    return request->child_count > 0 ? request->children : request;
+}
+
+/** Mark the request and its children, for their stream records. */
+void pl_request_set_actor(struct pl_operation *request, enum pl_actor actor, uint8_t cascade_depth);
+
+/** The child that made `op` fail with `rc`, or `op` itself if none did. */
+const struct pl_operation *pl_commit_find_refused(const struct pl_operation *op, int rc);
+
+/** Write "orders.lua:12: put to Ledger: " and the request's own error message to `why`. Returns `rc`. */
+int pl_commit_explain(const struct pl_operation *request, struct pl_call_site site, int rc,
+                      struct pl_reason *why);
+
+#endif

@@ -1,0 +1,661 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/evaluate.h"
+
+#include "engine/execute/admission.h"
+#include "engine/execute/expiry.h"
+#include "engine/execute/index.h"
+#include "engine/execute/prepare.h"
+#include "engine/execute/region_plan.h"
+#include "engine/records/change.h"
+#include "engine/records/collection.h"
+#include "engine/records/history.h"
+#include "engine/records/stream.h"
+#include "engine/records/version.h"
+#include "engine/script/sentence.h"
+
+void pl_evaluator_deinit(struct pl_evaluator *evaluator)
+{
+    pl_arena_deinit(&evaluator->arena);
+    pl_buf_deinit(&evaluator->new_bytes);
+    pl_buf_deinit(&evaluator->script_bytes);
+    pl_buf_deinit(&evaluator->scratch);
+    pl_buf_deinit(&evaluator->change);
+}
+
+/*
+ * A write, in the order of judge():
+ *
+ *     admit ─▸ find_old ─▸ test_condition ─▸ make_new ─▸ test_named_condition ─▸ run_before_write ─▸ check_size
+ *                                                            write_effects ◂─ return_values ◂─┘
+ *
+ * Each step returns 0 or the reason for a refusal, which ends the write with an empty change. The effects are the
+ * item, its count, index entries, the size of its collection, its expiry, its history, its version and the stream record,
+ * in this order. A version from another region goes straight from find_old to write_effects.
+ */
+struct write {
+    struct pl_evaluator *evaluator;
+    struct pl_operation *op;
+    const struct pl_table *table;
+    struct pl_table_script *script;
+    bool has_old, has_new;
+    struct pl_item old, new;
+    struct pl_capacity used;         /* by the table's indexes */
+    const struct pl_intent *intent;  /* that is resolved; usually NULL */
+    struct received_write *received; /* from another region; usually NULL */
+};
+
+struct received_write {
+    const struct pl_received *version;
+    struct pl_version_work work;
+    struct pl_stored_version before;
+    bool has_before, is_conflict;
+    uint32_t *left_out;
+};
+
+/* It was acknowledged elsewhere, so no limit may refuse it. */
+static bool is_decided(const struct write *w)
+{
+    return w->intent != NULL || w->received != NULL;
+}
+
+/* ---- capacity --------------------------------------------------------------------------------------- */
+
+/* Deletions by the service itself are free. */
+static bool is_free(const struct write *w)
+{
+    return w->op->asked.actor == PL_ACTOR_EXPIRY;
+}
+
+static int admit(struct write *w)
+{
+    if (w->table->global != NULL &&
+        pl_version_admit(w->table, w->op->name != PL_OP_CONDITION_CHECK, &w->evaluator->why) != 0)
+        return PL_EREGION;
+    return is_free(w) ? 0 : pl_admission_write(w->table, &w->evaluator->clock, &w->evaluator->why);
+}
+
+static int admit_to_indexes(struct write *w)
+{
+    return is_free(w) ? 0
+                      : pl_admission_indexes(w->table, &w->used, &w->evaluator->clock, &w->evaluator->why);
+}
+
+/* ---- the stored item and the condition -------------------------------------------------------------- */
+
+static int find_old(struct write *w)
+{
+    int rc = pl_place_get(&w->op->plan.place, &w->evaluator->view, &w->old);
+
+    w->has_old = rc == 0;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* Copy the item: the reply lives longer than the evaluation and the page. */
+static int reply_with(struct write *w, struct pl_item item)
+{
+    struct pl_bytes copy = pl_arena_copy(&w->op->arena, item.bytes);
+
+    if (copy.data == NULL)
+        return PL_ENOMEM;
+    w->op->reply.has_item = true;
+    w->op->reply.item = (struct pl_item){ .bytes = copy, .size_bytes = item.size_bytes };
+    return 0;
+}
+
+static int condition_failed(struct write *w)
+{
+    if (w->op->asked.return_old_on_failure && w->has_old && reply_with(w, w->old) != 0)
+        return PL_ENOMEM;
+    return PL_ECONDITION;
+}
+
+/* The deletion was decided a while ago. Since then the item may have got a later expiry, or be gone. */
+static bool has_expired(const struct write *w)
+{
+    return w->has_old && pl_expiry_is_due(w->table, w->old, pl_clock_wall_ms(&w->evaluator->clock));
+}
+
+static int test_condition(struct write *w)
+{
+    if (w->op->asked.actor == PL_ACTOR_EXPIRY)
+        return has_expired(w) ? 0 : PL_ECONDITION;
+    if (w->op->plan.condition == NULL ||
+        pl_condition_test(w->op->plan.condition, w->has_old ? &w->old : NULL))
+        return 0;
+    return condition_failed(w);
+}
+
+static int test_named_condition(struct write *w)
+{
+    struct pl_operation *op = w->op;
+    bool holds = false;
+    int rc;
+
+    if (op->asked.condition_name.len == 0)
+        return 0;
+    if (w->script == NULL) {
+        pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "the module with the condition @%.*s is not loaded",
+                      (int)op->asked.condition_name.len, op->asked.condition_name.data);
+        return pl_sentence_name_table(&w->evaluator->why, w->table);
+    }
+    rc = pl_script_condition_named(w->script, op->asked.condition_name, w->has_old ? &w->old : NULL,
+                                   w->has_new ? &w->new : NULL, op->asked.condition_args, &holds,
+                                   &w->evaluator->why);
+    if (rc != 0)
+        return rc;
+    return holds ? 0 : condition_failed(w);
+}
+
+/* ---- the new item ----------------------------------------------------------------------------------- */
+
+static int make_updated(struct write *w)
+{
+    struct pl_operation *op = w->op;
+    struct pl_evaluator *e = w->evaluator;
+
+    if (!w->has_old && op->plan.update != NULL && !pl_update_creates(op->plan.update))
+        return 0; /* REMOVE and DELETE alone create nothing */
+    if (op->plan.update == NULL) {
+        w->has_new = true;
+        w->new = w->has_old ? w->old : op->asked.item;
+        return 0;
+    }
+    w->has_new = true;
+    pl_buf_clear(&e->new_bytes);
+    return pl_update_apply(op->plan.update, w->has_old ? w->old : op->asked.item, !w->has_old, &e->arena,
+                           &e->new_bytes, &w->new, &w->evaluator->why);
+}
+
+static int make_new(struct write *w)
+{
+    switch (w->op->name) {
+    case PL_OP_PUT:
+        w->has_new = true;
+        w->new = w->op->asked.item;
+        return 0;
+    case PL_OP_UPDATE:
+        return make_updated(w);
+    case PL_OP_CONDITION_CHECK:
+        w->has_new = w->has_old;
+        w->new = w->old;
+        return 0;
+    default:
+        return 0;
+    }
+}
+
+/* A script may change everything but the key: with another key the item would be stored at the wrong place. */
+static int check_key_kept(struct write *w)
+{
+    struct pl_buf pk = { 0 }, tail = { 0 };
+    bool kept = pl_key_schema_encode(&w->table->keys, w->new, &pk, &tail, NULL) == PL_KEY_WHOLE &&
+                pl_bytes_equal(pl_buf_view(&pk), w->op->plan.pk) &&
+                pl_bytes_equal(pl_buf_view(&tail), w->op->plan.tail);
+    bool whole = pl_buf_status(&pk) == 0 && pl_buf_status(&tail) == 0;
+
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&tail);
+    if (!whole)
+        return PL_ENOMEM;
+    return kept
+               ? 0
+               : pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "before_write must not change the item's key");
+}
+
+static int run_before_write(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+    bool unchanged = true;
+    int rc;
+
+    if (!w->table->has_before_write || w->op->plan.is_final || w->op->asked.actor == PL_ACTOR_RAW ||
+        (!w->has_new && !w->has_old))
+        return 0;
+    if (w->op->asked.actor == PL_ACTOR_EXPIRY)
+        return 0; /* as in DynamoDB, no condition keeps an expired item; otherwise it would be asked again and again */
+    if (w->script == NULL) {
+        pl_reason_set(&e->why, PL_ESCRIPT, "the table's module with before_write is not loaded");
+        return pl_sentence_name_table(&e->why, w->table);
+    }
+    pl_buf_clear(&e->script_bytes);
+    rc = pl_script_before_write(w->script, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL,
+                                &e->arena, &e->script_bytes, &w->new, &unchanged, &w->evaluator->why);
+    if (rc != 0 || unchanged)
+        return rc;
+    return check_key_kept(w);
+}
+
+static int refuse_size(struct write *w)
+{
+    return pl_reason_set(&w->evaluator->why, PL_EINVALID, "%s",
+                         w->op->name == PL_OP_UPDATE
+                             ? "Item size to update has exceeded the maximum allowed size"
+                             : "Item size has exceeded the maximum allowed size");
+}
+
+static int check_size(struct write *w)
+{
+    return w->has_new && w->new.size_bytes > PL_ITEM_SIZE_MAX ? refuse_size(w) : 0;
+}
+
+/*
+ * An item's entries in local indexes are stored with it and count as part of it. An item that became too
+ * large because an index was made later may stay, but not grow.
+ */
+static int check_size_with_entries(struct write *w, struct pl_index_local_bytes local)
+{
+    uint64_t before = local.before + (w->has_old ? w->old.size_bytes : 0);
+    uint64_t after = local.after + (w->has_new ? w->new.size_bytes : 0);
+
+    return after > PL_ITEM_SIZE_MAX && after > before ? refuse_size(w) : 0;
+}
+
+/* ---- the effects ------------------------------------------------------------------------------------ */
+
+static bool changes_nothing(const struct write *w)
+{
+    if (w->has_old != w->has_new)
+        return false;
+    return !w->has_old || pl_bytes_equal(w->old.bytes, w->new.bytes);
+}
+
+/*
+ * A trigger must get all records since its declaration, and compares their times with that. So a clock that
+ * was set back must not make a record look older than the declaration.
+ */
+static int64_t record_ms(const struct write *w)
+{
+    int64_t at_ms = pl_clock_wall_ms(&w->evaluator->clock);
+
+    for (uint32_t i = 0; i < w->table->trigger_count; i++)
+        if (w->table->triggers[i].created_ms > at_ms)
+            at_ms = w->table->triggers[i].created_ms;
+    return at_ms;
+}
+
+static void tell_stream(struct write *w, struct pl_stream_origin origin)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_stream_write write = { .table = w->table,
+                                     .partition = w->op->plan.partition,
+                                     .old = w->has_old ? &w->old : NULL,
+                                     .new = w->has_new ? &w->new : NULL,
+                                     .actor = w->op->asked.actor,
+                                     .cascade_depth = w->op->asked.cascade_depth,
+                                     .origin = origin };
+
+    write.sequence = pl_sequences_draw(e->sequences, w->op->plan.partition);
+    write.at_ms = record_ms(w);
+    pl_stream_append(&write, &e->change);
+}
+
+/* A transaction that was prepared before the history began has no record in any group, so each restore has all of it. */
+static void write_history(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_history_record record = { .committed.version =
+                                            w->intent != NULL ? w->intent->table_version : w->table->version,
+                                        .has_old = w->has_old,
+                                        .old = w->old,
+                                        .pk = w->op->plan.pk,
+                                        .tail = w->op->plan.tail };
+
+    if (record.committed.version < w->table->history.since_version)
+        return;
+    record.committed.at_ms = pl_history_clock_draw(&e->history, &e->clock);
+    record.stored = (struct pl_history_stamp){ e->history.last_ms, w->table->version };
+    record.sequence = pl_sequences_draw(e->sequences, w->op->plan.partition);
+    pl_history_append(&e->change, w->op->plan.partition, w->table->history.id, &record);
+}
+
+static int locate_version(struct write *w, struct pl_version_work *out)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    *out = (struct pl_version_work){ &e->view, w->table, e->partition_count, &e->arena };
+    return pl_version_locate_at(out, w->op->plan.pk, w->op->plan.tail, w->op->plan.place);
+}
+
+/* Store the version, with a stream record if the item has changed or a conflict must be reported. */
+static int store_version(struct write *w, const struct pl_version_work *work,
+                         const struct pl_stored_version *before, const struct pl_version *version)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_stored_version after = { *version, pl_sequences_draw(e->sequences, work->partition) };
+    bool is_conflict = w->received != NULL && w->received->is_conflict;
+    int rc = pl_version_replace(work, before, &after, w->received != NULL ? w->received->version->source : 0,
+                                &e->scratch, &e->change);
+
+    if (rc == 0 && w->table->stream_id != 0 && (is_conflict || !changes_nothing(w))) {
+        struct pl_stream_origin origin = pl_version_origin(w->table->global, version);
+
+        origin.is_conflict = is_conflict;
+        tell_stream(w, origin);
+    }
+    return rc != 0 ? rc : pl_buf_status(&e->change);
+}
+
+static int write_version(struct write *w)
+{
+    const struct received_write *received = w->received;
+    struct pl_version version = { .is_deleted = !w->has_new,
+                                  .actor = w->op->asked.actor,
+                                  .cascade_depth = w->op->asked.cascade_depth };
+    struct pl_stored_version stored;
+    const struct pl_stored_version *before;
+    struct pl_version_work work;
+    int rc;
+
+    if (received != NULL)
+        return store_version(w, &received->work, received->has_before ? &received->before : NULL,
+                             &received->version->row.version);
+    rc = locate_version(w, &work);
+    if (rc == 0)
+        rc = pl_version_get(&work, w->has_old, &stored);
+    before = rc == 0 ? &stored : NULL;
+    if (rc == 0 || rc == PL_ENOTFOUND)
+        rc = pl_version_make(&work, before, pl_clock_wall_ms(&w->evaluator->clock), &version);
+    return rc != 0 ? rc : store_version(w, &work, before, &version);
+}
+
+static struct pl_collection_work collection_work(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+
+    return (struct pl_collection_work){ .view = &e->view,
+                                        .partition_count = e->partition_count,
+                                        .table = w->table,
+                                        .bytes_max = is_decided(w) ? 0 : e->collection_bytes_max,
+                                        .arena = &e->arena,
+                                        .scratch = &e->scratch,
+                                        .change = &e->change };
+}
+
+static int update_collection(struct write *w)
+{
+    struct pl_collection_work work = collection_work(w);
+    int rc;
+
+    if (w->table->collection_id == 0)
+        return 0;
+    if (w->evaluator->routes != NULL && w->evaluator->routes->epochs[w->op->plan.partition] == 0)
+        return 0; /* a dry run of another group's item */
+    rc = pl_collection_update(&work, w->op->plan.pk, &w->op->reply.collection_bytes);
+    w->op->reply.has_collection = rc == 0;
+    return rc == PL_COLLECTION_UNCOUNTED ? 0 : rc;
+}
+
+/* Nothing changes, but the reply shows the collection's size. */
+static int tell_collection(struct write *w)
+{
+    struct pl_collection_work work = collection_work(w);
+    int rc;
+
+    if (w->table->collection_id == 0)
+        return 0;
+    rc = pl_collection_size(&work, w->op->plan.pk, &w->op->reply.collection_bytes);
+    w->op->reply.has_collection = rc == 0;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int write_effects(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+    struct pl_index_work work = { .view = &e->view,
+                                  .partition_count = e->partition_count,
+                                  .table = w->table,
+                                  .script = w->script,
+                                  .by_update = w->op->name == PL_OP_UPDATE,
+                                  .arena = &e->arena,
+                                  .scratch = &e->scratch,
+                                  .change = &e->change,
+                                  .capacity = &w->used,
+                                  .routes = e->routes,
+                                  .partition = w->op->plan.partition,
+                                  .results = e->intents,
+                                  .resolved = w->intent != NULL ? &w->intent->results : NULL };
+    int64_t old_bytes = w->has_old ? w->old.size_bytes : 0, new_bytes = w->has_new ? w->new.size_bytes : 0;
+    struct pl_index_local_bytes local;
+    int rc;
+
+    rc = pl_place_set(&w->op->plan.place, &e->view, w->has_new ? &w->new : NULL, &e->scratch, &e->change);
+    if (rc != 0)
+        return rc;
+    pl_change_count(&e->change, w->op->plan.partition, w->table->id,
+                    (int64_t)w->has_new - (int64_t)w->has_old, new_bytes - old_bytes);
+    if (w->table->index_count > 0 && w->table->backup.kind == PL_BACKUP_NONE) {
+        work.left_out = w->received != NULL ? w->received->left_out : NULL;
+        rc = pl_index_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL, &local,
+                             &w->evaluator->why);
+        if (rc == 0 && !is_decided(w))
+            rc = check_size_with_entries(w, local);
+        if (rc == 0 && !is_decided(w))
+            rc = admit_to_indexes(w);
+        if (rc == 0)
+            rc = update_collection(w);
+        if (rc != 0)
+            return rc;
+    }
+    if (w->table->expiry_id != 0) {
+        rc = pl_expiry_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL);
+        if (rc != 0)
+            return rc;
+    }
+    if (w->table->history.id != 0)
+        write_history(w);
+    if (w->table->global != NULL)
+        return write_version(w);
+    if (w->table->stream_id != 0)
+        tell_stream(w, (struct pl_stream_origin){ 0 });
+    return pl_buf_status(&e->change);
+}
+
+/* In a global table even a write that changes nothing gets a timestamp. Otherwise an earlier write elsewhere would beat it. */
+static int write_decided(struct write *w)
+{
+    if (!changes_nothing(w))
+        return write_effects(w);
+    return w->table->global != NULL ? write_version(w) : 0;
+}
+
+/* The effects of a prepare are dropped. They only show that the write keeps all limits. */
+static int write_intent(struct write *w)
+{
+    struct pl_buf *intents = w->evaluator->intents;
+    size_t begun = pl_intent_begin(intents, w->op, w->table, w->has_new ? &w->new : NULL);
+    int rc = changes_nothing(w) ? 0 : write_effects(w);
+
+    pl_fields_end_sized(intents, begun);
+    return rc != 0 ? rc : pl_buf_status(intents);
+}
+
+/* An update that creates nothing gets no timestamp, because it must not delete what another region has put. After a dry
+ * run it has the name DELETE. */
+static int write_unchanged(struct write *w)
+{
+    int rc = tell_collection(w);
+
+    if (rc != 0 || w->table->global == NULL || (w->op->plan.update != NULL && !w->has_new))
+        return rc;
+    return w->evaluator->intents == NULL ? write_version(w) : write_intent(w);
+}
+
+/* ---- the reply -------------------------------------------------------------------------------------- */
+
+static int return_paths(struct write *w, struct pl_item item)
+{
+    struct pl_item out;
+    struct pl_buf buf = { 0 };
+    int rc;
+
+    if (w->op->plan.update == NULL)
+        return 0;
+    rc = pl_update_returned(w->op->plan.update, item, &w->evaluator->arena, &buf, &out);
+    if (rc == 0 && out.bytes.len > 0)
+        rc = reply_with(w, out);
+    pl_buf_deinit(&buf);
+    return rc;
+}
+
+static int return_values(struct write *w)
+{
+    if (w->op->asked.walk.select == PL_SELECT_COUNT)
+        w->op->reply.count = w->has_old;
+    switch (w->op->asked.returns) {
+    case PL_RETURN_ALL_OLD:
+        return w->has_old ? reply_with(w, w->old) : 0;
+    case PL_RETURN_ALL_NEW:
+        return w->has_new ? reply_with(w, w->new) : 0;
+    case PL_RETURN_UPDATED_OLD:
+        return w->has_old ? return_paths(w, w->old) : 0;
+    case PL_RETURN_UPDATED_NEW:
+        return w->has_new ? return_paths(w, w->new) : 0;
+    default:
+        return 0;
+    }
+}
+
+static int judge(struct write *w)
+{
+    int rc = admit(w);
+
+    if (rc == 0)
+        rc = find_old(w);
+    if (rc == 0)
+        rc = test_condition(w);
+    if (rc == 0)
+        rc = make_new(w);
+    if (rc == 0)
+        rc = test_named_condition(w);
+    if (rc != 0 || w->op->name == PL_OP_CONDITION_CHECK)
+        return rc;
+    rc = run_before_write(w);
+    if (rc == 0)
+        rc = check_size(w);
+    if (rc == 0)
+        rc = return_values(w);
+    if (rc != 0 || changes_nothing(w))
+        return rc != 0 ? rc : write_unchanged(w);
+    return w->evaluator->intents == NULL ? write_effects(w) : write_intent(w);
+}
+
+/*
+ * The cost follows the larger image. A refusal costs by the stored item, and by the one that would have
+ * replaced it, if that is known. Without a stored item it costs one unit. Returns `rc`, or PL_ENOMEM.
+ */
+static int tell_cost(const struct write *w, int rc)
+{
+    struct pl_capacity *capacity = &w->op->reply.capacity;
+    uint64_t before = w->has_old ? w->old.size_bytes : 0, after = w->has_new ? w->new.size_bytes : 0;
+
+    *capacity = (struct pl_capacity){ .writes = true };
+    if (is_free(w))
+        return rc;
+    if (rc == 0) {
+        *capacity = w->used;
+        capacity->table_halves = pl_capacity_write(before, after);
+        return pl_capacity_keep(capacity, &w->op->arena);
+    }
+    if (w->op->name == PL_OP_PUT && !w->has_new)
+        after = w->op->asked.item.size_bytes;
+    capacity->table_halves =
+        pl_capacity_write(before, w->has_old && !w->op->asked.failure_costs_old ? after : 0);
+    return rc;
+}
+
+int pl_evaluate(struct pl_evaluator *evaluator, struct pl_operation *op, const struct pl_table *table,
+                struct pl_table_script *script)
+{
+    struct write w = { .evaluator = evaluator,
+                       .op = op,
+                       .table = table,
+                       .script = script,
+                       .used = { .indexes = evaluator->used, .writes = true } };
+    int rc;
+
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    evaluator->why.text[0] = '\0';
+    op->reply.rc = 0;
+    rc = tell_cost(&w, judge(&w));
+    if (rc == 0)
+        return 0;
+    pl_buf_clear(&evaluator->change);
+    return pl_operation_fail(op, rc, &evaluator->why);
+}
+
+int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *intent,
+                       const struct pl_table *table, struct pl_table_script *script)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, table->id, evaluator->partition_count };
+    struct pl_operation op = { .name = intent->has_item ? PL_OP_PUT : PL_OP_DELETE,
+                               .asked = { .actor = intent->actor, .cascade_depth = intent->cascade_depth },
+                               .plan = {
+                                   .pk = intent->pk, .tail = intent->tail, .partition = intent->partition } };
+    struct write w = { .evaluator = evaluator,
+                       .op = &op,
+                       .table = table,
+                       .script = script,
+                       .has_new = intent->has_item,
+                       .new = intent->item,
+                       .intent = intent };
+    int rc;
+
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    rc = pl_place_make(&op.plan.place, &space, intent->pk, intent->tail, &evaluator->arena);
+    if (rc == 0)
+        rc = find_old(&w);
+    return rc != 0 ? rc : write_decided(&w);
+}
+
+/* A lost delete is no conflict. */
+static bool is_conflict(const struct pl_version *loser, const struct pl_version *winner, uint64_t own)
+{
+    return loser->at.incarnation == own && !loser->is_deleted && !pl_version_builds_on(winner, loser->at);
+}
+
+int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_received *received,
+                         const struct pl_table *table, struct pl_table_script *script,
+                         struct pl_region_result *counts)
+{
+    const struct pl_version *version = &received->row.version;
+    struct pl_operation op = { .name = version->is_deleted ? PL_OP_DELETE : PL_OP_PUT,
+                               .asked = { .actor = version->actor, .cascade_depth = version->cascade_depth },
+                               .plan = { .pk = received->pk,
+                                         .tail = received->tail,
+                                         .place = received->place,
+                                         .partition = pl_get_be16(received->place.key.data) } };
+    struct received_write r = { .version = received, .left_out = &counts->left_out };
+    struct write w = { .evaluator = evaluator,
+                       .op = &op,
+                       .table = table,
+                       .script = script,
+                       .has_new = !version->is_deleted,
+                       .new = received->row.item,
+                       .received = &r };
+    int rc;
+
+    pl_arena_reset(&evaluator->arena);
+    pl_buf_clear(&evaluator->change);
+    evaluator->why.text[0] = '\0';
+    rc = find_old(&w);
+    if (rc == 0)
+        rc = locate_version(&w, &r.work);
+    if (rc == 0)
+        rc = pl_version_get(&r.work, w.has_old, &r.before);
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    r.has_before = rc == 0;
+    if (r.has_before && pl_timestamp_compare(version->at, r.before.version.at) <= 0)
+        return 0;
+    r.is_conflict = r.has_before && is_conflict(&r.before.version, version, table->global->own);
+    rc = write_decided(&w);
+    counts->conflicts += rc == 0 && r.is_conflict;
+    return rc;
+}
+
+int pl_evaluate_find(struct pl_evaluator *evaluator, const struct pl_operation *op, struct pl_item *out)
+{
+    return pl_place_get(&op->plan.place, &evaluator->view, out);
+}

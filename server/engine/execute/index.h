@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_INDEX_H
+#define PL_PARTITION_INDEX_H
+
+#include "engine/records/outbox.h"
+#include "engine/script/script.h"
+#include "model/operation.h"
+
+/**
+ * What a write does to its table's indexes. An entry holds the index's keys, the item's own keys and the
+ * projected attributes. It exists only when the item has every key attribute of the index.
+ *
+ *     item before ──▸ entry before ┐
+ *                                  ├──▸ nothing, put, delete, or delete and put
+ *     item after  ──▸ entry after  ┘
+ *
+ * A Lua function that projects is called once, when the item is written: a second call may give another
+ * result, or fail. So the place of its entry is stored under the item's own key (kind INDEX_PLACE), as an
+ * item of the index's and the table's key attributes.
+ */
+struct pl_index_work {
+    const struct pl_write_view *view;
+    uint32_t partition_count;
+    const struct pl_table *table;
+    struct pl_table_script *script; /* NULL: no index of the table has a function */
+    bool by_update;                 /* an UPDATE made the item, which has other sentences */
+    struct pl_arena *arena;         /* scratch that lives as long as the evaluation */
+    struct pl_buf *scratch;
+    struct pl_buf *change;        /* receives the effects */
+    struct pl_capacity *capacity; /* the sum that receives what they cost */
+
+    /* In a ring. Zeroes: every entry is written directly, and every function is called. */
+    const struct pl_outbox_routes *routes;
+    uint16_t partition;     /* of the item */
+    struct pl_buf *results; /* a prepare: receives the results of the functions (lock.h) */
+    const struct pl_bytes
+        *resolved;         /* a resolve: those results. An index that cannot take the item leaves it out */
+    struct pl_buf *queued; /* private */
+
+    uint32_t *
+        left_out; /* a write from another region: counts the indexes that cannot take the item, and leave it out */
+};
+
+/** The size of the entries that an item has in its table's local indexes, before and after a write. */
+struct pl_index_local_bytes {
+    uint64_t before, after;
+};
+
+/** Either item may be NULL, not both. All indexes of the table. */
+int pl_index_update(const struct pl_index_work *work, const struct pl_item *before,
+                    const struct pl_item *after, struct pl_index_local_bytes *local, struct pl_reason *why);
+
+/** The size of the entries that `item` would have in the local indexes of `table` that no function computes. */
+uint64_t pl_index_local_bytes_of(const struct pl_table *table, struct pl_item item);
+
+/**
+ * One index's entry for an existing item, for a backfill: put unless it is there already. PL_EINVALID,
+ * PL_ESCRIPT: the index cannot take the item, and `why` gives the reason.
+ */
+int pl_index_fill(const struct pl_index_work *work, const struct pl_index *index, const struct pl_item *item,
+                  struct pl_reason *why);
+
+/**
+ * For a rebuild: replace the item's stored entry by the one that the function computes now, or remove it if `is_left_out`.
+ * Fails as pl_index_fill(), and then has added no effects.
+ */
+int pl_index_replace(const struct pl_index_work *work, const struct pl_index *index,
+                     const struct pl_item *item, bool is_left_out, struct pl_reason *why);
+
+/** An entry: where it stands and what it holds. */
+struct pl_index_entry {
+    struct pl_place place;
+    struct pl_item item;
+    bool has_only_keys; /* a function has made it, and the rest is in another group */
+};
+
+/**
+ * The entry that `item` has in `index`. 0, PL_ENOTFOUND when it has none, or why it cannot
+ * have one. Everything in `out` lives in `work->arena`.
+ */
+int pl_index_entry_of(const struct pl_index_work *work, const struct pl_index *index,
+                      const struct pl_item *item, struct pl_index_entry *out, struct pl_reason *why);
+
+/**
+ * The entry that is stored in `index` for `item`. PL_ENOTFOUND when there is none. PL_ECORRUPT: its place is
+ * stored, but it is not there.
+ */
+int pl_index_entry_stored(const struct pl_index_work *work, const struct pl_index *index,
+                          const struct pl_item *item, struct pl_index_entry *out);
+
+/** The message for an update that gives an index's key attribute a value that cannot be a key. Returns PL_EINVALID. */
+int pl_index_update_failure(enum pl_key_found found, const struct pl_key_attribute *bad,
+                            struct pl_reason *why);
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/lock_table.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+enum { BUCKETS = 4096 };
+
+struct pl_lock_table {
+    size_t request_count;
+    struct pl_lock *buckets[BUCKETS];
+
+    /* For readers on other threads. */
+    atomic_bool is_incomplete;
+    atomic_uint write_locks[BUCKETS];
+};
+
+struct pl_lock_request *pl_lock_request_new(struct pl_bytes keys, struct pl_priority priority)
+{
+    struct pl_lock_request *request =
+        calloc(1, sizeof *request + keys.len / PL_LOCK_KEY_BYTES * sizeof request->locks[0]);
+    struct pl_fields in = { .rest = keys };
+    struct pl_lock_key key;
+
+    if (request == NULL)
+        return NULL;
+    request->priority = priority;
+    while (pl_lock_key_take(&in, &key))
+        request->locks[request->count++] = (struct pl_lock){ .request = request, .key = key };
+    return request;
+}
+
+struct pl_lock_table *pl_lock_table_new(void)
+{
+    return calloc(1, sizeof(struct pl_lock_table));
+}
+
+bool pl_lock_table_is_empty(const struct pl_lock_table *table)
+{
+    return table->request_count == 0;
+}
+
+/* ---- conflicts ---------------------------------------------------------------------------------------- */
+
+static bool overlap(const struct pl_lock_key *a, const struct pl_lock_key *b)
+{
+    return a->pk_hash == b->pk_hash &&
+           (a->item_hash == b->item_hash || a->item_hash == 0 || b->item_hash == 0);
+}
+
+static bool is_own_reservation(const struct pl_lock *wanted, const struct pl_lock *other)
+{
+    const struct pl_priority *own = &wanted->request->priority, *its = &other->request->priority;
+
+    return other->key.mode == PL_LOCK_RESERVE && other->request->is_held && own->time_ms == its->time_ms &&
+           own->serial == its->serial;
+}
+
+static bool is_reserved(const struct pl_lock *wanted, const struct pl_lock *bucket)
+{
+    for (const struct pl_lock *other = bucket; other != NULL; other = other->next)
+        if (overlap(&wanted->key, &other->key) && is_own_reservation(wanted, other))
+            return true;
+    return false;
+}
+
+static bool modes_conflict(enum pl_lock_mode wanted, enum pl_lock_mode other, bool other_is_older)
+{
+    if (other == PL_LOCK_RESERVE)
+        return wanted == PL_LOCK_RESERVE || (wanted == PL_LOCK_WRITE && other_is_older);
+    return wanted == PL_LOCK_WRITE || other == PL_LOCK_WRITE;
+}
+
+static enum pl_lock_verdict check_lock(const struct pl_lock *wanted, const struct pl_lock *bucket)
+{
+    const struct pl_lock_request *request = wanted->request;
+    bool passes_waiters = request->is_plain_read || (!request->holds_nothing && is_reserved(wanted, bucket));
+    enum pl_lock_verdict verdict = PL_LOCK_FREE;
+
+    for (const struct pl_lock *other = bucket; other != NULL; other = other->next) {
+        bool is_older = pl_priority_is_older(other->request->priority, request->priority);
+
+        if (!overlap(&wanted->key, &other->key) ||
+            !modes_conflict(wanted->key.mode, other->key.mode, is_older) ||
+            (other->request->is_held ? is_own_reservation(wanted, other) : !is_older || passes_waiters))
+            continue;
+        other->request->is_awaited = true;
+        if (request->holds_nothing)
+            return PL_LOCK_WAIT;
+        if (is_older)
+            return PL_LOCK_DIE;
+        verdict = PL_LOCK_WAIT;
+    }
+    return verdict;
+}
+
+enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
+                                         const struct pl_lock_request *request)
+{
+    enum pl_lock_verdict worst = PL_LOCK_FREE;
+
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        enum pl_lock_verdict verdict = check_lock(lock, table->buckets[lock->key.pk_hash % BUCKETS]);
+
+        worst = verdict > worst ? verdict : worst;
+    }
+    return worst;
+}
+
+bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place)
+{
+    struct pl_lock_key key = pl_lock_key_of(place, PL_LOCK_WRITE);
+
+    for (const struct pl_lock *other = table->buckets[key.pk_hash % BUCKETS]; other != NULL;
+         other = other->next)
+        if (other->request->is_held && overlap(&key, &other->key))
+            return true;
+    return false;
+}
+
+/* ---- adding and removing ------------------------------------------------------------------------------ */
+
+void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request)
+{
+    for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        lock->at = &table->buckets[lock->key.pk_hash % BUCKETS];
+        lock->next = *lock->at;
+        if (lock->next != NULL)
+            lock->next->at = &lock->next;
+        *lock->at = lock;
+        if (request->is_held && lock->key.mode == PL_LOCK_WRITE)
+            atomic_fetch_add(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
+    }
+    table->request_count++;
+}
+
+void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *request)
+{
+    for (struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        *lock->at = lock->next;
+        if (lock->next != NULL)
+            lock->next->at = lock->at;
+    }
+    table->request_count--;
+}
+
+/* ---- readers ------------------------------------------------------------------------------------------ */
+
+void pl_lock_table_admit_readers(struct pl_lock_table *table, const struct pl_lock_request *request)
+{
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
+        if (lock->key.mode == PL_LOCK_WRITE)
+            atomic_fetch_sub(&table->write_locks[lock->key.pk_hash % BUCKETS], 1);
+}
+
+void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplete)
+{
+    atomic_store(&table->is_incomplete, is_incomplete);
+}
+
+bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash)
+{
+    return atomic_load(&table->is_incomplete) || atomic_load(&table->write_locks[pk_hash % BUCKETS]) > 0;
+}

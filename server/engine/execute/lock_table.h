@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_LOCK_TABLE_H
+#define PL_PARTITION_LOCK_TABLE_H
+
+#include "engine/execute/lock.h"
+
+/**
+ * The locks in a leader's memory: those of its LOCK records, and those that requests wait for. Conflicts are settled by
+ * wait-die: a request that holds locks elsewhere waits only for younger ones, so there is no deadlock.
+ *
+ *                    READ   RESERVE   WRITE       held, or wanted by an older waiter
+ *     wants READ      -        -        x
+ *           RESERVE   -        x        x
+ *           WRITE     x      if older   x
+ *
+ * A reservation keeps younger writers away from what a function is about to read again. It only prevents starvation. Its
+ * owner's own locks pass it, and also pass those who wait for it.
+ *
+ * Everything belongs to the shard's thread, except pl_lock_table_may_block().
+ */
+struct pl_lock_table;
+
+struct pl_lock {
+    struct pl_lock *next, **at;
+    struct pl_lock_request *request;
+    struct pl_lock_key key;
+};
+
+/** Locks that are taken together. Free it with free(). */
+struct pl_lock_request {
+    struct pl_priority priority;
+    bool holds_nothing; /* elsewhere, so it may wait for anybody */
+    bool
+        is_plain_read; /* it waits only for holders: a waiter may be waiting for the reader's own reservation */
+    bool is_held;
+    bool is_awaited; /* it was in the way of another */
+    uint32_t count;
+    struct pl_lock locks[];
+};
+
+/** `keys` are as in lock.h. NULL: no memory. */
+struct pl_lock_request *pl_lock_request_new(struct pl_bytes keys, struct pl_priority priority);
+
+/** NULL: no memory. Free it with free(). */
+struct pl_lock_table *pl_lock_table_new(void);
+
+bool pl_lock_table_is_empty(const struct pl_lock_table *table);
+
+enum pl_lock_verdict { PL_LOCK_FREE, PL_LOCK_WAIT, PL_LOCK_DIE };
+
+/** `request` may be in the table as a waiter. */
+enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
+                                         const struct pl_lock_request *request);
+
+/** True if a transaction holds a lock on this item that a write would have to wait for. */
+bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place);
+
+/** As a holder if `request->is_held`, and otherwise as a waiter. */
+void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request);
+/** Writes go on at once. After that of a holder, call the next function when readers can see its result. */
+void pl_lock_table_remove(struct pl_lock_table *table, struct pl_lock_request *request);
+void pl_lock_table_admit_readers(struct pl_lock_table *table, const struct pl_lock_request *request);
+
+/** While the table lacks locks of a partition that its group owns, every read may be blocked. */
+void pl_lock_table_set_incomplete(struct pl_lock_table *table, bool is_incomplete);
+
+/** False if no item with this partition key has a write lock. Any thread. Ask before the snapshot is taken. */
+bool pl_lock_table_may_block(const struct pl_lock_table *table, uint64_t pk_hash);
+
+#endif

@@ -1,0 +1,529 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/read.h"
+
+#include "engine/execute/admission.h"
+#include "engine/execute/read_set.h"
+#include "engine/records/place.h"
+#include "model/record.h"
+
+#include <stdlib.h>
+
+void pl_read_context_deinit(struct pl_read_context *context)
+{
+    pl_arena_deinit(&context->scratch);
+    pl_buf_deinit(&context->row_bytes);
+}
+
+/* ---- one item --------------------------------------------------------------------------------------- */
+
+/* PL_ENOTFOUND when there is no such item. `read_set` may be NULL. */
+static int look_up(struct pl_read_context *context, const struct pl_place *place,
+                   struct pl_read_set *read_set, struct pl_item *out)
+{
+    struct pl_bytes record;
+    int rc = pl_snapshot_get(context->snapshot, place->key, &record);
+
+    if (rc == 0 && !pl_record_find(record, place->full, out))
+        rc = PL_ENOTFOUND;
+    if (read_set != NULL && (rc == 0 || rc == PL_ENOTFOUND))
+        pl_read_set_add_item(read_set, place, rc == 0 ? out : NULL);
+    return rc;
+}
+
+static int read_one(struct pl_read_context *context, struct pl_operation *op)
+{
+    struct pl_item item;
+    int rc = look_up(context, &op->plan.place, op->plan.read_set, &item);
+
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    op->reply.capacity.table_halves = pl_capacity_read(rc == 0 ? item.size_bytes : 0, op->asked.consistent);
+    if (rc == PL_ENOTFOUND)
+        return 0;
+    if (op->plan.projection != NULL) {
+        rc = pl_projection_apply(op->plan.projection, item, &op->arena, &op->bytes, &item);
+        if (rc != 0)
+            return rc;
+    }
+    op->reply.has_item = true;
+    op->reply.item = item;
+    return 0;
+}
+
+/* ---- one row of a walk ------------------------------------------------------------------------------ */
+
+/* A walk in progress. */
+struct walk {
+    struct pl_read_context *context;
+    struct pl_operation *op;
+    const struct pl_asked_walk *asked; /* the operation's */
+    const struct pl_plan_walk *plan;
+    struct pl_keyspace space;
+    uint64_t size_bytes; /* evaluated so far, before the filter */
+    uint64_t page_bytes; /* the same, plus the items that were fetched: this is what a page's limit counts */
+    uint64_t fetched_halves;
+    bool full; /* the page is */
+};
+
+enum { GO_ON = 0, STOP = 1 };
+
+/*
+ * Fetch the item for a local index that does not hold all requested attributes. PL_ENOTFOUND: it was deleted
+ * after the walk found its entry, because a snapshot reads the newest values.
+ */
+static int fetch_item(struct walk *walk, struct pl_item entry, struct pl_item *out)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_keyspace space = { PL_KIND_ITEM, op->plan.table->id, walk->space.partition_count };
+    struct pl_buf pk = { 0 }, tail = { 0 };
+    struct pl_place place;
+    int rc = PL_ECORRUPT;
+
+    if (pl_key_schema_encode(&op->plan.table->keys, entry, &pk, &tail, NULL) == PL_KEY_WHOLE) {
+        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0 ? PL_ENOMEM : 0;
+        if (rc == 0)
+            rc = pl_place_make(&place, &space, pl_buf_view(&pk), pl_buf_view(&tail), &walk->context->scratch);
+        if (rc == 0)
+            rc = look_up(walk->context, &place, op->plan.read_set, out);
+    }
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&tail);
+    return rc;
+}
+
+static void add_key_attributes(struct pl_builder *b, const struct pl_key_attribute *attributes,
+                               uint32_t count, const struct pl_key_schema *but, struct pl_item item)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_value value;
+
+        if ((but != NULL && pl_key_schema_has(but, attributes[i].name)) ||
+            !pl_item_find(item, attributes[i].name, &value))
+            continue;
+        pl_builder_name(b, attributes[i].name);
+        pl_builder_value(b, value);
+    }
+}
+
+/* Where the next page starts: the keys of the last item evaluated, the index's and the table's. */
+static int remember_last(struct walk *walk, struct pl_item item)
+{
+    struct pl_operation *op = walk->op;
+    const struct pl_key_schema *table = &op->plan.table->keys;
+    struct pl_builder b;
+
+    pl_buf_clear(&op->bytes);
+    pl_builder_init(&b, &op->bytes, &op->arena);
+    pl_builder_begin_item(&b);
+    add_key_attributes(&b, table->partition, table->partition_count, NULL, item);
+    add_key_attributes(&b, table->sort, table->sort_count, NULL, item);
+    if (op->plan.index != NULL) {
+        add_key_attributes(&b, op->plan.index->keys.partition, op->plan.index->keys.partition_count, table,
+                           item);
+        add_key_attributes(&b, op->plan.index->keys.sort, op->plan.index->keys.sort_count, table, item);
+    }
+    pl_builder_end(&b);
+    op->reply.has_last_key = !walk->asked->looks_ahead;
+    return pl_builder_finish_item(&b, &op->reply.last_key, pl_operation_why(op));
+}
+
+static int give_row(struct walk *walk, struct pl_item item)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_read_context *context = walk->context;
+    int rc;
+
+    op->reply.count++;
+    if (walk->asked->select == PL_SELECT_COUNT || op->row == NULL)
+        return 0;
+    if (op->plan.projection != NULL) {
+        pl_buf_clear(&context->row_bytes);
+        rc = pl_projection_apply(op->plan.projection, item, &context->scratch, &context->row_bytes, &item);
+        if (rc != 0)
+            return rc;
+    }
+    return op->row(op, item);
+}
+
+/* A query of a table without sort keys has found all that there can be. */
+static bool may_go_on(const struct pl_operation *op)
+{
+    return op->name != PL_OP_QUERY || op->plan.index != NULL || op->plan.table->keys.sort_count > 0;
+}
+
+/* One item that the walk came to: GO_ON, STOP, or a failure. */
+static int visit(struct walk *walk, struct pl_item entry)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_item item = entry;
+    int rc;
+
+    pl_arena_reset(&walk->context->scratch);
+    if (walk->plan->fetches_item) {
+        rc = fetch_item(walk, entry, &item);
+        if (rc != 0)
+            return rc == PL_ENOTFOUND ? GO_ON : rc;
+        walk->fetched_halves += pl_capacity_read(item.size_bytes, op->asked.consistent);
+    }
+    op->reply.scanned++;
+    walk->size_bytes += entry.size_bytes;
+    walk->page_bytes += walk->plan->fetches_item ? item.size_bytes : entry.size_bytes;
+    if (op->plan.filter == NULL ||
+        pl_condition_test(op->plan.filter, walk->asked->filters_entries ? &entry : &item)) {
+        rc = give_row(walk, item);
+        if (rc != 0)
+            return rc;
+    }
+    if ((walk->asked->limit > 0 && op->reply.scanned >= walk->asked->limit) ||
+        walk->page_bytes >= PL_READ_PAGE_BYTES_MAX) {
+        walk->full = true;
+        rc = may_go_on(op) ? remember_last(walk, entry) : STOP;
+        return rc != 0 || walk->asked->looks_ahead ? rc : STOP;
+    }
+    return GO_ON;
+}
+
+/* ---- queries ---------------------------------------------------------------------------------------- */
+
+/* Is `tail` in the range, past the page's start? STOP once the walk is beyond its end. */
+static int judge_tail(const struct walk *walk, struct pl_bytes tail, bool *wanted)
+{
+    bool starts = walk->asked->has_start_key, descending = walk->asked->descending;
+    bool below = walk->plan->low.len > 0 && pl_bytes_compare(tail, walk->plan->low) < 0;
+    bool above = walk->plan->high.len > 0 && pl_bytes_compare(tail, walk->plan->high) >= 0;
+    int from_start = starts ? pl_bytes_compare(tail, walk->plan->start_tail) : 0;
+
+    *wanted = !below && !above && (!starts || (descending ? from_start < 0 : from_start > 0));
+    return (descending ? below : above) ? STOP : GO_ON;
+}
+
+static int visit_tail(struct walk *walk, struct pl_bytes tail, struct pl_item item)
+{
+    bool wanted;
+    int rc = judge_tail(walk, tail, &wanted);
+
+    if (rc != GO_ON || !wanted)
+        return rc;
+    if (!walk->full)
+        return visit(walk, item);
+    walk->op->reply.has_last_key = true; /* the look ahead has found another row */
+    return STOP;
+}
+
+/* A bucket holds few items. To go backwards, it is walked from its start for each of them. */
+static int visit_bucket(struct walk *walk, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry, *entries;
+    uint32_t count = 0, i;
+    int rc;
+
+    rc = pl_record_open(record, &cursor);
+    if (rc != 0)
+        return rc;
+    while (pl_record_next(&cursor, &entry))
+        count++;
+    entries = malloc((count + 1) * sizeof *entries);
+    if (entries == NULL)
+        return PL_ENOMEM;
+    pl_record_open(record, &cursor);
+    for (i = 0; i < count; i++)
+        pl_record_next(&cursor, &entries[i]);
+
+    for (i = 0; i < count && rc == GO_ON; i++) {
+        const struct pl_record_entry *at = &entries[walk->asked->descending ? count - 1 - i : i];
+
+        /* The same bucket may hold another partition key with the same digest. */
+        if (pl_bytes_has_prefix(at->full_key, walk->op->plan.pk))
+            rc = visit_tail(
+                walk,
+                pl_bytes(at->full_key.data + walk->op->plan.pk.len, at->full_key.len - walk->op->plan.pk.len),
+                at->item);
+    }
+    free(entries);
+    return rc;
+}
+
+static int visit_record(struct walk *walk, struct pl_bytes key, struct pl_bytes record, uint16_t prefix_len)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    int rc = pl_record_open(record, &cursor);
+
+    if (rc != 0)
+        return rc;
+    if (cursor.bucket)
+        return visit_bucket(walk, record);
+    if (!pl_record_next(&cursor, &entry))
+        return PL_ECORRUPT;
+    return visit_tail(walk, pl_bytes(key.data + prefix_len, key.len - prefix_len), entry.item);
+}
+
+/*
+ * Going down, the walk starts at the last key before the upper bound. When there is a record at the bound's
+ * own key, it starts there: the bucket of a shortened key may hold tails on both sides of the bound.
+ */
+static int seek_down(struct walk *walk, struct pl_bytes *key, struct pl_bytes *record, uint16_t *prefix_len)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_snapshot *snapshot = walk->context->snapshot;
+    struct pl_bytes bound = walk->asked->has_start_key ? walk->plan->start_tail : walk->plan->high;
+    struct pl_key at;
+    struct pl_buf after = { 0 };
+    int rc;
+
+    pl_key_seek(&at, &walk->space, op->plan.pk, bound, prefix_len);
+    if (bound.len > 0) {
+        rc = pl_snapshot_seek(snapshot, pl_key_view(&at), key, record);
+        if ((rc == 0 && pl_bytes_equal(*key, pl_key_view(&at))) || (rc != 0 && rc != PL_ENOTFOUND))
+            return rc;
+        return pl_snapshot_seek_before(snapshot, pl_key_view(&at), key, record);
+    }
+    if (!pl_key_successor(pl_bytes(at.bytes, *prefix_len), &after))
+        return PL_ENOMEM; /* a partition number below FFFF always has a successor */
+    rc = pl_buf_status(&after);
+    if (rc == 0)
+        rc = pl_snapshot_seek_before(snapshot, pl_buf_view(&after), key, record);
+    pl_buf_deinit(&after);
+    return rc;
+}
+
+static int seek_up(struct walk *walk, struct pl_bytes *key, struct pl_bytes *record, uint16_t *prefix_len)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_key at;
+
+    pl_key_seek(&at, &walk->space, op->plan.pk,
+                walk->asked->has_start_key ? walk->plan->start_tail : walk->plan->low, prefix_len);
+    return pl_snapshot_seek(walk->context->snapshot, pl_key_view(&at), key, record);
+}
+
+/* `range` is NULL outside a function transaction. */
+static int query(struct walk *walk, struct pl_read_range *range)
+{
+    struct pl_operation *op = walk->op;
+    struct pl_snapshot *snapshot = walk->context->snapshot;
+    struct pl_bytes key, record;
+    struct pl_key prefix;
+    uint16_t prefix_len;
+    int rc;
+
+    pl_key_seek(&prefix, &walk->space, op->plan.pk, pl_bytes(NULL, 0), &prefix_len);
+    rc = walk->asked->descending ? seek_down(walk, &key, &record, &prefix_len)
+                                 : seek_up(walk, &key, &record, &prefix_len);
+    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(prefix.bytes, prefix_len))) {
+        rc = visit_record(walk, key, record, prefix_len);
+        if (range != NULL)
+            pl_read_range_visit(range, key, record, rc == STOP);
+        if (rc != GO_ON)
+            break;
+        rc = walk->asked->descending ? pl_snapshot_prev(snapshot, &key, &record)
+                                     : pl_snapshot_next(snapshot, &key, &record);
+    }
+    return rc == PL_ENOTFOUND || rc == STOP ? 0 : rc;
+}
+
+static int query_in_transaction(struct walk *walk)
+{
+    struct pl_read_range range;
+    int rc;
+
+    pl_read_range_begin(&range, walk->op, &walk->space);
+    rc = query(walk, &range);
+    if (walk->plan->fetches_item)
+        range.record_count = 0; /* the fetched items have been counted */
+    if (rc == 0)
+        pl_read_range_end(&range);
+    return rc;
+}
+
+/* ---- scans ------------------------------------------------------------------------------------------ */
+
+/* The hashes of a segment: [first, last], both included. */
+static void segment_range(const struct pl_asked_walk *asked, uint64_t *first, uint64_t *last)
+{
+    unsigned __int128 whole = (unsigned __int128)1 << 64;
+
+    *first = 0;
+    *last = UINT64_MAX;
+    if (!asked->has_segment)
+        return;
+    /* Rounded up, so that hash * count >> 64 is the segment of every hash in it. */
+    *first = (uint64_t)((whole * asked->segment + asked->segment_count - 1) / asked->segment_count);
+    if (asked->segment + 1 < asked->segment_count)
+        *last =
+            (uint64_t)((whole * (asked->segment + 1) + asked->segment_count - 1) / asked->segment_count) - 1;
+}
+
+static int scan_record(struct walk *walk, struct pl_bytes key, struct pl_bytes record,
+                       const struct pl_place *start)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    bool at_start = pl_bytes_equal(key, start->key);
+    int rc = pl_record_open(record, &cursor);
+
+    while (rc == GO_ON && pl_record_next(&cursor, &entry)) {
+        if (at_start && (!cursor.bucket || pl_bytes_compare(entry.full_key, start->full) <= 0))
+            continue;
+        rc = visit(walk, entry.item);
+    }
+    return rc;
+}
+
+/* One partition's part of the scan, from `from` on. */
+static int scan_partition(struct walk *walk, struct pl_bytes from, const struct pl_place *start,
+                          uint64_t last)
+{
+    struct pl_snapshot *snapshot = walk->context->snapshot;
+    struct pl_bytes key, record;
+    uint16_t partition = pl_get_be16(from.data);
+    uint64_t hash;
+    int rc = pl_snapshot_seek(snapshot, from, &key, &record);
+
+    while (rc == 0 && pl_key_in_space(key, &walk->space, &hash) && pl_get_be16(key.data) == partition &&
+           hash <= last) {
+        rc = scan_record(walk, key, record, start);
+        if (rc != GO_ON)
+            return rc;
+        rc = pl_snapshot_next(snapshot, &key, &record);
+    }
+    return rc == PL_ENOTFOUND ? GO_ON : rc;
+}
+
+struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_count)
+{
+    size_t count = run->epochs.len > 0 ? run->epochs.len / PL_RUN_EPOCH_BYTES : partition_count;
+
+    return (struct pl_span){ run->first, (uint16_t)(run->first + count - 1) };
+}
+
+struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count)
+{
+    const struct pl_asked_run *run = &op->asked.run;
+    size_t run_count = run->epochs.len / PL_RUN_EPOCH_BYTES;
+    struct pl_span span = { op->plan.partition, op->plan.partition };
+    uint64_t first, last;
+
+    if (op->name == PL_OP_QUERY)
+        span.first = span.last = pl_key_partition(pl_key_hash(op->plan.pk), partition_count);
+    if (op->name != PL_OP_SCAN)
+        return span;
+    segment_range(&op->asked.walk, &first, &last);
+    if (op->asked.walk.has_start_key)
+        first = pl_key_hash(op->plan.walk.start_pk);
+    span =
+        (struct pl_span){ pl_key_partition(first, partition_count), pl_key_partition(last, partition_count) };
+    if (run_count > 0 && !op->asked.walk.has_start_key && run->first > span.first)
+        span.first = run->first;
+    if (run_count > 0 && run->first + run_count - 1 < span.last)
+        span.last = (uint16_t)(run->first + run_count - 1);
+    return span;
+}
+
+static int scan(struct walk *walk)
+{
+    uint32_t partition_count = walk->space.partition_count;
+    struct pl_span span = pl_read_span(walk->op, partition_count);
+    struct pl_place start = { 0 };
+    struct pl_key begin;
+    struct pl_bytes from;
+    uint64_t first, last;
+    int rc = GO_ON;
+
+    segment_range(walk->asked, &first, &last);
+    pl_key_scan_start(&begin, &walk->space, first);
+    from = pl_key_view(&begin);
+    if (walk->asked->has_start_key) {
+        rc = pl_place_make(&start, &walk->space, walk->plan->start_pk, walk->plan->start_tail,
+                           &walk->op->arena);
+        if (rc != 0)
+            return rc;
+        from = start.key;
+    }
+    for (uint32_t p = span.first; rc == GO_ON && p <= span.last; p++) {
+        if (p != pl_get_be16(from.data)) {
+            pl_key_scan_start(
+                &begin, &walk->space,
+                (uint64_t)((unsigned __int128)p * (((unsigned __int128)1 << 64) / partition_count)));
+            from = pl_key_view(&begin);
+        }
+        rc = scan_partition(walk, from, &start, last);
+    }
+    return rc == STOP ? 0 : rc;
+}
+
+/* ---- the interface ---------------------------------------------------------------------------------- */
+
+/* A scan over several groups is rounded up only once. */
+static uint64_t halves_to_charge(const struct walk *walk)
+{
+    struct pl_operation *op = walk->op;
+    uint64_t before = walk->asked->read_bytes == 0 ? 0 : walk->asked->read_bytes - 1;
+    uint64_t charged = walk->asked->read_bytes == 0 ? 0 : pl_capacity_read(before, op->asked.consistent);
+
+    if (op->name == PL_OP_SCAN && op->asked.run.epochs.len > 0)
+        op->reply.read_bytes = (uint32_t)(1 + before + walk->size_bytes);
+    return pl_capacity_read(before + walk->size_bytes, op->asked.consistent) - charged;
+}
+
+static int charge(struct walk *walk)
+{
+    struct pl_operation *op = walk->op;
+    uint64_t halves = halves_to_charge(walk);
+    struct pl_index_capacity *used;
+
+    if (op->plan.index == NULL) {
+        op->reply.capacity.table_halves = halves;
+        return 0;
+    }
+    op->reply.capacity.table_halves = walk->fetched_halves;
+    used = pl_arena_alloc(&op->arena, sizeof *used);
+    if (used == NULL)
+        return PL_ENOMEM;
+    *used = (struct pl_index_capacity){ op->plan.index->name, op->plan.index->global, halves };
+    op->reply.capacity.indexes = used;
+    op->reply.capacity.index_count = 1;
+    return 0;
+}
+
+struct pl_keyspace pl_read_keyspace(const struct pl_operation *op, uint32_t partition_count)
+{
+    const struct pl_index *index = op->plan.index;
+
+    if (index == NULL)
+        return (struct pl_keyspace){ PL_KIND_ITEM, op->plan.table->id, partition_count };
+    return (struct pl_keyspace){ index->global ? PL_KIND_GLOBAL_INDEX : PL_KIND_LOCAL_INDEX, index->id,
+                                 partition_count };
+}
+
+static int walk_pages(struct pl_read_context *context, struct pl_operation *op)
+{
+    struct walk walk = { .context = context, .op = op, .asked = &op->asked.walk, .plan = &op->plan.walk };
+    int rc;
+
+    walk.space = pl_read_keyspace(op, context->partition_count);
+    walk.page_bytes = op->asked.walk.page_bytes;
+    if (op->name == PL_OP_SCAN)
+        rc = scan(&walk);
+    else
+        rc = op->plan.read_set == NULL ? query(&walk, NULL) : query_in_transaction(&walk);
+    op->reply.page_bytes = (uint32_t)walk.page_bytes;
+    return rc != 0 ? rc : charge(&walk);
+}
+
+int pl_read(struct pl_read_context *context, struct pl_operation *op)
+{
+    struct pl_reason why;
+    /* A page is admitted once, by the first group that reads for it. */
+    bool is_admitted = op->asked.is_free || (op->name == PL_OP_SCAN && op->asked.walk.read_bytes > 0);
+    int rc = is_admitted ? 0 : pl_admission_read(op->plan.table, op->plan.index, &context->clock, &why);
+
+    if (rc != 0)
+        return pl_operation_fail(op, rc, &why);
+    rc = op->name == PL_OP_GET ? read_one(context, op) : walk_pages(context, op);
+    if (!op->asked.is_free)
+        pl_admission_charge(op->plan.table, &op->reply.capacity, &context->clock);
+    op->reply.rc = rc;
+    return rc;
+}

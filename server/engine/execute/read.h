@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_READ_H
+#define PL_PARTITION_READ_H
+
+#include "base/clock.h"
+#include "model/operation.h"
+#include "storage/store/state.h"
+
+/**
+ * Reads: GET, QUERY and SCAN of a prepared operation, on any thread, on that thread's
+ * own snapshot. Never waits, never runs a script.
+ *
+ *     GET     one look-up
+ *     QUERY   one walk over the tails of one partition key, within [low, high)
+ *     SCAN    a walk in hash order over every partition, or over a segment of the hash space
+ *
+ * A page ends after `limit` items, or with the item that takes it past 1 MB; items are
+ * counted before the filter.
+ */
+struct pl_read_context {
+    struct pl_snapshot *snapshot; /* renewed */
+    uint32_t partition_count;
+    struct pl_clock clock;   /* read for provisioned tables only */
+    struct pl_arena scratch; /* a row's projection; emptied for each row */
+    struct pl_buf row_bytes;
+};
+
+enum { PL_READ_PAGE_BYTES_MAX = 1 << 20 };
+
+void pl_read_context_deinit(struct pl_read_context *context);
+
+/**
+ * Run the operation, if there is capacity for it (engine/execute/admission.h). Rows go to `op->row`, the rest into
+ * `op->reply`. Returns the reply's `rc`. Views in the reply are good until the snapshot is reset.
+ */
+int pl_read(struct pl_read_context *context, struct pl_operation *op);
+
+/** Adjacent partitions. */
+struct pl_span {
+    uint16_t first, last;
+};
+
+/** The partitions that an operation is sent for: those of its run, or all if it is not routed. */
+struct pl_span pl_run_span(const struct pl_asked_run *run, uint32_t partition_count);
+
+/** The partitions that a prepared GET, QUERY or SCAN may read. Of a SCAN, only those within its run count. */
+struct pl_span pl_read_span(const struct pl_operation *op, uint32_t partition_count);
+
+/** The items or index entries that a prepared QUERY or SCAN walks over. */
+struct pl_keyspace pl_read_keyspace(const struct pl_operation *op, uint32_t partition_count);
+
+#endif

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/read_set.h"
+
+#include "engine/records/place.h"
+
+#include <xxhash.h>
+
+enum kind { ITEM = 1, RANGE };
+enum { HEAD_BYTES = 1 + 16 + 2 + 2 };
+
+struct entry {
+    enum kind kind;
+    struct pl_digest digest;
+    struct pl_bytes first, second;
+};
+
+void pl_read_set_clear(struct pl_read_set *set)
+{
+    pl_buf_clear(&set->entries);
+    set->item_count = 0;
+    set->size_bytes = 0;
+}
+
+static void append_entry(struct pl_read_set *set, struct entry entry)
+{
+    uint8_t head[HEAD_BYTES] = { (uint8_t)entry.kind };
+
+    pl_put_le64(head + 1, entry.digest.high);
+    pl_put_le64(head + 9, entry.digest.low);
+    pl_put_le16(head + 17, (uint16_t)entry.first.len);
+    pl_put_le16(head + 19, (uint16_t)entry.second.len);
+    set->last_entry = set->entries.len;
+    pl_buf_append(&set->entries, head, sizeof head);
+    pl_buf_append_bytes(&set->entries, entry.first);
+    pl_buf_append_bytes(&set->entries, entry.second);
+}
+
+static bool take_entry(struct pl_bytes *entries, struct entry *out)
+{
+    const char *head = entries->data;
+    size_t len;
+
+    if (entries->len < HEAD_BYTES)
+        return false;
+    len = HEAD_BYTES + (size_t)pl_get_le16(head + 17) + pl_get_le16(head + 19);
+    if (len > entries->len)
+        return false;
+    out->kind = (enum kind)head[0];
+    out->digest = (struct pl_digest){ pl_get_le64(head + 1), pl_get_le64(head + 9) };
+    out->first = pl_bytes(head + HEAD_BYTES, pl_get_le16(head + 17));
+    out->second = pl_bytes(out->first.data + out->first.len, pl_get_le16(head + 19));
+    *entries = pl_bytes(head + len, entries->len - len);
+    return true;
+}
+
+bool pl_read_set_take(struct pl_bytes *entries, struct pl_read *out)
+{
+    struct pl_bytes rest = *entries;
+    struct entry entry;
+
+    if (!take_entry(&rest, &entry) || entry.first.len < PL_KEY_PREFIX_BYTES ||
+        entry.first.len > PL_KEY_BYTES_MAX + (size_t)(entry.kind == RANGE))
+        return false;
+    *out = (struct pl_read){ .is_range = entry.kind != ITEM,
+                             .place = { entry.first, entry.second },
+                             .whole = pl_bytes(entries->data, entries->len - rest.len) };
+    *entries = rest;
+    return true;
+}
+
+/* Items and records contain their key attributes, so the store key need not be hashed. */
+static void add_to_digest(struct pl_digest *sum, struct pl_bytes bytes, uint64_t seed)
+{
+    XXH128_hash_t hash = XXH3_128bits_withSeed(bytes.data, bytes.len, seed);
+
+    sum->high += hash.high64;
+    sum->low += hash.low64;
+}
+
+static bool digests_equal(struct pl_digest a, struct pl_digest b)
+{
+    return a.high == b.high && a.low == b.low;
+}
+
+static bool has_item(const struct pl_read_set *set, struct entry entry)
+{
+    struct pl_bytes rest = pl_buf_view(&set->entries);
+    struct entry other;
+
+    while (take_entry(&rest, &other))
+        if (other.kind == ITEM && digests_equal(other.digest, entry.digest) &&
+            pl_bytes_equal(other.first, entry.first) && pl_bytes_equal(other.second, entry.second))
+            return true;
+    return false;
+}
+
+void pl_read_set_add_item(struct pl_read_set *set, const struct pl_place *place, const struct pl_item *item)
+{
+    struct entry entry = { .kind = ITEM, .first = place->key, .second = place->full };
+
+    if (pl_buf_status(&set->entries) != 0 || set->item_count > PL_READ_SET_ITEMS_MAX)
+        return;
+    if (item != NULL)
+        add_to_digest(&entry.digest, item->bytes, set->seed);
+    if (has_item(set, entry))
+        return;
+    append_entry(set, entry);
+    set->item_count++;
+    set->size_bytes += item != NULL ? item->size_bytes : 0;
+}
+
+/* Entries have no sizes, so an item that a query fetches again is counted once, but its bytes twice. */
+bool pl_read_set_merge(struct pl_read_set *set, const struct pl_reply_reads *reads)
+{
+    struct pl_bytes rest = reads->entries;
+    size_t len = set->entries.len;
+    struct entry entry;
+
+    set->item_count += reads->item_count;
+    while (take_entry(&rest, &entry))
+        if (entry.kind == ITEM && has_item(set, entry))
+            set->item_count--;
+        else
+            append_entry(set, entry);
+    if (set->entries.len > len)
+        set->size_bytes += reads->size_bytes;
+    return rest.len == 0 && reads->entries.len > 0;
+}
+
+/* ---- ranges ----------------------------------------------------------------------------------------- */
+
+/* A zero byte after a key makes the smallest key that is greater. */
+static void set_bound(struct pl_read_bound *bound, struct pl_bytes key, bool after_key)
+{
+    memcpy(bound->bytes, key.data, key.len);
+    bound->bytes[key.len] = 0;
+    bound->len = (uint16_t)(key.len + after_key);
+}
+
+static void move_after_prefix(struct pl_read_bound *bound, uint16_t prefix_len)
+{
+    bound->len = prefix_len;
+    while (bound->bytes[bound->len - 1] == UINT8_MAX)
+        bound->len--; /* ends at the partition number at the latest */
+    bound->bytes[bound->len - 1]++;
+}
+
+static struct entry entry_of(const struct pl_read_range *range)
+{
+    return (struct entry){ RANGE, range->digest, pl_bytes(range->low.bytes, range->low.len),
+                           pl_bytes(range->high.bytes, range->high.len) };
+}
+
+static bool contains(struct entry range, struct pl_bytes key)
+{
+    return pl_bytes_compare(key, range.first) >= 0 && pl_bytes_compare(key, range.second) < 0;
+}
+
+/* The record under a key that was cut to fit may hold items on both sides of a bound, so it belongs to the range. */
+void pl_read_range_begin(struct pl_read_range *range, const struct pl_operation *query,
+                         const struct pl_keyspace *space)
+{
+    const struct pl_plan_walk *walk = &query->plan.walk;
+    bool descending = query->asked.walk.descending;
+    bool resumes_up = query->asked.walk.has_start_key && !descending;
+    struct pl_bytes high = query->asked.walk.has_start_key && descending ? walk->start_tail : walk->high;
+    struct pl_key key;
+    uint16_t prefix_len;
+
+    *range = (struct pl_read_range){ .set = query->plan.read_set, .descending = descending };
+    pl_key_seek(&key, space, query->plan.pk, resumes_up ? walk->start_tail : walk->low, &prefix_len);
+    set_bound(&range->low, pl_key_view(&key), resumes_up && key.len < PL_KEY_BYTES_MAX);
+    pl_key_seek(&key, space, query->plan.pk, high, &prefix_len);
+    set_bound(&range->high, pl_key_view(&key), key.len == PL_KEY_BYTES_MAX);
+    if (high.len == 0)
+        move_after_prefix(&range->high, prefix_len);
+}
+
+void pl_read_range_visit(struct pl_read_range *range, struct pl_bytes key, struct pl_bytes record,
+                         bool is_last)
+{
+    if (!contains(entry_of(range), key))
+        return;
+    add_to_digest(&range->digest, record, range->set->seed);
+    range->record_count++;
+    range->set->size_bytes += record.len;
+    if (is_last)
+        set_bound(range->descending ? &range->low : &range->high, key, !range->descending);
+}
+
+void pl_read_range_end(const struct pl_read_range *range)
+{
+    append_entry(range->set, entry_of(range));
+    range->set->item_count += range->record_count > 0 ? range->record_count : 1;
+}
+
+static bool any_range_contains(void *entries, struct pl_bytes key)
+{
+    struct pl_bytes rest = *(struct pl_bytes *)entries;
+    struct entry entry;
+
+    while (take_entry(&rest, &entry))
+        if (entry.kind == RANGE && contains(entry, key))
+            return true;
+    return false;
+}
+
+bool pl_read_set_last_range_contains(const struct pl_read_set *set, struct pl_bytes key)
+{
+    struct pl_bytes last = pl_bytes(set->entries.data + set->last_entry, set->entries.len - set->last_entry);
+
+    return any_range_contains(&last, key);
+}
+
+/* ---- validation ------------------------------------------------------------------------------------- */
+
+static int digest_item(struct entry entry, uint64_t seed, const struct pl_write_view *view,
+                       struct pl_digest *out)
+{
+    struct pl_place place = { .key = entry.first, .full = entry.second };
+    struct pl_item item;
+    int rc = pl_place_get(&place, view, &item);
+
+    if (rc == 0)
+        add_to_digest(out, item.bytes, seed);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int digest_range(struct entry entry, uint64_t seed, const struct pl_write_view *view,
+                        struct pl_digest *out)
+{
+    struct pl_bytes key, record;
+    int rc = pl_snapshot_seek(view->snapshot, entry.first, &key, &record);
+
+    for (; rc == 0 && contains(entry, key); rc = pl_snapshot_next(view->snapshot, &key, &record))
+        add_to_digest(out, record, seed);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+int pl_read_set_validate(struct pl_bytes entries, uint64_t seed, const struct pl_write_view *view)
+{
+    struct pl_bytes rest = entries;
+    struct entry entry;
+    bool has_ranges = false;
+
+    while (take_entry(&rest, &entry)) {
+        struct pl_digest now = { 0 };
+        int rc =
+            entry.kind == ITEM ? digest_item(entry, seed, view, &now) : digest_range(entry, seed, view, &now);
+
+        if (rc != 0)
+            return rc;
+        if (!digests_equal(now, entry.digest))
+            return PL_ECONFLICT;
+        has_ranges = has_ranges || entry.kind == RANGE;
+    }
+    /* A walk sees only applied writes. Those in flight are not sorted, so each of them is compared. */
+    if (has_ranges && pl_inflight_any(view->inflight, any_range_contains, &entries))
+        return PL_ECONFLICT;
+    return 0;
+}

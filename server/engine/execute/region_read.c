@@ -1,0 +1,441 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/region_read.h"
+
+#include "engine/execute/lock.h"
+#include "engine/records/region_record.h"
+#include "engine/records/version.h"
+#include "model/record.h"
+
+enum {
+    ORDER_AT = 2 + 1 + 4, /* from here on, a store key is the same for any partition count and table id */
+    LOCK_ID_BYTES = PL_LOCK_RECORD_KEY_BYTES - ORDER_AT,
+    SCAN_ROWS_MAX = 1024,
+    ATTEMPTS_MAX = 64,
+    GROUP_KEYS = PL_STORE_PREFETCH_MAX / 2, /* each has an item and a version */
+};
+
+struct reader {
+    const struct pl_region_source *source;
+    struct pl_operation *op;
+    const struct pl_region_request *request;
+    struct pl_version_work work; /* its arena is emptied for each group of a pull */
+    struct pl_stream_walk list;
+    struct pl_buf rows, locks, scratch;
+    struct pl_bytes order; /* of the last digest; in the arena */
+    struct pl_region_result result;
+};
+
+/* ---- one key ------------------------------------------------------------------------------------------ */
+
+/*
+ * The item of the located key, which is zeroes if there is none, and its version. PL_ENOTFOUND: there is neither. A snapshot sees
+ * later changes, so both belong together only if the version was the same before the item was read: that is `sequence`.
+ */
+static int read_key(struct reader *r, uint64_t sequence, struct pl_version_row *out)
+{
+    for (int i = 0; i < ATTEMPTS_MAX; i++) {
+        struct pl_stored_version stored = { 0 };
+        int rc;
+
+        out->item = (struct pl_item){ 0 };
+        rc = pl_place_get(&r->work.item_place, r->work.view, &out->item);
+        if (rc == 0 || rc == PL_ENOTFOUND)
+            rc = pl_version_get(&r->work, rc == 0, &stored);
+        if (rc != 0)
+            return rc;
+        out->version = stored.version;
+        if (stored.sequence == sequence)
+            return stored.version.is_deleted == (out->item.bytes.data == NULL) ? 0 : PL_ECORRUPT;
+        sequence = stored.sequence;
+    }
+    return PL_EOVERLOAD;
+}
+
+/* The key attributes of the located key, in `r->scratch`. */
+static int decode_key(struct reader *r, struct pl_item *out)
+{
+    const struct pl_key_schema *keys = &r->work.table->keys;
+    struct pl_bytes pk = r->work.pk, tail = r->work.tail;
+    struct pl_builder b;
+    int rc;
+
+    pl_buf_clear(&r->scratch);
+    pl_builder_init(&b, &r->scratch, r->work.arena);
+    pl_builder_begin_item(&b);
+    pl_builder_name(&b, keys->partition[0].name);
+    rc = pl_key_decode_component(&pk, keys->partition[0].type, &b, r->work.arena);
+    if (rc == 0 && keys->sort_count > 0) {
+        pl_builder_name(&b, keys->sort[0].name);
+        rc = pl_key_decode_component(&tail, keys->sort[0].type, &b, r->work.arena);
+    }
+    if (rc != 0)
+        return rc;
+    pl_builder_end(&b);
+    return pl_builder_finish_item(&b, out, NULL);
+}
+
+static int read_head(struct reader *r)
+{
+    struct pl_region_head head;
+    int rc = pl_region_head_get(r->work.view, r->work.table, r->list.partition, &head);
+
+    r->result.clock_floor_us = head.clock_floor_us;
+    r->result.gc_horizon = head.gc_horizon;
+    return rc;
+}
+
+/* ---- a pull ------------------------------------------------------------------------------------------- */
+
+/* The next keys of the list that the other region needs. They lie anywhere in the store, so their pages are read together. */
+struct group {
+    struct pl_version_work keys[GROUP_KEYS];
+    uint64_t sequences[GROUP_KEYS];
+    size_t count;
+    uint64_t to; /* the last entry that was looked at */
+};
+
+static int add_key(struct reader *r, const struct pl_changed *entry, struct group *group)
+{
+    const struct pl_region_request *request = r->request;
+
+    group->to = entry->sequence;
+    if (entry->source == request->other ||
+        pl_key_partition(pl_key_hash(entry->pk), request->arc.count) != request->arc.index)
+        return 0;
+    group->keys[group->count] = r->work;
+    group->sequences[group->count] = entry->sequence;
+    return pl_version_locate(&group->keys[group->count++], entry->pk, entry->tail);
+}
+
+static void prefetch(struct reader *r, const struct group *group)
+{
+    struct pl_bytes keys[2 * GROUP_KEYS];
+
+    for (size_t i = 0; i < group->count; i++) {
+        keys[2 * i] = group->keys[i].item_place.key;
+        keys[2 * i + 1] = group->keys[i].place.key;
+    }
+    pl_snapshot_prefetch(r->source->snapshot, keys, 2 * group->count);
+}
+
+/* A key that has changed since the walk began is sent in its newer version, so a page that reaches the end lacks no key. */
+static int add_version(struct reader *r, uint64_t sequence)
+{
+    struct pl_version_row row;
+    int rc = read_key(r, sequence, &row);
+
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc; /* a tombstone was purged meanwhile */
+    if (row.version.at.incarnation == r->request->other && !row.version.at.is_expired)
+        return 0; /* it was written there, and has come through a third region */
+    rc = row.version.is_deleted ? decode_key(r, &row.item) : 0;
+    if (rc == 0)
+        pl_version_row_put(&r->rows, &row);
+    r->result.row_count++;
+    return rc;
+}
+
+static bool has_room(const struct reader *r)
+{
+    uint32_t rows_max = r->request->rows_max != 0 ? r->request->rows_max : PL_REGION_PAGE_ROWS_MAX;
+    uint32_t bytes_max = r->request->bytes_max != 0 ? r->request->bytes_max : PL_REGION_PAGE_BYTES;
+
+    return r->result.row_count < rows_max && r->rows.len < bytes_max;
+}
+
+static int walk_list(struct reader *r)
+{
+    struct pl_changed entry;
+    int rc = pl_changed_seek(&r->list, r->request->after + 1, &entry);
+
+    r->result.to = r->request->after;
+    for (int left = PL_REGION_PAGE_ENTRIES_MAX; rc == 0 && left > 0 && has_room(r);) {
+        struct group group = { 0 };
+
+        pl_arena_reset(r->work.arena);
+        for (; rc == 0 && left > 0 && group.count < GROUP_KEYS; left--) {
+            rc = add_key(r, &entry, &group);
+            if (rc == 0)
+                rc = pl_changed_next(&r->list, &entry);
+        }
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+        prefetch(r, &group);
+        for (size_t i = 0; i < group.count; i++) {
+            int row_rc;
+
+            if (!has_room(r))
+                return 0;
+            r->work = group.keys[i];
+            row_rc = add_version(r, group.sequences[i]);
+            if (row_rc != 0)
+                return row_rc;
+            r->result.to = group.sequences[i];
+        }
+        r->result.to = group.to;
+    }
+    r->result.is_at_end = rc == PL_ENOTFOUND;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* An entry is visible a moment before its number counts as applied. */
+static int check_position(struct reader *r)
+{
+    uint64_t last;
+    int rc;
+
+    if (r->request->after <= pl_sequences_applied(r->source->sequences, r->list.partition))
+        return 0;
+    rc = pl_changed_last(&r->list, &last);
+    r->result.is_ahead = r->request->after > last;
+    return rc;
+}
+
+/* The clock floor is read last, so that it covers every tombstone that the walk has missed. */
+static int pull(struct reader *r)
+{
+    const struct pl_table *table = r->work.table;
+    struct pl_region_channel channel = { .other = r->request->other, .arc_index = r->request->arc.index };
+    int rc = check_position(r);
+
+    if (rc == 0)
+        rc = walk_list(r);
+    if (rc == 0)
+        rc = pl_region_channel_get(r->work.view, table, r->list.partition, &channel);
+    r->result.acknowledged = channel.acknowledged;
+    r->result.is_caught_up =
+        r->result.is_at_end && !r->result.is_ahead && !table->versions_filling &&
+        (table->global->state == PL_GLOBAL_ACTIVE || table->global->state == PL_GLOBAL_LEAVING);
+    return rc != 0 ? rc : read_head(r);
+}
+
+/* ---- digests ------------------------------------------------------------------------------------------ */
+
+static int make_order(struct reader *r, struct pl_bytes *out)
+{
+    const struct pl_place *place = &r->work.item_place;
+    size_t len = place->key.len - ORDER_AT;
+    char *order = pl_arena_alloc(r->work.arena, len + place->full.len);
+
+    if (order == NULL)
+        return PL_ENOMEM;
+    memcpy(order, place->key.data + ORDER_AT, len);
+    if (place->full.len > 0)
+        memcpy(order + len, place->full.data, place->full.len);
+    *out = pl_bytes(order, len + place->full.len);
+    return 0;
+}
+
+/* `like` has the key. */
+static int add_digest(struct reader *r, struct pl_item like, bool only_items)
+{
+    struct pl_region_digest digest = { 0 };
+    struct pl_version_row row = { 0 };
+    int rc;
+
+    rc = pl_version_locate_item(&r->work, like, &r->scratch);
+    if (rc == PL_EINVALID || (rc == 0 && r->work.partition != r->list.partition))
+        return pl_operation_refuse(r->op, PL_EINVALID, "the key is not one of partition %u",
+                                   r->list.partition);
+    if (rc == 0)
+        rc = read_key(r, 0, &row);
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    if (row.item.bytes.data == NULL && only_items)
+        return 0;
+    if (rc == 0)
+        digest.at = row.version.at;
+    if (row.item.bytes.data != NULL)
+        digest.hash = pl_key_hash(row.item.bytes) | 1;
+    rc = make_order(r, &digest.order);
+    if (rc != 0 || pl_bytes_compare(digest.order, r->request->start) <= 0)
+        return rc;
+    r->order = digest.order;
+    rc = decode_key(r, &digest.key);
+    if (rc == 0)
+        pl_region_digest_put(&r->rows, &digest);
+    r->result.row_count++;
+    return rc;
+}
+
+static int add_digests(struct reader *r, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    int rc = pl_record_open(record, &cursor);
+
+    while (rc == 0 && pl_record_next(&cursor, &entry))
+        rc = add_digest(r, entry.item, true);
+    return rc;
+}
+
+static int scan(struct reader *r)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, r->work.table->id, r->work.partition_count };
+    struct pl_bytes from = r->request->start, key, record;
+    size_t read_bytes = 0;
+    struct pl_key start;
+    int rc;
+
+    if (from.len > PL_KEY_BYTES_MAX - ORDER_AT)
+        from.len = PL_KEY_BYTES_MAX - ORDER_AT;
+    pl_key_partition_start(&start, &space, r->list.partition, 0);
+    if (from.len > 0) {
+        memcpy(start.bytes + ORDER_AT, from.data, from.len);
+        start.len = (uint16_t)(ORDER_AT + from.len);
+    }
+    rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
+    while (rc == 0 && pl_key_in_partition(key, &space, r->list.partition)) {
+        if (r->result.row_count >= SCAN_ROWS_MAX ||
+            (r->result.row_count > 0 && read_bytes + r->rows.len >= PL_REGION_PAGE_BYTES)) {
+            r->result.next = r->order;
+            return 0;
+        }
+        read_bytes += record.len;
+        rc = add_digests(r, record);
+        if (rc == 0)
+            rc = pl_snapshot_next(r->source->snapshot, &key, &record);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* ---- the status --------------------------------------------------------------------------------------- */
+
+static bool is_among(struct pl_bytes ids, const char *id)
+{
+    for (size_t at = 0; at + LOCK_ID_BYTES <= ids.len; at += LOCK_ID_BYTES)
+        if (memcmp(ids.data + at, id, LOCK_ID_BYTES) == 0)
+            return true;
+    return ids.len == 0;
+}
+
+static int add_lock(struct reader *r, struct pl_bytes key, struct pl_bytes value)
+{
+    struct pl_lock_record lock;
+    struct pl_fields in = { 0 };
+    struct pl_intent intent;
+    int rc = pl_lock_record_read(key, value, &lock);
+
+    if (rc != 0 || !is_among(r->request->locks, key.data + ORDER_AT))
+        return rc;
+    in.rest = lock.intents;
+    while (pl_intent_take(&in, &intent))
+        if (intent.table_id == r->work.table->id) {
+            pl_buf_append(&r->locks, key.data + ORDER_AT, LOCK_ID_BYTES);
+            return pl_buf_status(&r->locks);
+        }
+    return in.failed ? PL_ECORRUPT : 0;
+}
+
+static int find_locks(struct reader *r)
+{
+    uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
+    struct pl_bytes first =
+        pl_lock_record_key(bytes, PL_KIND_LOCK, r->list.partition, (struct pl_lock_id){ 0 });
+    struct pl_bytes key, value;
+    int rc = pl_snapshot_seek(r->source->snapshot, first, &key, &value);
+
+    while (rc == 0 && pl_bytes_has_prefix(key, pl_bytes(bytes, ORDER_AT))) {
+        rc = add_lock(r, key, value);
+        if (rc == 0)
+            rc = pl_snapshot_next(r->source->snapshot, &key, &value);
+    }
+    r->result.locks = pl_buf_view(&r->locks);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static void add_channel(void *state, const struct pl_region_channel *channel)
+{
+    struct reader *r = state;
+
+    if (channel->position == 0 && channel->acknowledged == 0 && channel->complete == 0)
+        return;
+    pl_region_channel_put(&r->rows, channel);
+    r->result.row_count++;
+}
+
+static uint64_t count_of(const struct reader *r, uint32_t id)
+{
+    return (uint64_t)pl_counters_sum(r->source->counters, id, r->list.partition, r->list.partition).items;
+}
+
+/* Counters follow the data by a moment, and a table must not seem empty when it is not. */
+static int count_items(struct reader *r)
+{
+    struct pl_keyspace space = { PL_KIND_ITEM, r->work.table->id, r->work.partition_count };
+    struct pl_bytes key, record;
+    struct pl_key start;
+    int rc;
+
+    pl_key_partition_start(&start, &space, r->list.partition, 0);
+    rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
+    r->result.items = count_of(r, space.id);
+    if (rc == 0 && r->result.items == 0)
+        r->result.items = pl_key_in_partition(key, &space, r->list.partition);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int status(struct reader *r)
+{
+    const struct pl_table *table = r->work.table;
+    int rc = find_locks(r);
+
+    r->result.table_id = table->id;
+    r->result.table_version = table->version;
+    if (rc == 0)
+        rc = count_items(r);
+    if (rc != 0 || table->global == NULL)
+        return rc;
+    r->result.tombstones = count_of(r, table->versions_id);
+    rc = pl_changed_last(&r->list, &r->result.last_sequence);
+    if (rc == 0)
+        rc = pl_region_each_channel(r->work.view, table, r->list.partition, r->work.partition_count,
+                                    add_channel, r);
+    return rc != 0 ? rc : read_head(r);
+}
+
+/* ---- the interface ------------------------------------------------------------------------------------ */
+
+static int run(struct reader *r)
+{
+    int rc;
+
+    r->list =
+        (struct pl_stream_walk){ r->source->snapshot, r->work.table->versions_id, r->request->partition };
+    if (r->request->kind == PL_REGION_STATUS)
+        rc = status(r);
+    else if (r->request->kind == PL_REGION_PULL)
+        rc = pull(r);
+    else
+        rc = r->request->kind == PL_REGION_SCAN ? scan(r) : add_digest(r, r->request->key, false);
+    if (rc == 0)
+        rc = pl_buf_status(&r->rows);
+    r->result.rows = pl_buf_view(&r->rows);
+    return rc != 0 ? rc : pl_region_result_write(&r->result, r->op);
+}
+
+int pl_region_read(const struct pl_region_source *source, struct pl_operation *op)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_inflight *nothing = NULL;
+    struct pl_write_view view = { .snapshot = source->snapshot };
+    struct reader r = {
+        .source = source,
+        .op = op,
+        .request = &op->asked.region.plan->request,
+        .work = { .view = &view, .partition_count = source->sequences->partition_count, .arena = &arena },
+    };
+    int rc = pl_region_find_table(op, source->tables, &r.work.table);
+
+    if (rc == 0)
+        rc = pl_inflight_new(0, &nothing);
+    view.inflight = nothing;
+    if (rc == 0)
+        rc = run(&r);
+    pl_inflight_free(nothing);
+    pl_arena_deinit(&arena);
+    pl_buf_deinit(&r.rows);
+    pl_buf_deinit(&r.locks);
+    pl_buf_deinit(&r.scratch);
+    return op->reply.rc = rc;
+}

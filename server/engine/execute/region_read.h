@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_REGION_READ_H
+#define PL_PARTITION_REGION_READ_H
+
+#include "engine/execute/region_plan.h"
+#include "engine/records/counters.h"
+#include "engine/records/sequence.h"
+#include "storage/store/state.h"
+
+/** What a REGION_READ reads from. The caller sees to the lease and the ownership. */
+struct pl_region_source {
+    struct pl_snapshot *snapshot; /* renewed after `tables` were taken */
+    const struct pl_tables *tables;
+    const struct pl_sequences *sequences;
+    struct pl_counters *counters;
+};
+
+/** Run a prepared REGION_READ, on any thread, and set the reply's text. Returns the reply's `rc`. */
+int pl_region_read(const struct pl_region_source *source, struct pl_operation *op);
+
+#endif

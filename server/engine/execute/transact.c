@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/execute/transact.h"
+
+#include "base/deadline.h"
+#include "engine/execute/admission.h"
+#include "engine/execute/commit.h"
+#include "engine/execute/prepare_transaction.h"
+#include "engine/records/change.h"
+#include "model/transaction.h"
+#include "storage/journal/journal.h"
+
+void pl_transact_deinit(struct pl_transact *transact)
+{
+    pl_inflight_free(transact->staged);
+    pl_arena_deinit(&transact->arena);
+    pl_buf_deinit(&transact->change);
+}
+
+/* ---- staging ---------------------------------------------------------------------------------------- */
+
+enum {
+    STAGE = 1, /* the overlay's only batch */
+    KEPT_BYTES_MAX = 1 << 20,
+    RESOLVE_BYTES = 4 << 20, /* the last write and the remaining intents must still fit into the change */
+};
+
+static int clear(struct pl_transact *transact)
+{
+    transact->scripts_ns = 0;
+    transact->out_of_time = false;
+    pl_arena_reset(&transact->arena);
+    /* Memory that a large transaction needed is not kept for small ones. */
+    if (transact->change.capacity > KEPT_BYTES_MAX)
+        pl_buf_deinit(&transact->change);
+    pl_buf_clear(&transact->change);
+    if (transact->staged == NULL)
+        return pl_inflight_new(0, &transact->staged);
+    pl_inflight_clear(transact->staged);
+    return 0;
+}
+
+/* Put the effects of one child into the overlay, where later children see them. */
+static int stage(struct pl_transact *transact, struct pl_bytes change)
+{
+    struct pl_bytes copy = pl_arena_copy(&transact->arena, change);
+    struct pl_effect effect;
+    int rc;
+
+    if (copy.data == NULL)
+        return PL_ENOMEM;
+    pl_buf_append_bytes(&transact->change, copy);
+    while ((rc = pl_change_take(&copy, &effect)) == 1) {
+        if (effect.kind == PL_EFFECT_COUNT || pl_sequence_is_in(effect.key))
+            continue;
+        rc = pl_inflight_set(transact->staged, STAGE, effect.key, effect.value,
+                             effect.kind == PL_EFFECT_DELETE);
+        if (rc != 0)
+            return rc;
+    }
+    return rc != 0 ? rc : pl_buf_status(&transact->change);
+}
+
+static struct pl_write_view staged_view(const struct pl_transact *transact, const struct pl_write_view *under)
+{
+    return (struct pl_write_view){ .inflight = transact->staged,
+                                   .under = under,
+                                   .snapshot = under->snapshot,
+                                   .same_catalog = under->same_catalog };
+}
+
+static int check_room(const struct pl_transact *transact, struct pl_operation *op)
+{
+    size_t result_bytes = op->reply.result != NULL ? op->reply.result->whole.len : 0;
+
+    /* The token's records must still fit. They are small, except for a procedure's result. */
+    if (transact->change.len + result_bytes <= PL_JOURNAL_PAYLOAD_MAX - 4096)
+        return 0;
+    return pl_operation_refuse(
+        op, PL_ELIMIT,
+        "the transaction changes more than the %d MB that can be written at once, counting items "
+        "and index entries whole: change fewer items",
+        PL_JOURNAL_PAYLOAD_MAX >> 20);
+}
+
+/* ---- the children ----------------------------------------------------------------------------------- */
+
+/* Failures that are about one child cancel the transaction. Others do not depend on the request. */
+static bool cancels(int rc)
+{
+    return rc == PL_ECONDITION || rc == PL_EINVALID || rc == PL_EREJECTED || rc == PL_ESCRIPT ||
+           rc == PL_ETHROUGHPUT || rc == PL_ECOLLECTION;
+}
+
+static bool may_run_scripts(const struct pl_operation *child)
+{
+    const struct pl_table *table = child->plan.table;
+    bool may = table->has_before_write || child->asked.condition_name.len > 0;
+
+    for (uint32_t i = 0; i < table->index_count && !may; i++)
+        may = table->indexes[i].projection == PL_PROJECT_FUNCTION;
+    return may;
+}
+
+static int evaluate_in_time(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                            struct pl_operation *child, struct pl_table_script *functions)
+{
+    uint64_t began_ns;
+    int rc;
+
+    if (transact->scripts_ms_max == 0 || !may_run_scripts(child))
+        return pl_evaluate(evaluator, child, child->plan.table, functions);
+    if (transact->scripts_ns >= transact->scripts_ms_max * PL_MS_NS) {
+        transact->out_of_time = true;
+        child->reply.rc =
+            pl_operation_refuse(child, PL_ESCRIPT,
+                                "the functions of the writes before this one ran longer than %u ms "
+                                "together: write fewer items at once",
+                                transact->scripts_ms_max);
+        return child->reply.rc;
+    }
+    began_ns = pl_clock_monotonic_ns(&evaluator->clock);
+    rc = pl_evaluate(evaluator, child, child->plan.table, functions);
+    transact->scripts_ns += pl_clock_monotonic_ns(&evaluator->clock) - began_ns;
+    return rc;
+}
+
+static struct pl_table_script *functions_of(struct pl_script *script, const struct pl_table *table)
+{
+    return script != NULL && table->module.len > 0 ? pl_script_table(script, table->name) : NULL;
+}
+
+static int judge_child(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                       struct pl_operation *child, struct pl_script *script, uint32_t times)
+{
+    int rc = evaluate_in_time(transact, evaluator, child, functions_of(script, child->plan.table));
+
+    child->reply.capacity.table_halves *= times;
+    if (rc == 0 && evaluator->change.len > 0)
+        rc = stage(transact, pl_buf_view(&evaluator->change));
+    return rc;
+}
+
+/* The list of reasons has only the first ValidationError, and no other reason beside it. */
+static void tell_only(struct pl_operation *op, const struct pl_operation *invalid)
+{
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        if (&op->children[i] == invalid)
+            continue;
+        op->children[i].reply.rc = 0;
+        op->children[i].reply.has_item = false;
+        op->children[i].reply.capacity = (struct pl_capacity){ 0 };
+    }
+}
+
+/* All conditions are tested, even after one has failed, so that all failures are reported. */
+static int judge_children(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                          struct pl_operation *op, struct pl_script *script)
+{
+    /* Transactions cost twice as much, because DynamoDB prepares and commits each write. */
+    uint32_t times = op->name == PL_OP_TRANSACT_WRITE ? 2 : 1;
+    bool cancelled = false;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        struct pl_operation *child = &op->children[i];
+
+        rc = judge_child(transact, evaluator, child, script, times);
+        if (rc != 0 && !cancels(rc)) {
+            op->reply.why = child->reply.why; /* whose memory lives as long as ours */
+            return rc;
+        }
+        cancelled = cancelled || rc != 0;
+        /* In a function transaction, later writes may depend on the refused one. */
+        if (cancelled && op->plan.commit != NULL)
+            break;
+        if (rc == PL_EINVALID) {
+            tell_only(op, child);
+            break;
+        }
+        rc = check_room(transact, op);
+        if (rc != 0)
+            return rc;
+    }
+    return cancelled ? pl_prepare_cancelled(op) : 0;
+}
+
+/*
+ * A cancelled transaction is charged too. Children that failed are free, unless a condition or a before_write
+ * refused them: then their items were read.
+ */
+void pl_transact_charge(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        struct pl_operation *child = &op->children[i];
+
+        if (child->reply.rc != 0 && child->reply.rc != PL_ECONDITION && child->reply.rc != PL_EREJECTED)
+            continue;
+        pl_capacity_add(&op->reply.capacity, &child->reply.capacity);
+        pl_admission_charge(child->plan.table, &child->reply.capacity, &evaluator->clock);
+    }
+}
+
+static void share_time(struct pl_evaluator *evaluator, int64_t at_ms)
+{
+    evaluator->history.is_shared = true;
+    evaluator->history.shared_ms = at_ms;
+}
+
+int pl_transact_write(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
+                      struct pl_script *script)
+{
+    struct pl_write_view view = evaluator->view;
+    int rc = clear(transact);
+
+    if (rc != 0)
+        return rc;
+    evaluator->view = staged_view(transact, &view);
+    share_time(evaluator, 0);
+    rc = judge_children(transact, evaluator, op, script);
+    evaluator->history.is_shared = false;
+    evaluator->view = view;
+    if (rc == PL_ECANCELLED && evaluator->intents == NULL)
+        pl_transact_charge(evaluator, op);
+    if (rc != 0)
+        pl_buf_clear(&transact->change);
+    return rc;
+}
+
+/* ---- across groups ------------------------------------------------------------------------------------ */
+
+int pl_transact_cancel(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count && op->plan.commit == NULL; i++)
+        if (op->children[i].reply.rc == PL_EINVALID)
+            tell_only(op, &op->children[i]);
+    if (op->name != PL_OP_TRANSACT_GET)
+        pl_transact_charge(evaluator, op);
+    return pl_prepare_cancelled(op);
+}
+
+int pl_transact_resolve(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_bytes *intents, uint64_t commit_ms, const struct pl_tables *tables,
+                        struct pl_script *script)
+{
+    struct pl_write_view view = evaluator->view;
+    struct pl_fields in = { .rest = *intents };
+    struct pl_intent intent;
+    int rc = clear(transact);
+
+    evaluator->view = staged_view(transact, &view);
+    share_time(evaluator, (int64_t)commit_ms);
+    while (rc == 0 && transact->change.len < RESOLVE_BYTES && pl_intent_take(&in, &intent)) {
+        const struct pl_table *table = pl_tables_find_stored(tables, intent.table_id);
+
+        if (table == NULL)
+            continue; /* it was dropped, and left no backup */
+        rc = pl_evaluate_intent(evaluator, &intent, table, functions_of(script, table));
+        if (rc == 0 && evaluator->change.len > 0)
+            rc = stage(transact, pl_buf_view(&evaluator->change));
+    }
+    evaluator->history.is_shared = false;
+    evaluator->view = view;
+    *intents = in.rest;
+    return in.failed ? PL_ECORRUPT : rc;
+}
+
+/* ---- reading ---------------------------------------------------------------------------------------- */
+
+/* Twice what a consistent read costs. */
+static int find_child(struct pl_evaluator *evaluator, struct pl_operation *child, struct pl_item *out)
+{
+    int rc = pl_evaluate_find(evaluator, child, out);
+
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    child->reply.capacity =
+        (struct pl_capacity){ .table_halves = 2 * pl_capacity_read(rc == 0 ? out->size_bytes : 0, true) };
+    return rc;
+}
+
+/* Copy the item: the reply lives longer than the evaluation. */
+static int answer_child(struct pl_operation *child, struct pl_item item)
+{
+    if (child->plan.projection != NULL) {
+        int rc = pl_projection_apply(child->plan.projection, item, &child->arena, &child->bytes, &item);
+
+        if (rc != 0)
+            return rc;
+    } else {
+        item.bytes = pl_arena_copy(&child->arena, item.bytes);
+        if (item.bytes.data == NULL)
+            return PL_ENOMEM;
+    }
+    child->reply.has_item = true;
+    child->reply.item = item;
+    return 0;
+}
+
+static int admit(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    bool throttled = false;
+
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        struct pl_operation *child = &op->children[i];
+        struct pl_reason why;
+
+        child->reply.rc = pl_admission_read(child->plan.table, NULL, &evaluator->clock, &why);
+        if (child->reply.rc == 0)
+            continue;
+        pl_operation_fail(child, child->reply.rc, &why);
+        throttled = true;
+    }
+    return throttled ? pl_prepare_cancelled(op) : 0;
+}
+
+static int refuse_size(struct pl_operation *op)
+{
+    return pl_operation_refuse(op, PL_EINVALID,
+                               "Transaction payload size cannot exceed 4MB: ask for fewer items");
+}
+
+int pl_transact_get(struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    uint64_t size_bytes = 0;
+    int rc = admit(evaluator, op);
+
+    if (rc != 0)
+        return rc;
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        struct pl_operation *child = &op->children[i];
+        struct pl_item item;
+
+        rc = find_child(evaluator, child, &item);
+        if (rc == PL_ENOTFOUND)
+            continue;
+        if (rc != 0)
+            return rc;
+        size_bytes += item.size_bytes;
+        if (size_bytes > PL_TRANSACTION_BYTES_MAX)
+            return refuse_size(op);
+        rc = answer_child(child, item);
+        if (rc != 0)
+            return rc;
+        op->reply.count++;
+    }
+    if (evaluator->intents == NULL)
+        pl_transact_charge(evaluator, op);
+    return 0;
+}
+
+int pl_transact_conclude_get(const struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    uint64_t size_bytes = 0;
+
+    for (const struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
+        op->reply.count += child->reply.has_item;
+        size_bytes += child->reply.has_item ? child->reply.item.size_bytes : 0;
+    }
+    if (size_bytes > PL_TRANSACTION_BYTES_MAX)
+        return refuse_size(op);
+    pl_transact_charge(evaluator, op);
+    return 0;
+}
+
+int pl_transact_repeat(struct pl_evaluator *evaluator, struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++) {
+        struct pl_item item;
+        int rc = find_child(evaluator, &op->children[i], &item);
+
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+    }
+    pl_transact_charge(evaluator, op);
+    return 0;
+}
+
+/* ---- dry runs --------------------------------------------------------------------------------------- */
+
+/* The item of `write` as it is staged now. */
+static int copy_image(struct pl_evaluator *evaluator, struct pl_operation *write, struct pl_item *out)
+{
+    int rc = pl_evaluate_find(evaluator, write, out);
+
+    if (rc != 0) {
+        *out = (struct pl_item){ 0 };
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    }
+    out->bytes = pl_arena_copy(&write->arena, out->bytes);
+    return out->bytes.data == NULL ? PL_ENOMEM : 0;
+}
+
+static int make_final(struct pl_evaluator *evaluator, struct pl_operation *write)
+{
+    int rc;
+
+    if (write->plan.is_final)
+        return 0;
+    rc = copy_image(evaluator, write, &write->asked.item);
+    write->name = write->asked.item.bytes.data != NULL ? PL_OP_PUT : PL_OP_DELETE;
+    write->plan.is_final = true;
+    return rc;
+}
+
+static int dry_run_read(struct pl_evaluator *evaluator, struct pl_operation *request)
+{
+    uint32_t count;
+    struct pl_operation *gets = pl_request_parts(request, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_item item;
+        /* A batch may have left the key unprocessed. */
+        int rc = gets[i].reply.rc != 0 ? PL_ENOTFOUND : pl_evaluate_find(evaluator, &gets[i], &item);
+
+        gets[i].reply.has_item = false;
+        if (rc == 0)
+            rc = answer_child(&gets[i], item);
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+    }
+    return 0;
+}
+
+/* A refused request is charged now, and an accepted one when it is committed. */
+static int dry_run_write(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                         struct pl_dry_run *dry_run, struct pl_script *script)
+{
+    struct pl_operation *request = dry_run->request;
+    uint32_t count;
+    struct pl_operation *writes = pl_request_parts(request, &count);
+    int rc = writes == request ? judge_child(transact, evaluator, request, script, 1)
+                               : judge_children(transact, evaluator, request, script);
+
+    if (rc == PL_ECONDITION || rc == PL_EREJECTED)
+        pl_admission_charge(request->plan.table, &request->reply.capacity, &evaluator->clock);
+    else if (rc == PL_ECANCELLED)
+        pl_transact_charge(evaluator, request);
+    for (uint32_t i = 0; i < request->child_count && rc == 0; i++)
+        pl_capacity_add(&request->reply.capacity, &writes[i].reply.capacity);
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        rc = copy_image(evaluator, &writes[i], &dry_run->images[i]);
+    return rc;
+}
+
+static int add_to_read_set(struct pl_evaluator *evaluator, struct pl_dry_run *dry_run)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_item item;
+        int rc = pl_evaluate_find(evaluator, &parts[i], &item);
+
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+        pl_read_set_add_item(dry_run->read_set, &parts[i].plan.place, rc == 0 ? &item : NULL);
+    }
+    return 0;
+}
+
+/* The items are laid over whatever this group has of their partitions. */
+static int stage_stored(struct pl_transact *transact, struct pl_evaluator *evaluator,
+                        struct pl_dry_run *dry_run)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(dry_run->request, &count);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count && rc == 0; i++) {
+        const struct pl_item *item = dry_run->stored[i].bytes.data != NULL ? &dry_run->stored[i] : NULL;
+
+        pl_buf_clear(&evaluator->change);
+        rc = pl_place_set(&parts[i].plan.place, &evaluator->view, item, &evaluator->scratch,
+                          &evaluator->change);
+        if (rc == 0)
+            rc = stage(transact, pl_buf_view(&evaluator->change));
+    }
+    return rc;
+}
+
+int pl_transact_dry_run(struct pl_transact *transact, struct pl_evaluator *evaluator, struct pl_operation *op,
+                        struct pl_script *script)
+{
+    struct pl_dry_run *dry_run = op->plan.commit->dry_run;
+    struct pl_operation *request = dry_run->request;
+    struct pl_write_view view = evaluator->view;
+    int rc = clear(transact);
+
+    evaluator->view = staged_view(transact, &view);
+    if (rc == 0 && dry_run->stored != NULL)
+        rc = stage_stored(transact, evaluator, dry_run);
+    if (rc == 0)
+        rc = add_to_read_set(evaluator, dry_run);
+    for (uint32_t i = 0; i < dry_run->write_count && rc == 0; i++) {
+        struct pl_operation *write = dry_run->writes[i];
+
+        rc = judge_child(transact, evaluator, write, script, 1);
+        rc = rc == 0 ? make_final(evaluator, write)
+                     : pl_commit_explain(write, write->asked.site, rc, pl_operation_why(op));
+    }
+    if (rc == 0)
+        request->reply.rc = pl_operation_kind(request->name) == PL_OPERATION_READ
+                                ? dry_run_read(evaluator, request)
+                                : dry_run_write(transact, evaluator, dry_run, script);
+    if (request->reply.rc != 0 && request->reply.rc != PL_ECONDITION)
+        request->reply.has_item = false;
+    evaluator->view = view;
+    op->plan.commit->exceeds_limit = transact->out_of_time || request->reply.rc == PL_ELIMIT;
+    return rc;
+}

@@ -1,0 +1,15 @@
+add_library(pl_engine_maintenance STATIC
+  backfill.c
+  bookmark.c
+  cleanup.c
+  expiry.c
+  expiry_cursors.c
+  finished.c
+  history_trim.c
+  purge.c
+  restore.c
+  scheduler.c
+  tokens.c
+  trim.c
+  walk.c)
+target_link_libraries(pl_engine_maintenance PUBLIC pl_engine_catalog)

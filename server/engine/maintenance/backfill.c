@@ -1,0 +1,431 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/maintenance/backfill.h"
+
+#include "engine/catalog/schema.h"
+#include "engine/execute/admission.h"
+#include "engine/execute/expiry.h"
+#include "engine/execute/index.h"
+#include "engine/maintenance/bookmark.h"
+#include "engine/maintenance/restore.h"
+#include "engine/records/change.h"
+#include "engine/records/collection.h"
+#include "engine/records/version.h"
+#include "model/json/json.h"
+#include "model/record.h"
+
+enum {
+    STEP_RECORDS = 256,
+    STEP_BYTES = 1 << 20,
+    LAST = 2, /* the last partition has been walked */
+    KEY_BYTES_TOLD = 300,
+};
+
+void pl_backfill_deinit(struct pl_backfill *job)
+{
+    pl_walk_deinit(&job->walk);
+    pl_collection_count_deinit(&job->counting);
+    *job = (struct pl_backfill){ 0 };
+}
+
+/* Without its function no item would seem to have an entry, and the index would be called complete. */
+static bool can_fill(const struct pl_table *table, const struct pl_index *index, struct pl_script *script)
+{
+    return index->projection != PL_PROJECT_FUNCTION ||
+           (script != NULL && pl_script_table(script, table->name) != NULL);
+}
+
+/* The id of the table's first index that can be filled, else that of its versions or expiries if they need it, else 0. */
+static uint32_t find_fill_id(const struct pl_table *table, struct pl_script *script,
+                             const struct pl_finished *finished)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        uint32_t id = pl_index_fill_id(&table->indexes[i]);
+
+        if (id != 0 && can_fill(table, &table->indexes[i], script) && !pl_finished_has(finished, id, true))
+            return id;
+    }
+    if (table->versions_filling && !pl_finished_has(finished, table->versions_id, true))
+        return table->versions_id;
+    return table->expiry_filling && !pl_finished_has(finished, table->expiry_id, true) ? table->expiry_id : 0;
+}
+
+/* The oldest goes first, so a backup is complete in this group before a table is restored from it. NULL: there is none. */
+static const struct pl_table *find_restore(const struct pl_tables *tables, const struct pl_finished *finished)
+{
+    const struct pl_table *table, *oldest = NULL;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->origin.fill_id != 0 && !pl_finished_has(finished, table->origin.fill_id, true) &&
+            (oldest == NULL || table->origin.fill_id < oldest->origin.fill_id))
+            oldest = table;
+    return oldest;
+}
+
+bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options *options,
+                       const struct pl_finished *finished, const struct pl_writer *writer)
+{
+    const struct pl_tables *tables = writer->catalog->tables;
+    const struct pl_table *table = find_restore(tables, finished);
+
+    job->is_restore = table != NULL;
+    job->fill_id = table != NULL ? table->origin.fill_id : 0;
+    for (uint32_t i = 0; i < tables->count && job->fill_id == 0; i++) {
+        table = tables->tables[i];
+        job->fill_id = find_fill_id(table, writer->script, finished);
+    }
+    if (job->fill_id == 0)
+        return false;
+    job->options = *options;
+    job->walk.space = (struct pl_keyspace){ PL_KIND_ITEM, table->id, writer->partition_count };
+    return true;
+}
+
+/* LAST after the last partition, else 0. */
+static int next_partition(struct pl_backfill *job)
+{
+    pl_walk_next_partition(&job->walk);
+    job->failed_before = job->failed;
+    return pl_walk_is_over(&job->walk) ? LAST : 0;
+}
+
+static int append(const struct pl_backfill *job, struct pl_writer *writer, const struct pl_buf *change)
+{
+    return writer->append(writer, (uint16_t)job->walk.partition, pl_buf_view(change), PL_JOURNAL_GROW);
+}
+
+/* ---- filling an index ------------------------------------------------------------------------------- */
+
+static struct pl_collection_work collection_work(const struct pl_index_work *work)
+{
+    return (struct pl_collection_work){ .view = work->view,
+                                        .partition_count = work->partition_count,
+                                        .table = work->table,
+                                        .arena = work->arena,
+                                        .scratch = work->scratch,
+                                        .change = work->change };
+}
+
+/*
+ * The item belongs to a collection, which may now grow beyond its limit, because the index was requested. A
+ * collection that is too large to be counted at once is counted first, and then this is called again.
+ */
+static int grow_collection(struct pl_backfill *job, const struct pl_index_work *work, struct pl_item item)
+{
+    struct pl_collection_work collection = collection_work(work);
+    struct pl_buf pk = { 0 }, tail = { 0 };
+    uint64_t unheard;
+    int rc = PL_ECORRUPT; /* an item in the table has its key */
+
+    if (pl_key_schema_encode(&work->table->keys, item, &pk, &tail, NULL) == PL_KEY_WHOLE)
+        rc = pl_buf_status(&pk) != 0 || pl_buf_status(&tail) != 0
+                 ? PL_ENOMEM
+                 : pl_collection_update(&collection, pl_buf_view(&pk), &unheard);
+    if (rc == PL_COLLECTION_UNCOUNTED &&
+        pl_collection_count_begin(&job->counting, work->table, pl_buf_view(&pk)) != 0)
+        rc = PL_ENOMEM;
+    pl_buf_deinit(&pk);
+    pl_buf_deinit(&tail);
+    return rc;
+}
+
+/* The item's key as JSON, with a zero behind it. */
+static int write_key(const struct pl_index_work *work, struct pl_item item, struct pl_buf *out)
+{
+    struct pl_bytes in = item.bytes, name;
+    struct pl_buf bytes = { 0 };
+    struct pl_value value;
+    struct pl_builder b;
+    struct pl_item key;
+    int rc;
+
+    pl_builder_init(&b, &bytes, work->arena);
+    pl_builder_begin_item(&b);
+    while (pl_attribute_take(&in, &name, &value)) {
+        if (!pl_key_schema_has(&work->table->keys, name))
+            continue;
+        pl_builder_name(&b, name);
+        pl_builder_value(&b, value);
+    }
+    pl_builder_end(&b);
+    rc = pl_builder_finish_item(&b, &key, NULL);
+    if (rc == 0)
+        pl_json_write_item(out, PL_JSON_PLAIN, key);
+    pl_buf_append_byte(out, '\0');
+    pl_buf_deinit(&bytes);
+    return rc != 0 ? rc : pl_buf_status(out);
+}
+
+/* Leave the item out of the index. The first such items are listed with the reason for the index's author. */
+static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
+                     struct pl_item item, const struct pl_reason *why)
+{
+    const struct pl_table *table = work->table;
+    struct pl_buf key = { 0 };
+    int rc = write_key(work, item, &key);
+
+    if (rc == 0 && pl_left_out_add(job->options.left_out, index->id, key.data, why->text)) {
+        struct pl_bytes told = pl_bytes_shortened(pl_str(key.data), KEY_BYTES_TOLD);
+
+        pl_log(job->options.logger, PL_LOG_WARN, "an item has no entry in the new index",
+               "%.*s/%.*s, item %.*s: %s", (int)table->name.len, table->name.data, (int)index->name.len,
+               index->name.data, (int)told.len, told.data, why->text);
+    }
+    job->failed += rc == 0;
+    pl_buf_deinit(&key);
+    return rc;
+}
+
+static void tell_left_out(const struct pl_backfill *job, const struct pl_table *table,
+                          const struct pl_index *index)
+{
+    if (job->failed > 0)
+        pl_log(job->options.logger, PL_LOG_WARN, "a new index is filled, but for some items",
+               "%.*s/%.*s has no entry for %llu of %llu items: see STATS %.*s", (int)table->name.len,
+               table->name.data, (int)index->name.len, index->name.data, (unsigned long long)job->failed,
+               (unsigned long long)job->walk.done, (int)table->name.len, table->name.data);
+}
+
+/* A rebuild ends with the entries that a new index would have, so an item that is left out loses its old entry. */
+static int fill_index(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
+                      struct pl_item item)
+{
+    bool is_rebuild = index->state == PL_INDEX_ACTIVE, is_left_out;
+    struct pl_reason why;
+    int rc;
+
+    why.text[0] = '\0';
+    rc = is_rebuild ? pl_index_replace(work, index, &item, false, &why)
+                    : pl_index_fill(work, index, &item, &why);
+    is_left_out = rc == PL_ESCRIPT || rc == PL_EINVALID;
+    if (is_left_out && !is_rebuild)
+        return leave_out(job, work, index, item, &why);
+    if (is_left_out)
+        rc = pl_index_replace(work, index, &item, true, NULL);
+    if (rc == 0 && !index->global)
+        rc = grow_collection(job, work, item);
+    return rc == 0 && is_left_out ? leave_out(job, work, index, item, &why) : rc;
+}
+
+static int count_collection(struct pl_backfill *job, const struct pl_index_work *work,
+                            struct pl_writer *writer)
+{
+    struct pl_collection_work collection = collection_work(work);
+    int rc = pl_collection_count_step(&job->counting, &collection);
+
+    if (rc == 0 && work->change->len > 0)
+        rc = append(job, writer, work->change);
+    return rc;
+}
+
+/* List an item from before the table was global, unless a write has done that. */
+static int fill_version(const struct pl_index_work *work, struct pl_sequences *sequences, struct pl_item item)
+{
+    struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena };
+    struct pl_stored_version stored;
+    int rc = pl_version_locate_item(&versions, item, work->scratch);
+
+    if (rc == 0)
+        rc = pl_version_get(&versions, true, &stored);
+    if (rc != 0 || stored.sequence != 0)
+        return rc == PL_EINVALID ? PL_ECORRUPT : rc;
+    stored.sequence = pl_sequences_draw(sequences, versions.partition);
+    return pl_version_replace(&versions, NULL, &stored, 0, work->scratch, work->change);
+}
+
+/* Here and below: `index` is NULL when expiries or versions are filled. */
+static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct pl_index_work *work,
+                      const struct pl_index *index, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    int rc = pl_record_open(record, &cursor);
+
+    while (rc == 0 && pl_record_next(&cursor, &entry)) {
+        pl_buf_clear(work->change);
+        if (job->fill_id == work->table->versions_id)
+            rc = fill_version(work, writer->evaluator->sequences, entry.item);
+        else
+            rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
+        if (rc == 0 && work->change->len > 0)
+            rc = append(job, writer, work->change);
+        job->walk.done++;
+    }
+    return rc;
+}
+
+static const struct pl_index *index_by_fill_id(const struct pl_table *table, uint32_t id)
+{
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
+        if (pl_index_fill_id(&table->indexes[i]) == id)
+            return &table->indexes[i];
+    return NULL;
+}
+
+static bool may_fill(const struct pl_index *index, const struct pl_writer *writer)
+{
+    return index == NULL || pl_admission_fills(index, writer->clock);
+}
+
+/* The index pays for its filling. */
+static void charge(const struct pl_table *table, struct pl_capacity *capacity, struct pl_writer *writer)
+{
+    struct pl_capacity used = *capacity;
+
+    used.writes = true;
+    used.table_halves = 0;
+    for (uint32_t i = 0; i < used.index_count; i++)
+        if (!used.indexes[i].global)
+            used.indexes[i].halves = 0;
+    if (used.index_count > 0)
+        pl_admission_charge(table, &used, writer->clock);
+    *capacity = (struct pl_capacity){ .indexes = capacity->indexes };
+}
+
+/* PL_COLLECTION_UNCOUNTED: a collection must be counted before the filling can continue. */
+static int fill_records(struct pl_backfill *job, struct pl_index_work *work, const struct pl_index *index,
+                        struct pl_writer *writer)
+{
+    struct pl_bytes key, record;
+    size_t size_bytes = 0;
+    int rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key, &record), i;
+
+    if (!pl_writer_owns(writer, job->walk.partition))
+        return next_partition(job);
+    for (i = 0; rc == 0 && pl_walk_is_in_partition(&job->walk, key) && i < STEP_RECORDS &&
+                size_bytes < STEP_BYTES && may_fill(index, writer);
+         i++) {
+        struct pl_bytes newest;
+
+        /* A write that is not applied yet may have changed or deleted it. The overlay has the newest image. */
+        rc = pl_write_view_get(writer->view, key, &newest);
+        if (rc == 0)
+            rc = fill_items(job, writer, work, index, newest);
+        charge(work->table, work->capacity, writer);
+        if (rc == PL_ENOTFOUND)
+            rc = 0;
+        if (rc == 0)
+            rc = pl_walk_advance(&job->walk, key);
+        size_bytes += record.len;
+        pl_arena_reset(work->arena);
+        if (rc == 0)
+            rc = pl_walk_seek(&job->walk, writer->view->snapshot, &key,
+                              &record); /* a collection may have used the walk */
+    }
+    if (rc == PL_ENOTFOUND || (rc == 0 && !pl_walk_is_in_partition(&job->walk, key)))
+        return next_partition(job);
+    return rc == 0 && i == 0 ? PL_ETHROUGHPUT : rc;
+}
+
+static int backfill(struct pl_backfill *job, const struct pl_table *table, struct pl_writer *writer)
+{
+    struct pl_arena arena = { 0 };
+    struct pl_buf change = { 0 }, scratch = { 0 };
+    struct pl_index_capacity indexes[PL_CAPACITY_INDEXES_MAX];
+    struct pl_capacity capacity = { .indexes = indexes };
+    struct pl_index_work work = { .view = writer->view,
+                                  .partition_count = writer->partition_count,
+                                  .table = table,
+                                  .arena = &arena,
+                                  .scratch = &scratch,
+                                  .change = &change,
+                                  .capacity = &capacity,
+                                  .routes = writer->evaluator->routes,
+                                  .partition = (uint16_t)job->walk.partition };
+    const struct pl_index *index = index_by_fill_id(table, job->fill_id);
+    int rc;
+
+    if (writer->script != NULL)
+        work.script = pl_script_table(writer->script, table->name);
+    rc =
+        job->counting.active ? count_collection(job, &work, writer) : fill_records(job, &work, index, writer);
+    if (rc == LAST && index != NULL)
+        tell_left_out(job, table, index);
+    pl_arena_deinit(&arena);
+    pl_buf_deinit(&change);
+    pl_buf_deinit(&scratch);
+    if (rc == PL_COLLECTION_UNCOUNTED)
+        return 0;
+    return rc == LAST ? 1 : rc;
+}
+
+/* Items that were left out are listed in memory only. So the bookmark stays before the first: the next leader finds them again. */
+static int move_bookmark(const struct pl_backfill *job, struct pl_writer *writer)
+{
+    struct pl_buf change = { 0 };
+    int rc;
+
+    if (job->failed > 0)
+        return 0;
+    pl_bookmark_put(job->fill_id, &job->walk, &change);
+    rc = pl_buf_status(&change);
+    if (rc == 0)
+        rc = writer->append(writer, 0, pl_buf_view(&change), PL_JOURNAL_GROW);
+    pl_buf_deinit(&change);
+    return rc;
+}
+
+/* The last bookmark may stay when the work is over, because ids are never used again. */
+static int backfill_from_bookmark(struct pl_backfill *job, const struct pl_table *table,
+                                  struct pl_writer *writer)
+{
+    int rc = job->walk.done == 0 ? pl_bookmark_resume(job->fill_id, &job->walk, writer->view) : 0;
+    uint64_t done_before = job->walk.done;
+
+    if (rc == 0)
+        rc = backfill(job, table, writer);
+    return rc == 0 && job->walk.done > done_before ? move_bookmark(job, writer) : rc;
+}
+
+/* ---- steps -------------------------------------------------------------------------------------------- */
+
+/* 1: there is nothing more to fill. */
+static int fill(struct pl_backfill *job, struct pl_writer *writer)
+{
+    const struct pl_table *table = pl_tables_find_stored(writer->catalog->tables, job->walk.space.id);
+    const struct pl_index *index = index_by_fill_id(table, job->fill_id);
+
+    if (pl_walk_is_over(&job->walk))
+        return 1; /* an earlier step could not change the catalog */
+    if (table != NULL && table->origin.fill_id == job->fill_id)
+        return pl_restore_step(&job->walk, table, writer);
+    if (index == NULL &&
+        (table == NULL || (table->expiry_id != job->fill_id && table->versions_id != job->fill_id)))
+        return 1; /* it was dropped meanwhile, or needs another rebuild */
+    if (index != NULL && !can_fill(table, index, writer->script))
+        return PL_ESCRIPT;
+    if (index != NULL && job->walk.done == 0) {
+        job->index_id = index->id;
+        pl_left_out_begin(job->options.left_out, index->id);
+    }
+    return job->options.keeps_bookmark ? backfill_from_bookmark(job, table, writer)
+                                       : backfill(job, table, writer);
+}
+
+static int activate(const struct pl_backfill *job, struct pl_writer *writer)
+{
+    struct pl_catalog next;
+    struct pl_buf change = { 0 };
+    const struct pl_table *table;
+    int rc = pl_catalog_copy(writer->catalog, &next);
+
+    if (rc != 0)
+        return rc;
+    table = pl_tables_find_stored(next.tables, job->walk.space.id);
+    if (table != NULL)
+        rc = pl_schema_activate(&next, table, job->fill_id, &change);
+    rc = writer->change_catalog(writer, rc, &next, &change);
+    return rc != 0 ? rc : 1;
+}
+
+int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer)
+{
+    int rc = fill(job, writer);
+
+    /* The position may have passed an item that was not handled, so this partition is walked again. */
+    if (rc < 0 && rc != PL_ETHROUGHPUT) {
+        pl_walk_restart_partition(&job->walk);
+        job->failed = job->failed_before;
+        pl_left_out_shorten(job->options.left_out, job->index_id, job->failed);
+    }
+    return rc == 1 && !writer->shares_catalog ? activate(job, writer) : rc;
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MAINTENANCE_BACKFILL_H
+#define PL_MAINTENANCE_BACKFILL_H
+
+#include "base/logger.h"
+#include "engine/execute/writer.h"
+#include "engine/maintenance/finished.h"
+#include "engine/maintenance/walk.h"
+#include "engine/records/collection.h"
+#include "engine/records/left_out.h"
+
+/**
+ * Adds a table's existing items to a new index, to the expiries of a new TTL attribute, or to the versions of a table that
+ * has become global, and then activates that in the catalog. After an interruption it starts again and skips what is there. In a cluster, where the leader may
+ * change at any time, it continues at its bookmark (bookmark.h).
+ *
+ * A rebuild is the same walk over a readable index whose function has changed. It replaces each item's entry as a write of
+ * that item would, so the index never has two entries for an item, and an entry that stays the same is not written.
+ *
+ * A restore (restore.h) is run as a backfill too, and goes before the others.
+ *
+ * The first step must wait until all writes from before the index's creation are applied. Later writes update the
+ * index themselves.
+ */
+struct pl_backfill_options {
+    struct pl_left_out *left_out; /* receives the items that the index cannot take */
+    const struct pl_logger *logger;
+    bool keeps_bookmark;
+};
+
+struct pl_backfill {
+    struct pl_backfill_options options;
+    uint32_t fill_id; /* pl_index_fill_id(), or the id of the expiries, versions or restore */
+    bool is_restore;
+    uint32_t index_id;                   /* 0: no index is filled, or no step has run */
+    struct pl_walk walk;                 /* over the table's items */
+    struct pl_collection_count counting; /* the collection that must be counted before the walk continues */
+    uint64_t failed;                     /* items that the index could not take */
+    uint64_t failed_before;              /* those of them in earlier partitions */
+};
+
+/**
+ * Start the first backfill that the catalog asks for. False: there is none. An index whose function is not loaded is
+ * skipped, and so is what is `finished`. `job` must be zeroes, as pl_backfill_deinit() leaves it.
+ */
+bool pl_backfill_begin(struct pl_backfill *job, const struct pl_backfill_options *options,
+                       const struct pl_finished *finished, const struct pl_writer *writer);
+
+void pl_backfill_deinit(struct pl_backfill *job);
+
+/**
+ * Handle a few hundred items at most. The view must be renewed. Returns 0 if there are more, and 1 when the backfill
+ * is over, or this group's part of it. After an error the step may be repeated. PL_ETHROUGHPUT: the index has no capacity left for now.
+ * PL_ESCRIPT: its function is no longer loaded.
+ */
+int pl_backfill_step(struct pl_backfill *job, struct pl_writer *writer);
+
+#endif

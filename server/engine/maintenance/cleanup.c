@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/maintenance/cleanup.h"
+
+#include "engine/catalog/catalog.h"
+#include "engine/execute/dead_letter.h"
+#include "engine/records/change.h"
+#include "engine/records/version.h"
+#include "model/record.h"
+
+enum { STEP_RECORDS = 256, STEP_ITEM_BYTES = 8 << 20 };
+
+bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
+                      const struct pl_writer *writer)
+{
+    for (uint32_t i = 0; i < writer->catalog->garbage_count; i++) {
+        const struct pl_garbage *garbage = &writer->catalog->garbage[i];
+
+        if (pl_finished_has(finished, garbage->id, false))
+            continue;
+        walk->space = (struct pl_keyspace){ garbage->kind, garbage->id, writer->partition_count };
+        return true;
+    }
+    return false;
+}
+
+/* Other kinds are not counted. */
+static bool is_counted(enum pl_key_kind kind)
+{
+    return kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX ||
+           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION || kind == PL_KIND_HISTORY;
+}
+
+/* Of a trigger's records, only dead letters are counted. */
+static void uncount_dead_letter(struct pl_bytes key, struct pl_bytes record, int64_t *items,
+                                int64_t *size_bytes)
+{
+    struct pl_dead_letter letter;
+
+    if (pl_dead_letter_read(key, record, &letter) != 0)
+        return;
+    *items -= 1;
+    *size_bytes -= (int64_t)letter.record.len;
+}
+
+static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl_bytes key,
+                         struct pl_bytes record, int64_t *items, int64_t *size_bytes)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    struct pl_stored_version stored;
+
+    pl_change_delete(change, key);
+    if (kind == PL_KIND_HISTORY) {
+        *items -= 1;
+        *size_bytes -= (int64_t)record.len;
+        return;
+    }
+    if (kind == PL_KIND_TRIGGER)
+        uncount_dead_letter(key, record, items, size_bytes);
+    else if (is_counted(kind) && pl_record_open(record, &cursor) == 0)
+        while (pl_record_next(&cursor, &entry)) {
+            /* Of versions, only tombstones are counted. */
+            *items -= kind != PL_KIND_VERSION ||
+                      (pl_version_read(entry.item, &stored) == 0 && stored.version.is_deleted);
+            *size_bytes -= entry.item.size_bytes;
+        }
+}
+
+/* The next kind of records under the same id; 0: there is none. */
+static enum pl_key_kind next_kind(enum pl_key_kind kind)
+{
+    if (kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX)
+        return PL_KIND_INDEX_PLACE;
+    return kind == PL_KIND_VERSION ? PL_KIND_CHANGED : kind == PL_KIND_CHANGED ? PL_KIND_REGION : 0;
+}
+
+static void next_partition(struct pl_walk *walk)
+{
+    pl_walk_next_partition(walk);
+    if (pl_walk_is_over(walk) && next_kind(walk->space.kind) != 0) {
+        walk->space.kind = next_kind(walk->space.kind);
+        walk->partition = 0;
+    }
+}
+
+static int sweep(struct pl_walk *walk, struct pl_writer *writer)
+{
+    struct pl_buf change = { 0 };
+    struct pl_bytes key, record;
+    int64_t items = 0, size_bytes = 0;
+    bool has_more;
+    int rc = pl_walk_seek(walk, writer->view->snapshot, &key, &record);
+
+    for (int i = 0;
+         rc == 0 && pl_walk_is_in_partition(walk, key) && i < STEP_RECORDS && -size_bytes < STEP_ITEM_BYTES;
+         i++) {
+        sweep_record(&change, walk->space.kind, key, record, &items, &size_bytes);
+        walk->done++;
+        rc = pl_walk_advance(walk, key);
+        if (rc == 0)
+            rc = pl_snapshot_next(writer->view->snapshot, &key, &record);
+    }
+    has_more = rc == 0 && pl_walk_is_in_partition(walk, key);
+    if (rc == PL_ENOTFOUND)
+        rc = 0;
+    if (is_counted(walk->space.kind))
+        pl_change_count(&change, (uint16_t)walk->partition, walk->space.id, items, size_bytes);
+    if (rc == 0)
+        rc = pl_buf_status(&change);
+    if (rc == 0 && change.len > 0)
+        rc = writer->append(writer, (uint16_t)walk->partition, pl_buf_view(&change), PL_JOURNAL_SHRINK);
+    pl_buf_deinit(&change);
+    if (rc == 0 && !has_more)
+        next_partition(walk);
+    return rc;
+}
+
+static int remove_garbage(uint32_t id, struct pl_writer *writer)
+{
+    struct pl_catalog next;
+    struct pl_buf change = { 0 };
+    int rc = pl_catalog_copy(writer->catalog, &next);
+
+    if (rc != 0)
+        return rc;
+    pl_catalog_remove_garbage(&next, id, &change);
+    rc = writer->change_catalog(writer, 0, &next, &change);
+    return rc != 0 ? rc : 1;
+}
+
+int pl_cleanup_step(struct pl_walk *walk, struct pl_writer *writer)
+{
+    int rc;
+
+    while (!pl_walk_is_over(walk) && !pl_writer_owns(writer, walk->partition))
+        next_partition(walk);
+    rc = pl_walk_is_over(walk) ? 0 : sweep(walk, writer);
+    if (rc != 0) {
+        pl_walk_restart_partition(walk); /* the position may have passed records that were not deleted */
+        return rc;
+    }
+    if (!pl_walk_is_over(walk))
+        return 0;
+    return writer->shares_catalog ? 1 : remove_garbage(walk->space.id, writer);
+}

@@ -1,0 +1,361 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/maintenance/expiry.h"
+
+#include "engine/catalog/catalog.h"
+#include "engine/execute/expiry.h"
+#include "engine/execute/lock_table.h"
+#include "engine/execute/prepare.h"
+#include "model/record.h"
+
+/*
+ * Deletes what has expired. A round visits every partition of every table, and handles a slice of the due
+ * entries there (engine/execute/expiry.h). When a slice was not enough somewhere, the next round follows at once. So a
+ * million entries in one place do not delay the others.
+ *
+ *     cursor says nothing is due ─▸ next place
+ *     walk ─▸ an entry that is due ─▸ evaluate a DELETE of its item ─▸ commit, or the item has a later expiry now
+ *
+ * The deletion is evaluated like a client's, on the newest image of the item, in flight or not; its condition is
+ * that the item is still expired. It also removes the item's index entries and its expiry, and the stream
+ * record names the service as the actor. It costs no capacity. Neither a lack of capacity nor the table's Lua
+ * can refuse it, and it continues while puts are stopped.
+ *
+ * Each partition's leader does this for it: a group with one member leads itself.
+ */
+enum {
+    STEP_ENTRIES = 256,
+    STEP_NS = 1000 * 1000,
+    BUSY_ENTRIES = 32, /* in a step while clients are at work */
+    BUSY_NS = 200 * 1000,
+    STEP_BYTES = 256 << 10, /* of changes */
+    STEP_WALKS = 256,
+    SLICE_ENTRIES = 64, /* of one place in a round */
+};
+
+/* A step under way. */
+struct step {
+    struct pl_reaper *reaper;
+    struct pl_writer *writer;
+    int64_t now_ms;
+    uint64_t now_s, oldest_s;
+    uint64_t deadline_ns;
+    bool moved; /* every step makes progress, even when it is late: the next would be late too */
+    uint32_t entries_left, walks_left;
+    size_t bytes_left;
+    struct pl_operation op;
+
+    /* Where it is. */
+    const struct pl_table *table;
+    struct pl_keyspace space;
+    struct pl_expiry_cursor *cursors; /* those of all partitions of the table */
+    struct pl_expiry_cursor *cursor;
+};
+
+/* ---- one item --------------------------------------------------------------------------------------- */
+
+/* The operation that deletes the item with `keys`. */
+static int prepare(struct step *step, struct pl_item keys)
+{
+    struct pl_operation *op = &step->op;
+
+    pl_operation_reset(op, PL_OP_DELETE);
+    op->asked.actor = PL_ACTOR_EXPIRY;
+    return pl_prepare_place(op, step->table, keys, step->writer->partition_count);
+}
+
+static int evaluate(struct step *step)
+{
+    struct pl_writer *writer = step->writer;
+    struct pl_table_script *script = NULL;
+
+    if (writer->script != NULL && step->table->module.len > 0)
+        script = pl_script_table(writer->script, step->table->name);
+    return pl_evaluate(writer->evaluator, &step->op, step->table, script);
+}
+
+static int expire(struct step *step, struct pl_item keys)
+{
+    struct pl_writer *writer = step->writer;
+    int rc = prepare(step, keys);
+
+    if (rc == 0 && writer->locks != NULL && pl_lock_table_holds(writer->locks, &step->op.plan.place))
+        rc = PL_ELOCKED;
+    if (rc == 0)
+        rc = evaluate(step);
+    if (rc == 0)
+        rc = writer->append(writer, step->op.plan.partition, pl_buf_view(&writer->evaluator->change),
+                            PL_JOURNAL_SHRINK);
+    if (rc != 0)
+        return rc;
+    step->reaper->expired++;
+    step->bytes_left -=
+        writer->evaluator->change.len < step->bytes_left ? writer->evaluator->change.len : step->bytes_left;
+    return 0;
+}
+
+static void look_again_at(struct step *step, uint64_t second)
+{
+    if (second < step->cursor->next)
+        step->cursor->next = second;
+}
+
+/* Which results of a deletion let the walk continue. */
+static int pass_over(struct step *step, uint64_t second, int rc)
+{
+    /* The item was given a later expiry, or it and its entry are gone. Or it expires within this very second, or is locked. */
+    if ((rc == PL_ECONDITION && second == step->now_s) || rc == PL_ELOCKED)
+        look_again_at(step, second);
+    /* An item that cannot be read does not prevent the deletion of others. */
+    if (rc == PL_ECORRUPT)
+        step->reaper->failure = rc;
+    return rc == PL_ECONDITION || rc == PL_ELOCKED || rc == PL_ECORRUPT ? 0 : rc;
+}
+
+static int expire_record(struct step *step, struct pl_bytes key, struct pl_bytes record)
+{
+    struct pl_record_cursor cursor;
+    struct pl_record_entry entry;
+    int rc = pl_record_open(record, &cursor);
+
+    step->moved = true;
+    while (rc == 0 && pl_record_next(&cursor, &entry)) {
+        rc = pass_over(step, pl_expiry_key_second(key), expire(step, entry.item));
+        if (step->entries_left > 0)
+            step->entries_left--;
+    }
+    return rc;
+}
+
+/* ---- one place -------------------------------------------------------------------------------------- */
+
+static bool is_spent(const struct step *step)
+{
+    return step->entries_left == 0 || step->bytes_left == 0 || step->walks_left == 0 ||
+           (step->moved && pl_clock_monotonic_ns(step->writer->clock) >= step->deadline_ns);
+}
+
+/* Begin the walk, or continue it. */
+static int seek(struct step *step, struct pl_bytes *key, struct pl_bytes *record)
+{
+    struct pl_snapshot *snapshot = step->writer->view->snapshot;
+    struct pl_bytes position = pl_buf_view(&step->cursor->position);
+    struct pl_key start;
+    int rc;
+
+    if (position.len == 0) {
+        pl_key_partition_start(&start, &step->space, step->reaper->partition,
+                               step->cursor->next > step->oldest_s ? step->cursor->next : step->oldest_s);
+        return pl_snapshot_seek(snapshot, pl_key_view(&start), key, record);
+    }
+    rc = pl_snapshot_seek(snapshot, position, key, record);
+    if (rc == 0 && pl_bytes_equal(*key, position))
+        rc = pl_snapshot_next(snapshot, key, record);
+    return rc;
+}
+
+/*
+ * Evaluating a write of a table with collections may have walked a collection, and a snapshot has only one walk
+ * at a time. So seek again.
+ */
+static int go_on(struct step *step, struct pl_bytes *key, struct pl_bytes *record)
+{
+    if (step->table->collection_id != 0)
+        return seek(step, key, record);
+    return pl_snapshot_next(step->writer->view->snapshot, key, record);
+}
+
+static int remember(struct step *step, struct pl_bytes key)
+{
+    pl_buf_clear(&step->cursor->position);
+    pl_buf_append_bytes(&step->cursor->position, key);
+    return pl_buf_status(&step->cursor->position);
+}
+
+/* 1: the slice is done, and more is due behind it. 0: nothing more is due. */
+static int walk_slice(struct step *step)
+{
+    uint32_t stop_at = step->entries_left > SLICE_ENTRIES ? step->entries_left - SLICE_ENTRIES : 0;
+    struct pl_bytes key, record;
+    int rc = seek(step, &key, &record);
+
+    if (step->cursor->position.len == 0 && (rc == 0 || rc == PL_ENOTFOUND))
+        step->cursor->next = UINT64_MAX; /* until an entry is found that stays, or is put */
+    while (rc == 0 && pl_key_in_partition(key, &step->space, step->reaper->partition)) {
+        if (pl_expiry_key_second(key) > step->now_s) {
+            look_again_at(step, pl_expiry_key_second(key));
+            return 0;
+        }
+        if (step->cursor->position.len > 0 && (step->entries_left <= stop_at || is_spent(step)))
+            return 1;
+        rc = expire_record(step, key, record);
+        if (rc == 0)
+            rc = remember(step, key);
+        if (rc == 0)
+            rc = go_on(step, &key, &record);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int walk(struct step *step)
+{
+    struct pl_expiry_cursor *cursor = step->cursor;
+    uint64_t from = cursor->next;
+    int rc = walk_slice(step);
+
+    step->walks_left--;
+    cursor->walking = rc != 0 && cursor->position.len > 0;
+    if (cursor->walking)
+        return rc < 0 ? rc : 0;
+    /* The pass has ended, or there was no memory to store its position. */
+    pl_buf_deinit(&cursor->position);
+    if (rc < 0)
+        look_again_at(step, from);
+    return rc;
+}
+
+/* The last key seen shows since when the next entry has been due. */
+static void note_lag(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+    struct pl_bytes position = pl_buf_view(&step->cursor->position);
+    int64_t lag_ms = 0;
+
+    reaper->more = true;
+    if (position.len > 0)
+        lag_ms = step->now_ms - (int64_t)pl_expiry_key_second(position) * 1000;
+    if (lag_ms > reaper->lag_ms)
+        reaper->lag_ms = lag_ms;
+}
+
+static bool is_paused(const struct pl_table *table, const struct pl_writer *writer)
+{
+    if (table->history.id != 0 && writer->is_full)
+        return true; /* the history would keep the items */
+    return table->global != NULL &&
+           (table->global->state != PL_GLOBAL_ACTIVE || table->global->pauses_expiry);
+}
+
+/* 1 when more is due here, or a failure: then this place is visited again. */
+static int visit(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+    int rc = 0;
+
+    if (!pl_writer_owns(step->writer, reaper->partition) || is_paused(step->table, step->writer)) {
+        reaper->partition++;
+        return 1;
+    }
+    if (step->cursors == NULL)
+        step->cursors = pl_expiry_cursors_of(&reaper->cursors, reaper->expiry_id);
+    if (step->cursors == NULL)
+        return PL_ENOMEM;
+    step->cursor = &step->cursors[reaper->partition];
+    if (step->cursor->walking || step->cursor->next <= step->now_s)
+        rc = walk(step);
+    /* Damage here does not delay other places. */
+    if (rc == PL_ECORRUPT)
+        reaper->failure = rc;
+    else if (rc != 0)
+        return rc;
+    else if (step->cursor->walking)
+        note_lag(step);
+    reaper->partition++;
+    return 1;
+}
+
+/* ---- a round ---------------------------------------------------------------------------------------- */
+
+/* The table with the smallest expiry id from `id` on. NULL: there is none. */
+static const struct pl_table *find_table(const struct pl_tables *tables, uint32_t id)
+{
+    const struct pl_table *found = NULL;
+
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const struct pl_table *table = tables->tables[i];
+
+        if (table->expiry_id != 0 && table->expiry_id >= id &&
+            (found == NULL || table->expiry_id < found->expiry_id))
+            found = table;
+    }
+    return found;
+}
+
+static void begin_round(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+
+    pl_expiry_cursors_tidy(&reaper->cursors, step->writer->catalog->tables);
+    if (step->now_ms < reaper->now_ms)
+        pl_expiry_cursors_reset(&reaper->cursors);
+    reaper->now_ms = step->now_ms;
+    reaper->more = false;
+    reaper->lag_ms = 0;
+    reaper->failure = 0;
+    reaper->expiry_id = 1;
+    reaper->partition = 0;
+    step->table = NULL; /* the table's cursors may be freed */
+}
+
+/* Choose the next place to visit. False when this round has none left. */
+static bool choose(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+
+    if (reaper->expiry_id == 0)
+        begin_round(step);
+    if (reaper->partition >= step->writer->partition_count) {
+        reaper->expiry_id++;
+        reaper->partition = 0;
+    }
+    if (step->table != NULL && step->table->expiry_id == reaper->expiry_id)
+        return true;
+    step->cursors = NULL;
+    step->table = find_table(step->writer->catalog->tables, reaper->expiry_id);
+    if (step->table == NULL)
+        return false;
+    if (step->table->expiry_id != reaper->expiry_id)
+        reaper->partition = 0;
+    reaper->expiry_id = step->table->expiry_id;
+    step->space = (struct pl_keyspace){ PL_KIND_EXPIRY, reaper->expiry_id, step->writer->partition_count };
+    return true;
+}
+
+/* 1: the next round has something that is due already. */
+static int end_round(struct step *step)
+{
+    struct pl_reaper *reaper = step->reaper;
+
+    reaper->expiry_id = 0;
+    reaper->last_lag_ms = (uint64_t)reaper->lag_ms;
+    return reaper->failure != 0 ? reaper->failure : reaper->more;
+}
+
+static struct step begin_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_busy)
+{
+    int64_t now_ms = pl_clock_wall_ms(writer->clock);
+    int64_t now_s = now_ms < 0 ? 0 : now_ms / 1000;
+
+    return (struct step){ .reaper = reaper,
+                          .writer = writer,
+                          .now_ms = now_ms,
+                          .now_s = (uint64_t)now_s,
+                          .oldest_s = now_s > PL_EXPIRY_AGE_MAX_S ? (uint64_t)now_s - PL_EXPIRY_AGE_MAX_S : 0,
+                          .deadline_ns = pl_clock_monotonic_ns(writer->clock) + (is_busy ? BUSY_NS : STEP_NS),
+                          .entries_left = is_busy ? BUSY_ENTRIES : STEP_ENTRIES,
+                          .walks_left = STEP_WALKS,
+                          .bytes_left = STEP_BYTES };
+}
+
+int pl_reaper_step(struct pl_reaper *reaper, struct pl_writer *writer, bool is_busy)
+{
+    struct step step = begin_step(reaper, writer, is_busy);
+    int rc = 1;
+
+    pl_operation_init(&step.op, PL_OP_DELETE);
+    while (rc == 1 && !is_spent(&step)) {
+        rc = choose(&step) ? visit(&step) : end_round(&step);
+        step.moved = true;
+    }
+    pl_operation_deinit(&step.op);
+    return rc;
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/outbox/receiver.h"
+
+#include "engine/catalog/catalog.h"
+#include "engine/records/change.h"
+
+enum { KIND_AT = 2, ID_AT = 3 };
+
+static bool has_index(const struct pl_table *table, uint32_t id)
+{
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++)
+        if (table->indexes[i].id == id)
+            return true;
+    return false;
+}
+
+/* The source does not know what is here, so the counts are derived from that. */
+static int write_entry(struct pl_writer *writer, uint16_t target, const struct pl_outbox_entry *entry,
+                       struct pl_buf *change)
+{
+    const struct pl_item *item = entry->has_item ? &entry->item : NULL;
+    struct pl_item old = { 0 };
+    int rc = pl_place_get(&entry->place, writer->view, &old);
+
+    if (rc != 0 && (rc != PL_ENOTFOUND || item == NULL))
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    pl_change_count(change, target, pl_get_be32(entry->place.key.data + ID_AT), (item != NULL) - (rc == 0),
+                    (int64_t)(item != NULL ? item->size_bytes : 0) - (rc == 0 ? old.size_bytes : 0));
+    return pl_place_set(&entry->place, writer->view, item, &writer->evaluator->scratch, change);
+}
+
+static int append(struct pl_leader_turn *turn, uint16_t target, bool grows, struct pl_buf *change)
+{
+    int rc = pl_buf_status(change);
+
+    if (rc == 0 && grows)
+        rc = turn->space_error;
+    if (rc == 0 && change->len > 0)
+        rc = turn->writer.append(&turn->writer, target, pl_buf_view(change),
+                                 grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK);
+    pl_buf_clear(change);
+    return rc;
+}
+
+/* Entries may share a bucket, so each is appended before the next is made. They are still applied together. */
+int pl_outbox_apply(struct pl_leader_turn *turn, struct pl_outbox_pair pair, uint64_t number,
+                    struct pl_bytes record)
+{
+    struct pl_fields in = { .rest = record };
+    const struct pl_table *table = pl_tables_find_id(turn->writer.catalog->tables, pl_fields_take_u32(&in));
+    struct pl_buf *change = &turn->writer.evaluator->change;
+    struct pl_outbox_entry entry;
+    bool grows = false;
+    int rc = 0;
+
+    pl_buf_clear(change);
+    while (rc == 0 && pl_outbox_take_entry(&in, &entry)) {
+        const char *key = entry.place.key.data;
+
+        pl_fields_require(&in, pl_get_be16(key) == pair.target && key[KIND_AT] == PL_KIND_GLOBAL_INDEX);
+        if (in.failed || !has_index(table, pl_get_be32(key + ID_AT)))
+            continue; /* it was dropped */
+        rc = append(turn, pair.target, grows, change);
+        if (rc == 0)
+            rc = entry.has_item ? turn->space_error : 0;
+        if (rc == 0)
+            rc = write_entry(&turn->writer, pair.target, &entry, change);
+        grows = entry.has_item;
+    }
+    if (rc != 0 || in.failed)
+        return rc != 0 ? rc : PL_ECORRUPT;
+    pl_inbox_put(change, pair, number);
+    return append(turn, pair.target, grows, change);
+}
+
+/* Returns the last number applied. */
+static uint64_t apply_next(struct pl_leader_turn *turn, struct pl_outbox_pair pair, uint64_t last,
+                           struct pl_fields *in)
+{
+    uint64_t catalog_version = pl_fields_take_u64(in);
+
+    /* An index that is not known here yet must not be taken for a dropped one. */
+    if (catalog_version > turn->writer.catalog->tables->catalog_version)
+        return last;
+    for (uint64_t number = pl_fields_take_u64(in); pl_fields_remain(in) && number <= last + 1; number++) {
+        struct pl_bytes record = pl_fields_take_sized(in);
+
+        if (number == last + 1 && !in->failed && pl_outbox_apply(turn, pair, number, record) == 0)
+            last = number;
+    }
+    return last;
+}
+
+void pl_outbox_receive(struct pl_leader_turn *turn, struct pl_rpc_queue *rpcs, uint16_t from,
+                       struct pl_bytes body)
+{
+    struct pl_fields in = { .rest = body };
+    struct pl_outbox_pair pair;
+    uint64_t last = 0;
+    bool is_owner;
+
+    pair.source = (uint16_t)pl_fields_take(&in, 2, turn->writer.partition_count - 1);
+    pair.target = (uint16_t)pl_fields_take(&in, 2, turn->writer.partition_count - 1);
+    is_owner = pl_writer_owns(&turn->writer, pair.target);
+    if (in.failed || (is_owner && pl_inbox_get(turn->writer.view, pair, &last) != 0))
+        return;
+    if (is_owner)
+        last = apply_next(turn, pair, last, &in);
+    pl_fields_put(&rpcs->message, pair.source, 2);
+    pl_fields_put(&rpcs->message, pair.target, 2);
+    pl_fields_put(&rpcs->message, is_owner, 1);
+    pl_fields_put(&rpcs->message, last, 8);
+    pl_rpc_queue_send(rpcs, from, PL_MESSAGE_DELIVERED, is_owner ? turn->newest_batch(turn) : 0);
+}

@@ -1,0 +1,540 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/outbox/sender.h"
+
+#include "base/deadline.h"
+#include "engine/catalog/catalog.h"
+#include "engine/outbox/receiver.h"
+#include "engine/records/change.h"
+
+#include <stdlib.h>
+
+enum {
+    BUCKETS = 1024,
+    WINDOW_RECORDS = 256, /* sent, and not acknowledged */
+    MESSAGE_BYTES = 1 << 20,
+    STEP_MS = 5,
+    REMOVE_MS = 50, /* a batch of its own would delay the next client's write, so removals are collected */
+    REMOVE_RECORDS_MAX = 4096,
+    TIMEOUT_MS = 50,
+    TIMEOUT_DOUBLINGS_MAX = 4,
+};
+
+struct wait {
+    struct wait *next;
+    struct pl_outbox_waiter *waiter;
+    uint64_t number, since_ns;
+};
+
+struct queue {
+    struct queue *next, *next_in_bucket, *next_touched;
+    struct pl_outbox_pair pair;
+    uint64_t removed, acknowledged, sent, drawn;
+    uint64_t gate;
+    uint64_t bytes;
+    uint64_t advanced_ns; /* when a record was last acknowledged, or it got its first */
+    uint64_t timeout_ns;  /* of what was sent; 0: no answer is expected */
+    uint16_t asked;       /* the group that it was sent to */
+    uint8_t timeouts;     /* in a row */
+    bool is_probing;      /* no records are sent until the target answers */
+    bool is_lagging, is_touched;
+    bool
+        is_own; /* this replica leads, and its group owns the source. Otherwise the queue is kept only for its waits */
+    struct wait *waits, **waits_end;
+};
+
+struct pl_outbox {
+    struct pl_rpc_queue *rpcs;
+    struct queue *queues, *touched;
+    struct pl_outbox_stats stats;
+    bool has_news;
+    uint64_t stepped_batch, step_ns, remove_ns;
+    struct queue *buckets[BUCKETS];
+    uint64_t queued_bytes[]; /* by target */
+};
+
+struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_count)
+{
+    struct pl_outbox *outbox = calloc(1, sizeof *outbox + partition_count * sizeof outbox->queued_bytes[0]);
+
+    if (outbox != NULL)
+        outbox->rpcs = rpcs;
+    return outbox;
+}
+
+static void end_oldest_wait(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    struct wait *wait = queue->waits;
+    struct pl_outbox_waiter *waiter = wait->waiter;
+
+    queue->waits = wait->next;
+    if (queue->waits == NULL)
+        queue->waits_end = &queue->waits;
+    outbox->stats.waits--;
+    free(wait);
+    if (--waiter->pending == 0)
+        waiter->done(waiter, turn);
+}
+
+void pl_outbox_free(struct pl_outbox *outbox)
+{
+    for (struct queue *queue = outbox == NULL ? NULL : outbox->queues, *next; queue != NULL; queue = next) {
+        next = queue->next;
+        while (queue->waits != NULL)
+            end_oldest_wait(outbox, queue, NULL);
+        free(queue);
+    }
+    free(outbox);
+}
+
+const uint64_t *pl_outbox_queued_bytes(const struct pl_outbox *outbox)
+{
+    return outbox->queued_bytes;
+}
+
+struct pl_outbox_stats pl_outbox_stats(const struct pl_outbox *outbox)
+{
+    return outbox->stats;
+}
+
+/* ---- the queues in memory ----------------------------------------------------------------------------- */
+
+static struct queue **slot_of(struct pl_outbox *outbox, struct pl_outbox_pair pair)
+{
+    struct queue **at = &outbox->buckets[(pair.source * 67U + pair.target) % BUCKETS];
+
+    while (*at != NULL && ((*at)->pair.source != pair.source || (*at)->pair.target != pair.target))
+        at = &(*at)->next_in_bucket;
+    return at;
+}
+
+/* NULL: no memory. */
+static struct queue *find_or_add(struct pl_outbox *outbox, struct pl_outbox_pair pair)
+{
+    struct queue **at = slot_of(outbox, pair);
+
+    if (*at != NULL || (*at = malloc(sizeof **at)) == NULL)
+        return *at;
+    **at = (struct queue){ .next = outbox->queues, .pair = pair, .waits_end = &(*at)->waits };
+    outbox->queues = *at;
+    outbox->stats.queues++;
+    return *at;
+}
+
+static void set_bytes(struct pl_outbox *outbox, struct queue *queue, uint64_t bytes)
+{
+    outbox->queued_bytes[queue->pair.target] += bytes - queue->bytes;
+    queue->bytes = bytes;
+}
+
+static void adopt(struct pl_outbox *outbox, struct queue *queue, const struct pl_outbox_head *head,
+                  uint64_t now_ns)
+{
+    queue->removed = queue->acknowledged = queue->sent = head->removed;
+    queue->drawn = head->drawn;
+    queue->gate = queue->timeout_ns = 0;
+    queue->advanced_ns = now_ns;
+    queue->is_own = true;
+    set_bytes(outbox, queue, head->bytes);
+}
+
+/* Nobody knows whether a backfill has queued what is there, so all of it is gated. */
+static int load_queue(struct pl_outbox *outbox, struct pl_outbox_pair pair, struct pl_bytes value,
+                      uint64_t now_ns)
+{
+    struct pl_outbox_head head;
+    struct queue *queue;
+    int rc = pl_outbox_read_head(value, &head);
+
+    if (rc != 0 || (head.drawn == head.removed && *slot_of(outbox, pair) == NULL))
+        return rc;
+    queue = find_or_add(outbox, pair);
+    if (queue == NULL)
+        return PL_ENOMEM;
+    adopt(outbox, queue, &head, now_ns);
+    queue->gate = queue->drawn;
+    outbox->has_news = outbox->stats.is_gated = outbox->stats.is_delivering = true;
+    return 0;
+}
+
+int pl_outbox_load(struct pl_outbox *outbox, const struct pl_leader_turn *turn, uint16_t partition)
+{
+    struct pl_outbox_pair pair = { .source = partition };
+    int rc = 0;
+
+    for (; rc == 0 && pair.target < turn->writer.partition_count; pair.target++) {
+        uint8_t first[PL_OUTBOX_KEY_BYTES];
+        struct pl_bytes key, value;
+
+        rc = pl_snapshot_seek(turn->writer.view->snapshot, pl_outbox_key(first, pair, 0), &key, &value);
+        if (rc == 0 && (!pl_outbox_read_head_key(key, &pair) || pair.source != partition))
+            break;
+        if (rc == 0)
+            rc = pair.target < turn->writer.partition_count ? load_queue(outbox, pair, value, turn->now_ns)
+                                                            : PL_ECORRUPT;
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static bool take_head(struct pl_bytes *change, struct pl_outbox_pair *pair, struct pl_outbox_head *head)
+{
+    struct pl_effect effect;
+
+    while (pl_change_take(change, &effect) == 1)
+        if (effect.kind == PL_EFFECT_PUT && pl_outbox_read_head_key(effect.key, pair) &&
+            pl_outbox_read_head(effect.value, head) == 0)
+            return true;
+    return false;
+}
+
+/* The heads of a partition that is moving here are not this group's yet. */
+int pl_outbox_reserve(struct pl_outbox *outbox, const uint32_t *epochs, struct pl_bytes change)
+{
+    struct pl_outbox_pair pair;
+    struct pl_outbox_head head;
+
+    while (take_head(&change, &pair, &head)) {
+        struct queue *queue;
+
+        if (epochs != NULL && epochs[pair.source] == 0)
+            continue;
+        queue = find_or_add(outbox, pair);
+        if (queue == NULL)
+            return PL_ENOMEM;
+        if (!queue->is_own)
+            adopt(outbox, queue, &(struct pl_outbox_head){ head.removed, head.removed, 0 }, 0);
+    }
+    return 0;
+}
+
+static void touch(struct pl_outbox *outbox, struct queue *queue)
+{
+    if (queue->is_touched)
+        return;
+    queue->is_touched = true;
+    queue->next_touched = outbox->touched;
+    outbox->touched = queue;
+}
+
+void pl_outbox_note(struct pl_outbox *outbox, struct pl_bytes change, uint64_t now_ns)
+{
+    struct pl_outbox_pair pair;
+    struct pl_outbox_head head;
+
+    while (take_head(&change, &pair, &head)) {
+        struct queue *queue = *slot_of(outbox, pair);
+
+        if (queue == NULL || !queue->is_own)
+            continue;
+        set_bytes(outbox, queue, head.bytes);
+        queue->removed = head.removed;
+        if (head.drawn <= queue->drawn)
+            continue;
+        if (queue->acknowledged == queue->drawn)
+            queue->advanced_ns = now_ns;
+        queue->drawn = head.drawn;
+        outbox->stats.is_delivering = outbox->stats.is_delivering || !queue->is_lagging;
+        touch(outbox, queue);
+    }
+}
+
+void pl_outbox_give_up(struct pl_outbox *outbox, uint32_t source)
+{
+    for (struct queue *queue = outbox->queues; queue != NULL; queue = queue->next) {
+        if (source != PL_OUTBOX_ALL && queue->pair.source != source)
+            continue;
+        queue->is_own = false;
+        set_bytes(outbox, queue, 0);
+    }
+    outbox->has_news = true;
+}
+
+/* ---- waiting ------------------------------------------------------------------------------------------ */
+
+void pl_outbox_begin(struct pl_outbox *outbox)
+{
+    for (; outbox->touched != NULL; outbox->touched = outbox->touched->next_touched)
+        outbox->touched->is_touched = false;
+}
+
+void pl_outbox_touch(struct pl_outbox *outbox, uint32_t source)
+{
+    for (struct queue *queue = outbox->queues; queue != NULL; queue = queue->next)
+        if (queue->is_own && (source == PL_OUTBOX_ALL || queue->pair.source == source))
+            touch(outbox, queue);
+}
+
+bool pl_outbox_is_touched(const struct pl_outbox *outbox)
+{
+    return outbox->touched != NULL;
+}
+
+/* Without memory the reply goes out early, as it does for a lagging queue. */
+bool pl_outbox_await(struct pl_outbox *outbox, struct pl_outbox_waiter *waiter, uint64_t now_ns)
+{
+    for (struct queue *queue = outbox->touched; queue != NULL; queue = queue->next_touched) {
+        struct wait *wait =
+            queue->is_lagging || queue->acknowledged >= queue->drawn ? NULL : malloc(sizeof *wait);
+
+        if (wait == NULL)
+            continue;
+        *wait = (struct wait){ .waiter = waiter, .number = queue->drawn, .since_ns = now_ns };
+        *queue->waits_end = wait;
+        queue->waits_end = &wait->next;
+        waiter->pending++;
+        outbox->stats.waits++;
+    }
+    return waiter->pending > 0;
+}
+
+void pl_outbox_gate(struct pl_outbox *outbox)
+{
+    for (struct queue *queue = outbox->touched; queue != NULL; queue = queue->next_touched) {
+        queue->gate = queue->drawn;
+        outbox->stats.is_gated = true;
+    }
+}
+
+static bool is_moot(const struct wait *wait, const struct pl_leader_turn *turn)
+{
+    return wait->waiter->op != NULL ? wait->waiter->op->reply.rc != 0 : turn->term == 0;
+}
+
+static void end_waits(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    if (queue->acknowledged >= queue->drawn)
+        queue->is_lagging = false;
+    else if (queue->is_own && pl_leader_turn_is_overdue(turn, queue->advanced_ns))
+        queue->is_lagging = true;
+    while (queue->waits != NULL) {
+        const struct wait *wait = queue->waits;
+        bool is_late = wait->number > queue->acknowledged;
+
+        if (is_late && pl_leader_turn_is_overdue(turn, wait->since_ns))
+            queue->is_lagging = true;
+        else if (is_late && !queue->is_lagging && !is_moot(wait, turn))
+            return;
+        end_oldest_wait(outbox, queue, turn);
+    }
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------ */
+
+static void begin_delivery(struct pl_outbox *outbox, const struct queue *queue,
+                           const struct pl_leader_turn *turn)
+{
+    struct pl_buf *message = &outbox->rpcs->message;
+
+    pl_fields_put(message, queue->pair.source, 2);
+    pl_fields_put(message, queue->pair.target, 2);
+    pl_fields_put(message, turn->writer.catalog->tables->catalog_version, 8);
+    pl_fields_put(message, queue->sent + 1, 8);
+}
+
+static void end_delivery(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    queue->asked = pl_rpc_queue_owner(outbox->rpcs, turn->writer.epochs, queue->pair.target);
+    pl_rpc_queue_send(outbox->rpcs, queue->asked, PL_MESSAGE_DELIVER, 0);
+    if (queue->timeout_ns == 0)
+        queue->timeout_ns = turn->now_ns + (TIMEOUT_MS * PL_MS_NS << queue->timeouts);
+}
+
+static void probe(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    queue->is_probing = true;
+    begin_delivery(outbox, queue, turn);
+    end_delivery(outbox, queue, turn);
+}
+
+/* The snapshot has only what is applied, and only that may be told to another group. */
+static void send_records(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    struct pl_buf *message = &outbox->rpcs->message;
+
+    while (queue->sent < queue->drawn && queue->sent - queue->acknowledged < WINDOW_RECORDS &&
+           message->len < MESSAGE_BYTES) {
+        uint8_t key[PL_OUTBOX_KEY_BYTES];
+        struct pl_bytes record;
+
+        if (pl_snapshot_get(turn->writer.view->snapshot, pl_outbox_key(key, queue->pair, queue->sent + 1),
+                            &record) != 0)
+            break;
+        if (message->len == 0)
+            begin_delivery(outbox, queue, turn);
+        pl_fields_put_sized(message, record);
+        queue->sent++;
+    }
+    if (message->len > 0 || message->failed)
+        end_delivery(outbox, queue, turn);
+}
+
+static void time_out(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
+{
+    pl_rpc_queue_doubt(outbox->rpcs, queue->pair.target, queue->asked);
+    queue->timeout_ns = 0;
+    queue->timeouts += queue->timeouts < TIMEOUT_DOUBLINGS_MAX;
+    probe(outbox, queue, turn);
+}
+
+void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn, uint16_t from,
+                    struct pl_bytes body)
+{
+    struct pl_fields in = { .rest = body };
+    struct pl_outbox_pair pair;
+    struct queue *queue;
+    uint64_t last;
+    bool is_owner;
+
+    pair.source = pl_fields_take_u16(&in);
+    pair.target = pl_fields_take_u16(&in);
+    is_owner = pl_fields_take_bool(&in);
+    last = pl_fields_take_u64(&in);
+    queue = in.failed ? NULL : *slot_of(outbox, pair);
+    if (queue == NULL)
+        return;
+    if (!is_owner) {
+        if (from == queue->asked && queue->timeout_ns != 0)
+            queue->timeout_ns = turn->now_ns;
+        queue->timeouts = 0;
+        return;
+    }
+    last = last < queue->drawn ? last : queue->drawn;
+    if (last > queue->acknowledged) {
+        queue->acknowledged = last;
+        queue->advanced_ns = turn->now_ns;
+        queue->timeouts = 0;
+        queue->timeout_ns = last < queue->sent ? turn->now_ns + TIMEOUT_MS * PL_MS_NS : 0;
+    }
+    if (queue->is_probing || queue->sent < queue->acknowledged)
+        queue->sent = queue->acknowledged;
+    if (queue->is_probing && queue->is_own)
+        queue->timeout_ns = 0;
+    queue->is_probing = false;
+    outbox->has_news = true;
+}
+
+/* ---- removing ----------------------------------------------------------------------------------------- */
+
+/* Delete the records up to `last`, or the first of them. A failure leaves them for the next time. */
+static void remove_records(struct queue *queue, struct pl_leader_turn *turn, uint64_t last)
+{
+    struct pl_outbox_head head = { queue->drawn, queue->removed, queue->bytes };
+    struct pl_buf *change = &turn->writer.evaluator->change;
+
+    pl_buf_clear(change);
+    while (head.removed < last && head.removed - queue->removed < REMOVE_RECORDS_MAX) {
+        uint8_t bytes[PL_OUTBOX_KEY_BYTES];
+        struct pl_bytes key = pl_outbox_key(bytes, queue->pair, ++head.removed), record;
+
+        if (pl_write_view_get(turn->writer.view, key, &record) != 0)
+            return;
+        head.bytes -= record.len;
+        pl_change_delete(change, key);
+    }
+    pl_outbox_put_head(change, queue->pair, &head);
+    if (head.removed > queue->removed && pl_buf_status(change) == 0)
+        (void)turn->writer.append(&turn->writer, queue->pair.source, pl_buf_view(change), PL_JOURNAL_SHRINK);
+}
+
+/* The group has got the other partition too. Its writes go directly once the queue is empty, so that is emptied at once. */
+static void deliver_here(struct queue *queue, struct pl_leader_turn *turn)
+{
+    uint64_t last;
+
+    if (!turn->may_write(turn) || pl_inbox_get(turn->writer.view, queue->pair, &last) != 0)
+        return;
+    for (; last < queue->drawn && turn->may_write(turn); last++) {
+        uint8_t key[PL_OUTBOX_KEY_BYTES];
+        struct pl_bytes record;
+
+        if (pl_write_view_get(turn->writer.view, pl_outbox_key(key, queue->pair, last + 1), &record) != 0 ||
+            pl_outbox_apply(turn, queue->pair, last + 1, record) != 0)
+            break;
+    }
+    remove_records(queue, turn, last);
+}
+
+/* ---- a step ------------------------------------------------------------------------------------------- */
+
+/* The next leader removes what it has delivered, and this replica applies that. */
+static void follow_store(struct queue *queue, const struct pl_leader_turn *turn)
+{
+    struct pl_outbox_head head;
+
+    if (pl_outbox_get_head(turn->writer.view, queue->pair, &head) == 0 && head.removed > queue->acknowledged)
+        queue->acknowledged = head.removed;
+}
+
+/* When the records are not this leader's to send, a probe shows when they have arrived. */
+static void advance(struct pl_outbox *outbox, struct queue *queue, struct pl_leader_turn *turn, bool removes)
+{
+    bool is_here = queue->is_own && pl_writer_owns(&turn->writer, queue->pair.target);
+
+    if (is_here && queue->removed < queue->drawn)
+        deliver_here(queue, turn);
+    else if (queue->is_own && removes && queue->removed < queue->acknowledged && turn->may_write(turn))
+        remove_records(queue, turn, queue->acknowledged);
+    if (queue->acknowledged >= queue->drawn)
+        queue->timeout_ns = 0;
+    else if (queue->timeout_ns != 0 && turn->now_ns >= queue->timeout_ns)
+        time_out(outbox, queue, turn);
+    else if (queue->is_own && !is_here && !queue->is_probing && queue->sent >= queue->removed)
+        send_records(outbox, queue, turn);
+    else if (queue->timeout_ns == 0 && (!queue->is_own || !is_here || queue->removed == queue->drawn))
+        probe(outbox, queue, turn);
+}
+
+static void count(struct pl_outbox_stats *stats, const struct queue *queue, uint64_t now_ns)
+{
+    uint64_t lag_ms = (now_ns - queue->advanced_ns) / PL_MS_NS;
+
+    if (!queue->is_own || queue->acknowledged >= queue->drawn)
+        return;
+    stats->is_gated = stats->is_gated || queue->acknowledged < queue->gate;
+    stats->is_lagging = stats->is_lagging || queue->is_lagging;
+    stats->is_delivering = stats->is_delivering || !queue->is_lagging;
+    stats->records += queue->drawn - queue->acknowledged;
+    stats->bytes += queue->bytes;
+    stats->lag_ms = lag_ms > stats->lag_ms ? lag_ms : stats->lag_ms;
+}
+
+static bool is_over(const struct queue *queue)
+{
+    return queue->waits == NULL &&
+           (!queue->is_own || (queue->removed == queue->drawn && queue->acknowledged == queue->drawn));
+}
+
+static void step_queues(struct pl_outbox *outbox, struct pl_leader_turn *turn, bool removes)
+{
+    for (struct queue **at = &outbox->queues, *queue; (queue = *at) != NULL;) {
+        if (turn->term == 0)
+            follow_store(queue, turn);
+        else if (!is_over(queue))
+            advance(outbox, queue, turn, removes);
+        end_waits(outbox, queue, turn);
+        count(&outbox->stats, queue, turn->now_ns);
+        if (!is_over(queue)) {
+            at = &queue->next;
+            continue;
+        }
+        *at = queue->next;
+        *slot_of(outbox, queue->pair) = queue->next_in_bucket;
+        outbox->stats.queues--;
+        free(queue);
+    }
+}
+
+void pl_outbox_step(struct pl_outbox *outbox, struct pl_leader_turn *turn)
+{
+    bool removes = turn->now_ns >= outbox->remove_ns;
+
+    if (!outbox->has_news && turn->applied_batch == outbox->stepped_batch && turn->now_ns < outbox->step_ns)
+        return;
+    outbox->has_news = false;
+    outbox->stepped_batch = turn->applied_batch;
+    outbox->step_ns = turn->now_ns + STEP_MS * PL_MS_NS;
+    if (removes)
+        outbox->remove_ns = turn->now_ns + REMOVE_MS * PL_MS_NS;
+    outbox->stats = (struct pl_outbox_stats){ .queues = outbox->stats.queues, .waits = outbox->stats.waits };
+    pl_outbox_begin(outbox);
+    step_queues(outbox, turn, removes);
+}

@@ -1,0 +1,20 @@
+add_library(pl_engine_records STATIC
+  change.c
+  collection.c
+  counters.c
+  history.c
+  inflight.c
+  job_record.c
+  left_out.c
+  outbox.c
+  ownership.c
+  place.c
+  progress.c
+  region_record.c
+  sequence.c
+  stream.c
+  token.c
+  transit.c
+  version.c
+  write_view.c)
+target_link_libraries(pl_engine_records PUBLIC pl_model pl_storage_store)

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/records/outbox.h"
+
+#include "engine/records/change.h"
+
+enum { OTHER_AT = 7, NUMBER_AT = 9, INBOX_KEY_BYTES = NUMBER_AT, ID_AT = 3 };
+
+static void begin_key(uint8_t *key, enum pl_key_kind kind, uint16_t partition, uint16_t other)
+{
+    pl_put_be16(key, partition);
+    key[2] = (uint8_t)kind;
+    pl_put_be32(key + ID_AT, 0);
+    pl_put_be16(key + OTHER_AT, other);
+}
+
+struct pl_bytes pl_outbox_key(uint8_t key[PL_OUTBOX_KEY_BYTES], struct pl_outbox_pair pair, uint64_t number)
+{
+    begin_key(key, PL_KIND_OUTBOX, pair.source, pair.target);
+    pl_put_be64(key + NUMBER_AT, number);
+    return pl_bytes(key, PL_OUTBOX_KEY_BYTES);
+}
+
+/* ---- heads -------------------------------------------------------------------------------------------- */
+
+bool pl_outbox_read_head_key(struct pl_bytes key, struct pl_outbox_pair *out)
+{
+    if (key.len != PL_OUTBOX_KEY_BYTES || key.data[2] != PL_KIND_OUTBOX ||
+        pl_get_be64(key.data + NUMBER_AT) != 0)
+        return false;
+    *out = (struct pl_outbox_pair){ pl_get_be16(key.data), pl_get_be16(key.data + OTHER_AT) };
+    return true;
+}
+
+int pl_outbox_read_head(struct pl_bytes value, struct pl_outbox_head *out)
+{
+    struct pl_fields in = { .rest = value };
+
+    out->drawn = pl_fields_take_u64(&in);
+    out->removed = pl_fields_take(&in, 8, out->drawn);
+    out->bytes = pl_fields_take_u64(&in);
+    return in.failed ? PL_ECORRUPT : 0;
+}
+
+int pl_outbox_get_head(const struct pl_write_view *view, struct pl_outbox_pair pair,
+                       struct pl_outbox_head *out)
+{
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+    struct pl_bytes value;
+    int rc = pl_write_view_get(view, pl_outbox_key(key, pair, 0), &value);
+
+    *out = (struct pl_outbox_head){ 0 };
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    return pl_outbox_read_head(value, out);
+}
+
+void pl_outbox_put_head(struct pl_buf *change, struct pl_outbox_pair pair, const struct pl_outbox_head *head)
+{
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+    size_t begun = pl_change_begin_put(change, pl_outbox_key(key, pair, 0));
+
+    pl_fields_put(change, head->drawn, 8);
+    pl_fields_put(change, head->removed, 8);
+    pl_fields_put(change, head->bytes, 8);
+    pl_change_end_put(change, begun);
+}
+
+/* A direct write must not overtake what is queued. */
+int pl_outbox_is_needed(const struct pl_outbox_routes *routes, const struct pl_write_view *view,
+                        struct pl_outbox_pair pair)
+{
+    struct pl_outbox_head head;
+    int rc;
+
+    if (routes->epochs[pair.target] == 0)
+        return 1;
+    rc = pl_outbox_get_head(view, pair, &head);
+    return rc != 0 ? rc : head.drawn > head.removed;
+}
+
+/* ---- entries ------------------------------------------------------------------------------------------ */
+
+void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item)
+{
+    pl_fields_put_sized(entries, place->key);
+    pl_fields_put_sized(entries, place->full);
+    pl_item_field_put(entries, item);
+}
+
+bool pl_outbox_take_entry(struct pl_fields *in, struct pl_outbox_entry *out)
+{
+    if (!pl_fields_remain(in))
+        return false;
+    out->place.key = pl_fields_take_sized(in);
+    out->place.full = pl_fields_take_sized(in);
+    out->has_item = pl_item_field_take(in, &out->item);
+    pl_fields_require(in, out->place.key.len > PL_KEY_PREFIX_BYTES && out->place.key.len <= PL_KEY_BYTES_MAX);
+    return !in->failed;
+}
+
+static uint16_t target_of(const struct pl_outbox_entry *entry)
+{
+    return pl_get_be16(entry->place.key.data);
+}
+
+bool pl_outbox_is_full(const struct pl_outbox_routes *routes, struct pl_bytes entries)
+{
+    struct pl_fields in = { .rest = entries };
+    struct pl_outbox_entry entry;
+
+    while (pl_outbox_take_entry(&in, &entry))
+        if (routes->queued_bytes[target_of(&entry)] >= PL_OUTBOX_BYTES_MAX)
+            return true;
+    return false;
+}
+
+/* Append those for `target`. Returns the next higher target that an entry has, or UINT32_MAX. */
+static uint32_t copy_entries(struct pl_bytes entries, int32_t target, struct pl_buf *out)
+{
+    struct pl_fields in = { .rest = entries };
+    struct pl_outbox_entry entry;
+    uint32_t next = UINT32_MAX;
+
+    for (const char *at = in.rest.data; pl_outbox_take_entry(&in, &entry); at = in.rest.data) {
+        if (target_of(&entry) == target)
+            pl_buf_append(out, at, (size_t)(in.rest.data - at));
+        else if (target_of(&entry) > target && target_of(&entry) < next)
+            next = target_of(&entry);
+    }
+    return next;
+}
+
+int pl_outbox_push(const struct pl_write_view *view, uint16_t source, uint32_t table_id,
+                   struct pl_bytes entries, struct pl_buf *change)
+{
+    for (uint32_t target = copy_entries(entries, -1, change); target != UINT32_MAX;) {
+        struct pl_outbox_pair pair = { source, (uint16_t)target };
+        uint8_t key[PL_OUTBOX_KEY_BYTES];
+        struct pl_outbox_head head;
+        size_t begun, value_at;
+        int rc = pl_outbox_get_head(view, pair, &head);
+
+        if (rc != 0)
+            return rc;
+        begun = pl_change_begin_put(change, pl_outbox_key(key, pair, ++head.drawn));
+        value_at = change->len;
+        pl_fields_put(change, table_id, 4);
+        target = copy_entries(entries, pair.target, change);
+        pl_change_end_put(change, begun);
+        head.bytes += change->len - value_at;
+        pl_outbox_put_head(change, pair, &head);
+    }
+    return pl_buf_status(change);
+}
+
+/* ---- the inbox ---------------------------------------------------------------------------------------- */
+
+int pl_inbox_get(const struct pl_write_view *view, struct pl_outbox_pair pair, uint64_t *out)
+{
+    uint8_t key[INBOX_KEY_BYTES];
+    struct pl_fields in = { 0 };
+    int rc;
+
+    begin_key(key, PL_KIND_INBOX, pair.target, pair.source);
+    rc = pl_write_view_get(view, pl_bytes(key, sizeof key), &in.rest);
+    *out = rc == 0 ? pl_fields_take_u64(&in) : 0;
+    if (in.failed)
+        return PL_ECORRUPT;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+void pl_inbox_put(struct pl_buf *change, struct pl_outbox_pair pair, uint64_t number)
+{
+    uint8_t key[INBOX_KEY_BYTES], value[8];
+
+    begin_key(key, PL_KIND_INBOX, pair.target, pair.source);
+    pl_put_le64(value, number);
+    pl_change_put(change, pl_bytes(key, sizeof key), pl_bytes(value, sizeof value));
+}

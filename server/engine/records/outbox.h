@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_OUTBOX_H
+#define PL_PARTITION_OUTBOX_H
+
+#include "engine/records/item_field.h"
+#include "engine/records/place.h"
+
+/**
+ * In a ring, an item and its entry in a global index may belong to different groups. Then the item's change puts the entry
+ * into a queue, and engine/outbox/sender.h delivers it. There is a queue for each pair of partitions: that of the items (the source)
+ * and that of the entries (the target). Its records move with their partitions.
+ *
+ *     OUTBOX   source ▸ kind ▸ 0 u32 ▸ target u16 ▸ 0 u64        ─▸ drawn u64 ▸ removed u64 ▸ bytes u64
+ *              source ▸ kind ▸ 0 u32 ▸ target u16 ▸ number u64   ─▸ table id u32 ▸ entries
+ *     INBOX    target ▸ kind ▸ 0 u32 ▸ source u16                ─▸ the last number applied u64
+ *     entry    length u32 ▸ key ▸ length u32 ▸ full key ▸ item (item_field.h; absent: delete the entry)
+ *
+ * Keys are big-endian, and values little-endian. A queue holds the numbers after `removed`, up to `drawn`.
+ */
+enum {
+    PL_OUTBOX_KEY_BYTES = 2 + 1 + 4 + 2 + 8,
+    PL_OUTBOX_BYTES_MAX = 8 << 20, /* that one group queues for one target before it throttles writes */
+};
+
+/** What an evaluation must know of its group. Both are by partition. */
+struct pl_outbox_routes {
+    const uint32_t *epochs;       /* as in ownership.h */
+    const uint64_t *queued_bytes; /* for that target */
+};
+
+struct pl_outbox_pair {
+    uint16_t source, target;
+};
+
+struct pl_outbox_head {
+    uint64_t drawn, removed, bytes;
+};
+
+/** Number 0 is the queue's head. */
+struct pl_bytes pl_outbox_key(uint8_t key[PL_OUTBOX_KEY_BYTES], struct pl_outbox_pair pair, uint64_t number);
+
+/** False if this is no head's key. */
+bool pl_outbox_read_head_key(struct pl_bytes key, struct pl_outbox_pair *out);
+/** PL_ECORRUPT. */
+int pl_outbox_read_head(struct pl_bytes value, struct pl_outbox_head *out);
+/** Zeroes if the queue was never used. PL_ECORRUPT, PL_EIO. */
+int pl_outbox_get_head(const struct pl_write_view *view, struct pl_outbox_pair pair,
+                       struct pl_outbox_head *out);
+void pl_outbox_put_head(struct pl_buf *change, struct pl_outbox_pair pair, const struct pl_outbox_head *head);
+
+/** 1 if an entry must go through the queue, and 0 if it can be written directly. PL_ECORRUPT, PL_EIO. */
+int pl_outbox_is_needed(const struct pl_outbox_routes *routes, const struct pl_write_view *view,
+                        struct pl_outbox_pair pair);
+
+struct pl_outbox_entry {
+    struct pl_place place;
+    bool has_item;
+    struct pl_item item;
+};
+
+/** `item` is NULL for a delete. */
+void pl_outbox_put_entry(struct pl_buf *entries, const struct pl_place *place, const struct pl_item *item);
+/** False at the end, or if `in` fails. `out` has views. */
+bool pl_outbox_take_entry(struct pl_fields *in, struct pl_outbox_entry *out);
+
+/** True if one of the entries is for a target that has too much queued. */
+bool pl_outbox_is_full(const struct pl_outbox_routes *routes, struct pl_bytes entries);
+
+/** Append the effects that queue the entries of one write: a record for each target. PL_ECORRUPT, PL_EIO, PL_ENOMEM. */
+int pl_outbox_push(const struct pl_write_view *view, uint16_t source, uint32_t table_id,
+                   struct pl_bytes entries, struct pl_buf *change);
+
+/** 0 if the queue was never used. PL_ECORRUPT, PL_EIO. */
+int pl_inbox_get(const struct pl_write_view *view, struct pl_outbox_pair pair, uint64_t *out);
+void pl_inbox_put(struct pl_buf *change, struct pl_outbox_pair pair, uint64_t number);
+
+#endif

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PARTITION_REGION_RECORD_H
+#define PL_PARTITION_REGION_RECORD_H
+
+#include "engine/records/write_view.h"
+#include "model/region_request.h"
+
+/**
+ * What a partition of a global table stores about the other regions. Keys are big-endian, and values little-endian u64.
+ *
+ *     head      partition u16 ▸ REGION ▸ versions id u32 ▸ 0 u64                      ─▸ the fields below, in their order
+ *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged ▸ complete
+ *
+ * A missing record reads as zeroes. Readers fail with PL_EIO or PL_ECORRUPT. Writers append an effect to `change`.
+ */
+struct pl_region_head {
+    uint64_t clock_floor_us; /* no purged tombstone was later, here or in a region that was pulled from */
+    uint64_t gc_horizon;     /* all regions have the list up to here, so its tombstones may be purged */
+    uint64_t next_horizon;   /* what all regions had acknowledged in the last round */
+    uint64_t purged;         /* the list was searched for tombstones up to here */
+    uint64_t skipped;        /* the first of those that stayed because it is from the future; 0: none */
+    uint64_t retry_us;       /* when to look at those again */
+};
+
+int pl_region_head_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                       struct pl_region_head *out);
+void pl_region_head_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                        const struct pl_region_head *head);
+
+/** `other` and `arc_index` of `channel` say which one. */
+int pl_region_channel_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                          struct pl_region_channel *channel);
+void pl_region_channel_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                           const struct pl_region_channel *channel);
+
+/** Call `visit` for the partition's channel with each arc of each other incarnation that is not removed. */
+int pl_region_each_channel(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                           uint32_t partition_count,
+                           void (*visit)(void *state, const struct pl_region_channel *channel), void *state);
+
+#endif

@@ -1,0 +1,15 @@
+add_library(pl_engine_region STATIC
+  call.c
+  channel.c
+  commands.c
+  flow.c
+  lifecycle.c
+  list.c
+  message.c
+  regions.c
+  serve.c
+  settings.c
+  verify.c
+  view.c
+  wait.c)
+target_link_libraries(pl_engine_region PUBLIC pl_engine_catalog)

@@ -1,0 +1,653 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/region/channel.h"
+
+#include "engine/region/lifecycle.h"
+#include "engine/region/view.h"
+
+#include <stdlib.h>
+
+/*
+ *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"bytes":..,"waits":true,"acknowledges":..}
+ *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"clock_floor_us":..,"caught_up":true}]}
+ *
+ * model/version.h describes the rows.
+ */
+enum {
+    REPLY_BYTES_MIN = 4 << 10,
+    REPLY_BYTES_MAX = 4 << 20,
+    REPLY_PAGES = 8,
+    REPLY_READS_MAX = 64,
+    BACKOFF_STEPS = 5,
+    PULL_TIMEOUT = 600, /* in tenths of `hello_ms`, as the next two */
+    LONG_POLL = 90,
+    IDLE_SOURCE_PAUSE = 5,
+};
+
+struct page {
+    struct pl_bytes rows;
+    uint64_t to, clock_floor_us;
+    bool is_caught_up;
+};
+
+/* A reply whose pages are not all applied. */
+struct arrival {
+    struct pl_region_call *call; /* NULL: there is none */
+    struct pl_bytes pages;       /* that are left */
+    uint64_t gc_horizon;         /* as it was before the pull was sent */
+    uint64_t arrived_ms;
+};
+
+struct channel {
+    struct pl_channel_source *source;
+    struct pl_arc arc;
+    uint16_t partition;
+    bool is_led, is_loaded;
+    bool is_caught_up; /* as of the last reply */
+    uint32_t failures; /* in a row */
+    uint64_t due_ms;   /* of the next load or pull */
+
+    /* What the partition has stored. */
+    uint64_t position, complete, gc_horizon;
+
+    struct pl_region_call *pull;
+    uint64_t after;           /* of the next pull, or of the one that is under way */
+    uint64_t pull_gc_horizon; /* of that one */
+    size_t reply_bytes;       /* of the last reply */
+    struct arrival arrivals[2];
+
+    struct pl_region_call *operation; /* loads the position, or applies `page` */
+    struct page page;
+
+    uint64_t acknowledged; /* the position that the source has stored */
+    uint64_t acknowledge_ms;
+    uint64_t reached_ms; /* when it last had all of the source's list; 0: not since it is led here */
+    uint64_t received, duplicates, conflicts;
+};
+
+struct pl_channel_source {
+    struct pl_channel_source *next;
+    struct pl_regions *regions;
+    struct pl_region_watch *watch;
+    uint64_t id;
+    int region;
+    char problem[PL_REGION_PROBLEM_MAX];
+    uint32_t count;
+    struct channel channels[];
+};
+
+static void advance(struct channel *channel);
+
+static struct pl_bytes region_of(const struct pl_channel_source *source)
+{
+    return source->regions->options.names[source->region];
+}
+
+/* ---- failures ----------------------------------------------------------------------------------------- */
+
+static void drop_first_arrival(struct channel *channel)
+{
+    channel->source->regions->page_bytes -= channel->arrivals[0].call->memory.len;
+    pl_region_call_free(channel->arrivals[0].call);
+    channel->arrivals[0] = channel->arrivals[1];
+    channel->arrivals[1].call = NULL;
+}
+
+static void reset(struct channel *channel)
+{
+    pl_region_call_free(channel->pull);
+    pl_region_call_free(channel->operation);
+    channel->pull = channel->operation = NULL;
+    while (channel->arrivals[0].call != NULL)
+        drop_first_arrival(channel);
+    channel->is_loaded = channel->is_caught_up = false;
+}
+
+/* A purge or an election makes one attempt fail, so only later failures pause for long, and are reported. */
+static void fail(struct channel *channel, const char *message)
+{
+    struct pl_channel_source *source = channel->source;
+    uint32_t steps = channel->failures < BACKOFF_STEPS ? channel->failures : BACKOFF_STEPS;
+    struct pl_reason why;
+
+    if (++channel->failures > 2 && source->regions->links[source->region].is_up) {
+        pl_reason_set(&why, 0, "changes from %.*s wait: %s", PL_SHOWN(region_of(source)), message);
+        pl_regions_note_problem(source->regions, source->watch->table->name, source->problem, why.text);
+    }
+    channel->due_ms = pl_regions_after(source->regions, (1U << steps) / 2);
+    reset(channel);
+}
+
+/* Returns `call` if it is pending. */
+static struct pl_region_call *await(struct channel *channel, struct pl_region_call *call,
+                                    void (*done)(struct pl_region_call *call))
+{
+    if (call == NULL || !call->is_pending) {
+        fail(channel, call != NULL ? pl_region_call_error(call) : pl_error_sentence(PL_ENOMEM));
+        pl_region_call_free(call);
+        return NULL;
+    }
+    call->owner = channel;
+    call->done = done;
+    return call;
+}
+
+static void run(struct channel *channel, struct pl_region_request request,
+                void (*done)(struct pl_region_call *call))
+{
+    const struct pl_channel_source *source = channel->source;
+
+    request.table = source->watch->table->name;
+    request.own = source->watch->table->global->own;
+    request.partition = channel->partition;
+    channel->operation = await(channel, pl_region_call_run(source->regions, &request), done);
+}
+
+/* ---- loading ------------------------------------------------------------------------------------------ */
+
+static struct pl_region_channel find_stored(const struct channel *channel, struct pl_bytes rows)
+{
+    struct pl_fields in = { .rest = rows };
+    struct pl_region_channel stored;
+
+    while (pl_region_channel_take(&in, &stored))
+        if (stored.other == channel->source->id && stored.arc_index == channel->arc.index)
+            return stored;
+    return (struct pl_region_channel){ 0 };
+}
+
+/* `acknowledged` is from before the load, and was durable here when it was sent. */
+static void loaded(struct pl_region_call *call)
+{
+    struct channel *channel = call->owner;
+    const struct pl_table *table = channel->source->watch->table;
+    struct pl_region_channel stored = find_stored(channel, call->result.rows);
+
+    if (call->rc != 0 || call->result.table_id != table->id) {
+        fail(channel, call->rc != 0 ? pl_region_call_error(call) : "the table was replaced");
+        return;
+    }
+    /* A newer catalog may have removed the source, and then the partition no longer shows its position. */
+    if (stored.position < channel->acknowledged && call->result.table_version != table->version) {
+        fail(channel, "the table is being changed");
+        return;
+    }
+    if (stored.position < channel->acknowledged) {
+        pl_region_detach(call->regions, table, region_of(channel->source));
+        fail(channel, "this region has lost changes that it had acknowledged");
+        return;
+    }
+    channel->position = channel->after = stored.position;
+    channel->complete = stored.complete;
+    channel->gc_horizon = call->result.gc_horizon;
+    channel->is_loaded = true;
+    channel->operation = NULL;
+    pl_region_call_free(call);
+    advance(channel);
+}
+
+/* ---- pulling ------------------------------------------------------------------------------------------ */
+
+static bool take_page(struct pl_bytes *pages, struct page *out)
+{
+    struct pl_region_message page;
+
+    if (!pl_message_take_object(pages, &page))
+        return false;
+    *out = (struct page){ .rows = pl_message_binary(&page, "rows"),
+                          .to = pl_message_number(&page, "to", UINT64_MAX - 1),
+                          .clock_floor_us = pl_message_number(&page, "clock_floor_us", PL_TIME_US_MAX),
+                          .is_caught_up = pl_message_flag(&page, "caught_up") };
+    return !page.is_malformed && pl_message_has(&page, "to") && pl_message_has(&page, "rows");
+}
+
+/* The engine checks the rows. `last` has the position that the pull asked for. */
+static bool check_pages(struct pl_bytes pages, struct page *last)
+{
+    do {
+        uint64_t after = last->to;
+
+        if (!take_page(&pages, last) || last->to < after + (last->rows.len > 0))
+            return false;
+    } while (pages.len > 0);
+    return true;
+}
+
+/* The driver would have to stop reading to hold a reply back, and then nothing else would arrive either. */
+static bool has_memory_for(const struct pl_region_call *call)
+{
+    const struct pl_regions *regions = call->regions;
+
+    return regions->page_bytes == 0 ||
+           regions->page_bytes + call->memory.len <= regions->options.limits.memory_bytes;
+}
+
+/* The horizon may have risen during a long poll without news, and would make the next page fail. */
+static void note_silence(struct channel *channel, bool is_caught_up)
+{
+    if (!is_caught_up)
+        channel->due_ms = pl_regions_after(channel->source->regions, IDLE_SOURCE_PAUSE);
+    if (channel->arrivals[0].call == NULL) {
+        channel->is_loaded = false;
+        channel->failures = 0;
+    }
+}
+
+static void pulled(struct pl_region_call *call)
+{
+    struct channel *channel = call->owner;
+    struct arrival arrival = { call, pl_message_list(&call->reply, "pages"), channel->pull_gc_horizon,
+                               pl_regions_now_ms(call->regions) };
+    uint64_t acknowledged = pl_message_number(&call->reply, "acknowledged", UINT64_MAX);
+    struct page last = { .to = channel->after };
+
+    if (call->rc != 0 || call->reply.is_malformed || !check_pages(arrival.pages, &last)) {
+        fail(channel, call->rc != 0 ? pl_region_call_error(call) : "a page is malformed");
+        return;
+    }
+    channel->acknowledged = acknowledged;
+    if (acknowledged > channel->position || !has_memory_for(call)) {
+        fail(channel,
+             acknowledged > channel->position ? "the position is out of date" : "too many pages wait");
+        return;
+    }
+    if (channel->is_caught_up && channel->arrivals[0].call == NULL)
+        channel->reached_ms = arrival.arrived_ms;
+    channel->is_caught_up = last.is_caught_up;
+    channel->reply_bytes = call->memory.len;
+    channel->pull = NULL;
+    if (last.to == channel->after && (!last.is_caught_up || channel->complete == last.to + 1)) {
+        note_silence(channel, last.is_caught_up);
+        pl_region_call_free(call);
+    } else {
+        call->regions->page_bytes += call->memory.len;
+        channel->arrivals[channel->arrivals[0].call != NULL] = arrival;
+        channel->after = last.to;
+    }
+    advance(channel);
+}
+
+/* Channels that are behind share the link's window. One that keeps up may ask for twice what it got last. */
+static uint64_t bytes_to_ask(const struct channel *channel)
+{
+    const struct pl_region_link *link = &channel->source->regions->links[channel->source->region];
+    uint32_t sharers = channel->is_caught_up ? link->channels : link->channels_behind;
+    uint64_t bytes = link->window_bytes / (sharers > 0 ? sharers : 1);
+
+    if (channel->is_caught_up && bytes < 2 * channel->reply_bytes)
+        bytes = 2 * channel->reply_bytes;
+    return bytes < REPLY_BYTES_MIN ? REPLY_BYTES_MIN : bytes < REPLY_BYTES_MAX ? bytes : REPLY_BYTES_MAX;
+}
+
+/* Only the stored position is acknowledged, and not `after`, whose pages may still be lost. */
+static void pull(struct channel *channel)
+{
+    struct pl_channel_source *source = channel->source;
+    struct pl_regions *regions = source->regions;
+    uint64_t now_ms = pl_regions_now_ms(regions);
+    struct pl_buf request = { 0 };
+
+    pl_region_call_begin_request(regions, "PULL", source->watch->table->name, region_of(source), &request);
+    pl_message_put_number(&request, "incarnation", source->watch->table->global->own);
+    pl_message_put_number(&request, "source", source->id);
+    pl_message_put_number(&request, "arc", channel->arc.index);
+    pl_message_put_number(&request, "arcs", channel->arc.count);
+    pl_message_put_number(&request, "after", channel->after);
+    pl_message_put_number(&request, "bytes", bytes_to_ask(channel));
+    pl_message_put_flag(&request, "waits", channel->is_caught_up);
+    if (channel->position > channel->acknowledged && now_ms >= channel->acknowledge_ms) {
+        pl_message_put_number(&request, "acknowledges", channel->position);
+        channel->acknowledge_ms = now_ms + regions->options.limits.round_ms;
+    }
+    pl_buf_append_byte(&request, '}');
+    channel->pull_gc_horizon = channel->gc_horizon;
+    channel->pull =
+        await(channel, pl_region_call_send(regions, region_of(source), &request, PULL_TIMEOUT), pulled);
+    pl_buf_deinit(&request);
+}
+
+/* ---- applying ----------------------------------------------------------------------------------------- */
+
+static void applied(struct pl_region_call *call)
+{
+    struct channel *channel = call->owner;
+
+    if (call->rc != 0) {
+        fail(channel, pl_region_call_error(call));
+        advance(channel);
+        return;
+    }
+    channel->position = channel->page.to;
+    channel->gc_horizon = call->result.gc_horizon;
+    channel->received += call->result.received;
+    channel->duplicates += call->result.duplicates;
+    channel->conflicts += call->result.conflicts;
+    channel->failures = 0;
+    if (channel->page.is_caught_up) {
+        channel->complete = channel->page.to + 1;
+        channel->reached_ms = channel->arrivals[0].arrived_ms;
+    }
+    if (channel->arrivals[0].pages.len == 0)
+        drop_first_arrival(channel);
+    channel->operation = NULL;
+    pl_region_call_free(call);
+    advance(channel);
+}
+
+static void apply(struct channel *channel)
+{
+    struct page *page = &channel->page;
+
+    (void)take_page(&channel->arrivals[0].pages, page);
+    run(channel,
+        (struct pl_region_request){
+            PL_REGION_APPLY, .other = channel->source->id, .arc = channel->arc, .after = channel->position,
+            .rows = page->rows, .to = page->to, .clock_floor_us = page->clock_floor_us,
+            .is_caught_up = page->is_caught_up, .gc_horizon = channel->arrivals[0].gc_horizon },
+        applied);
+}
+
+/* While pages fail, no pull runs ahead of them: each would stay open at the source. */
+static void advance(struct channel *channel)
+{
+    const struct pl_regions *regions = channel->source->regions;
+    bool may_ask =
+        pl_regions_now_ms(regions) >= channel->due_ms && regions->links[channel->source->region].is_up;
+
+    if (regions->is_stopped)
+        return;
+    if (channel->operation == NULL && channel->arrivals[0].call != NULL)
+        apply(channel);
+    else if (channel->operation == NULL && !channel->is_loaded && may_ask)
+        run(channel, (struct pl_region_request){ PL_REGION_STATUS }, loaded);
+    if (channel->is_loaded && may_ask && channel->pull == NULL &&
+        channel->arrivals[channel->failures == 0].call == NULL)
+        pull(channel);
+}
+
+/* ---- all channels ------------------------------------------------------------------------------------- */
+
+static void add_source(struct pl_regions *regions, struct pl_region_watch *watch,
+                       const struct pl_incarnation *other)
+{
+    uint32_t partitions = regions->options.partition_count;
+    uint32_t count = pl_regions_arc_count(regions, other);
+    int region = pl_regions_index(regions, other->region);
+    struct pl_channel_source *source =
+        region >= 0 ? calloc(1, sizeof *source + count * sizeof source->channels[0]) : NULL;
+
+    if (source == NULL)
+        return;
+    *source = (struct pl_channel_source){ watch->sources, regions, watch, other->id, region, .count = count };
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_arc arc = { i, count };
+
+        source->channels[i] =
+            (struct channel){ .source = source, .arc = arc, .partition = pl_arc_partition(arc, partitions) };
+    }
+    watch->sources = source;
+}
+
+static struct pl_channel_source *find_source(const struct pl_region_watch *watch, uint64_t id)
+{
+    struct pl_channel_source *source = watch->sources;
+
+    while (source != NULL && source->id != id)
+        source = source->next;
+    return source;
+}
+
+static bool pulls_from(const struct pl_region_watch *watch, uint64_t id)
+{
+    const struct pl_global *global = watch->table != NULL ? watch->table->global : NULL;
+    const struct pl_incarnation *other = global != NULL ? pl_global_find(global, id) : NULL;
+
+    return other != NULL && !other->is_removed && other->id != global->own &&
+           other->state != PL_GLOBAL_JOINING && global->state != PL_GLOBAL_JOINING &&
+           global->state != PL_GLOBAL_DETACHED;
+}
+
+void pl_region_channels_follow(struct pl_regions *regions, struct pl_region_watch *watch)
+{
+    const struct pl_global *global = watch->table != NULL ? watch->table->global : NULL;
+
+    for (struct pl_channel_source **at = &watch->sources, *source; (source = *at) != NULL;) {
+        if (pulls_from(watch, source->id)) {
+            at = &source->next;
+            continue;
+        }
+        *at = source->next;
+        for (uint32_t i = 0; i < source->count; i++)
+            reset(&source->channels[i]);
+        free(source);
+    }
+    for (uint32_t i = 0; global != NULL && i < global->incarnation_count; i++)
+        if (pulls_from(watch, global->incarnations[i].id) &&
+            find_source(watch, global->incarnations[i].id) == NULL)
+            add_source(regions, watch, &global->incarnations[i]);
+}
+
+/* The channel has asked for news on a live link, and has applied all that came before. */
+static bool is_waiting(const struct channel *channel)
+{
+    return channel->is_caught_up && channel->arrivals[0].call == NULL &&
+           channel->source->regions->links[channel->source->region].is_up;
+}
+
+static void follow_leaders(struct pl_channel_source *source)
+{
+    const struct pl_regions_driver *driver = &source->regions->options.driver;
+    struct pl_region_link *link = &source->regions->links[source->region];
+    bool is_failing = false;
+
+    for (struct channel *channel = source->channels; channel < source->channels + source->count; channel++) {
+        bool is_led = driver->leads(driver->state, channel->partition);
+
+        if (is_led != channel->is_led) {
+            reset(channel);
+            channel->failures = 0;
+            channel->due_ms = channel->reached_ms = 0;
+        }
+        if (is_waiting(channel) && channel->reached_ms < link->heard_ms)
+            channel->reached_ms = link->heard_ms;
+        channel->is_led = is_led;
+        link->channels += is_led;
+        link->channels_behind += is_led && !channel->is_caught_up;
+        is_failing = is_failing || channel->failures > 0;
+    }
+    if (!is_failing)
+        source->problem[0] = '\0';
+}
+
+void pl_region_channels_tick(struct pl_regions *regions)
+{
+    for (uint32_t i = 0; i < regions->options.name_count; i++)
+        regions->links[i].channels = regions->links[i].channels_behind = 0;
+    for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next) {
+        pl_region_channels_follow(regions, watch);
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
+            follow_leaders(source);
+    }
+    for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
+        for (struct pl_channel_source *source = watch->sources; source != NULL; source = source->next)
+            for (uint32_t i = 0; i < source->count; i++)
+                if (source->channels[i].is_led)
+                    advance(&source->channels[i]);
+}
+
+struct pl_region_channel_totals pl_region_channels_sum(const struct pl_region_watch *watch,
+                                                       uint64_t incarnation)
+{
+    const struct pl_channel_source *source = find_source(watch, incarnation);
+    struct pl_region_channel_totals totals = { .is_lag_unknown = source == NULL };
+    uint32_t arcs;
+    uint64_t now_ms;
+
+    if (source == NULL)
+        return totals;
+    arcs = source->count / source->regions->options.partition_count;
+    now_ms = pl_regions_now_ms(source->regions);
+    for (uint32_t i = 0; i < source->count; i++) {
+        const struct channel *channel = &source->channels[i];
+
+        totals.led += channel->is_led && i % arcs == 0;
+        totals.received += channel->received;
+        totals.duplicates += channel->duplicates;
+        totals.conflicts += channel->conflicts;
+        if (!channel->is_led || is_waiting(channel))
+            continue;
+        if (channel->reached_ms == 0)
+            totals.is_lag_unknown = true;
+        else if (now_ms - channel->reached_ms > totals.lag_ms)
+            totals.lag_ms = now_ms - channel->reached_ms;
+    }
+    totals.problem = source->problem[0] != '\0' ? source->problem : NULL;
+    return totals;
+}
+
+/* ---- the source --------------------------------------------------------------------------------------- */
+
+struct served {
+    struct pl_region_request read;
+    uint64_t asked_after, acknowledges;
+    uint64_t bytes_left, wait_until_ms;
+    uint32_t reads, rows;
+    bool waits;
+};
+
+static void page_read(struct pl_flow *flow);
+
+static void read_page(struct pl_flow *flow)
+{
+    struct served *served = flow->state;
+    const struct pl_regions_limits *limits = &flow->regions->options.limits;
+
+    served->read.rows_max = limits->page_rows;
+    served->read.bytes_max =
+        (uint32_t)(served->bytes_left < PL_REGION_PAGE_BYTES ? served->bytes_left : PL_REGION_PAGE_BYTES);
+    served->read.wait_ms = served->waits && served->read.after == served->asked_after ? limits->hello_ms : 0;
+    pl_flow_forget(flow);
+    pl_flow_run(flow, served->read);
+    pl_flow_then(flow, page_read);
+}
+
+/* If this is lost, the receiver sees that in later replies, and acknowledges again. */
+static void store_acknowledgement(struct pl_flow *flow, struct served *served)
+{
+    struct pl_region_request request = { PL_REGION_ACKNOWLEDGE,    flow->name,         served->read.partition,
+                                         flow->table->global->own, served->read.other, served->read.arc,
+                                         served->acknowledges };
+
+    pl_region_call_free(pl_region_call_run(flow->regions, &request));
+    served->acknowledges = 0;
+}
+
+static bool has_more(const struct pl_flow *flow, const struct pl_region_result *result)
+{
+    const struct served *served = flow->state;
+
+    if (result->is_at_end)
+        return served->waits && result->is_caught_up && result->to == served->asked_after &&
+               pl_regions_now_ms(flow->regions) < served->wait_until_ms;
+    return served->bytes_left > 0 && served->reads < REPLY_READS_MAX &&
+           served->rows < REPLY_PAGES * flow->regions->options.limits.page_rows;
+}
+
+static void put_page(struct pl_buf *out, const struct pl_region_result *result)
+{
+    pl_message_open(out, NULL, '{');
+    pl_message_put_binary(out, "rows", result->rows);
+    pl_message_put_number(out, "to", result->to);
+    pl_message_put_number(out, "clock_floor_us", result->clock_floor_us);
+    pl_message_put_flag(out, "caught_up", result->is_caught_up);
+    pl_buf_append_byte(out, '}');
+}
+
+static bool refuses_page(struct pl_flow *flow)
+{
+    const struct pl_regions *regions = flow->regions;
+
+    if (flow->calls->rc != 0) {
+        pl_flow_fail_with(flow, flow->calls, pl_str(""));
+    } else if (flow->calls->result.is_ahead) {
+        pl_region_detach(flow->regions, flow->table, flow->region);
+        pl_flow_fail(flow, PL_EREGION, "%.*s has lost changes that it had sent",
+                     PL_SHOWN(regions->options.name));
+    } else if (regions->links[pl_regions_index(regions, flow->region)].is_paused) {
+        pl_flow_fail(flow, PL_EREGION, "%.*s has paused the link", PL_SHOWN(regions->options.name));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void page_read(struct pl_flow *flow)
+{
+    struct served *served = flow->state;
+    const struct pl_region_result *result = &flow->calls->result;
+    bool goes_on;
+
+    if (refuses_page(flow))
+        return;
+    if (served->acknowledges > result->acknowledged)
+        store_acknowledgement(flow, served);
+    served->read.after = result->to;
+    served->reads += !result->is_at_end;
+    served->rows += result->row_count;
+    served->bytes_left -= result->rows.len < served->bytes_left ? result->rows.len : served->bytes_left;
+    goes_on = has_more(flow, result);
+    if (result->row_count > 0 || !goes_on)
+        put_page(&flow->out, result);
+    if (goes_on) {
+        read_page(flow);
+        return;
+    }
+    pl_buf_append_byte(&flow->out, ']');
+    pl_message_put_number(&flow->out, "acknowledged", result->acknowledged);
+    pl_flow_reply(flow);
+}
+
+static bool read_pull(struct pl_flow *flow, struct served *served)
+{
+    struct pl_region_message *request = &flow->request;
+    struct pl_region_request *read = &served->read;
+    uint32_t partitions = flow->regions->options.partition_count;
+
+    *read = (struct pl_region_request){
+        PL_REGION_PULL,
+        .other = pl_message_number(request, "incarnation", UINT64_MAX),
+        .arc = { (uint32_t)pl_message_number(request, "arc", UINT16_MAX),
+                 (uint32_t)pl_message_number(request, "arcs", UINT16_MAX) },
+        .after = pl_message_number(request, "after", UINT64_MAX - 1),
+    };
+    served->asked_after = read->after;
+    served->acknowledges = pl_message_number(request, "acknowledges", read->after);
+    served->bytes_left = pl_message_number(request, "bytes", REPLY_BYTES_MAX);
+    served->waits = pl_message_flag(request, "waits");
+    served->wait_until_ms = pl_regions_after(flow->regions, LONG_POLL);
+    if (request->is_malformed || served->bytes_left == 0 || __builtin_popcount(read->arc.count) != 1 ||
+        read->arc.count < partitions || read->arc.index >= read->arc.count)
+        return false;
+    read->partition = pl_arc_partition(read->arc, partitions);
+    return true;
+}
+
+void pl_region_serve_pull(struct pl_flow *flow)
+{
+    struct served *served = pl_flow_state(flow, sizeof *served);
+    const struct pl_incarnation *asker;
+
+    if (served == NULL || pl_region_refuses_source(flow))
+        return;
+    if (!read_pull(flow, served)) {
+        pl_flow_fail(flow, PL_EINVALID, "the pull is malformed");
+        return;
+    }
+    asker = pl_global_find(flow->table->global, served->read.other);
+    if (asker == NULL || asker->is_removed || !pl_bytes_equal(asker->region, flow->region)) {
+        pl_flow_fail(flow, PL_EREGION, "%.*s in %.*s does not count %.*s among its regions",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+        return;
+    }
+    pl_message_open(pl_flow_begin_reply(flow), "pages", '[');
+    read_page(flow);
+}

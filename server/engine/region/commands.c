@@ -1,0 +1,534 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/region/commands.h"
+
+#include "engine/region/lifecycle.h"
+#include "engine/region/serve.h"
+#include "engine/region/settings.h"
+
+struct command {
+    struct pl_region_view view; /* of the region that asks */
+    bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
+    bool is_forced, drops;
+};
+
+static bool has_incarnation(const struct pl_table *table)
+{
+    return table != NULL && table->global != NULL && table->global->own != 0;
+}
+
+/* ---- requests of other regions ------------------------------------------------------------------------ */
+
+/* NULL: the flow has failed. */
+static struct command *take_view(struct pl_flow *flow)
+{
+    struct command *command = pl_flow_state(flow, sizeof *command);
+    struct pl_reason why;
+    int rc;
+
+    if (command == NULL)
+        return NULL;
+    rc = pl_region_view_read(flow, &flow->request, flow->region, &command->view, &why);
+    if (rc == 0)
+        return command;
+    pl_flow_refuse(flow, rc, &why);
+    return NULL;
+}
+
+static void answer_view(struct pl_flow *flow)
+{
+    const struct command *command = flow->state;
+
+    pl_flow_begin_reply(flow);
+    pl_region_view_write(flow);
+    if (command != NULL)
+        pl_region_settings_offer(flow, &command->view);
+    if (flow->partitions != NULL)
+        pl_message_put_number(&flow->out, "items", pl_flow_items(flow));
+    pl_flow_reply(flow);
+}
+
+static void count_and_answer(struct pl_flow *flow)
+{
+    if (flow->table != NULL && pl_message_flag(&flow->request, "count"))
+        pl_flow_survey(flow, false, answer_view);
+    else
+        answer_view(flow);
+}
+
+/* An earlier change may be in the catalog here, but not yet in all groups. Storing it again waits for them. */
+static void merge_and_answer(struct pl_flow *flow, bool always_stores)
+{
+    const struct command *command = take_view(flow);
+    struct pl_global global;
+    struct pl_reason why;
+    int rc;
+
+    if (command == NULL)
+        return;
+    if (!has_incarnation(flow->table)) {
+        count_and_answer(flow);
+        return;
+    }
+    global = *flow->table->global;
+    rc = pl_region_merge(flow, &global, &command->view, &why);
+    if (rc != 0)
+        pl_flow_refuse(flow, rc, &why);
+    else if (always_stores)
+        pl_flow_change(flow, PL_REGION_SET, &global, pl_str(""), count_and_answer);
+    else
+        pl_flow_store(flow, &global, count_and_answer);
+}
+
+void pl_region_serve_sync(struct pl_flow *flow)
+{
+    merge_and_answer(flow, false);
+}
+
+void pl_region_serve_know(struct pl_flow *flow)
+{
+    merge_and_answer(flow, true);
+}
+
+static void refuse_items(struct pl_flow *flow)
+{
+    pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s has items of its own", PL_SHOWN(flow->name),
+                 PL_SHOWN(flow->regions->options.name));
+}
+
+/* The items are counted again once clients are refused, because one may have written in between. */
+static void join_if_empty(struct pl_flow *flow)
+{
+    struct command *command = flow->state;
+
+    if (pl_flow_items(flow) > 0 && flow->table->global != NULL && command->has_begun) {
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), refuse_items);
+    } else if (pl_flow_items(flow) > 0) {
+        refuse_items(flow);
+    } else if (flow->table->global == NULL) {
+        command->has_begun = true;
+        pl_region_block(flow, pl_flow_begin);
+    } else {
+        pl_region_join(flow, &command->view, PL_REGION_SET, pl_str(""), answer_view);
+    }
+}
+
+void pl_region_serve_join(struct pl_flow *flow)
+{
+    const struct command *command = take_view(flow);
+    const struct pl_global *global;
+    struct pl_reason why;
+    int rc = 0;
+
+    if (command == NULL)
+        return;
+    global = flow->table != NULL ? flow->table->global : NULL;
+    if (command->view.global.state != PL_GLOBAL_ACTIVE)
+        rc = pl_reason_set(&why, PL_EINVALID, "only an active region can add another");
+    else if (global != NULL && global->state == PL_GLOBAL_DETACHED)
+        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s is detached: rejoin or drop it there",
+                           PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name));
+    else if (!has_incarnation(flow->table))
+        rc = pl_region_check_joining(flow, &command->view, &why);
+    if (rc != 0)
+        pl_flow_refuse(flow, rc, &why);
+    else if (flow->table == NULL)
+        pl_region_join(flow, &command->view, PL_REGION_CREATE, pl_message_text(&flow->request, "definition"),
+                       answer_view);
+    else if (!has_incarnation(flow->table))
+        pl_flow_survey(flow, true, join_if_empty);
+    else if (pl_region_is_related(global, &command->view))
+        answer_view(flow);
+    else
+        refuse_items(flow);
+}
+
+/* The request may be repeated after the table has left. A region that was removed by force may not know that yet. */
+void pl_region_serve_leave(struct pl_flow *flow)
+{
+    const struct pl_global *global = has_incarnation(flow->table) ? flow->table->global : NULL;
+
+    if (global != NULL && global->own == pl_message_number(&flow->request, "source", UINT64_MAX) &&
+        pl_region_is_removed(global, global->own)) {
+        answer_view(flow);
+        return;
+    }
+    if (pl_region_refuses_source(flow))
+        return;
+    if (pl_region_find_live(global, flow->region) == NULL)
+        pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s does not count %.*s among its regions",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
+    else
+        pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
+}
+
+/* ---- ADD ---------------------------------------------------------------------------------------------- */
+
+/* The region in the first word has answered with its view. */
+static void store_reply(struct pl_flow *flow, pl_flow_step *step)
+{
+    struct pl_global global = *flow->table->global;
+    struct pl_region_view view;
+    struct pl_reason why;
+    int rc = pl_region_view_of(flow, flow->words[0], &view, &why);
+
+    if (rc == 0 && pl_region_is_removed(&global, view.global.own))
+        rc = pl_reason_set(&why, PL_EINVALID, "%.*s in %.*s was removed: rejoin or drop it there",
+                           PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]));
+    if (rc == 0)
+        rc = pl_region_merge(flow, &global, &view, &why);
+    if (rc == 0)
+        pl_flow_store(flow, &global, step);
+    else
+        pl_flow_refuse(flow, rc, &why);
+}
+
+static void joined(struct pl_flow *flow)
+{
+    store_reply(flow, pl_flow_end);
+}
+
+static void invite(struct pl_flow *flow)
+{
+    if (!has_incarnation(flow->table)) {
+        pl_flow_retry(flow);
+        return;
+    }
+    ((struct command *)flow->state)->has_begun = true;
+    pl_flow_begin_request(flow, "JOIN", flow->words[0]);
+    pl_region_view_write(flow);
+    pl_region_put_definition(&flow->out, flow->table);
+    pl_flow_send(flow, flow->words[0]);
+    pl_flow_then(flow, joined);
+}
+
+/* A newcomer could not begin to copy while a region is missing. */
+static int check_others(struct pl_flow *flow, struct pl_reason *why)
+{
+    const struct pl_global *global = flow->table->global;
+    uint32_t count = 1;
+
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;
+         count++) {
+        struct pl_region_view view;
+        int rc = pl_region_view_of(flow, other->region, &view, why);
+
+        if (rc == 0)
+            rc = pl_region_check_knows(flow, other, &view, why);
+        if (rc != 0)
+            return rc;
+    }
+    if (count >= PL_REGIONS_MAX)
+        return pl_reason_set(why, PL_EINVALID, "a global table has at most %d regions", PL_REGIONS_MAX);
+    return 0;
+}
+
+static int refuse_unrelated(const struct pl_flow *flow, const struct pl_region_view *view,
+                            struct pl_reason *why)
+{
+    if (view->global.own == 0)
+        return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s has items of its own", PL_SHOWN(flow->name),
+                             PL_SHOWN(flow->words[0]));
+    if (flow->table->global != NULL && pl_region_check_peer(flow, flow->words[0], view, why) != 0)
+        return PL_EINVALID;
+    return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s is a global table already: add %.*s from there",
+                         PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]),
+                         PL_SHOWN(flow->regions->options.name));
+}
+
+/* The newcomer checks again. Asking first keeps a local table local if the other cannot join. */
+static void check_and_invite(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    struct pl_region_view view;
+    struct pl_reason why;
+    int rc = pl_region_view_of(flow, flow->words[0], &view, &why);
+
+    if (rc == 0 && view.exists)
+        rc = pl_region_view_check_keys(flow, &view, flow->words[0], &why);
+    if (rc == 0 && (view.items > 0 || view.global.own != 0) && !pl_region_is_related(global, &view))
+        rc = refuse_unrelated(flow, &view, &why);
+    if (rc == 0 && !view.has_module && (pl_table_needs_module(flow->table) || flow->table->trigger_count > 0))
+        rc =
+            pl_reason_set(&why, PL_EINVALID,
+                          "%.*s has Lua functions, which clients in %.*s would bypass: load %.*s there first",
+                          PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]), PL_SHOWN(flow->table->module));
+    if (rc == 0 && global != NULL)
+        rc = check_others(flow, &why);
+    if (rc != 0)
+        pl_flow_refuse(flow, rc, &why);
+    else if (global == NULL)
+        pl_region_found(flow, invite);
+    else
+        invite(flow);
+}
+
+static void probe(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+
+    pl_region_view_exchange(flow, "SYNC", flow->words[0], true);
+    for (const struct pl_incarnation *other = NULL;
+         global != NULL && (other = pl_region_next_other(global, other)) != NULL;)
+        pl_region_view_exchange(flow, "SYNC", other->region, false);
+    pl_flow_then(flow, check_and_invite);
+}
+
+static void refuse_listed(struct pl_flow *flow)
+{
+    struct pl_region_view view;
+    struct pl_reason why;
+
+    if (pl_region_view_of(flow, flow->words[0], &view, NULL) == 0 &&
+        pl_region_check_peer(flow, flow->words[0], &view, &why) != 0)
+        pl_flow_refuse(flow, PL_EINVALID, &why);
+    else
+        pl_flow_fail(flow, PL_EINVALID, "%.*s already exists in %.*s", PL_SHOWN(flow->name),
+                     PL_SHOWN(flow->words[0]));
+}
+
+/* The region may have been rebuilt since it joined. */
+static void probe_listed(struct pl_flow *flow)
+{
+    pl_region_view_exchange(flow, "SYNC", flow->words[0], false);
+    pl_flow_then(flow, refuse_listed);
+}
+
+void pl_region_serve_add(struct pl_flow *flow)
+{
+    const struct command *command = pl_flow_state(flow, sizeof *command);
+    struct pl_reason why;
+    bool is_listed;
+    int index;
+
+    if (command == NULL || pl_flow_lacks_table(flow))
+        return;
+    index = pl_regions_index(flow->regions, flow->words[0]);
+    is_listed = pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
+    if (index == PL_REGION_UNKNOWN)
+        pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
+    else if (index == PL_REGION_SELF)
+        pl_flow_fail(flow, PL_EINVALID, "%.*s is this region: name another one", PL_SHOWN(flow->words[0]));
+    else if (flow->table->global != NULL && flow->table->global->state != PL_GLOBAL_ACTIVE)
+        pl_flow_fail_state(flow);
+    else if (is_listed && command->has_begun)
+        pl_flow_end(flow);
+    else if (is_listed)
+        probe_listed(flow);
+    else
+        probe(flow);
+}
+
+/* ---- REMOVE ------------------------------------------------------------------------------------------- */
+
+static void answer_removal(struct pl_flow *flow)
+{
+    bool is_left = flow->table != NULL && pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
+
+    pl_message_put_text(pl_flow_begin_reply(flow), "state", pl_str(is_left ? "leaving" : "removed"));
+    pl_flow_reply(flow);
+}
+
+static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *call)
+{
+    const struct pl_region_link *link = &flow->regions->links[call->region];
+    uint64_t s = (pl_regions_now_ms(flow->regions) - link->heard_ms) / 1000;
+    unsigned count = (unsigned)(s < 120 ? s : s < 7200 ? s / 60 : s / 3600);
+
+    if (link->is_up)
+        pl_flow_fail(flow, PL_EREGION, "%s; what only %.*s has would be lost: add FORCE",
+                     pl_region_call_error(call), PL_SHOWN(flow->words[0]));
+    else
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s is missing for %s%u %s; what only it has would be lost: add FORCE",
+                     PL_SHOWN(flow->words[0]), link->was_heard ? "" : "at least ", count,
+                     s < 120    ? "s"
+                     : s < 7200 ? "min"
+                                : "h");
+}
+
+static void told_to_leave(struct pl_flow *flow)
+{
+    if (flow->calls->rc == PL_EREGION && flow->calls->region >= 0)
+        refuse_missing(flow, flow->calls);
+    else
+        store_reply(flow, answer_removal);
+}
+
+static void remove_by_force(struct pl_flow *flow)
+{
+    struct pl_global global = *flow->table->global;
+    const struct pl_incarnation *entry;
+    struct pl_reason why;
+    int rc = 0;
+
+    while (rc == 0 && (entry = pl_region_find_live(&global, flow->words[0])) != NULL)
+        rc = pl_region_remove(flow, &global, entry->id, &why);
+    if (rc == 0)
+        pl_flow_store(flow, &global, answer_removal);
+    else
+        pl_flow_refuse(flow, rc, &why);
+}
+
+static void tell_to_leave(struct pl_flow *flow, struct command *command, const struct pl_incarnation *other)
+{
+    command->has_begun = true;
+    pl_flow_begin_request(flow, "LEAVE", other->region);
+    pl_message_put_number(&flow->out, "source", other->id);
+    pl_message_put_flag(&flow->out, "drop", command->drops);
+    pl_flow_send(flow, other->region);
+    pl_flow_then(flow, told_to_leave);
+}
+
+static bool read_options(const struct pl_flow *flow, struct command *command)
+{
+    for (const struct pl_bytes *word = flow->words + 1; word < flow->words + PL_FLOW_WORDS_MAX; word++)
+        if (pl_region_is_word(*word, "FORCE"))
+            command->is_forced = true;
+        else if (pl_region_is_word(*word, "DROP"))
+            command->drops = true;
+        else if (word->len > 0)
+            return false;
+    return true;
+}
+
+void pl_region_serve_remove(struct pl_flow *flow)
+{
+    struct command *command = pl_flow_state(flow, sizeof *command);
+    const struct pl_incarnation *entry;
+    struct pl_reason why;
+    int index;
+
+    if (command == NULL || pl_flow_lacks_table(flow))
+        return;
+    index = pl_regions_index(flow->regions, flow->words[0]);
+    entry = pl_region_find_live(flow->table->global, flow->words[0]);
+    if (!read_options(flow, command))
+        pl_flow_fail(flow, PL_EINVALID, "expected FORCE or DROP after the region");
+    else if (entry == NULL && command->has_begun)
+        answer_removal(flow);
+    else if (entry == NULL && index == PL_REGION_UNKNOWN)
+        pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
+    else if (entry == NULL)
+        pl_flow_fail(flow, PL_EINVALID, "%.*s was not found among the regions of %.*s",
+                     PL_SHOWN(flow->words[0]), PL_SHOWN(flow->name));
+    else if (index == PL_REGION_SELF)
+        pl_region_leave(flow, command->is_forced, command->drops, answer_removal);
+    else if (flow->table->global->state == PL_GLOBAL_DETACHED)
+        pl_flow_fail_state(flow);
+    else if (command->is_forced && command->drops)
+        pl_flow_fail(flow, PL_EINVALID, "a forced removal leaves the table in %.*s detached: drop it there",
+                     PL_SHOWN(flow->words[0]));
+    else if (command->is_forced)
+        remove_by_force(flow);
+    else
+        tell_to_leave(flow, command, entry);
+}
+
+/* ---- REJOIN and KEEP ---------------------------------------------------------------------------------- */
+
+static void ask_all_regions(struct pl_flow *flow, pl_flow_step *step)
+{
+    for (uint32_t i = 0; i < flow->regions->options.name_count; i++)
+        pl_region_view_exchange(flow, "SYNC", flow->regions->options.names[i], false);
+    pl_flow_then(flow, step);
+}
+
+static void refuse_attached(struct pl_flow *flow)
+{
+    struct pl_bytes here = flow->regions->options.name;
+
+    pl_flow_fail(
+        flow, PL_EINVALID,
+        "%.*s in %.*s is %s, and not detached: first run perilune region remove %.*s %.*s here, with "
+        "--force if no other region can take its writes",
+        PL_SHOWN(flow->name), PL_SHOWN(here), pl_global_state_name(flow->table->global->state),
+        PL_SHOWN(flow->name), PL_SHOWN(here));
+}
+
+/* The table's own founder comes first. Another is right after a split, or if all regions were lost and one was kept. */
+static void rejoin(struct pl_flow *flow)
+{
+    const struct pl_regions_options *options = &flow->regions->options;
+    const struct pl_global *global = flow->table->global;
+    struct pl_region_view chosen = { 0 }, view;
+
+    for (uint32_t i = 0; i < options->name_count; i++)
+        if (pl_region_view_of(flow, options->names[i], &view, NULL) == 0 &&
+            view.global.state == PL_GLOBAL_ACTIVE && (!chosen.exists || pl_region_is_related(global, &view)))
+            chosen = view;
+    if (!chosen.exists)
+        pl_flow_fail(flow, PL_EREGION, "no region answers in which %.*s is active, so nothing was discarded",
+                     PL_SHOWN(flow->name));
+    else if (global->state != PL_GLOBAL_DETACHED && pl_region_is_related(global, &chosen))
+        refuse_attached(flow);
+    else
+        pl_region_join(flow, &chosen, PL_REGION_EMPTY, pl_str(""), pl_flow_end);
+}
+
+/* A table that no other region shares has nobody to hand its writes to, so it need not leave first. */
+void pl_region_serve_rejoin(struct pl_flow *flow)
+{
+    if (pl_flow_lacks_global(flow))
+        return;
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && pl_global_has_others(flow->table->global))
+        refuse_attached(flow);
+    else if (!pl_region_is_word(flow->words[0], "DISCARD"))
+        pl_flow_fail(flow, PL_EINVALID, "all items of %.*s in %.*s would be deleted first: add DISCARD",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name));
+    else
+        ask_all_regions(flow, rejoin);
+}
+
+/* An undecided table would only become undecided again, so it is founded without asking the others. */
+static void keep_table(struct pl_flow *flow)
+{
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && pl_region_is_wanted(flow->regions, flow->table))
+        pl_region_found(flow, pl_flow_end);
+    else
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), pl_flow_end);
+}
+
+static void keep_unless_active(struct pl_flow *flow)
+{
+    const struct pl_regions_options *options = &flow->regions->options;
+    const struct pl_bytes *silent = NULL;
+
+    for (uint32_t i = 0; i < options->name_count; i++) {
+        const struct pl_bytes *name = &options->names[i];
+        bool is_expected = pl_region_is_expected(flow->table, *name);
+        struct pl_region_view view;
+
+        if (pl_region_view_of(flow, *name, &view, NULL) != 0) {
+            silent = is_expected ? name : silent;
+        } else if (view.global.state == PL_GLOBAL_ACTIVE &&
+                   (is_expected || pl_region_is_related(flow->table->global, &view))) {
+            pl_flow_fail(
+                flow, PL_EINVALID,
+                "%.*s is active in %.*s, so keeping it here would split it. To copy it from there, run "
+                "perilune region rejoin %.*s --discard. To split it, add FORCE",
+                PL_SHOWN(flow->name), PL_SHOWN(*name), PL_SHOWN(flow->name));
+            return;
+        }
+    }
+    if (silent == NULL)
+        keep_table(flow);
+    else
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s does not answer. If it still has %.*s, keeping the table here would split it. If "
+                     "not, add FORCE",
+                     PL_SHOWN(*silent), PL_SHOWN(flow->name));
+}
+
+void pl_region_serve_keep(struct pl_flow *flow)
+{
+    if (pl_flow_lacks_global(flow))
+        return;
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && flow->table->global->own != 0)
+        refuse_attached(flow);
+    else if (pl_region_is_word(flow->words[0], "FORCE"))
+        keep_table(flow);
+    else if (flow->words[0].len > 0)
+        pl_flow_fail(flow, PL_EINVALID, "expected FORCE after the table");
+    else
+        ask_all_regions(flow, keep_unless_active);
+}

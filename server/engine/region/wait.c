@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/region/wait.h"
+
+#include "engine/region/lifecycle.h"
+
+/*
+ *     POSITIONS table {"incarnation":..,"source":..}
+ *     {"active":true,"complete":[..]}        for each arc, `complete` of the channel from the region that asks
+ */
+
+enum { SECONDS_MAX = 15 };
+
+/* ---- the region that is asked ------------------------------------------------------------------------- */
+
+/* A region that leaves relies on "active", so that must be as new as the positions. */
+static void answer_positions(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    const struct pl_incarnation *other =
+        pl_global_find(global, pl_message_number(&flow->request, "incarnation", UINT64_MAX));
+    uint32_t count = other != NULL && !other->is_removed ? pl_regions_arc_count(flow->regions, other) : 0;
+    uint64_t *complete = pl_arena_zalloc(&flow->arena, count + 1, sizeof *complete);
+    struct pl_buf *out = pl_flow_begin_reply(flow);
+
+    for (uint32_t p = 0; p < flow->regions->options.partition_count && complete != NULL && count > 0; p++) {
+        struct pl_fields in = { .rest = flow->partitions[p]->result.rows };
+
+        if (flow->partitions[p]->result.table_version != flow->table->version) {
+            pl_flow_retry(flow);
+            return;
+        }
+        for (struct pl_region_channel channel; pl_region_channel_take(&in, &channel);)
+            if (channel.other == other->id && channel.arc_index < count)
+                complete[channel.arc_index] = channel.complete;
+    }
+    out->failed |= complete == NULL;
+    pl_message_put_flag(out, "active", global->state == PL_GLOBAL_ACTIVE);
+    pl_message_open(out, "complete", '[');
+    for (uint32_t i = 0; i < count && complete != NULL; i++)
+        pl_message_put_number(out, NULL, complete[i]);
+    pl_buf_append_byte(out, ']');
+    pl_flow_reply(flow);
+}
+
+void pl_region_serve_positions(struct pl_flow *flow)
+{
+    if (!pl_region_refuses_source(flow))
+        pl_flow_survey(flow, false, answer_positions);
+}
+
+/* ---- the region that asks ----------------------------------------------------------------------------- */
+
+void pl_region_ask_positions(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+
+    pl_flow_forget(flow);
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
+        pl_flow_begin_request(flow, "POSITIONS", other->region);
+        pl_message_put_number(&flow->out, "incarnation", global->own);
+        pl_message_put_number(&flow->out, "source", other->id);
+        pl_flow_send(flow, other->region);
+    }
+}
+
+/* Two incarnations may have one name, but only one of them can have answered. */
+static bool is_ambiguous(const struct pl_global *global, const struct pl_incarnation *other)
+{
+    for (const struct pl_incarnation *twin = NULL; (twin = pl_region_next_other(global, twin)) != NULL;)
+        if (twin != other && pl_bytes_equal(twin->region, other->region))
+            return true;
+    return false;
+}
+
+bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other, bool *is_active,
+                       struct pl_reason *why)
+{
+    struct pl_region_call *call = pl_flow_call_to(flow, other->region);
+    struct pl_bytes list = pl_message_list(&call->reply, "complete");
+    struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
+
+    *is_active = pl_message_flag(&call->reply, "active");
+    if (call->rc != 0)
+        pl_flow_explain(call, other->region, why);
+    for (uint64_t complete; pl_message_take_number(&list, &complete) && arc.index < arc.count; arc.index++) {
+        uint16_t partition = pl_arc_partition(arc, flow->regions->options.partition_count);
+
+        if (complete <= flow->partitions[partition]->result.last_sequence)
+            return false;
+    }
+    return arc.index == arc.count && !is_ambiguous(flow->table->global, other);
+}
+
+static bool is_late(const struct pl_flow *flow)
+{
+    return pl_regions_now_ms(flow->regions) >= *(const uint64_t *)flow->state ||
+           pl_regions_after(flow->regions, 10) >= flow->deadline_ms;
+}
+
+/* The flow's state is the time at which the client wants an answer. False: the flow has failed. */
+static bool read_seconds(struct pl_flow *flow)
+{
+    uint64_t *until_ms = pl_flow_state(flow, sizeof *until_ms),
+             seconds = flow->words[0].len > 0 ? 0 : SECONDS_MAX;
+
+    if (until_ms == NULL)
+        return false;
+    for (size_t i = 0; i < flow->words[0].len; i++) {
+        char digit = flow->words[0].data[i];
+
+        if (digit < '0' || digit > '9') {
+            pl_flow_fail(flow, PL_EINVALID, "expected a number of seconds after the table");
+            return false;
+        }
+        seconds = seconds < SECONDS_MAX ? seconds * 10 + (uint64_t)(digit - '0') : seconds;
+    }
+    if (*until_ms == 0)
+        *until_ms = pl_regions_now_ms(flow->regions) + seconds * 1000;
+    return true;
+}
+
+static void put_region(struct pl_buf *out, struct pl_bytes region, bool is_done, const char *problem)
+{
+    pl_message_open(out, NULL, '{');
+    pl_message_put_text(out, "region", region);
+    pl_message_put_flag(out, "done", is_done);
+    if (problem[0] != '\0')
+        pl_message_put_text(out, "problem", pl_str(problem));
+    pl_buf_append_byte(out, '}');
+}
+
+/* A region that was removed is not expected back, and another region's VERIFY concerns only those that have joined. */
+static bool put_absent(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    bool has_any = false;
+    struct pl_reason why;
+
+    for (uint32_t i = 0; i < flow->table->region_count && flow->region.len == 0; i++) {
+        struct pl_bytes region = flow->table->regions[i];
+        bool is_listed = false;
+
+        for (uint32_t k = 0; k < global->incarnation_count; k++)
+            is_listed = is_listed || pl_bytes_equal(global->incarnations[k].region, region);
+        if (is_listed)
+            continue;
+        if (pl_regions_index(flow->regions, region) == PL_REGION_UNKNOWN)
+            pl_regions_refuse_name(flow->regions, region, &why);
+        else
+            pl_reason_set(&why, 0, "%.*s has not joined yet", PL_SHOWN(region));
+        put_region(&flow->out, region, false, why.text);
+        has_any = true;
+    }
+    return has_any;
+}
+
+static void ask_again(struct pl_flow *flow);
+
+static void answer_wait(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    struct pl_buf *out = pl_flow_begin_reply(flow);
+    bool is_done = true, is_list_unsure;
+
+    pl_message_open(out, "regions", '[');
+    is_list_unsure = put_absent(flow);
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
+        struct pl_reason why = { "" };
+        bool is_active, has_all = pl_region_has_all(flow, other, &is_active, &why);
+        bool is_ready = is_active || other->state == PL_GLOBAL_LEAVING;
+
+        is_list_unsure = is_list_unsure || why.text[0] != '\0';
+        if (!is_ready && why.text[0] == '\0')
+            pl_reason_set(&why, 0, "%.*s is not active", PL_SHOWN(other->region));
+        put_region(out, other->region, has_all && is_ready, why.text);
+        is_done = is_done && has_all && is_ready;
+    }
+    pl_buf_append_byte(out, ']');
+    pl_message_put_flag(out, "done", is_done && !is_list_unsure);
+    if ((is_done && !is_list_unsure) || is_late(flow))
+        pl_flow_reply(flow);
+    else
+        pl_flow_sleep(flow, is_list_unsure ? pl_flow_begin : ask_again);
+}
+
+static void ask_again(struct pl_flow *flow)
+{
+    pl_region_ask_positions(flow);
+    pl_flow_then(flow, answer_wait);
+}
+
+static void answer_not_ready(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    struct pl_bytes own = flow->regions->options.name;
+    struct pl_buf *out = pl_flow_begin_reply(flow);
+    struct pl_reason why;
+
+    pl_reason_set(&why, 0, "%.*s in %.*s is %s", PL_SHOWN(flow->name), PL_SHOWN(own),
+                  pl_global_state_name(global != NULL ? global->state : PL_GLOBAL_JOINING));
+    pl_message_open(out, "regions", '[');
+    put_region(out, own, false, why.text);
+    pl_buf_append_byte(out, ']');
+    pl_message_put_flag(out, "done", false);
+    pl_flow_reply(flow);
+}
+
+/* A lock may belong to a transaction that was acknowledged, but whose writes are not listed yet. */
+void pl_region_serve_wait(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table != NULL ? flow->table->global : NULL;
+    bool will_be_global =
+        global == NULL && flow->table != NULL && pl_region_is_wanted(flow->regions, flow->table);
+
+    if (!read_seconds(flow) || (!will_be_global && pl_flow_lacks_global(flow)))
+        return;
+    if (global != NULL && global->state == PL_GLOBAL_DETACHED)
+        pl_flow_fail_state(flow);
+    else if (global != NULL && global->state >= PL_GLOBAL_ACTIVE)
+        pl_flow_survey(flow, true, ask_again);
+    else if (is_late(flow))
+        answer_not_ready(flow);
+    else
+        pl_flow_sleep(flow, pl_flow_begin);
+}

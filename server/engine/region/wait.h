@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_REGION_WAIT_H
+#define PL_REGION_WAIT_H
+
+#include "engine/region/view.h"
+
+/**
+ * Whether other regions have all that this one has. Their position does not show it, because a key that is written again moves
+ * to the end of the list. They must have reached the end when it was at or after the mark.
+ */
+
+/** Ask all other incarnations how far they have come. The flow has surveyed its partitions, whose ends are the marks. */
+void pl_region_ask_positions(struct pl_flow *flow);
+
+/** In the next step. `why` is written only if the region could not say. */
+bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other, bool *is_active,
+                       struct pl_reason *why);
+
+/** The first steps of POSITIONS, and of WAIT and FLUSH. */
+void pl_region_serve_positions(struct pl_flow *flow);
+void pl_region_serve_wait(struct pl_flow *flow);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_BIND_DB_H
+#define PL_SCRIPT_BIND_DB_H
+
+#include "engine/script/loan.h"
+#include "model/operation.h"
+
+#include <lua.h>
+
+/**
+ * The `db` that a trigger's function gets. It has the same methods, arguments and results as a database of
+ * the Lua module (engine/script/call_*.c). The caller of the function provides the callbacks that run its requests.
+ */
+struct pl_db_callbacks {
+    /**
+     * Run the operation and wait for its reply; rows go to `op->row`. Returns the reply's `rc`. When the
+     * reply would be empty anyway, it may take the operation's contents to make the write later. Then `op` is
+     * left as one that succeeded. `site` is good during the call.
+     */
+    int (*run)(void *state, struct pl_operation *op, struct pl_call_site site);
+    /**
+     * A write was refused with `rc`, here or by `run`, and the function may ignore that because it asked for
+     * no result.
+     */
+    void (*refused)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
+    /** Any request has failed, perhaps before `run`. May be NULL. */
+    void (*failed)(void *state, const struct pl_operation *op, int rc, struct pl_call_site site);
+    void *state;
+    const bool *aborted; /* may be NULL. If true after `run`, the function ends, whatever pcall does */
+};
+
+/**
+ * The requests of one Lua state's `db`. Their memory is kept for the next call of a function. It must outlive
+ * the state, because userdata there point to it. Zeroed memory is an empty one.
+ */
+struct pl_db {
+    const struct pl_db_callbacks *callbacks; /* NULL: no function is running */
+    struct pl_db_request *spare;             /* ended */
+    uint32_t begun;                          /* and not ended */
+};
+
+void pl_db_deinit(struct pl_db *db);
+
+/** Make the type of `db`. Call it once for each state. */
+void pl_bind_db_open(lua_State *L);
+
+/** Push a `db`, good until `loan->call` changes. */
+void pl_db_push(lua_State *L, struct pl_loan *loan, struct pl_db *db);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_BIND_LOG_H
+#define PL_SCRIPT_BIND_LOG_H
+
+#include "engine/script/log.h"
+
+#include <lua.h>
+
+/**
+ * The logging functions of modules:
+ *
+ *     log.info(...)  log.warn(...)  log.error(...)  print(...)      print is log.info
+ *
+ * The arguments are shown as by tostring(), and items as JSON, with a tab in between. The module's name and
+ * the line stand before them.
+ */
+
+/** The destination of a Lua state's messages. It must outlive the state, and may be changed. */
+struct pl_log_outlet {
+    struct pl_script_log *log; /* NULL: nowhere */
+};
+
+/** Push the function that logs at `level`. `outlet` may be NULL: then messages are dropped. */
+void pl_log_function_push(lua_State *L, const struct pl_log_outlet *outlet, enum pl_log_level level);
+
+#endif

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_string.h"
+
+#include "engine/script/bind_number.h"
+#include "engine/script/pattern.h"
+#include "engine/script/sandbox.h"
+
+#include <lauxlib.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { FORMAT_VALUES_MAX = 100 };
+
+static int charged(lua_State *L)
+{
+    size_t sum = 0;
+
+    for (int i = lua_gettop(L); i > 0; i--)
+        if (lua_type(L, i) == LUA_TSTRING)
+            sum += lua_rawlen(L, i);
+    pl_sandbox_charge(L, sum);
+    return lua_tocfunction(L, lua_upvalueindex(1))(L);
+}
+
+void pl_charged_push(lua_State *L)
+{
+    lua_pushcclosure(L, charged, 1);
+}
+
+int pl_tostring(lua_State *L)
+{
+    luaL_checkany(L, 1);
+    switch (lua_type(L, 1)) {
+    case LUA_TNIL:
+    case LUA_TBOOLEAN:
+    case LUA_TNUMBER:
+    case LUA_TSTRING:
+        luaL_tolstring(L, 1, NULL);
+        return 1;
+    case LUA_TLIGHTUSERDATA:
+        lua_pushliteral(L, "null");
+        return 1;
+    default:
+        break;
+    }
+    if (luaL_callmeta(L, 1, "__tostring")) {
+        if (!lua_isstring(L, -1))
+            return luaL_error(L, "'__tostring' must return a string");
+        return 1;
+    }
+    lua_pushstring(L, luaL_typename(L, 1));
+    return 1;
+}
+
+/* Fill `len` bytes with the `unit` bytes at the front, by copies that double in length. */
+static void repeat_front(char *to, size_t unit, size_t len)
+{
+    size_t done = unit;
+
+    while (done < len) {
+        size_t step = done < len - done ? done : len - done;
+
+        memcpy(to + done, to, step);
+        done += step;
+    }
+}
+
+static int string_rep(lua_State *L)
+{
+    size_t len, separator_len, unit, total;
+    const char *text = luaL_checklstring(L, 1, &len);
+    lua_Integer count = luaL_checkinteger(L, 2);
+    const char *separator = luaL_optlstring(L, 3, "", &separator_len);
+    luaL_Buffer out;
+    char *to;
+
+    if (count <= 0 || len + separator_len == 0) {
+        lua_pushliteral(L, "");
+        return 1;
+    }
+    unit = len + separator_len;
+    if ((lua_Unsigned)count > pl_sandbox_block_max(pl_sandbox_of(L)) / unit)
+        return luaL_error(L, "resulting string too large");
+    total = (size_t)count * unit;
+    pl_sandbox_charge(L, total);
+    to = luaL_buffinitsize(L, &out, total);
+    memcpy(to, text, len);
+    memcpy(to + len, separator, separator_len);
+    repeat_front(to, unit, total);
+    luaL_pushresultsize(&out, total - separator_len);
+    return 1;
+}
+
+/* The next conversion of `format` from `*at` on, such as "%.2f", not counting "%%". False: there is none. */
+static bool next_conversion(struct pl_bytes format, size_t *at, struct pl_bytes *out)
+{
+    for (size_t i = *at; i + 1 < format.len; i++) {
+        size_t begin = i;
+
+        if (format.data[i] != '%' || format.data[++i] == '%')
+            continue;
+        while (i + 1 < format.len && format.data[i] != '\0' &&
+               strchr("-+ #0123456789.", format.data[i]) != NULL)
+            i++;
+        *at = i + 1;
+        *out = pl_bytes(format.data + begin, *at - begin);
+        return true;
+    }
+    return false;
+}
+
+/* The stock function would convert the decimal at `arg` to a float. Returns true if it was formatted here instead. */
+static bool format_decimal(lua_State *L, int arg, struct pl_bytes conversion)
+{
+    char letter = conversion.data[conversion.len - 1];
+
+    if (letter == 's' || letter == 'q')
+        return false;
+    if (strchr("cuoxXaA", letter) != NULL) {
+        struct pl_number number;
+
+        pl_number_read(L, arg, &number, NULL);
+        pl_number_push(L, &number);
+        luaL_argcheck(L, lua_type(L, -1) == LUA_TNUMBER, arg,
+                      "the conversion would lose digits of the decimal");
+    } else {
+        pl_number_push_formatted(L, arg, conversion);
+    }
+    lua_replace(L, arg);
+    return lua_type(L, arg) == LUA_TSTRING;
+}
+
+/* Refuse "%p", and put "%s" in place of the conversions of decimals that are already formatted. */
+static void prepare_conversions(lua_State *L)
+{
+    struct pl_bytes format, conversion;
+    size_t at = 0, copied = 0;
+    int count = lua_gettop(L);
+    luaL_Buffer changed;
+
+    format.data = luaL_checklstring(L, 1, &format.len);
+    luaL_buffinit(L, &changed);
+    for (int arg = 2; next_conversion(format, &at, &conversion); arg++) {
+        if (format.data[at - 1] == 'p')
+            luaL_error(L, "invalid conversion '%%p' to 'format'");
+        if (arg <= count && lua_isuserdata(L, arg) && pl_number_is(L, arg) &&
+            format_decimal(L, arg, conversion)) {
+            luaL_addlstring(&changed, format.data + copied, at - conversion.len - copied);
+            luaL_addstring(&changed, "%s");
+            copied = at;
+        }
+    }
+    if (copied > 0) {
+        luaL_addlstring(&changed, format.data + copied, format.len - copied);
+        luaL_pushresult(&changed);
+        lua_replace(L, 1);
+    }
+    lua_settop(L, count);
+}
+
+/* Tables and userdata are converted to text here, so that the stock function shows no addresses. */
+static int string_format(lua_State *L)
+{
+    int count = lua_gettop(L);
+
+    if (count - 1 > FORMAT_VALUES_MAX)
+        return luaL_error(L, "'format' takes at most %d values", (int)FORMAT_VALUES_MAX);
+    prepare_conversions(L);
+    for (int i = 2; i <= count; i++) {
+        int type = lua_type(L, i);
+
+        if (type < LUA_TLIGHTUSERDATA || type == LUA_TNUMBER || type == LUA_TSTRING)
+            continue;
+        lua_pushcfunction(L, pl_tostring);
+        lua_pushvalue(L, i);
+        lua_call(L, 1, 1);
+        lua_replace(L, i);
+    }
+    return charged(L);
+}
+
+static const luaL_Reg own_functions[] = {
+    { "find", pl_pattern_find }, { "match", pl_pattern_match }, { "gmatch", pl_pattern_gmatch },
+    { "gsub", pl_pattern_gsub }, { "rep", string_rep },         { NULL, NULL },
+};
+
+static const char *const stock_functions[] = { "byte", "char", "len", "lower", "reverse", "sub", "upper" };
+
+void pl_string_library_push(lua_State *L, int stock)
+{
+    luaL_newlib(L, own_functions);
+    for (size_t i = 0; i < sizeof stock_functions / sizeof stock_functions[0]; i++) {
+        lua_getfield(L, stock, stock_functions[i]);
+        pl_charged_push(L);
+        lua_setfield(L, -2, stock_functions[i]);
+    }
+    lua_getfield(L, stock, "format");
+    lua_pushcclosure(L, string_format, 1);
+    lua_setfield(L, -2, "format");
+}

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/closure_hash.h"
+
+#include "engine/script/bind_number.h"
+#include "engine/script/bind_value.h"
+
+#include <dlfcn.h>
+#include <lauxlib.h>
+#include <xxhash.h>
+
+enum { DEPTH_MAX = 16 };
+
+/*
+ * The order of a table's fields differs between runs. So a hash must not depend on what was visited before: cycles
+ * end at DEPTH_MAX, and a table for each depth remembers the hashes of that depth, by address.
+ */
+struct walk {
+    int ignored; /* stack index of a table whose keys are the values that do not count */
+    int known;   /* stack index of the table for depth 0. The others follow, up to DEPTH_MAX */
+    bool is_complete;
+};
+
+static uint64_t hash_value(lua_State *L, struct walk *walk, int depth);
+
+static uint64_t mix(uint64_t hash, uint64_t more)
+{
+    return XXH3_64bits_withSeed(&more, sizeof more, hash);
+}
+
+static int hash_code(lua_State *L, const void *bytes, size_t len, void *state)
+{
+    uint64_t *hash = state;
+
+    (void)L;
+    *hash = XXH3_64bits_withSeed(bytes, len, *hash);
+    return 0;
+}
+
+/* Addresses differ between runs, but the name of a library and an offset into it do not. */
+static uint64_t hash_address(struct walk *walk, const void *address)
+{
+    const char *name;
+    Dl_info place;
+
+    if (address == NULL)
+        return 0;
+    if (dladdr(address, &place) == 0 || place.dli_fname == NULL) {
+        walk->is_complete = false;
+        return 0;
+    }
+    name = strrchr(place.dli_fname, '/');
+    name = name == NULL ? place.dli_fname : name + 1;
+    return XXH3_64bits_withSeed(name, strlen(name), (uintptr_t)address - (uintptr_t)place.dli_fbase);
+}
+
+static uint64_t hash_function(lua_State *L, struct walk *walk, int depth)
+{
+    lua_CFunction function = lua_tocfunction(L, -1);
+    uint64_t hash = 0;
+    void *address;
+
+    memcpy(&address, &function, sizeof address);
+    if (function != NULL)
+        hash = hash_address(walk, address);
+    else
+        lua_dump(L, hash_code, &hash, true);
+    for (int i = 1; lua_getupvalue(L, -1, i) != NULL; i++)
+        hash = mix(hash, hash_value(L, walk, depth + 1));
+    return hash;
+}
+
+static uint64_t hash_table(lua_State *L, struct walk *walk, int depth)
+{
+    uint64_t sum = 0;
+
+    for (lua_pushnil(L); lua_next(L, -2) != 0;) {
+        uint64_t value = hash_value(L, walk, depth + 1);
+
+        lua_pushvalue(L, -1);
+        sum += mix(hash_value(L, walk, depth + 1), value);
+    }
+    return lua_getmetatable(L, -1) ? mix(sum, hash_value(L, walk, depth + 1)) : sum;
+}
+
+static uint64_t hash_object(lua_State *L, struct walk *walk, int depth)
+{
+    uint64_t hash = 0;
+
+    luaL_checkstack(L, 8, NULL);
+    if (lua_rawgetp(L, walk->known + depth, lua_topointer(L, -1)) != LUA_TNIL) {
+        hash = (uint64_t)lua_tointeger(L, -1);
+        lua_pop(L, 1);
+        return hash;
+    }
+    lua_pop(L, 1);
+    if (depth < DEPTH_MAX)
+        hash = lua_istable(L, -1) ? hash_table(L, walk, depth) : hash_function(L, walk, depth);
+    lua_pushinteger(L, (lua_Integer)hash);
+    lua_rawsetp(L, walk->known + depth, lua_topointer(L, -2));
+    return hash;
+}
+
+/* A function can tell 1 from 1.0, for example with tostring. */
+static uint64_t hash_number(lua_State *L)
+{
+    lua_Number number = lua_tonumber(L, -1);
+
+    return lua_isinteger(L, -1) ? mix(1, (uint64_t)lua_tointeger(L, -1))
+                                : XXH3_64bits(&number, sizeof number);
+}
+
+static bool is_ignored(lua_State *L, const struct walk *walk)
+{
+    bool is;
+
+    lua_pushvalue(L, -1);
+    is = lua_rawget(L, walk->ignored) != LUA_TNIL;
+    lua_pop(L, 1);
+    return is;
+}
+
+/* Pops the value. */
+static uint64_t hash_value(lua_State *L, struct walk *walk, int depth)
+{
+    int top = lua_gettop(L), type = is_ignored(L, walk) ? LUA_TNONE : lua_type(L, top);
+    uint8_t encoded[PL_NUMBER_ENCODED_MAX];
+    struct pl_bytes bytes = pl_str("");
+    uint64_t hash = lua_toboolean(L, top);
+    struct pl_number number;
+
+    if (type == LUA_TTABLE || type == LUA_TFUNCTION)
+        hash = hash_object(L, walk, depth);
+    else if (type == LUA_TSTRING)
+        bytes.data = lua_tolstring(L, top, &bytes.len);
+    else if (type == LUA_TNUMBER)
+        hash = hash_number(L);
+    else if (type == LUA_TLIGHTUSERDATA)
+        hash = hash_address(walk, lua_touserdata(L, top));
+    else if (pl_number_is(L, top) && pl_number_read(L, top, &number, NULL) == 0)
+        bytes = pl_bytes(encoded, pl_number_encode(&number, encoded));
+    else if (type == LUA_TUSERDATA && pl_binary_is(L, top, &bytes))
+        hash = 0;
+    else if (type == LUA_TUSERDATA || type == LUA_TTHREAD)
+        walk->is_complete = false;
+    hash = XXH3_64bits_withSeed(bytes.data, bytes.len, mix(hash, (uint64_t)type));
+    lua_settop(L, top - 1);
+    return hash;
+}
+
+/* A value at DEPTH_MAX was not read there. That loses nothing if it was also reached by a shorter path. */
+static bool has_read_deepest(lua_State *L, const struct walk *walk)
+{
+    for (lua_pushnil(L); lua_next(L, walk->known + DEPTH_MAX) != 0; lua_pop(L, 1)) {
+        const void *address = lua_touserdata(L, -2);
+        bool is_read = false;
+
+        for (int depth = 0; depth < DEPTH_MAX && !is_read; depth++) {
+            is_read = lua_rawgetp(L, walk->known + depth, address) != LUA_TNIL;
+            lua_pop(L, 1);
+        }
+        if (!is_read)
+            return false;
+    }
+    return true;
+}
+
+/* Pops the value. */
+static void ignore(lua_State *L, const struct walk *walk)
+{
+    lua_pushboolean(L, true);
+    lua_rawset(L, walk->ignored);
+}
+
+/* The state of math.random is a userdata, so `local math = math` would make every hash incomplete. */
+static void ignore_random_state(lua_State *L, const struct walk *walk)
+{
+    int top = lua_gettop(L);
+
+    if (lua_getfield(L, LUA_REGISTRYINDEX, LUA_LOADED_TABLE) == LUA_TTABLE && lua_pushliteral(L, "math") &&
+        lua_rawget(L, -2) == LUA_TTABLE && lua_pushliteral(L, "random") &&
+        lua_rawget(L, -2) == LUA_TFUNCTION && lua_getupvalue(L, -1, 1) != NULL && lua_isuserdata(L, -1))
+        ignore(L, walk);
+    lua_settop(L, top);
+}
+
+bool pl_closure_hash(lua_State *L, int index, int ignored, uint64_t *out)
+{
+    int top = lua_gettop(L);
+    struct walk walk = { .ignored = top + 1, .known = top + 2, .is_complete = true };
+
+    index = lua_absindex(L, index);
+    ignored = lua_absindex(L, ignored);
+    luaL_checkstack(L, DEPTH_MAX + 12, NULL);
+    while (lua_gettop(L) < walk.known + DEPTH_MAX)
+        lua_newtable(L);
+    lua_pushvalue(L, ignored);
+    ignore(L, &walk);
+    lua_pushglobaltable(L);
+    ignore(L, &walk);
+    ignore_random_state(L, &walk);
+    lua_pushvalue(L, index);
+    *out = hash_value(L, &walk, 0);
+    walk.is_complete = walk.is_complete && has_read_deepest(L, &walk);
+    lua_settop(L, top);
+    return walk.is_complete;
+}

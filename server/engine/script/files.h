@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_FILES_H
+#define PL_SCRIPT_FILES_H
+
+#include "base/arena.h"
+#include "base/error.h"
+#include "engine/script/imports.h"
+
+/** A Lua file as it was read. `name` is relative to the scripts directory: "messages.lua", "lib/mail.lua". */
+struct pl_script_file {
+    struct pl_bytes name;
+    struct pl_bytes text;
+};
+
+enum { PL_SCRIPT_TEXT_MAX = 256 * 1024 };
+
+/** A Lua file, prepared for running. */
+struct pl_lua_file {
+    const char *name;
+    struct pl_bytes text;
+    const char *problem; /* why it cannot run, or NULL. That is an error only when the file is used. */
+    struct pl_imports imports;
+    bool is_top_level; /* a module, unless it only serves other files */
+    bool is_required;  /* a module may require it, directly or not */
+    uint64_t text_hash;
+    uint64_t
+        code_hash; /* of a top-level file, with all that it may require; `text_hash` if that is nothing */
+};
+
+/** The files of one scripts directory. Zeroed memory is an empty set. */
+struct pl_lua_files {
+    struct pl_arena arena;
+    struct pl_lua_file *all;
+    uint32_t count;
+};
+
+/** Fill the empty set `files` with copies of `from`. It must be deinitialized after PL_ENOMEM too. */
+int pl_lua_files_init(struct pl_lua_files *files, const struct pl_script_file *from, uint32_t count);
+void pl_lua_files_deinit(struct pl_lua_files *files);
+
+/** The file that require(name) means: "lib.mail" is lib/mail.lua, or else lib/mail/init.lua. NULL: there is none. */
+struct pl_lua_file *pl_lua_files_find(const struct pl_lua_files *files, struct pl_bytes name);
+
+#endif

@@ -1,0 +1,585 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/functions.h"
+
+#include "engine/script/bind_item.h"
+#include "engine/script/bind_value.h"
+#include "engine/script/program.h"
+#include "engine/script/sandbox.h"
+#include "engine/script/sentence.h"
+
+#include <lauxlib.h>
+#include <stdio.h>
+
+/*
+ * One call: its arguments and results. It lives on the C stack outside of the protected call, so a Lua error
+ * leaves nothing behind.
+ */
+struct call {
+    const struct pl_functions *functions;
+    const char *what; /* "before_write", for sentences */
+    int function;
+    const struct pl_item *old;
+    const struct pl_item *new;
+    const struct pl_value *args;
+
+    struct pl_script_batch *batch; /* of a trigger */
+    int filter;                    /* its filter, or LUA_NOREF */
+
+    struct pl_routine_call *routine;
+    struct pl_db *db; /* a routine's first argument */
+
+    struct pl_arena *arena;
+    struct pl_buf *buf;
+    struct pl_item item;
+    bool same; /* `new` as it was, or for a projection: no item */
+    bool holds;
+    int rc;
+    struct pl_reason *why;
+};
+
+static int run_closure(struct call *call, lua_CFunction body)
+{
+    const struct pl_db *db = call->batch != NULL ? call->batch->db : call->db;
+    int rc = pl_program_call(call->functions->definition->program, body, call,
+                             db != NULL ? db->callbacks : NULL, call->why);
+
+    return rc != 0 ? rc : call->rc;
+}
+
+/* Lua gives no line for a lack of memory or for error({}), so name the line at which the function begins. */
+static void name_function(const struct call *call)
+{
+    lua_State *L = pl_sandbox_state(call->functions->sandbox);
+    char position[LUA_IDSIZE + 16];
+    lua_Debug function;
+
+    lua_rawgeti(L, LUA_REGISTRYINDEX, call->function);
+    lua_getinfo(L, ">S", &function);
+    snprintf(position, sizeof position, "%s:%d", function.short_src, function.linedefined);
+    if (function.linedefined > 0)
+        pl_sentence_name_file(call->why, position);
+}
+
+static int run(struct call *call, lua_CFunction body)
+{
+    const struct pl_functions *f = call->functions;
+    int rc;
+
+    if (call->function == LUA_NOREF)
+        return pl_reason_set(call->why, PL_ESCRIPT, "%s: there is no function %s", f->file, call->what);
+    if (f->definition != NULL)
+        return run_closure(call, body);
+    rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
+    if (rc == PL_ESCRIPT && (call->routine != NULL || call->batch != NULL))
+        name_function(call);
+    if (rc == PL_ESCRIPT)
+        pl_sentence_name_file(call->why, f->file);
+    return rc != 0 ? rc : call->rc;
+}
+
+static void push_function(lua_State *L, const struct call *call, int reference)
+{
+    if (call->functions->definition != NULL)
+        pl_program_push_function(call->functions->definition, L, reference);
+    else
+        lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
+}
+
+static void push_db(lua_State *L, const struct call *call, struct pl_db *db)
+{
+    if (call->functions->definition != NULL)
+        pl_program_push_db(call->functions->definition->program, L);
+    else
+        pl_db_push(L, call->functions->loan, db);
+}
+
+static void push_http(lua_State *L, const struct call *call, const struct pl_script_http *http)
+{
+    http->push(L, call->functions->loan, http->state);
+    if (call->functions->definition == NULL)
+        return;
+    lua_getfield(L, -1, "request"); /* a closure may keep it until after the database is closed */
+    pl_program_lend(call->functions->definition->program, L);
+}
+
+static void push_item(lua_State *L, const struct call *call, const struct pl_item *item)
+{
+    if (item == NULL)
+        lua_pushnil(L);
+    else if (call->functions->definition != NULL)
+        pl_item_push_copy(L, *item);
+    else
+        pl_item_push(L, call->functions->loan, item);
+}
+
+static void nonsense(struct call *call, const char *sentence)
+{
+    call->rc =
+        pl_reason_set(call->why, PL_ESCRIPT, "%s: %s: %s", call->functions->file, call->what, sentence);
+}
+
+/* The view of `item` itself, not of something in it. */
+static bool is_view_of(lua_State *L, int index, const struct pl_item *item)
+{
+    const struct pl_item_view *view = pl_item_view_test(L, index);
+
+    return view != NULL && item != NULL && !pl_item_view_is_over(view) && view->value.type == PL_TYPE_M &&
+           view->value.whole.len == 0 && view->value.payload.data == item->bytes.data &&
+           view->value.payload.len == item->bytes.len;
+}
+
+static void take_item(lua_State *L, struct call *call, int index)
+{
+    struct pl_builder builder;
+    struct pl_reason why = { 0 };
+    int rc;
+
+    pl_builder_init(&builder, call->buf, call->arena);
+    pl_item_build(L, index, &builder);
+    rc = pl_builder_finish_item(&builder, &call->item, &why);
+    if (rc == PL_ENOMEM)
+        call->rc = pl_reason_set(call->why, rc, "%s", pl_error_sentence(rc));
+    else if (rc != 0)
+        nonsense(call, pl_reason_text(&why, rc));
+}
+
+/* nil or false was returned, and perhaps a reason at 2. */
+static void take_refusal(lua_State *L, struct call *call)
+{
+    struct pl_reason *why = call->why;
+
+    if (lua_type(L, 2) == LUA_TSTRING) {
+        call->rc = pl_sentence_set(why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
+    } else if (!lua_isnil(L, 2)) {
+        nonsense(call, "the reason of a refusal is a string");
+    } else if (lua_isboolean(L, 1)) {
+        call->rc = pl_reason_set(why, PL_EREJECTED, "%s", pl_error_sentence(PL_EREJECTED));
+    } else if (call->new == NULL) {
+        call->same = true; /* `return new` of a delete */
+    } else {
+        nonsense(call, "it returned nothing: return the item to store, or nil and a reason");
+    }
+}
+
+static int before_write_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_item(L, call, call->old);
+    push_item(L, call, call->new);
+    lua_pushvalue(L, -1);
+    lua_insert(L, 1);
+    lua_call(L, 2, 2);
+    lua_rotate(L, 1, -1);
+    if (!lua_toboolean(L, 1))
+        take_refusal(L, call);
+    else if (lua_isboolean(L, 1) && lua_istable(L, 3))
+        take_item(L, call, 3); /* a closure has a table as `new`, and may have changed it */
+    else if (lua_isboolean(L, 1) || is_view_of(L, 1, call->new))
+        call->same = true;
+    else if (call->new == NULL)
+        nonsense(call, "for a delete it returns true, or nil and a reason");
+    else if (is_view_of(L, 1, call->old))
+        call->item = *call->old;
+    else
+        take_item(L, call, 1);
+    return 0;
+}
+
+int pl_functions_before_write(const struct pl_functions *functions, const struct pl_item *old,
+                              const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
+                              struct pl_item *out, bool *unchanged, struct pl_reason *why)
+{
+    struct call call = { .functions = functions,
+                         .what = "before_write",
+                         .function = functions->before_write,
+                         .old = old,
+                         .new = new,
+                         .arena = arena,
+                         .buf = buf,
+                         .why = why };
+    int rc = run(&call, before_write_body);
+
+    if (rc != 0)
+        return rc;
+    *unchanged = call.same || (new != NULL &&pl_bytes_equal(call.item.bytes, new->bytes));
+    if (new != NULL)
+        *out = *unchanged ? *new : call.item;
+    return 0;
+}
+
+static int condition_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+    struct pl_item none = { 0 };
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_item(L, call, call->old);
+    push_item(L, call, call->new);
+    if (call->args != NULL && call->functions->definition != NULL)
+        pl_value_push_copy(L, *call->args);
+    else if (call->args != NULL)
+        pl_value_push(L, call->functions->loan, *call->args);
+    else
+        push_item(L, call, &none); /* so that args.user is nil, not an error */
+    lua_call(L, 3, 1);
+    call->holds = lua_toboolean(L, 1);
+    return 0;
+}
+
+int pl_functions_condition(const struct pl_functions *functions, uint32_t i, const struct pl_item *old,
+                           const struct pl_item *new, const struct pl_value *args, bool *holds,
+                           struct pl_reason *why)
+{
+    struct call call = { .functions = functions,
+                         .what = "conditions",
+                         .function = i < functions->condition_count ? functions->conditions[i] : LUA_NOREF,
+                         .old = old,
+                         .new = new,
+                         .args = args,
+                         .why = why };
+    int rc = run(&call, condition_body);
+
+    if (rc != 0)
+        return rc;
+    *holds = call.holds;
+    return 0;
+}
+
+static int project_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_item(L, call, call->new);
+    lua_call(L, 1, 1);
+    if (!lua_toboolean(L, 1))
+        call->same = true;
+    else if (is_view_of(L, 1, call->new))
+        call->item = *call->new;
+    else
+        take_item(L, call, 1);
+    return 0;
+}
+
+int pl_functions_project(const struct pl_functions *functions, uint32_t i, const struct pl_item *item,
+                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
+                         struct pl_reason *why)
+{
+    struct call call = { .functions = functions,
+                         .what = "project",
+                         .function = i < functions->project_count ? functions->projects[i] : LUA_NOREF,
+                         .new = item,
+                         .arena = arena,
+                         .buf = buf,
+                         .why = why };
+    int rc = run(&call, project_body);
+
+    if (rc != 0)
+        return rc;
+    *skipped = call.same;
+    if (!call.same)
+        *out = call.item;
+    return 0;
+}
+
+/* ---- triggers --------------------------------------------------------------------------------------- */
+
+/* The stack indexes of a record's field names. They are pushed once for a batch, because finding a string is costly. */
+enum field { FIELD_EVENT = 1, FIELD_BY, FIELD_AT, FIELD_SEQUENCE, FIELD_KEYS, FIELD_NEW, FIELD_OLD };
+
+static const char *const field_names[] = {
+    [FIELD_EVENT] = "event", [FIELD_BY] = "by",   [FIELD_AT] = "at",   [FIELD_SEQUENCE] = "sequence",
+    [FIELD_KEYS] = "keys",   [FIELD_NEW] = "new", [FIELD_OLD] = "old",
+};
+
+static void set_item(lua_State *L, const struct call *call, enum field field, const struct pl_item *item)
+{
+    lua_pushvalue(L, field);
+    push_item(L, call, item);
+    lua_rawset(L, -3);
+}
+
+static void push_record(lua_State *L, const struct call *call, const struct pl_script_record *record)
+{
+    lua_createtable(L, 0, 8);
+    if (record->id != NULL) {
+        lua_pushstring(L, record->id);
+        lua_setfield(L, -2, "id");
+    }
+    if (record->region.len > 0) {
+        lua_pushlstring(L, record->region.data, record->region.len);
+        lua_setfield(L, -2, "region");
+    }
+    if (record->is_conflict) {
+        lua_pushboolean(L, true);
+        lua_setfield(L, -2, "conflict");
+    }
+    lua_pushvalue(L, FIELD_EVENT);
+    lua_pushstring(L, record->event);
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_BY);
+    lua_pushstring(L, record->by);
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_AT);
+    lua_pushnumber(L, (lua_Number)record->at_ms / 1000); /* seconds, as os.time() counts them */
+    lua_rawset(L, -3);
+    lua_pushvalue(L, FIELD_SEQUENCE);
+    lua_pushinteger(L, (lua_Integer)record->sequence);
+    lua_rawset(L, -3);
+    set_item(L, call, FIELD_KEYS, &record->keys);
+    if (record->has_new)
+        set_item(L, call, FIELD_NEW, &record->new);
+    if (record->has_old)
+        set_item(L, call, FIELD_OLD, &record->old);
+}
+
+/* The record is on top. When the result is false, it was removed. */
+static bool passes(lua_State *L, const struct call *call)
+{
+    bool wanted;
+
+    if (call->filter == LUA_NOREF)
+        return true;
+    push_function(L, call, call->filter);
+    lua_pushvalue(L, -2);
+    lua_call(L, 1, 1);
+    wanted = lua_toboolean(L, -1);
+    lua_pop(L, wanted ? 1 : 2);
+    return wanted;
+}
+
+/* The stack must be empty. Afterwards it has only the list. */
+static void push_records(lua_State *L, struct call *call)
+{
+    struct pl_script_batch *batch = call->batch;
+
+    for (int field = FIELD_EVENT; field <= FIELD_OLD; field++)
+        lua_pushstring(L, field_names[field]);
+    lua_createtable(L, (int)batch->count, 0);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        push_record(L, call, &batch->records[i]);
+        if (passes(L, call))
+            lua_rawseti(L, -2, ++batch->handled);
+    }
+    lua_replace(L, 1);
+    lua_settop(L, 1);
+}
+
+/* { failed = { sequence, ... } } is on the stack at `index`. */
+static void take_failed(lua_State *L, struct call *call, int index)
+{
+    struct pl_script_batch *batch = call->batch;
+    int list;
+
+    lua_pushliteral(L, "failed");
+    if (lua_rawget(L, index) != LUA_TTABLE) {
+        nonsense(call,
+                 "expected to return nothing, nil or false and a reason, or { failed = { sequence, ... } }");
+        return;
+    }
+    list = lua_gettop(L);
+    for (lua_Integer i = 1; lua_rawgeti(L, list, i) != LUA_TNIL; i++) {
+        int is_integer;
+        uint64_t sequence = (uint64_t)lua_tointegerx(L, -1, &is_integer);
+
+        if (!is_integer || sequence < batch->records[0].sequence ||
+            sequence > batch->records[batch->count - 1].sequence) {
+            nonsense(call, "failed: expected the sequence numbers of records of this batch");
+            return;
+        }
+        if (batch->failed_from == 0 || sequence < batch->failed_from)
+            batch->failed_from = sequence;
+        lua_pop(L, 1);
+    }
+}
+
+/* Returning nothing is a success, because most functions end without a return. */
+static void take_outcome(lua_State *L, struct call *call)
+{
+    if (lua_isnil(L, 1) && lua_isnil(L, 2))
+        return;
+    else if (lua_toboolean(L, 1))
+        return;
+    else if (lua_type(L, 2) == LUA_TSTRING)
+        call->rc = pl_sentence_set(call->why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
+    else if (call->routine != NULL && !lua_isnil(L, 2))
+        nonsense(call, "the message of a refusal must be a string");
+    else
+        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s returned false", call->functions->file,
+                                 call->what);
+}
+
+/* A task that ignores the failure of its last request, or just returns it, fails at that request's line. */
+static void take_task_outcome(lua_State *L, struct call *call, const struct pl_script_http *http)
+{
+    const char *error = http->error.text;
+    bool ignored = lua_isnil(L, 2);
+    bool returned = lua_type(L, 2) == LUA_TSTRING && strstr(error, lua_tostring(L, 2)) != NULL;
+
+    if (error[0] != '\0' && lua_isnil(L, 1) && (ignored || returned))
+        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s%s", error,
+                                 ignored ? " (return true to accept a failed request)" : "");
+    else
+        take_outcome(L, call);
+}
+
+/* Both __index and __len. A missing field, such as `old`, is nil as usual. */
+static int refuse_list_access(lua_State *L)
+{
+    if (lua_type(L, 2) == LUA_TSTRING)
+        return 0;
+    luaL_where(L, 1);
+    if (lua_rawlen(L, -1) == 0)
+        luaL_where(L, 2); /* the caller is a C function, such as the iterator of ipairs */
+    lua_pushliteral(L, "deliver gets one record, not a list of records");
+    lua_concat(L, 2);
+    return lua_error(L);
+}
+
+/* Otherwise a loop copied from a `run` function would find nothing, and drop the record on top of the stack. */
+static void guard_record(lua_State *L)
+{
+    static const luaL_Reg methods[] = { { "__index", refuse_list_access },
+                                        { "__len", refuse_list_access },
+                                        { NULL, NULL } };
+
+    luaL_newlib(L, methods);
+    lua_pushboolean(L, false);
+    lua_setfield(L, -2, "__metatable");
+    lua_setmetatable(L, -2);
+}
+
+/* Whether deliver has returned { failed = { record.sequence } }, as run would. It may return any other table. */
+static bool names_record_as_failed(lua_State *L, const struct call *call)
+{
+    bool named = false;
+
+    if (lua_istable(L, 1)) {
+        lua_pushliteral(L, "failed");
+        named = lua_rawget(L, 1) == LUA_TTABLE && lua_rawgeti(L, -1, 1) == LUA_TNUMBER &&
+                (uint64_t)lua_tointeger(L, -1) == call->batch->records[0].sequence;
+    }
+    lua_settop(L, 2);
+    return named;
+}
+
+static int trigger_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+    const struct pl_script_http *http = call->batch->http;
+
+    lua_settop(L, 0);
+    call->batch->handled = 0;
+    call->batch->failed_from = 0;
+    push_records(L, call);
+    if (call->batch->handled == 0)
+        return 0;
+    push_function(L, call, call->function);
+    lua_insert(L, 1);
+    push_db(L, call, call->batch->db);
+    if (http != NULL) {
+        lua_rawgeti(L, 2, 1);
+        guard_record(L);
+        lua_replace(L, 2);
+        push_http(L, call, http);
+    }
+    lua_call(L, lua_gettop(L) - 1, 2);
+    if (http != NULL && names_record_as_failed(L, call))
+        nonsense(call, "the function named the record as failed");
+    else if (http != NULL)
+        take_task_outcome(L, call, http);
+    else if (lua_istable(L, 1))
+        take_failed(L, call, 1);
+    else
+        take_outcome(L, call);
+    return 0;
+}
+
+int pl_functions_trigger(const struct pl_functions *functions, uint32_t i, struct pl_script_batch *batch,
+                         struct pl_reason *why)
+{
+    struct call call = { .functions = functions,
+                         .what = batch->http != NULL ? "deliver" : "run",
+                         .function = i < functions->trigger_count ? functions->runs[i] : LUA_NOREF,
+                         .filter = i < functions->trigger_count ? functions->filters[i] : LUA_NOREF,
+                         .batch = batch,
+                         .why = why };
+
+    return run(&call, trigger_body);
+}
+
+/* ---- procedures and jobs ---------------------------------------------------------------------------- */
+
+static void take_result(lua_State *L, struct call *call)
+{
+    struct pl_routine_call *routine = call->routine;
+    struct pl_builder builder;
+    struct pl_reason why;
+    lua_Debug function;
+    int rc;
+
+    why.text[0] = '\0';
+    pl_builder_init(&builder, routine->buf, routine->arena);
+    pl_value_build(L, 1, &builder);
+    rc = pl_builder_finish_value(&builder, &routine->result, &why);
+    if (rc == 0 && pl_value_size_bytes(routine->result) > PL_ITEM_SIZE_MAX)
+        rc = pl_reason_set(&why, PL_ELIMIT, "it exceeds the limit of 400 KB");
+    if (rc == 0)
+        return;
+    push_function(L, call, call->function);
+    lua_getinfo(L, ">S", &function);
+    call->rc = pl_reason_set(call->why, rc == PL_EINVALID ? PL_ESCRIPT : rc, "%s:%d: the result of %s: %s",
+                             function.short_src, function.linedefined, call->what, pl_reason_text(&why, rc));
+}
+
+static int routine_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+    const struct pl_script_http *http = call->routine->http;
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_db(L, call, call->db);
+    if (http != NULL) {
+        push_http(L, call, http);
+        lua_pushinteger(L, call->routine->due_s);
+    } else {
+        pl_item_push_copy(L, call->routine->args);
+    }
+    lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
+    /* A procedure that returns nil, as from a get that found nothing, has a result. */
+    if (http == NULL && lua_gettop(L) > 0 && lua_isnil(L, 1) && lua_isnoneornil(L, 2)) {
+        lua_settop(L, 0);
+        pl_null_push(L);
+    }
+    lua_settop(L, 2);
+    if (http != NULL)
+        take_task_outcome(L, call, http);
+    else if (lua_toboolean(L, 1))
+        take_result(L, call);
+    else
+        take_outcome(L, call);
+    return 0;
+}
+
+int pl_functions_routine(struct pl_sandbox *sandbox, const struct pl_routine *routine, struct pl_db *db,
+                         struct pl_routine_call *arguments, struct pl_reason *why)
+{
+    struct pl_functions functions = { .definition = routine->definition,
+                                      .sandbox = sandbox,
+                                      .loan = pl_sandbox_loan(sandbox),
+                                      .file = routine->file };
+    struct call call = { .functions = &functions,
+                         .what = routine->name,
+                         .function = routine->function,
+                         .routine = arguments,
+                         .db = db,
+                         .why = why };
+
+    return run(&call, routine_body);
+}

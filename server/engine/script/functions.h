@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_FUNCTIONS_H
+#define PL_SCRIPT_FUNCTIONS_H
+
+#include "base/error.h"
+#include "engine/script/bind_db.h"
+#include "engine/script/routine.h"
+#include "model/item.h"
+
+#include <lua.h>
+
+struct pl_sandbox;
+
+/**
+ * The functions of one table, as references into the registry of the Lua state that owns them, and the
+ * functions to call them. script.h is built on this. With a `definition` they are an embedding program's
+ * closures instead (program.h).
+ */
+struct pl_functions {
+    const struct pl_program_definition *definition;
+    struct pl_sandbox *sandbox; /* the sandbox with the limits */
+    struct pl_loan *loan;       /* makes items invalid when the call ends (loan.h) */
+    const char *file;           /* named in sentences */
+    int before_write;           /* LUA_NOREF: there is none */
+    int *conditions;            /* in the order of pl_table.conditions */
+    int *projects;              /* in the order of pl_table.indexes */
+    int *runs;                  /* in the order of pl_table.triggers */
+    int *filters;
+    uint32_t condition_count;
+    uint32_t project_count;
+    uint32_t trigger_count;
+};
+
+/**
+ * A record of the table's stream, as a trigger's functions see it:
+ *
+ *     { event = "insert", keys = {..}, new = {..}, old = {..}, at = seconds, sequence = n, by = "client" }
+ */
+struct pl_script_record {
+    const char *id; /* NULL: the record is shown without one */
+    const char *event;
+    const char *by;
+    struct pl_bytes region; /* empty: it is shown without one, as a local table's records are */
+    bool is_conflict;
+    uint64_t sequence;
+    int64_t at_ms;
+    struct pl_item keys;
+    bool has_new, has_old;
+    struct pl_item new, old;
+};
+
+/** Makes the `http` argument of a `deliver` function or a job. `push` pushes one value, and may raise. */
+struct pl_script_http {
+    void (*push)(lua_State *L, struct pl_loan *loan, void *state);
+    void *state;
+    struct pl_reason error; /* of the function's latest request, with file and line; empty if it succeeded */
+};
+
+/** The arguments and the result of a routine. */
+struct pl_routine_call {
+    /* A procedure. */
+    struct pl_item args;
+    struct pl_arena *arena; /* scratch memory for building the result */
+    struct pl_buf *buf;     /* receives the result's bytes */
+    struct pl_value result; /* out: `whole` is empty if it returned nothing */
+
+    /* A job. */
+    const struct pl_script_http *http;
+    int64_t due_s;
+};
+
+/** Some records for a trigger, and the result of its function. */
+struct pl_script_batch {
+    const struct pl_script_record *records;
+    uint32_t count;
+    struct pl_db *db;                  /* whose `callbacks` run the function's requests */
+    const struct pl_script_http *http; /* not NULL: call deliver(record, db, http) with the only record */
+    /* Out, with 0. */
+    uint32_t handled;     /* records that the filter let pass */
+    uint64_t failed_from; /* the lowest sequence that the function named as failed; 0: none */
+};
+
+/* As in script.h. */
+int pl_functions_before_write(const struct pl_functions *functions, const struct pl_item *old,
+                              const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
+                              struct pl_item *out, bool *unchanged, struct pl_reason *why);
+int pl_functions_condition(const struct pl_functions *functions, uint32_t i, const struct pl_item *old,
+                           const struct pl_item *new, const struct pl_value *args, bool *holds,
+                           struct pl_reason *why);
+int pl_functions_project(const struct pl_functions *functions, uint32_t i, const struct pl_item *item,
+                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
+                         struct pl_reason *why);
+int pl_functions_trigger(const struct pl_functions *functions, uint32_t i, struct pl_script_batch *batch,
+                         struct pl_reason *why);
+int pl_functions_routine(struct pl_sandbox *sandbox, const struct pl_routine *routine, struct pl_db *db,
+                         struct pl_routine_call *arguments, struct pl_reason *why);
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_MODULE_H
+#define PL_SCRIPT_MODULE_H
+
+#include "engine/script/files.h"
+#include "engine/script/routine.h"
+#include "engine/script/sandbox.h"
+#include "model/table.h"
+
+/**
+ * One Lua file that defines a table, routines, or both. Running it returns a Lua table with data and
+ * functions. The data becomes a pl_table. The functions stay in the Lua state, and are kept as references.
+ */
+struct pl_module {
+    bool is_read;           /* the first run has succeeded */
+    struct pl_table *table; /* owned reference; NULL: the module has only routines */
+    struct pl_routines routines;
+    int before_write;
+    int *conditions;
+    int *projects;
+    int *runs;    /* of triggers */
+    int *filters; /* LUA_NOREF: has none */
+};
+
+/**
+ * Run `file` in a new environment of `sandbox`. The first run reads the definition into `module->table`. A
+ * later one (another state, the same text) only finds its functions again. PL_ECONFIG with "file:line:
+ * field.path: what was expected", or PL_ENOMEM. A file that others require need not define anything.
+ */
+int pl_module_run(struct pl_module *module, struct pl_sandbox *sandbox, const struct pl_lua_file *file,
+                  struct pl_reason *why);
+
+/**
+ * Read the definition on top of an embedding program's stack, as a first run would. The references go into the table
+ * below it. Pops both. Errors as above.
+ */
+int pl_module_read(struct pl_module *module, lua_State *L, const struct pl_lua_file *file,
+                   struct pl_reason *why);
+
+/** Free the module. Its references end with their state. */
+void pl_module_deinit(struct pl_module *module);
+
+#endif

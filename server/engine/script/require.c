@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/require.h"
+
+#include "engine/script/environment.h"
+#include "engine/script/sandbox.h"
+#include "engine/script/source.h"
+
+#include <lauxlib.h>
+#include <limits.h>
+
+enum { LOOKUP_CHARGE_BYTES = 16 }; /* for each file that a name is compared with */
+
+/* The files that are running, innermost first. The chain is on the C stack. */
+struct running {
+    const struct pl_lua_file *file;
+    const struct running *outer;
+};
+
+/* A userdata in the registry. The registry also has each file's result, under the file's address. */
+struct loader {
+    const struct pl_lua_files *files;
+    const struct running *running;
+};
+
+static const char loader_key;
+
+static struct loader *loader_of(lua_State *L)
+{
+    struct loader *loader;
+
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &loader_key);
+    loader = lua_touserdata(L, -1);
+    lua_pop(L, 1);
+    return loader;
+}
+
+/* ---- compiling --------------------------------------------------------------------------------------- */
+
+/* Of a whole character. */
+static uint32_t code_point(struct pl_bytes character)
+{
+    uint32_t code = (uint8_t)character.data[0] & (0xFFu >> (character.len + 1));
+
+    for (size_t i = 1; i < character.len; i++)
+        code = code << 6 | ((uint8_t)character.data[i] & 0x3F);
+    return code;
+}
+
+/* Spaces of all widths, and characters that are not visible. */
+static bool is_invisible(uint32_t code)
+{
+    return code == 0xA0 || (code >= 0x2000 && code <= 0x200F) || code == 0x202F || code == 0x205F ||
+           code == 0x2060 || code == 0x3000 || code == 0xFEFF;
+}
+
+/*
+ * Quotes and spaces from a web page or a word processor. For these Lua's message, which is on top of the stack, names
+ * only one byte. Push a better one.
+ */
+static void explain_foreign_character(lua_State *L, const struct pl_lua_file *file)
+{
+    struct pl_bytes character;
+    struct pl_reason why;
+    uint32_t code, line = pl_source_line_of_foreign(file->text, &character);
+
+    if (line == 0 || strstr(lua_tostring(L, -1), "near '<\\") == NULL)
+        return;
+    code = code_point(character);
+    if (is_invisible(code))
+        character.len = 0;
+    pl_reason_set(&why, PL_ECONFIG, "%s:%u: Lua reads only ASCII outside of strings, found %.*s%sU+%04X%s",
+                  file->name, (unsigned)line, (int)character.len, character.data,
+                  character.len > 0 ? " (" : "an invisible ", (unsigned)code, character.len > 0 ? ")" : "");
+    lua_pushstring(L, why.text);
+}
+
+static void push_chunk(lua_State *L, const struct pl_lua_file *file)
+{
+    if (file->problem != NULL) {
+        lua_pushstring(L, file->problem);
+        lua_error(L);
+    }
+    pl_sandbox_charge(L, SIZE_MAX); /* compiling is slow, so look at the clock before each file */
+    if (luaL_loadbufferx(L, file->text.data, file->text.len, lua_pushfstring(L, "@%s", file->name), "t") !=
+        LUA_OK) {
+        explain_foreign_character(L, file);
+        lua_error(L);
+    }
+    lua_remove(L, -2);
+    pl_environment_push(L);
+    if (lua_setupvalue(L, -2, 1) == NULL)
+        lua_pop(L, 1);
+}
+
+/* ---- running ----------------------------------------------------------------------------------------- */
+
+static void refuse_cycle(lua_State *L, const struct running *innermost, const struct pl_lua_file *file)
+{
+    const struct running *first = innermost;
+
+    while (first != NULL && first->file != file)
+        first = first->outer;
+    if (first == NULL)
+        return;
+    lua_pushstring(L, file->name);
+    for (const struct running *at = innermost; at != first->outer; at = at->outer) {
+        lua_pushfstring(L, "%s -> %s", at->file->name, lua_tostring(L, -1));
+        lua_remove(L, -2);
+    }
+    luaL_error(L, "require cycle: %s", lua_tostring(L, -1));
+}
+
+/* As in Lua, a required file gets its module name and its file name as `...`. `name` is NULL for a module. */
+static void push_result(lua_State *L, const struct pl_lua_file *file, const char *name)
+{
+    struct loader *loader = loader_of(L);
+    struct running running = { .file = file, .outer = loader->running };
+    int status;
+
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, file) != LUA_TNIL)
+        return;
+    lua_pop(L, 1);
+    refuse_cycle(L, loader->running, file);
+    push_chunk(L, file);
+    if (name != NULL) {
+        lua_pushstring(L, name);
+        lua_pushstring(L, file->name);
+    }
+    loader->running = &running;
+    status = lua_pcall(L, name != NULL ? 2 : 0, 1, 0);
+    loader->running = running.outer;
+    if (status != LUA_OK)
+        lua_error(L);
+    if (lua_isnil(L, -1)) {
+        lua_pop(L, 1);
+        lua_pushboolean(L, 1);
+    }
+    lua_pushvalue(L, -1);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, file);
+}
+
+void pl_require_file(lua_State *L, const struct pl_lua_file *file)
+{
+    push_result(L, file, NULL);
+}
+
+static int refuse_name(lua_State *L, struct pl_bytes name)
+{
+    const char *path;
+
+    if (name.len == 0 || name.len > NAME_MAX || strlen(name.data) != name.len)
+        return luaL_argerror(L, 1, "expected a name such as 'lib.mail'");
+    path = luaL_gsub(L, name.data, ".", "/");
+    if (path[0] == '/' || strstr(path, "//") != NULL)
+        return luaL_error(L,
+                          "cannot require '%s': only files inside the scripts directory can be required, by "
+                          "a name such as 'lib.mail'",
+                          name.data);
+    return luaL_error(L, "module '%s' not found: there is no file %s.lua inside the scripts directory",
+                      name.data, path);
+}
+
+static int require(lua_State *L)
+{
+    const struct pl_lua_files *files = loader_of(L)->files;
+    const struct pl_lua_file *file;
+    struct pl_bytes name;
+
+    name.data = luaL_checklstring(L, 1, &name.len);
+    if (pl_bytes_equal(name, pl_str("perilune"))) {
+        lua_pushvalue(L, lua_upvalueindex(1));
+        return 1;
+    }
+    pl_sandbox_charge(L, (size_t)files->count * LOOKUP_CHARGE_BYTES);
+    file = pl_lua_files_find(files, name);
+    if (file == NULL)
+        return refuse_name(L, name);
+    push_result(L, file, name.data);
+    return 1;
+}
+
+void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int library)
+{
+    struct loader *loader;
+
+    lua_pushvalue(L, library);
+    lua_pushcclosure(L, require, 1);
+    loader = lua_newuserdatauv(L, sizeof *loader, 0);
+    *loader = (struct loader){ .files = files };
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &loader_key);
+}

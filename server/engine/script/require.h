@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_REQUIRE_H
+#define PL_SCRIPT_REQUIRE_H
+
+#include "engine/script/files.h"
+
+#include <lua.h>
+
+/**
+ * Runs Lua files in a sandbox, both modules and the files that they require. A file runs once in each state, with
+ * globals of its own. require() only sees the given files, never the disk. All functions may raise.
+ */
+
+/** Push the function `require`. `files` outlives the state. require "perilune" gives the value at `library`. */
+void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int library);
+
+/** Push what `file` returns, or true if that is nil. It runs unless it has already run without an error. */
+void pl_require_file(lua_State *L, const struct pl_lua_file *file);
+
+#endif

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SCRIPT_SANDBOX_H
+#define PL_SCRIPT_SANDBOX_H
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "engine/script/limits.h"
+#include "engine/script/loan.h"
+
+#include <lua.h>
+#include <stdbool.h>
+
+/**
+ * A Lua state with limits. A script in it cannot run for ever, use up the machine's memory, or end the
+ * process.
+ *
+ * Three parts watch a call. When one sees that a limit is exceeded, it lets the hook run at every instruction
+ * from then on. So a pcall in the script cannot prevent the end:
+ *
+ *     the hook       every 100 instructions (10 or 1 while big blocks are about)
+ *     the allocator  every megabyte handed out, and whenever memory runs short
+ *     pl_sandbox_charge()  every megabyte that a C function moves or compares
+ *
+ * Memory beyond the limit comes from a reserve of a sixteenth until the next instruction, where a collection
+ * is safe. Lua gets NULL only for a request that exceeds the reserve too, or for a single block of more than
+ * a quarter of the limit.
+ */
+struct pl_sandbox;
+
+/** An empty state. Zero limits take their defaults. */
+int pl_sandbox_new(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_sandbox **out);
+
+void pl_sandbox_free(struct pl_sandbox *sandbox);
+
+lua_State *pl_sandbox_state(const struct pl_sandbox *sandbox);
+struct pl_loan *pl_sandbox_loan(struct pl_sandbox *sandbox);
+const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
+
+/**
+ * Call `body(L)` with `arg` as a light userdata, protected and within the limits (`time_ms` for this call).
+ * PL_ESCRIPT with the error's text, or PL_ENOMEM. What `body` leaves on the stack is dropped: it returns
+ * results through `arg`.
+ */
+int pl_sandbox_call(struct pl_sandbox *sandbox, uint32_t time_ms, lua_CFunction body, void *arg,
+                    struct pl_reason *why);
+
+/** The limits in force, defaults filled in. */
+const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *sandbox);
+
+/** Call this when all modules are loaded: memory that is used beyond that belongs to calls. */
+void pl_sandbox_loaded(struct pl_sandbox *sandbox);
+
+/** True when a call ran out of memory, or has kept half of it: the state should be replaced. */
+bool pl_sandbox_is_exhausted(const struct pl_sandbox *sandbox);
+
+size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);
+/** The highest amount of memory that it has used. */
+size_t pl_sandbox_peak_bytes(const struct pl_sandbox *sandbox);
+/** The largest single block Lua may ask for. */
+size_t pl_sandbox_block_max(const struct pl_sandbox *sandbox);
+
+/** The sandbox that `L` belongs to; NULL when it is the state of an embedding program. */
+struct pl_sandbox *pl_sandbox_of(lua_State *L);
+
+/**
+ * For C functions that scripts call: `bytes` were or will be moved. Raises when the time is over. Does
+ * nothing in the state of an embedding program.
+ */
+void pl_sandbox_charge(lua_State *L, size_t bytes);
+
+/**
+ * The machine has no memory: the running call ends with PL_ENOMEM at its next instruction, even if it catches
+ * errors. Does nothing in the state of an embedding program.
+ */
+void pl_sandbox_fail_memory(lua_State *L);
+
+/** End the running call of a sandbox with PL_ESCRIPT at its next instruction, even if it catches errors. */
+void pl_sandbox_abort(lua_State *L);
+
+/** True while the running call is being ended by an error. */
+bool pl_sandbox_has_ended(lua_State *L);
+
+/** Raises when the call is being ended. pcall calls this before it gives an error to a script. */
+void pl_sandbox_check(lua_State *L);
+
+#endif

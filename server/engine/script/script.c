@@ -1,0 +1,449 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/script.h"
+
+#include "base/feature.h"
+#include "engine/script/environment.h"
+#include "engine/script/module.h"
+#include "engine/script/program.h"
+#include "engine/script/sandbox.h"
+#include "engine/script/sentence.h"
+#include "engine/script/source.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A file, the table that it defines, and its functions in the present state. */
+struct pl_table_script {
+    struct pl_script *script;
+    const struct pl_lua_file *file;
+    const struct pl_program_definition *definition; /* not NULL: `module` is a view of one of its parts */
+    struct pl_module module;
+    struct pl_functions functions;
+};
+
+struct pl_script {
+    struct pl_script_limits limits;
+    struct pl_clock clock;
+    struct pl_script_log *log;
+    struct pl_log_outlet outlet; /* of the state; closed while texts run that have run before */
+    struct pl_sandbox *sandbox;  /* NULL: it was replaced, but the new one could not be made yet */
+    struct pl_db db;             /* for the requests of triggers; outlives the sandbox */
+    struct pl_lua_files files;
+    uint32_t
+        file_count; /* of top-level files and parts of a program, each of which has an element in `tables` */
+    struct pl_table_script tables[];
+};
+
+static int open_environment(lua_State *L)
+{
+    struct pl_script *script = lua_touserdata(L, 1);
+
+    pl_environment_open(L, &script->outlet);
+    pl_environment_add_require(L, &script->files);
+    return 0;
+}
+
+static int run_module(struct pl_table_script *table, struct pl_reason *why)
+{
+    struct pl_sandbox *sandbox = table->script->sandbox;
+    struct pl_module *module = &table->module;
+    int rc = table->definition != NULL ? 0 : pl_module_run(module, sandbox, table->file, why);
+
+    if (rc != 0 || module->table == NULL)
+        return rc;
+    table->functions = (struct pl_functions){ .definition = table->definition,
+                                              .sandbox = sandbox,
+                                              .loan = pl_sandbox_loan(sandbox),
+                                              .file = table->file->name,
+                                              .before_write = module->before_write,
+                                              .conditions = module->conditions,
+                                              .projects = module->projects,
+                                              .runs = module->runs,
+                                              .filters = module->filters,
+                                              .trigger_count = module->table->trigger_count,
+                                              .condition_count = module->table->condition_count,
+                                              .project_count = module->table->index_count };
+    return 0;
+}
+
+static int refuse_double(struct pl_table_script *file, struct pl_reason *why)
+{
+    const struct pl_table *table = file->module.table;
+    const struct pl_table_script *first = table == NULL ? file : pl_script_table(file->script, table->name);
+
+    if (first != file)
+        return pl_reason_set(why, PL_ECONFIG, "%s: table: %.*s is defined by %s already", file->file->name,
+                             (int)table->name.len, table->name.data, first->file->name);
+    for (uint32_t i = 0; i < file->module.routines.count; i++) {
+        const struct pl_routine *routine = &file->module.routines.all[i];
+        const struct pl_routine *other =
+            pl_script_find_routine(file->script, routine->kind, pl_str(routine->name));
+
+        if (other != routine)
+            return pl_reason_set(why, PL_ECONFIG, "%s:%u: %s.%s is already defined in %s", file->file->name,
+                                 routine->line, pl_routine_field(routine->kind), routine->name, other->file);
+    }
+    return 0;
+}
+
+static void drop_state(struct pl_script *script)
+{
+    pl_sandbox_free(script->sandbox);
+    script->sandbox = NULL;
+}
+
+/* A state with the functions of all files, from the texts. On failure there is none. */
+static int make_state(struct pl_script *script, struct pl_reason *why)
+{
+    int rc = pl_sandbox_new(&script->limits, script->clock, &script->sandbox);
+
+    if (rc != 0)
+        return pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
+    rc = pl_sandbox_call(script->sandbox, pl_sandbox_limits(script->sandbox)->load_time_ms, open_environment,
+                         script, why);
+    for (uint32_t i = 0; rc == 0 && i < script->file_count; i++) {
+        rc = run_module(&script->tables[i], why);
+        if (rc == 0)
+            rc = refuse_double(&script->tables[i], why);
+    }
+    if (rc != 0) {
+        drop_state(script);
+        return rc;
+    }
+    pl_sandbox_loaded(script->sandbox);
+    script->outlet.log = script->log;
+    return 0;
+}
+
+void pl_script_redact(const struct pl_script *script, struct pl_reason *why)
+{
+    char redacted[PL_REASON_MAX];
+
+    if (why == NULL || script == NULL || script->limits.settings == NULL)
+        return;
+    pl_sentence_set(
+        why, 0,
+        pl_script_settings_redact(script->limits.settings, pl_str(why->text), redacted, sizeof redacted));
+}
+
+/* For messages that a script has returned, or that quote its values. The sandbox does this for raised errors. */
+static int redact(const struct pl_script *script, int rc, struct pl_reason *why)
+{
+    if (rc == PL_EREJECTED || rc == PL_ECONFIG)
+        pl_script_redact(script, why);
+    return rc;
+}
+
+/* Store the name of the file in the table, for DESCRIBE and the catalog. */
+static int name_module(struct pl_table_script *table, struct pl_reason *why)
+{
+    struct pl_table *definition = table->module.table;
+    struct pl_bytes name = pl_arena_copy(&definition->arena, pl_str(table->file->name));
+
+    if (name.data == NULL)
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    definition->module = name;
+    return 0;
+}
+
+static void add_parts(struct pl_script *script, const struct pl_program_parts *parts)
+{
+    for (uint32_t i = 0; i < parts->count; i++)
+        script->tables[script->file_count++] =
+            (struct pl_table_script){ .script = script,
+                                      .file = &parts->all[i].definition->file,
+                                      .definition = parts->all[i].definition,
+                                      .module = parts->all[i].module };
+}
+
+static int load(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_script_log *log,
+                bool first, const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
+                struct pl_reason *why)
+{
+    struct pl_program_parts parts =
+        limits->program != NULL ? limits->program->parts : (struct pl_program_parts){ 0 };
+    struct pl_script *script =
+        calloc(1, sizeof *script + (file_count + parts.count) * sizeof script->tables[0]);
+    int rc = 0;
+
+    if (script == NULL)
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    script->limits = *limits;
+    script->clock = clock;
+    script->log = log;
+    script->outlet.log = first ? log : NULL;
+    rc = pl_lua_files_init(&script->files, files, file_count);
+    for (uint32_t i = 0; rc == 0 && i < file_count; i++)
+        if (script->files.all[i].is_top_level)
+            script->tables[script->file_count++] =
+                (struct pl_table_script){ .script = script, .file = &script->files.all[i] };
+    add_parts(script, &parts);
+    rc = rc == 0 ? redact(script, make_state(script, why), why)
+                 : pl_reason_set(why, rc, "%s", pl_error_sentence(rc));
+    for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
+        if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
+            rc = name_module(&script->tables[i], why);
+    if (rc != 0) {
+        pl_script_free(script);
+        return rc;
+    }
+    *out = script;
+    return 0;
+}
+
+int pl_script_load(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_script_log *log,
+                   const struct pl_script_file *files, uint32_t file_count, struct pl_script **out,
+                   struct pl_reason *why)
+{
+    return load(limits, clock, log, true, files, file_count, out, why);
+}
+
+void pl_script_free(struct pl_script *script)
+{
+    if (script == NULL)
+        return;
+    drop_state(script);
+    pl_db_deinit(&script->db);
+    for (uint32_t i = 0; i < script->file_count; i++)
+        if (script->tables[i].definition == NULL)
+            pl_module_deinit(&script->tables[i].module);
+    pl_lua_files_deinit(&script->files);
+    free(script);
+}
+
+uint32_t pl_script_table_count(const struct pl_script *script)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < script->file_count; i++)
+        count += script->tables[i].module.table != NULL;
+    return count;
+}
+
+struct pl_table *pl_script_definition(const struct pl_script *script, uint32_t i)
+{
+    const struct pl_table_script *file = script->tables;
+
+    while (file->module.table == NULL || i-- > 0)
+        file++;
+    return file->module.table;
+}
+
+const struct pl_routine *pl_script_routine(const struct pl_script *script, enum pl_routine_kind kind,
+                                           uint32_t i)
+{
+    for (uint32_t file = 0; file < script->file_count; file++) {
+        const struct pl_routines *routines = &script->tables[file].module.routines;
+
+        for (uint32_t j = 0; j < routines->count; j++)
+            if (routines->all[j].kind == kind && i-- == 0)
+                return &routines->all[j];
+    }
+    return NULL;
+}
+
+const struct pl_routine *pl_script_find_routine(const struct pl_script *script, enum pl_routine_kind kind,
+                                                struct pl_bytes name)
+{
+    for (uint32_t file = 0; file < script->file_count; file++) {
+        const struct pl_routines *routines = &script->tables[file].module.routines;
+
+        for (uint32_t i = 0; i < routines->count; i++)
+            if (routines->all[i].kind == kind && pl_bytes_equal(pl_str(routines->all[i].name), name))
+                return &routines->all[i];
+    }
+    return NULL;
+}
+
+struct pl_table_script *pl_script_table(struct pl_script *script, struct pl_bytes name)
+{
+    for (uint32_t i = 0; i < script->file_count; i++)
+        if (script->tables[i].module.table != NULL &&
+            pl_bytes_equal(script->tables[i].module.table->name, name))
+            return &script->tables[i];
+    return NULL;
+}
+
+const struct pl_table *pl_table_script_definition(const struct pl_table_script *table)
+{
+    return table->module.table;
+}
+
+uint64_t pl_table_script_hash(const struct pl_table_script *table)
+{
+    return table->file->code_hash;
+}
+
+uint32_t pl_table_script_line(const struct pl_table_script *table, const char *field)
+{
+    return pl_source_line_of_field(table->file->text, pl_str(field));
+}
+
+uint32_t pl_script_features(const struct pl_script *script)
+{
+    uint32_t features = 0;
+
+    if (pl_script_routine(script, PL_ROUTINE_PROCEDURE, 0) != NULL)
+        features |= PL_FEATURE_PROCEDURES;
+    if (pl_script_routine(script, PL_ROUTINE_JOB, 0) != NULL)
+        features |= PL_FEATURE_TASKS;
+    for (uint32_t i = 0; i < script->file_count; i++) {
+        const struct pl_routines *routines = &script->tables[i].module.routines;
+
+        if (script->tables[i].module.table != NULL)
+            features |= pl_table_features(script->tables[i].module.table);
+        if (script->tables[i].file->imports.needs_feature)
+            features |= PL_FEATURE_LIBRARY;
+        for (uint32_t j = 0; j < routines->count; j++)
+            if (routines->all[j].region[0] != '\0')
+                features |= PL_FEATURE_GLOBAL_TABLES;
+        if (routines->all != NULL && routines->count == 0)
+            features |= PL_FEATURE_PROCEDURES; /* an older release refuses even an empty field */
+    }
+    return features;
+}
+
+/* Before a call: replace the state if an earlier call has used up its memory. */
+static int refresh(struct pl_script *script, struct pl_reason *why)
+{
+    struct pl_reason inner = { 0 };
+    int rc;
+
+    if (script->sandbox != NULL && !pl_sandbox_is_exhausted(script->sandbox))
+        return 0;
+    drop_state(script);
+    script->outlet.log = NULL;
+    rc = make_state(script, &inner);
+    if (rc == 0)
+        return 0;
+    return pl_reason_set(why, rc == PL_ENOMEM ? rc : PL_ESCRIPT, "%s", pl_reason_text(&inner, rc));
+}
+
+/* Log the failure of a function for its author too, because otherwise only a client sees it. */
+static int tell(const struct pl_table_script *table, const char *kind, struct pl_bytes name, int rc,
+                const struct pl_reason *why)
+{
+    char function[PL_TABLE_NAME_MAX + 32];
+
+    if (rc != PL_ESCRIPT || table->script->log == NULL)
+        return rc;
+    snprintf(function, sizeof function, "%s%.*s", kind, (int)name.len, name.data);
+    pl_script_log_failure(table->script->log, PL_LOG_ERROR, "a table's function failed",
+                          table->module.table->name, pl_str(function), pl_reason_text(why, rc));
+    return rc;
+}
+
+int pl_script_before_write(struct pl_table_script *table, const struct pl_item *old,
+                           const struct pl_item *new, struct pl_arena *arena, struct pl_buf *buf,
+                           struct pl_item *out, bool *unchanged, struct pl_reason *why)
+{
+    int rc = refresh(table->script, why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_functions_before_write(&table->functions, old, new, arena, buf, out, unchanged, why);
+    return tell(table, "before_write", pl_str(""), rc, why);
+}
+
+int pl_script_condition(struct pl_table_script *table, uint32_t i, const struct pl_item *old,
+                        const struct pl_item *new, const struct pl_value *args, bool *holds,
+                        struct pl_reason *why)
+{
+    int rc = refresh(table->script, why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_functions_condition(&table->functions, i, old, new, args, holds, why);
+    return tell(table, "conditions.", table->module.table->conditions[i], rc, why);
+}
+
+int pl_script_condition_named(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *old,
+                              const struct pl_item *new, const struct pl_value *args, bool *holds,
+                              struct pl_reason *why)
+{
+    const struct pl_table *definition = table->module.table;
+
+    for (uint32_t i = 0; i < definition->condition_count; i++)
+        if (pl_bytes_equal(definition->conditions[i], name))
+            return pl_script_condition(table, i, old, new, args, holds, why);
+    return pl_reason_set(why, PL_EINVALID, "the table %.*s has no condition named %.*s",
+                         (int)definition->name.len, definition->name.data, (int)name.len, name.data);
+}
+
+int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl_item *item,
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
+                      struct pl_reason *why)
+{
+    int rc = refresh(table->script, why);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_functions_project(&table->functions, i, item, arena, buf, out, skipped, why);
+    return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
+}
+
+int pl_script_trigger(struct pl_table_script *table, uint32_t i, struct pl_script_batch *batch,
+                      const struct pl_db_callbacks *callbacks, struct pl_reason *why)
+{
+    int rc = refresh(table->script, why);
+
+    if (rc != 0)
+        return rc;
+    batch->db = &table->script->db;
+    batch->db->callbacks = callbacks;
+    rc = pl_functions_trigger(&table->functions, i, batch, why);
+    batch->db->callbacks = NULL;
+    return redact(table->script, rc, why);
+}
+
+int pl_script_trigger_named(struct pl_table_script *table, struct pl_bytes name,
+                            struct pl_script_batch *batch, const struct pl_db_callbacks *callbacks,
+                            struct pl_reason *why)
+{
+    const struct pl_table *definition = table->module.table;
+
+    for (uint32_t i = 0; i < definition->trigger_count; i++)
+        if (pl_bytes_equal(definition->triggers[i].name, name) &&
+            definition->triggers[i].deliver == (batch->http != NULL))
+            return pl_script_trigger(table, i, batch, callbacks, why);
+    return pl_reason_set(why, PL_ENOTFOUND, "the table %.*s has no trigger named %.*s",
+                         (int)definition->name.len, definition->name.data, (int)name.len, name.data);
+}
+
+int pl_script_call_routine(struct pl_script *script, const struct pl_routine *routine,
+                           struct pl_routine_call *call, const struct pl_db_callbacks *callbacks,
+                           struct pl_reason *why)
+{
+    int rc = refresh(script, why);
+
+    if (rc != 0)
+        return rc;
+    script->db.callbacks = callbacks;
+    rc = pl_functions_routine(script->sandbox, routine, &script->db, call, why);
+    script->db.callbacks = NULL;
+    return rc;
+}
+
+int pl_script_clone(const struct pl_script *script, const struct pl_script_limits *limits,
+                    struct pl_clock clock, struct pl_script **out, struct pl_reason *why)
+{
+    const struct pl_lua_files *from = &script->files;
+    struct pl_script_file *files = calloc(from->count + 1u, sizeof *files);
+    struct pl_script_limits own = *limits;
+    int rc;
+
+    if (files == NULL)
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    for (uint32_t i = 0; i < from->count; i++)
+        files[i] = (struct pl_script_file){ .name = pl_str(from->all[i].name), .text = from->all[i].text };
+    own.settings = script->limits.settings;
+    own.program = script->limits.program;
+    rc = load(&own, clock, script->log, false, files, from->count, out, why);
+    free(files);
+    return rc;
+}
+
+size_t pl_script_used_bytes(const struct pl_script *script)
+{
+    return script->sandbox == NULL ? 0 : pl_sandbox_used_bytes(script->sandbox);
+}

@@ -1,0 +1,371 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/checkpoint.h"
+
+#include "base/deadline.h"
+#include "engine/shard/applier.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/state_receiver.h"
+
+#include <stdlib.h>
+
+enum {
+    COPY_MS = 500,
+    REPLAYED_BYTES = 1 << 20,
+    BUSY_INTERVALS = 60, /* between the checkpoints of a large store whose writes never pause */
+};
+
+struct pl_checkpointer {
+    enum {
+        CHECKPOINT_NONE,
+        CHECKPOINT_BEGUN,    /* what was applied is frozen; a worker flushes and syncs it */
+        CHECKPOINT_WAITING,  /* it lacked space or memory: the next tick begins it again */
+        CHECKPOINT_RECORDED, /* its record is in the journal, not yet durable */
+    } phase;
+    struct pl_shard_checkpoint_hook *hooks_waiting; /* for the next checkpoint */
+    struct pl_shard_checkpoint_hook *hooks_frozen;  /* for this one */
+    uint64_t record;                                /* the journal position of its record */
+
+    /* When the last checkpoint began, and what was applied then (struct pl_applied). */
+    uint64_t begun_ns, position, changes;
+    /* The last tick that found new changes, and their count then. */
+    uint64_t changed_ns, seen_changes;
+};
+
+struct pl_checkpointer *pl_checkpointer_new(void)
+{
+    return calloc(1, sizeof(struct pl_checkpointer));
+}
+
+void pl_checkpointer_free(struct pl_checkpointer *checkpointer)
+{
+    free(checkpointer);
+}
+
+void pl_shard_start_checkpoints(struct pl_shard *shard)
+{
+    struct pl_store_room room = { 0 };
+
+    (void)pl_store_room(shard->files.store, &room); /* without it, the limits are those of a small store */
+    pl_shard_set_memory_limits(shard, &room);
+    pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_active_bytes(shard->state));
+    shard->checkpointer->begun_ns = shard->checkpointer->changed_ns = pl_shard_now_ns(shard);
+    /* The replayed records still need a checkpoint: otherwise each restart would have more to replay. */
+    shard->checkpointer->position = shard->files.replay_from;
+    if (shard->files.replayed_records > 0)
+        pl_shard_mark_dirty(shard);
+}
+
+/* ---- what is not in the store yet --------------------------------------------------------------------- */
+
+bool pl_shard_is_checkpointing(const struct pl_shard *shard)
+{
+    return shard->checkpointer->phase != CHECKPOINT_NONE;
+}
+
+bool pl_shard_is_dirty(const struct pl_shard *shard)
+{
+    return pl_shard_applied(shard)->changes != shard->checkpointer->changes;
+}
+
+void pl_shard_mark_dirty(struct pl_shard *shard)
+{
+    shard->checkpointer->changes = UINT64_MAX;
+}
+
+uint64_t pl_shard_unflushed_bytes(const struct pl_shard *shard)
+{
+    return pl_shard_applied(shard)->position - shard->checkpointer->position;
+}
+
+bool pl_shard_is_flushing(const struct pl_shard *shard)
+{
+    return shard->checkpointer->phase == CHECKPOINT_BEGUN || shard->checkpointer->phase == CHECKPOINT_WAITING;
+}
+
+/* ---- hooks -------------------------------------------------------------------------------------------- */
+
+bool pl_shard_has_hooks(const struct pl_shard *shard)
+{
+    return shard->checkpointer->hooks_waiting != NULL || shard->checkpointer->hooks_frozen != NULL;
+}
+
+static void tell(struct pl_shard *shard, struct pl_shard_checkpoint_hook *hook, int rc)
+{
+    while (hook != NULL) {
+        struct pl_shard_checkpoint_hook *next = hook->next;
+
+        hook->flushed(shard, hook, rc); /* `hook` may be freed now */
+        hook = next;
+    }
+}
+
+void pl_shard_tell_waiting(struct pl_shard *shard, int rc)
+{
+    struct pl_shard_checkpoint_hook *waiting = shard->checkpointer->hooks_waiting;
+
+    shard->checkpointer->hooks_waiting = NULL;
+    tell(shard, waiting, rc);
+}
+
+void pl_shard_tell_flushed(struct pl_shard *shard, int rc)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+    struct pl_shard_checkpoint_hook *frozen = checkpointer->hooks_frozen,
+                                    *waiting = rc == 0 ? NULL : checkpointer->hooks_waiting;
+
+    checkpointer->hooks_frozen = NULL;
+    if (rc != 0)
+        checkpointer->hooks_waiting = NULL;
+    tell(shard, frozen, rc);
+    tell(shard, waiting, rc);
+}
+
+/* Call the hooks that want to see the store as of this checkpoint. */
+static void tell_frozen(struct pl_shard *shard)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+
+    checkpointer->hooks_frozen = checkpointer->hooks_waiting;
+    checkpointer->hooks_waiting = NULL;
+    for (struct pl_shard_checkpoint_hook *hook = checkpointer->hooks_frozen; hook != NULL; hook = hook->next)
+        hook->frozen(shard, hook);
+}
+
+void pl_shard_on_checkpoint(struct pl_shard *shard, struct pl_shard_checkpoint_hook *hook)
+{
+    if (pl_shard_has_failed(shard) || pl_shard_is_receiving(shard)) {
+        hook->flushed(shard, hook, pl_shard_has_failed(shard) ? PL_EREADONLY : PL_ENOTLEADER);
+        return;
+    }
+    hook->next = shard->checkpointer->hooks_waiting;
+    shard->checkpointer->hooks_waiting = hook;
+}
+
+/* ---- the phases --------------------------------------------------------------------------------------- */
+
+/* Write the counters and the partitions' heads too, so that the store is complete as of the checkpoint. */
+static int freeze(struct pl_shard *shard)
+{
+    struct pl_heads heads = pl_shard_heads(shard);
+    int rc;
+
+    if (shard->member)
+        shard->stored = pl_group_head_at(shard->group, pl_shard_applied(shard)->entry);
+    rc = pl_heads_write(&heads, shard->state);
+    if (rc == 0)
+        rc = pl_state_freeze(shard->state);
+    if (rc != 0)
+        return rc;
+    pl_counters_mark_stored(shard->counters);
+    pl_shard_freeze_copy(shard);
+    pl_shard_drop_view(shard);
+    return 0;
+}
+
+/* Only a checkpoint keeps the pages of a copy: what has come since is copied again after a kill. */
+static bool has_pages_to_keep(const struct pl_shard *shard, uint64_t now_ns)
+{
+    size_t bytes = pl_state_active_bytes(shard->state);
+
+    return pl_shard_is_receiving(shard) &&
+           (bytes >= pl_state_transfer_checkpoint_bytes(pl_shard_transfer(shard)) ||
+            bytes >= shard->memory_limits.checkpoint_bytes ||
+            pl_deadline_passed(now_ns, shard->checkpointer->begun_ns, COPY_MS));
+}
+
+/* A member that is killed again and again before its first checkpoint would have more to replay at each start. */
+static bool has_replayed_much(const struct pl_shard *shard, uint64_t behind)
+{
+    return shard->member && shard->files.replayed_records > 0 &&
+           shard->checkpointer->position == shard->files.replay_from && behind >= REPLAYED_BYTES;
+}
+
+/* A large store waits for a pause of the writes, so that more of them share each page. */
+static bool is_time(const struct pl_shard *shard, uint64_t now_ns)
+{
+    const struct pl_checkpointer *checkpointer = shard->checkpointer;
+    uint64_t interval_ms = shard->options.checkpoint_interval_ms;
+
+    if (!shard->memory_limits.is_store_large)
+        return pl_deadline_passed(now_ns, checkpointer->begun_ns, interval_ms);
+    return pl_deadline_passed(now_ns, checkpointer->changed_ns, interval_ms) ||
+           pl_deadline_passed(now_ns, checkpointer->begun_ns, BUSY_INTERVALS * interval_ms);
+}
+
+static bool checkpoint_is_due(const struct pl_shard *shard, uint64_t now_ns)
+{
+    const struct pl_checkpointer *checkpointer = shard->checkpointer;
+    uint64_t behind = pl_shard_unflushed_bytes(shard);
+
+    /* What is applied ends between two batches, unless memory was short within one. */
+    if (checkpointer->phase != CHECKPOINT_NONE || pl_shard_check_running(shard) != 0 ||
+        pl_shard_has_no_heads(shard))
+        return false;
+    if (checkpointer->hooks_waiting != NULL || pl_shard_transfer_needs_checkpoint(shard))
+        return true;
+    if (!pl_shard_is_dirty(shard))
+        return false;
+    return pl_shard_memory_needs_checkpoint(shard) || has_pages_to_keep(shard, now_ns) ||
+           has_replayed_much(shard, behind) || is_time(shard, now_ns);
+}
+
+void pl_shard_begin_checkpoint(struct pl_shard *shard, uint64_t now_ns)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+    int rc;
+
+    pl_state_release_some(shard->state);
+    if (checkpointer->seen_changes != pl_shard_applied(shard)->changes) {
+        checkpointer->seen_changes = pl_shard_applied(shard)->changes;
+        checkpointer->changed_ns = now_ns;
+    }
+    if (checkpointer->phase == CHECKPOINT_WAITING)
+        checkpointer->phase = CHECKPOINT_BEGUN;
+    if (!checkpoint_is_due(shard, now_ns))
+        return;
+    checkpointer->begun_ns = now_ns;
+    rc = freeze(shard);
+    if (rc != 0) {
+        /* A later tick tries again, but the hooks do not wait for it. */
+        pl_shard_tell_flushed(shard, rc);
+        return;
+    }
+    tell_frozen(shard);
+    checkpointer->phase = CHECKPOINT_BEGUN;
+    checkpointer->position = pl_shard_applied(shard)->position;
+    checkpointer->changes = pl_shard_applied(shard)->changes;
+}
+
+bool pl_shard_wants_checkpoint(const struct pl_shard *shard)
+{
+    return shard->checkpointer->phase == CHECKPOINT_BEGUN;
+}
+
+int pl_shard_run_checkpoint(struct pl_shard *shard, struct pl_reason *why)
+{
+    int rc = pl_state_flush(shard->state);
+
+    if (rc != 0)
+        return pl_reason_set(why, rc, "what is in memory could not be put into the store");
+    rc = pl_checkpoint_begin(shard->files.checkpoint, shard->checkpointer->position, why);
+    if (rc != 0)
+        return rc;
+    rc = pl_checkpoint_run(shard->files.checkpoint, why);
+    /* After a failed sync nobody knows what the disk has. */
+    if (rc != 0)
+        return PL_EIO;
+    /* The next checkpoint will probably be as large as this one. */
+    pl_store_keep_headroom(shard->files.store, PL_FLUSH_FACTOR * pl_state_frozen_bytes(shard->state));
+    return 0;
+}
+
+/* The journal has all the data. Puts stop until there is room, and the next tick tries the checkpoint again. */
+static void wait_for_room(struct pl_shard *shard, int rc)
+{
+    shard->checkpointer->phase = CHECKPOINT_WAITING;
+    pl_shard_tell_flushed(shard, rc);
+}
+
+static void give_up(struct pl_shard *shard, int rc, const struct pl_reason *why)
+{
+    pl_shard_fail(shard, rc, why);
+    if (pl_checkpoint_busy(shard->files.checkpoint))
+        pl_checkpoint_abandon(shard->files.checkpoint);
+    shard->checkpointer->phase = CHECKPOINT_NONE;
+    pl_shard_tell_flushed(shard, rc);
+}
+
+static int append_record(struct pl_shard *shard, struct pl_reason *why)
+{
+    struct pl_journal_record record = { .kind = PL_JOURNAL_CHECKPOINT };
+    struct pl_buf payload = { 0 };
+    int rc;
+
+    pl_checkpoint_payload(shard->files.checkpoint, &payload);
+    record.payload = pl_buf_view(&payload);
+    rc = pl_buf_status(&payload);
+    if (rc == 0)
+        rc = pl_group_repeat_vote(shard->group, why);
+    if (rc == 0)
+        rc = pl_journal_append(shard->files.journal, &record, PL_JOURNAL_SHRINK, &shard->checkpointer->record,
+                               why);
+    pl_buf_deinit(&payload);
+    return rc;
+}
+
+/* The checkpoint is on the disk. It is valid once its journal record is durable. */
+static void record_checkpoint(struct pl_shard *shard)
+{
+    struct pl_reason why = { 0 };
+    int rc = append_record(shard, &why);
+
+    if (rc != 0) {
+        pl_log(shard->options.logger, PL_LOG_WARN, "the checkpoint was not recorded", "%s",
+               pl_reason_text(&why, rc));
+        pl_checkpoint_abandon(shard->files.checkpoint);
+        shard->checkpointer->phase = CHECKPOINT_NONE;
+        pl_shard_mark_dirty(shard); /* another checkpoint is due, even without changes */
+        return;
+    }
+    shard->checkpointer->phase = CHECKPOINT_RECORDED;
+    pl_shard_force_sync(shard);
+}
+
+void pl_shard_end_checkpoint(struct pl_shard *shard, int rc, const struct pl_reason *why)
+{
+    bool starved = rc == PL_EFULL || rc == PL_ENOMEM;
+
+    pl_shard_set_starved(shard, starved ? rc : 0);
+    if (starved) {
+        wait_for_room(shard, rc);
+        return;
+    }
+    if (rc != 0) {
+        give_up(shard, rc, why);
+        return;
+    }
+    pl_shard_drop_view(shard);
+    pl_state_drop_frozen(shard->state);
+    pl_shard_tell_flushed(shard, 0);
+    record_checkpoint(shard);
+}
+
+void pl_shard_finish_checkpoint(struct pl_shard *shard)
+{
+    struct pl_checkpointer *checkpointer = shard->checkpointer;
+    uint64_t keep_from;
+
+    if (checkpointer->phase != CHECKPOINT_RECORDED ||
+        pl_journal_durable(shard->files.journal) <= checkpointer->record)
+        return;
+    pl_checkpoint_finish(shard->files.checkpoint, &keep_from);
+    pl_journal_trim(shard->files.journal, pl_group_keep_from(shard->group, keep_from));
+    pl_group_trimmed(shard->group);
+    pl_shard_end_copy(shard);
+    checkpointer->phase = CHECKPOINT_NONE;
+    shard->stats.checkpoints++;
+}
+
+int pl_shard_last_checkpoint(struct pl_shard *shard, struct pl_reason *why)
+{
+    int rc;
+
+    /* Without memory, applying may have ended within a batch; the journal has all of it. */
+    if (pl_shard_check_running(shard) != 0 || shard->checkpointer->phase != CHECKPOINT_NONE ||
+        pl_shard_has_no_heads(shard) || !pl_shard_is_dirty(shard))
+        return pl_shard_failed(shard, NULL);
+    rc = freeze(shard);
+    if (rc == 0)
+        rc = pl_state_flush(shard->state);
+    if (rc != 0)
+        return rc;
+    pl_state_drop_frozen(shard->state);
+    rc = pl_group_repeat_vote(shard->group, why);
+    return rc != 0 ? rc
+                   : pl_recovery_checkpoint_at(&shard->files,
+                                               shard->member ? pl_shard_applied(shard)->position
+                                                             : pl_journal_end(shard->files.journal),
+                                               why);
+}

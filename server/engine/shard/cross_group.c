@@ -1,0 +1,511 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/cross_group.h"
+
+#include "engine/execute/commit.h"
+#include "engine/outbox/receiver.h"
+#include "engine/records/history.h"
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/dispatch.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
+#include "engine/shard/maintain.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/rebalance.h"
+#include "engine/two_phase/coordinator.h"
+#include "engine/two_phase/participant.h"
+
+#include <stdlib.h>
+
+enum { INBOX_BYTES_MAX = 64 << 20 };
+
+/* The messages of one RPC. */
+struct letter {
+    struct letter *next;
+    uint16_t from;
+    size_t len;
+    struct pl_fields rest;
+    char bytes[];
+};
+
+struct pl_cross_group {
+    struct pl_lock_table *locks;
+    struct pl_outbox *outbox;
+    struct pl_participant *participant;
+    struct pl_coordinator *coordinator;
+    struct pl_outbox_routes routes;
+    struct letter *inbox, **inbox_end;
+    size_t inbox_bytes;
+    uint32_t unloaded; /* 1 + a partition that was gained, and whose records could not be loaded yet */
+    bool is_loaded;    /* for a leadership, which may be over */
+    bool is_stopping;
+};
+
+/* ---- a turn ------------------------------------------------------------------------------------------- */
+
+static bool may_write(const struct pl_leader_turn *turn)
+{
+    struct pl_shard *shard = turn->writer.state;
+
+    return !shard->is_paused && shard->cross_group->unloaded == 0 && pl_shard_may_answer(shard) &&
+           pl_shard_check_writable(shard) == 0 && pl_shard_memory_has_room(shard) &&
+           pl_shard_pipeline_has_room(shard);
+}
+
+static uint64_t newest_batch(const struct pl_leader_turn *turn)
+{
+    const struct pl_batch *gathering = pl_shard_gathering(turn->writer.state);
+
+    return gathering->number - (gathering->change_count == 0);
+}
+
+static bool leads(const struct pl_shard *shard)
+{
+    return pl_shard_leads(shard) && !pl_shard_has_failed(shard);
+}
+
+/* The caller has renewed the view. */
+static struct pl_leader_turn turn_of(struct pl_shard *shard)
+{
+    return (struct pl_leader_turn){ .writer = pl_shard_writer(shard),
+                                    .term = leads(shard) ? pl_shard_lead_term(shard) : 0,
+                                    .now_ns = pl_shard_now_ns(shard),
+                                    .applied_batch = pl_shard_applied_batch(shard),
+                                    .space_error = pl_shard_check_space(shard),
+                                    .is_blocked = shard->barriers != NULL,
+                                    .is_stopping = shard->cross_group->is_stopping,
+                                    .may_write = may_write,
+                                    .newest_batch = newest_batch };
+}
+
+static void set_crossing(struct pl_shard *shard, bool crosses)
+{
+    shard->crosses_groups = crosses;
+    shard->evaluator.routes = crosses ? &shard->cross_group->routes : NULL;
+}
+
+static void drop_oldest_letter(struct pl_cross_group *x)
+{
+    struct letter *letter = x->inbox;
+
+    x->inbox = letter->next;
+    if (x->inbox == NULL)
+        x->inbox_end = &x->inbox;
+    x->inbox_bytes -= sizeof *letter + letter->len;
+    free(letter);
+}
+
+void pl_shard_receive_messages(struct pl_shard *shard, uint16_t from, struct pl_bytes body)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct letter *letter = x->inbox_bytes < INBOX_BYTES_MAX ? malloc(sizeof *letter + body.len) : NULL;
+
+    if (letter == NULL)
+        return;
+    *letter =
+        (struct letter){ .from = from, .len = body.len, .rest.rest = pl_bytes(letter->bytes, body.len) };
+    memcpy(letter->bytes, body.data, body.len);
+    *x->inbox_end = letter;
+    x->inbox_end = &letter->next;
+    x->inbox_bytes += sizeof *letter + body.len;
+    set_crossing(shard, true);
+}
+
+static void hear(struct pl_shard *shard, struct pl_leader_turn *turn, struct letter *letter)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    enum pl_group_message_kind kind = (enum pl_group_message_kind)pl_fields_take(&letter->rest, 1, UINT8_MAX);
+    struct pl_bytes body = pl_fields_take_sized(&letter->rest);
+
+    if (kind == PL_MESSAGE_DELIVER)
+        pl_outbox_receive(turn, &shard->rpcs, letter->from, body);
+    else if (kind == PL_MESSAGE_DELIVERED)
+        pl_outbox_hear(x->outbox, turn, letter->from, body);
+    else if (kind == PL_MESSAGE_PREPARE || kind == PL_MESSAGE_RESOLVE)
+        pl_participant_hear(x->participant, turn, letter->from, kind, body);
+    else if (kind == PL_MESSAGE_PREPARED || kind == PL_MESSAGE_RESOLVED || kind == PL_MESSAGE_INQUIRE)
+        pl_coordinator_hear(x->coordinator, turn, letter->from, kind, body);
+}
+
+static int load_partition(struct pl_cross_group *x, const struct pl_leader_turn *turn, uint16_t partition)
+{
+    int rc = pl_outbox_load(x->outbox, turn, partition);
+
+    if (rc == 0)
+        rc = pl_coordinator_load(x->coordinator, turn, partition);
+    return rc != 0 ? rc : pl_participant_load(x->participant, turn, partition);
+}
+
+static void load_gained(struct pl_cross_group *x, const struct pl_leader_turn *turn)
+{
+    const struct pl_writer *writer = &turn->writer;
+    uint16_t partition = (uint16_t)(x->unloaded - 1);
+
+    if (pl_history_load_clock(&writer->evaluator->history, writer->view->snapshot, writer->catalog->tables,
+                              partition) != 0 ||
+        load_partition(x, turn, partition) != 0)
+        return;
+    x->unloaded = 0;
+    pl_lock_table_set_incomplete(x->locks, false);
+}
+
+static void step_as_leader(struct pl_shard *shard, struct pl_leader_turn *turn)
+{
+    struct pl_cross_group *x = shard->cross_group;
+
+    if (x->unloaded != 0)
+        load_gained(x, turn);
+    while (x->inbox != NULL && may_write(turn)) {
+        if (pl_fields_remain(&x->inbox->rest))
+            hear(shard, turn, x->inbox);
+        else
+            drop_oldest_letter(x);
+    }
+    pl_participant_step(x->participant, turn);
+}
+
+static bool is_idle(const struct pl_cross_group *x)
+{
+    return x->inbox == NULL && x->unloaded == 0 && pl_outbox_stats(x->outbox).queues == 0 &&
+           pl_participant_stats(x->participant).is_idle && pl_coordinator_stats(x->coordinator).is_idle;
+}
+
+/* With one group a connection's writes are pipelined, so none may overtake one that waits. */
+static bool must_hold_writes(const struct pl_shard *shard)
+{
+    const struct pl_cross_group *x = shard->cross_group;
+
+    return x->unloaded != 0 || (!shard->is_spread && (pl_participant_stats(x->participant).waiters > 0 ||
+                                                      pl_coordinator_stats(x->coordinator).operations > 0));
+}
+
+void pl_shard_step_cross_group(struct pl_shard *shard)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct pl_leader_turn turn;
+
+    if (!shard->is_spread && !shard->crosses_groups)
+        return;
+    if (!leads(shard))
+        pl_shard_lose_cross_group(shard);
+    set_crossing(shard, shard->is_spread || !is_idle(x));
+    if (is_idle(x) || pl_shard_renew_view(shard) != 0) {
+        shard->holds_writes = shard->holds_writes || x->unloaded != 0;
+        return;
+    }
+    turn = turn_of(shard);
+    if (turn.term != 0)
+        step_as_leader(shard, &turn);
+    if (!shard->is_spread)
+        pl_coordinator_end_reservations(x->coordinator);
+    pl_coordinator_step(x->coordinator, &turn);
+    pl_outbox_step(x->outbox, &turn);
+    shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
+    if (turn.term == 0)
+        pl_shard_drop_view(shard);
+}
+
+/* ---- partitions and leadership ------------------------------------------------------------------------ */
+
+void pl_shard_lose_cross_group(struct pl_shard *shard)
+{
+    struct pl_cross_group *x = shard->cross_group;
+
+    if (!x->is_loaded)
+        return;
+    x->is_loaded = false;
+    x->unloaded = 0;
+    pl_lock_table_set_incomplete(x->locks, true); /* a shard that has failed may still have its lease */
+    pl_coordinator_lose_lead(x->coordinator);
+    pl_participant_lose_lead(x->participant);
+    pl_outbox_give_up(x->outbox, PL_OUTBOX_ALL);
+    pl_rpc_queue_clear(&shard->rpcs);
+    while (x->inbox != NULL)
+        drop_oldest_letter(x);
+}
+
+/* The catalog gets its version when the data first spreads. Before that there are no such records. */
+int pl_shard_load_cross_group(struct pl_shard *shard)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct pl_leader_turn turn;
+    int rc;
+
+    pl_shard_lose_cross_group(shard);
+    x->is_loaded = true;
+    pl_lock_table_set_incomplete(x->locks, false); /* nobody reads consistently before the lease is granted */
+    if (!shard->is_spread && pl_shard_catalog(shard)->tables->catalog_version == 0)
+        return 0;
+    set_crossing(shard, true);
+    rc = pl_shard_renew_view(shard);
+    turn = turn_of(shard);
+    for (uint32_t p = 0; p < shard->partition_count && rc == 0; p++)
+        if (x->routes.epochs[p] != 0)
+            rc = load_partition(x, &turn, (uint16_t)p);
+    pl_shard_drop_view(shard);
+    return rc;
+}
+
+/* A gained partition is loaded later in the same turn, before anything is evaluated or applied. */
+void pl_shard_change_owner(struct pl_shard *shard, uint16_t partition)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct pl_leader_turn turn = turn_of(shard);
+
+    if (x->routes.epochs[partition] != 0) {
+        x->unloaded = 1U + partition;
+        pl_lock_table_set_incomplete(x->locks, true);
+        return;
+    }
+    pl_coordinator_drop(x->coordinator, partition);
+    pl_participant_drop(x->participant, &turn, partition);
+    pl_outbox_give_up(x->outbox, partition);
+}
+
+bool pl_shard_has_loaded(const struct pl_shard *shard)
+{
+    return shard->cross_group->unloaded == 0;
+}
+
+void pl_shard_stop_cross_group(struct pl_shard *shard)
+{
+    if (shard->cross_group != NULL)
+        shard->cross_group->is_stopping = true;
+}
+
+/* ---- operations --------------------------------------------------------------------------------------- */
+
+static bool is_transaction(const struct pl_operation *op)
+{
+    return op->name == PL_OP_TRANSACT_GET || op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL ||
+           op->name == PL_OP_COMMIT || op->name == PL_OP_UPDATE_PROGRESS;
+}
+
+/* Without a token, any partition can coordinate a function's commit. The sender does not learn its epoch. */
+static int check_owner(const struct pl_shard *shard, struct pl_operation *op)
+{
+    const uint32_t *epochs = shard->cross_group->routes.epochs;
+
+    if (op->name != PL_OP_COMMIT && (op->name != PL_OP_CALL || op->asked.token.data != NULL)) {
+        op->reply.epoch = shard->is_spread ? epochs[op->plan.partition] : 0;
+        return epochs[op->plan.partition] != 0 ? 0 : PL_EMOVED;
+    }
+    for (uint32_t p = 0; p < shard->partition_count && epochs[op->plan.partition] == 0; p++)
+        op->plan.partition = (uint16_t)p;
+    return epochs[op->plan.partition] != 0 ? 0 : PL_EMOVED;
+}
+
+/* A function that has had a conflict may need a reservation, which only an attempt can get or use. */
+static bool needs_attempt(const struct pl_shard *shard, struct pl_operation *op)
+{
+    const struct pl_cross_group *x = shard->cross_group;
+    struct pl_bytes reads = op->plan.commit != NULL ? op->plan.commit->reads : pl_str("");
+    bool needs = pl_coordinator_has_token(x->coordinator, op) ||
+                 (shard->is_spread && reads.len > 0 && op->plan.commit->history.conflicts > 0);
+    struct pl_read read;
+
+    for (struct pl_operation *child = op->children; child < op->children + op->child_count; child++) {
+        child->reply.epoch = shard->is_spread ? x->routes.epochs[child->plan.partition] : 0;
+        needs = needs || x->routes.epochs[child->plan.partition] == 0;
+    }
+    while (!needs && pl_read_set_take(&reads, &read))
+        needs = x->routes.epochs[pl_get_be16(read.place.key.data)] == 0;
+    return needs;
+}
+
+static int admit(struct pl_shard *shard, struct pl_operation *op, bool has_waited)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    struct pl_leader_turn turn;
+    int rc;
+
+    pl_outbox_begin(x->outbox);
+    if (op->name == PL_OP_UPDATE_JOB || op->name == PL_OP_DRY_RUN ||
+        pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+        return 0;
+    rc = check_owner(shard, op);
+    if (rc == 0 && is_transaction(op) && needs_attempt(shard, op)) {
+        turn = turn_of(shard);
+        op->reply.crosses_groups = op->name != PL_OP_TRANSACT_GET;
+        rc = pl_coordinator_begin(x->coordinator, &turn, op);
+        return rc != 0 ? rc : 1;
+    }
+    if (rc != 0 || has_waited || pl_lock_table_is_empty(x->locks))
+        return rc;
+    return pl_participant_admit(x->participant, op,
+                                pl_coordinator_next_priority(x->coordinator, &shard->options.clock),
+                                pl_shard_now_ns(shard));
+}
+
+int pl_shard_admit(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = admit(shard, op, false);
+
+    shard->holds_writes = shard->holds_writes || must_hold_writes(shard);
+    return rc;
+}
+
+static void resume(void *state, struct pl_operation *op, int rc)
+{
+    struct pl_shard *shard = state;
+
+    if (rc != 0) {
+        op->reply.rc = rc;
+        pl_shard_finish(shard, op);
+        return;
+    }
+    rc = admit(shard, op, true);
+    if (rc != 1)
+        pl_shard_evaluate(shard, op, rc);
+}
+
+/* In its operation's arena. */
+struct held_reply {
+    struct pl_outbox_waiter waiter;
+    struct pl_operation *op;
+};
+
+static void release_reply(struct pl_outbox_waiter *waiter, const struct pl_leader_turn *turn)
+{
+    if (turn != NULL)
+        pl_shard_finish(turn->writer.state, pl_container_of(waiter, struct held_reply, waiter)->op);
+}
+
+/* The sender of a function's commit does not know its partitions, so it is told the same as of writes to other groups. */
+void pl_shard_await_entries(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_cross_group *x = shard->cross_group;
+    bool is_function = is_transaction(op) && op->plan.commit != NULL;
+    struct held_reply *held;
+
+    if (is_function && op->plan.commit->awaits_indexes)
+        pl_outbox_touch(x->outbox, PL_OUTBOX_ALL);
+    op->reply.crosses_groups = pl_outbox_is_touched(x->outbox) ||
+                               (is_function && (op->child_count > 0 || op->plan.commit->awaits_indexes));
+    held =
+        pl_outbox_is_touched(x->outbox) && !x->is_stopping ? pl_arena_alloc(&op->arena, sizeof *held) : NULL;
+    if (held == NULL)
+        return;
+    *held = (struct held_reply){ .waiter = { .done = release_reply, .op = op }, .op = op };
+    op->holds += pl_outbox_await(x->outbox, &held->waiter, pl_shard_now_ns(shard));
+}
+
+void pl_shard_touch_queues(struct pl_shard *shard)
+{
+    pl_outbox_touch(shard->cross_group->outbox, PL_OUTBOX_ALL);
+}
+
+int pl_shard_reserve_queues(struct pl_shard *shard, struct pl_bytes change)
+{
+    return pl_outbox_reserve(shard->cross_group->outbox, shard->cross_group->routes.epochs, change);
+}
+
+void pl_shard_note_queues(struct pl_shard *shard, struct pl_bytes change)
+{
+    pl_outbox_note(shard->cross_group->outbox, change, pl_shard_now_ns(shard));
+}
+
+bool pl_shard_begin_backfill_step(struct pl_shard *shard)
+{
+    pl_outbox_begin(shard->cross_group->outbox);
+    return !pl_outbox_stats(shard->cross_group->outbox).is_gated;
+}
+
+void pl_shard_end_backfill_step(struct pl_shard *shard)
+{
+    pl_outbox_gate(shard->cross_group->outbox);
+}
+
+/* ---- opening and closing ------------------------------------------------------------------------------ */
+
+static int check(void *state, struct pl_operation *op)
+{
+    return pl_shard_check_attempt(state, op);
+}
+
+static int commit(void *state, struct pl_operation *op, struct pl_bytes record)
+{
+    return pl_shard_commit_attempt(state, op, record);
+}
+
+static int refuse(void *state, struct pl_operation *op, int rc, bool out_of_time)
+{
+    return pl_shard_refuse_attempt(state, op, rc, out_of_time);
+}
+
+static void answer(void *state, struct pl_operation *op, int rc)
+{
+    struct pl_shard *shard = state;
+
+    op->reply.rc = rc;
+    shard->stats.transactions += op->name != PL_OP_UPDATE_PROGRESS;
+    shard->stats.writes += op->name != PL_OP_TRANSACT_GET;
+    pl_shard_finish_when_durable(shard, op);
+}
+
+static void release(void *state, struct pl_operation *op)
+{
+    pl_shard_finish(state, op);
+}
+
+struct pl_cross_group *pl_cross_group_new(struct pl_shard *shard)
+{
+    struct pl_coordinator_callbacks callbacks = { check, commit, refuse, answer, release, shard };
+    struct pl_cross_group *x = calloc(1, sizeof *x);
+
+    if (x == NULL)
+        return NULL;
+    x->inbox_end = &x->inbox;
+    x->locks = pl_lock_table_new();
+    x->outbox = pl_outbox_new(&shard->rpcs, shard->partition_count);
+    x->coordinator = pl_coordinator_new(&shard->rpcs, &callbacks);
+    x->participant = pl_participant_new(&(struct pl_participant_options){ x->locks, &shard->rpcs, x->outbox,
+                                                                          &shard->transact, resume, shard });
+    if (x->locks == NULL || x->outbox == NULL || x->coordinator == NULL || x->participant == NULL) {
+        pl_cross_group_free(x);
+        return NULL;
+    }
+    x->routes = (struct pl_outbox_routes){ pl_shard_own_epochs(shard), pl_outbox_queued_bytes(x->outbox) };
+    return x;
+}
+
+void pl_cross_group_free(struct pl_cross_group *x)
+{
+    if (x == NULL)
+        return;
+    while (x->inbox != NULL)
+        drop_oldest_letter(x);
+    pl_participant_free(x->participant);
+    pl_coordinator_free(x->coordinator);
+    pl_outbox_free(x->outbox);
+    free(x->locks);
+    free(x);
+}
+
+const struct pl_lock_table *pl_shard_locks(const struct pl_shard *shard)
+{
+    return shard->cross_group == NULL ? NULL : shard->cross_group->locks;
+}
+
+struct pl_cross_group_stats pl_shard_cross_group_stats(const struct pl_shard *shard)
+{
+    const struct pl_cross_group *x = shard->cross_group;
+    struct pl_participant_stats participant;
+    struct pl_coordinator_stats coordinator;
+
+    if (x == NULL)
+        return (struct pl_cross_group_stats){ 0 };
+    participant = pl_participant_stats(x->participant);
+    coordinator = pl_coordinator_stats(x->coordinator);
+    return (struct pl_cross_group_stats){
+        .outbox = pl_outbox_stats(x->outbox),
+        .locks = participant.locks,
+        .lock_waits = participant.waits,
+        .attempts = coordinator.attempts,
+        .retries = coordinator.retries,
+        .unresolved = coordinator.unresolved,
+        .waiting = participant.waiters + coordinator.operations + pl_outbox_stats(x->outbox).waits,
+        .is_idle = is_idle(x),
+    };
+}

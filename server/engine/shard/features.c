@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/features.h"
+
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/internal.h"
+
+uint32_t pl_shard_features(const struct pl_shard *shard)
+{
+    return pl_shard_catalog(shard)->features | pl_datadir_features(shard->options.dir);
+}
+
+int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+{
+    const struct pl_feature_check *check = &shard->options.feature_check;
+    uint32_t added = features & ~pl_shard_catalog(shard)->features;
+    struct pl_members members;
+
+    if (added == 0 || check->run == NULL || !shard->is_meta)
+        return 0;
+    members = pl_shard_members(shard);
+    return check->run(check->state, &members, added, why);
+}
+
+static int write_format(struct pl_shard *shard, uint32_t features, struct pl_reason *why)
+{
+    uint32_t added = features & ~pl_datadir_features(shard->options.dir);
+    int rc = pl_datadir_add_features(shard->options.dir, added, why);
+
+    for (; rc == 0 && added != 0; added &= added - 1)
+        pl_log(shard->options.logger, PL_LOG_INFO, "enabled a feature",
+               "%s: releases without it can no longer open this data directory", pl_feature_word(added));
+    return rc;
+}
+
+int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *next, struct pl_buf *change,
+                             struct pl_reason *why)
+{
+    int rc;
+
+    if (next->features == pl_shard_catalog(shard)->features)
+        return 0;
+    rc = pl_shard_check_features(shard, next->features, why);
+    if (rc == 0)
+        rc = pl_catalog_write_features(next, change);
+    return rc != 0 ? rc : write_format(shard, next->features, why);
+}
+
+/* A full disk must not stop a follower. The next catalog change or start tries again. */
+void pl_shard_record_features(struct pl_shard *shard)
+{
+    struct pl_reason why = { 0 };
+    int rc = write_format(shard, pl_shard_catalog(shard)->features, &why);
+
+    if (rc != 0)
+        pl_log(shard->options.logger, PL_LOG_WARN, "could not record a feature", "%s",
+               pl_reason_text(&why, rc));
+}

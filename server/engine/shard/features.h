@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_FEATURES_H
+#define PL_SHARD_FEATURES_H
+
+#include "engine/catalog/catalog.h"
+#include "engine/shard/shard.h"
+
+/*
+ * The feature gate (base/feature.h). The first use of a feature takes these steps:
+ *
+ *     check all nodes ─▸ write DIR/format ─▸ append the catalog's feature record ─▸ append the data
+ *
+ * The feature record reaches other directories with the log, a state transfer or a backup. A node writes its own
+ * DIR/format when it loads a catalog with a new feature. An older release that is started on a follower just
+ * before that cannot load the record, so it stops instead of misreading the data.
+ */
+
+/** The features that the catalog or the data directory has enabled. */
+uint32_t pl_shard_features(const struct pl_shard *shard);
+
+/** PL_EINVALID, naming a node, if one of `features` is not enabled and cannot be enabled now. Changes nothing. */
+int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, struct pl_reason *why);
+
+/** If `next` has new features: check them, write them to DIR/format, and add their record to `change`. */
+int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *next, struct pl_buf *change,
+                             struct pl_reason *why);
+
+/** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
+void pl_shard_record_features(struct pl_shard *shard);
+
+#endif

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/maintain.h"
+
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/catalog_sync.h"
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/cross_group.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
+#include "engine/shard/modules.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/rebalance.h"
+
+static int renew_view(struct pl_writer *writer)
+{
+    return pl_shard_renew_view(writer->state);
+}
+
+static int append(struct pl_writer *writer, uint16_t partition, struct pl_bytes change,
+                  enum pl_journal_use use)
+{
+    int rc = pl_shard_append(writer->state, partition, change, use, NULL);
+
+    if (rc == 0)
+        writer->last_batch = pl_shard_gathering(writer->state)->number;
+    return rc;
+}
+
+static int change_catalog(struct pl_writer *writer, int rc, struct pl_catalog *next, struct pl_buf *change)
+{
+    bool appends = change->len > 0;
+
+    rc = pl_shard_adopt_catalog(writer->state, rc, next, change, PL_JOURNAL_SHRINK, NULL);
+    if (rc == 0 && appends)
+        writer->last_batch = pl_shard_gathering(writer->state)->number;
+    return rc;
+}
+
+struct pl_writer pl_shard_writer(struct pl_shard *shard)
+{
+    return (struct pl_writer){ .view = &shard->evaluator.view,
+                               .evaluator = &shard->evaluator,
+                               .catalog = pl_shard_catalog(shard),
+                               .script = pl_shard_script(shard),
+                               .counters = shard->counters,
+                               .clock = &shard->options.clock,
+                               .partition_count = shard->partition_count,
+                               .epochs = pl_shard_epochs(shard),
+                               .shares_catalog = shard->is_spread,
+                               .copies_catalog = !shard->is_meta,
+                               .locks = shard->crosses_groups ? pl_shard_locks(shard) : NULL,
+                               .is_full = pl_shard_check_space(shard) != 0,
+                               .renew_view = renew_view,
+                               .append = append,
+                               .change_catalog = change_catalog,
+                               .state = shard };
+}
+
+static struct pl_maintenance_conditions conditions_of(const struct pl_shard *shard,
+                                                      bool has_queued_operations)
+{
+    const struct pl_batch *gathering = pl_shard_gathering(shard), *in_flight = pl_shard_in_flight(shard);
+
+    return (struct pl_maintenance_conditions){
+        .newest_batch = pl_batch_is_empty(gathering) ? gathering->number - 1 : gathering->number,
+        .applied_batch = pl_shard_applied_batch(shard),
+        .is_full = pl_shard_check_space(shard) != 0,
+        .has_memory = pl_shard_memory_has_room(shard),
+        .allows_timed_work = pl_shard_memory_has_slack(shard) && !pl_shard_doubts_clock(shard),
+        .has_clients = has_queued_operations || gathering->operation_count > 0 ||
+                       (in_flight != NULL && in_flight->operation_count > 0),
+        .joins_client_batch = gathering->operation_count > 0,
+    };
+}
+
+bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
+{
+    struct pl_maintenance_conditions conditions;
+    struct pl_writer writer;
+    bool may_fill, more;
+
+    if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 || shard->holds_writes)
+        return false;
+    writer = pl_shard_writer(shard);
+    conditions = conditions_of(shard, has_queued_operations);
+    may_fill = shard->crosses_groups && pl_maintenance_is_pending(shard->maintenance);
+    conditions.has_undelivered = may_fill && !pl_shard_begin_backfill_step(shard);
+    more = pl_maintenance_step(shard->maintenance, &writer, &conditions);
+    if (may_fill && !conditions.has_undelivered)
+        pl_shard_end_backfill_step(shard);
+    return more;
+}
+
+void pl_shard_hasten_timed_work(struct pl_shard *shard)
+{
+    pl_maintenance_hasten(shard->maintenance);
+}
+
+bool pl_shard_has_background_work(const struct pl_shard *shard)
+{
+    return pl_maintenance_is_pending(shard->maintenance) && pl_shard_leads(shard) &&
+           !pl_shard_has_failed(shard) &&
+           (pl_shard_check_space(shard) == 0 || pl_shard_catalog(shard)->garbage_count > 0) &&
+           pl_shard_memory_has_room(shard);
+}
+
+void pl_shard_stop_background_work(struct pl_shard *shard)
+{
+    pl_maintenance_stop(shard->maintenance);
+    pl_shard_end_schema_waits(shard, true);
+    pl_shard_stop_cross_group(shard);
+}

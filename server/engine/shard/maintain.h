@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_MAINTAIN_H
+#define PL_SHARD_MAINTAIN_H
+
+#include "engine/shard/shard.h"
+
+/** Lend the leader's writer to its maintenance (engine/maintenance/scheduler.h) for one step. True: another can follow at once. */
+bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations);
+
+/** See pl_maintenance_hasten(). */
+void pl_shard_hasten_timed_work(struct pl_shard *shard);
+
+/** For work that makes its own changes, on a leader. */
+struct pl_writer pl_shard_writer(struct pl_shard *shard);
+
+#endif

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/memory.h"
+
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+
+enum {
+    SHARE_BYTES_MIN = 1 << 20,
+    CHECKPOINT_BYTES_MIN = 64 << 20,
+    STORE_DIVISOR =
+        3, /* even if a checkpoint rewrites the whole store, that is only three times its journal */
+    DISK_DIVISOR = 16, /* each small write may need a new page, while the last checkpoint keeps the old one */
+    ACTIVE_FACTOR_MAX = 2, /* times the journal bytes between two checkpoints */
+};
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t frozen_bytes_max(const struct pl_memory_limits *limits)
+{
+    return limits->share_bytes / 8 * 5;
+}
+
+void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room)
+{
+    const struct pl_shard_options *options = &shard->options;
+    struct pl_memory_limits *limits = &shard->memory_limits;
+    uint64_t spare_bytes = smaller(room->disk_free_bytes, room->map_bytes_max - room->used_bytes);
+    uint64_t wanted = smaller(room->live_bytes / STORE_DIVISOR, spare_bytes / DISK_DIVISOR);
+
+    limits->share_bytes = options->settings.memory_bytes /
+                          (options->shard_count == NULL ? 1 : atomic_load(options->shard_count));
+    if (limits->share_bytes < SHARE_BYTES_MIN)
+        limits->share_bytes = SHARE_BYTES_MIN;
+    limits->is_store_large = wanted > CHECKPOINT_BYTES_MIN && options->checkpoint_journal_bytes == 0;
+    if (!limits->is_store_large)
+        wanted =
+            options->checkpoint_journal_bytes != 0 ? options->checkpoint_journal_bytes : CHECKPOINT_BYTES_MIN;
+    limits->checkpoint_bytes = smaller(wanted, frozen_bytes_max(limits));
+    pl_journal_keep_spares(shard->files.journal, limits->is_store_large ? limits->checkpoint_bytes : 0);
+}
+
+bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard)
+{
+    return pl_shard_unflushed_bytes(shard) >= shard->memory_limits.checkpoint_bytes ||
+           pl_state_active_bytes(shard->state) >= frozen_bytes_max(&shard->memory_limits);
+}
+
+/* A restart may freeze a whole share at once. Writes then get an eighth on top of it. */
+static uint64_t active_bytes_max(const struct pl_shard *shard)
+{
+    const struct pl_memory_limits *limits = &shard->memory_limits;
+    uint64_t frozen = smaller(pl_state_frozen_bytes(shard->state), limits->share_bytes / 8 * 7);
+    uint64_t room = smaller(limits->share_bytes - frozen, ACTIVE_FACTOR_MAX * limits->checkpoint_bytes);
+    double progress = pl_state_flush_progress(shard->state);
+
+    /* The last part is for the time of the checkpoint's sync. A starved flush does not advance, and only deletes can end that. */
+    if (progress >= 1 || pl_shard_is_starved(shard))
+        return room;
+    return (uint64_t)((double)room * (0.25 + 0.65 * progress));
+}
+
+bool pl_shard_memory_has_room(const struct pl_shard *shard)
+{
+    return !pl_shard_is_flushing(shard) || pl_state_active_bytes(shard->state) < active_bytes_max(shard);
+}
+
+bool pl_shard_memory_has_slack(const struct pl_shard *shard)
+{
+    return !pl_shard_is_flushing(shard) || pl_state_active_bytes(shard->state) < active_bytes_max(shard) / 2;
+}
+
+bool pl_shard_is_paced(const struct pl_shard *shard)
+{
+    return pl_shard_wants_checkpoint(shard) && !pl_shard_memory_has_room(shard);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_MEMORY_H
+#define PL_SHARD_MEMORY_H
+
+#include "engine/shard/shard.h"
+
+/**
+ * Keeps the writes that are not in the store yet within the shard's share of the node's memory budget.
+ *
+ * A flush writes each page once, however many writes have touched it. So the larger the store is, the more writes a
+ * checkpoint should gather. The rest of the share takes the writes that arrive during the flush. It is released in step with
+ * the flush's progress, so writers that are too fast slow down to its pace and do not stop:
+ *
+ *     share   │ frozen: up to 5/8                    │ active: a quarter at once ┊ the rest as the flush advances │
+ */
+struct pl_memory_limits {
+    uint64_t share_bytes;
+    uint64_t checkpoint_bytes; /* of journal between two checkpoints */
+    bool is_store_large;       /* a checkpoint of few writes would write a page for each of them */
+};
+
+/** Compute the limits again, because the store, the free disk space and the number of shards change. */
+void pl_shard_set_memory_limits(struct pl_shard *shard, const struct pl_store_room *room);
+
+/** True if so much was applied since the last checkpoint began that the next one is due. */
+bool pl_shard_memory_needs_checkpoint(const struct pl_shard *shard);
+
+/** False: the present flush must advance before more is written into memory. */
+bool pl_shard_memory_has_room(const struct pl_shard *shard);
+
+/** True if there is so much room that work which can wait takes none from clients' writes. */
+bool pl_shard_memory_has_slack(const struct pl_shard *shard);
+
+#endif

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/modules.h"
+
+#include "base/deadline.h"
+#include "engine/catalog/schema.h"
+#include "engine/catalog/schema_recovery.h"
+#include "engine/catalog/schema_region.h"
+#include "engine/script/pack.h"
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/catalog_sync.h"
+#include "engine/shard/features.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/state_receiver.h"
+
+#include <stdlib.h>
+
+/*
+ * New Lua modules change the tables that they define. In a cluster the same change puts their texts into the catalog, and each
+ * member keeps loaded what its catalog has:
+ *
+ *     another set is applied ─▸ read ┄▸ loaded by whoever drives the shard ┬▸ take: it may lead
+ *                                ▲                                         └▸ fail: it leaves the lead to others
+ *                                └──────────────────────── after a pause ──────┘
+ */
+enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 64000 };
+
+struct pl_modules {
+    struct pl_script *script;
+    uint64_t hash;                   /* a member's: of the set that `script` was loaded from */
+    struct pl_buf first;             /* that set, packed, if it may become the cluster's first */
+    struct pl_buf packed;            /* a single server's loaded set, for backups */
+    uint64_t failed_hash, failed_ns; /* of the last set that did not load */
+    uint32_t retry_ms;               /* 0: none has failed */
+};
+
+static void unload(struct pl_modules *modules)
+{
+    pl_script_free(modules->script);
+    pl_buf_deinit(&modules->first);
+    pl_buf_deinit(&modules->packed);
+}
+
+struct pl_modules *pl_modules_new(void)
+{
+    return calloc(1, sizeof(struct pl_modules));
+}
+
+void pl_modules_free(struct pl_modules *modules)
+{
+    if (modules == NULL)
+        return;
+    unload(modules);
+    free(modules);
+}
+
+struct pl_script *pl_shard_script(const struct pl_shard *shard)
+{
+    return shard->modules->script;
+}
+
+/* ---- loading ------------------------------------------------------------------------------------------ */
+
+static const char *changed_key(const struct pl_key_schema *old, const struct pl_key_schema *new)
+{
+    bool same = pl_bytes_equal(old->partition[0].name, new->partition[0].name) &&
+                old->partition[0].type == new->partition[0].type;
+
+    return same ? "sort_key" : "partition_key";
+}
+
+/* Refuse a change of keys like any other mistake in a module: with its file and line. */
+static int check_keys(struct pl_shard *shard, const struct pl_table_script *module, struct pl_reason *why)
+{
+    const struct pl_table *definition = pl_table_script_definition(module);
+    const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
+    struct pl_reason problem;
+    int rc;
+
+    if (current == NULL)
+        return 0;
+    /* Other groups may have items. */
+    rc = pl_schema_check_keys(current, definition,
+                              shard->is_spread || pl_counters_total(shard->counters, current->id).items > 0,
+                              &problem);
+    if (rc == 0)
+        return 0;
+    if (definition->module.len == 0) /* from db:define, without functions */
+        return pl_reason_set(why, rc, "%s", problem.text);
+    return pl_reason_set(
+        why, rc, "%.*s:%u: %s", (int)definition->module.len, definition->module.data,
+        (unsigned)pl_table_script_line(module, changed_key(&current->keys, &definition->keys)), problem.text);
+}
+
+/* A restore's writes must not reach streams and triggers, so its table is defined when it ends: see engine/shard/restores.h. */
+static bool is_being_restored(const struct pl_catalog *catalog, struct pl_bytes name)
+{
+    const struct pl_table *table = pl_tables_find(catalog->tables, name);
+
+    return table != NULL && table->origin.fill_id != 0;
+}
+
+static int define_tables(struct pl_shard *shard, struct pl_script *script, struct pl_catalog *next,
+                         struct pl_buf *change, struct pl_reason *why)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
+        const struct pl_table *definition = pl_script_definition(script, i);
+        const struct pl_table_script *module = pl_script_table(script, definition->name);
+
+        rc = check_keys(shard, module, why);
+        if (rc == 0 && !is_being_restored(next, definition->name))
+            rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
+                                           pl_clock_wall_ms(&shard->options.clock), change, why);
+    }
+    return rc != 0 ? rc
+                   : pl_schema_check_regions(pl_shard_catalog(shard)->tables, next->tables,
+                                             shard->options.settings.region, shard->options.settings.regions,
+                                             why);
+}
+
+bool pl_shard_keeps_old_entries(struct pl_shard *shard, struct pl_script *script,
+                                const struct pl_table *table, const struct pl_index *index)
+{
+    const struct pl_catalog *catalog = pl_shard_catalog(shard);
+    const struct pl_table_script *module = pl_script_table(script, table->name);
+    const struct pl_table *current = pl_tables_find(catalog->tables, table->name);
+    const struct pl_index *old = current == NULL ? NULL : pl_table_index(current, index->name);
+
+    return module != NULL && old != NULL && old->id == index->id && index->version != 0 &&
+           old->version == index->version &&
+           pl_table_script_hash(module) != pl_catalog_code(catalog, current->id);
+}
+
+static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct pl_index *index = &table->indexes[i];
+
+        if (pl_shard_keeps_old_entries(shard, script, table, index))
+            pl_log(shard->options.logger, PL_LOG_WARN,
+                   "an index keeps its entries although its code has changed",
+                   "table %.*s, index %.*s: change its version if its function now returns other results",
+                   (int)table->name.len, table->name.data, (int)index->name.len, index->name.data);
+    }
+}
+
+static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                  struct pl_reason *why)
+{
+    struct pl_catalog next;
+    struct pl_buf change = { 0 };
+    bool shrinks;
+    int rc;
+
+    if (shard->member && pl_pack_hash(packed) == pl_shard_catalog(shard)->modules_hash)
+        return 0;
+    rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
+    if (rc != 0)
+        return rc;
+    rc = define_tables(shard, script, &next, &change, why);
+    if (rc == 0 && shard->options.has_regions)
+        rc = pl_schema_await_regions(&next, pl_shard_catalog(shard)->next_id, shard->options.settings.region,
+                                     &change);
+    if (rc == 0 && shard->member) {
+        next.features |= pl_script_features(script);
+        rc = pl_catalog_set_modules(&next, packed, &change);
+    }
+    for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++)
+        log_kept_indexes(shard, script, next.tables->tables[i]);
+    shrinks = pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
+    return pl_shard_adopt_catalog(shard, rc, &next, &change, shrinks ? PL_JOURNAL_SHRINK : PL_JOURNAL_GROW,
+                                  why);
+}
+
+static void use(struct pl_shard *shard, struct pl_script *script, uint64_t hash)
+{
+    unload(shard->modules);
+    *shard->modules = (struct pl_modules){ .script = script, .hash = hash };
+}
+
+/* An elected node takes new modules though it lacks the old ones: else nobody could replace a set that no node can load. */
+static int define_and_lead(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                           struct pl_reason *why)
+{
+    int rc = pl_shard_prepare_lead(shard) ? define(shard, script, packed, why) : PL_ENOTLEADER;
+
+    if (rc == 0)
+        pl_shard_take_lead(shard);
+    return rc;
+}
+
+/* A follower checks this too, because the leader that it would forward to may run an older release. */
+static int check_for_cluster(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                             struct pl_reason *why)
+{
+    uint64_t stored = pl_shard_catalog(shard)->modules_hash;
+
+    if (pl_pack_is_empty(packed) && stored != 0 && stored != pl_pack_hash(packed))
+        return pl_reason_set(
+            why, PL_EINVALID,
+            "this node's scripts directory is empty, so RELOAD would remove all modules of the cluster: "
+            "ask a node that has the files. To remove them on purpose, reload a single module "
+            "that returns { procedures = {} }");
+    return pl_shard_check_features(shard, pl_script_features(script), why);
+}
+
+int pl_shard_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                  struct pl_operation *op)
+{
+    struct pl_reason *why = pl_operation_why(op);
+    int rc = pl_shard_check_running(shard);
+    struct pl_buf copy = { 0 };
+
+    if (rc == 0 && shard->member) {
+        rc = check_for_cluster(shard, script, packed, why);
+    } else if (rc == 0) {
+        pl_buf_append_bytes(&copy, packed);
+        rc = pl_buf_status(&copy);
+    }
+    if (rc == 0)
+        rc = pl_shard_leads(shard) ? define(shard, script, packed, why)
+                                   : define_and_lead(shard, script, packed, why);
+    if (rc != 0) {
+        pl_buf_deinit(&copy);
+        return rc;
+    }
+    use(shard, script, pl_shard_catalog(shard)->modules_hash);
+    shard->modules->packed = copy;
+    pl_shard_finish_when_durable(shard, op);
+    return 0;
+}
+
+/* A node that cannot load the cluster's modules answers from its own catalog, because there may be no leader to ask. */
+int pl_shard_preview_load(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
+                          struct pl_tables **tables, uint32_t *features, struct pl_reason *why)
+{
+    struct pl_catalog next;
+    struct pl_buf unused = { 0 };
+    int rc = pl_shard_check_running(shard);
+
+    if (rc == 0 && shard->member)
+        rc = check_for_cluster(shard, script, packed, why);
+    if (rc == 0 && !pl_shard_leads(shard) && !pl_shard_lacks_modules(shard))
+        rc = PL_ENOTLEADER;
+    if (rc == 0)
+        rc = pl_catalog_copy(pl_shard_catalog(shard), &next);
+    if (rc != 0)
+        return rc;
+    next.limiters = NULL; /* they would remember the ids of tables that are never created */
+    next.modules_bytes = packed.len;
+    rc = define_tables(shard, script, &next, &unused, why);
+    if (rc == 0 && !pl_schema_shortens_recovery(pl_shard_catalog(shard), &next))
+        rc = pl_shard_check_catalog_size(shard, &next, why);
+    if (rc == 0) {
+        *tables = pl_tables_ref(next.tables);
+        *features = (next.features | (shard->member ? pl_script_features(script) : 0)) &
+                    ~pl_shard_catalog(shard)->features;
+    }
+    pl_buf_deinit(&unused);
+    pl_catalog_deinit(&next);
+    return rc;
+}
+
+struct pl_tables *pl_shard_newest_tables(struct pl_shard *shard)
+{
+    return pl_tables_ref(pl_shard_catalog(shard)->tables);
+}
+
+struct pl_bytes pl_shard_packed_modules(const struct pl_shard *shard)
+{
+    return pl_buf_view(&shard->modules->packed);
+}
+
+/* ---- a cluster's first modules ---------------------------------------------------------------------- */
+
+void pl_shard_start_modules(struct pl_shard *shard, struct pl_script *script, struct pl_buf *packed)
+{
+    use(shard, script, pl_pack_hash(pl_buf_view(packed)));
+    shard->modules->first = *packed;
+    *packed = (struct pl_buf){ 0 };
+}
+
+static bool brings_first(const struct pl_shard *shard)
+{
+    return pl_shard_catalog(shard)->modules_hash == 0 && shard->modules->first.len > 0;
+}
+
+/*
+ * A founder changes its tables as a one-node database does when it starts. In a cluster from before the catalog had modules,
+ * chance decides who leads first, so that node must have the tables' own.
+ */
+static int check_first(struct pl_shard *shard, struct pl_reason *why)
+{
+    const struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+
+    if (pl_group_is_alone(shard->group) && pl_script_table_count(shard->modules->script) > 0)
+        return 0;
+    for (uint32_t i = 0; i < tables->count; i++) {
+        const struct pl_table *table = tables->tables[i];
+        const struct pl_table_script *own = pl_script_table(shard->modules->script, table->name);
+
+        if (table->module.len > 0 &&
+            (own == NULL || pl_table_script_hash(own) != pl_catalog_code(pl_shard_catalog(shard), table->id)))
+            return pl_reason_set(
+                why, PL_ECONFIG, "this node lacks the %.*s that the table %.*s was defined by",
+                (int)table->module.len, table->module.data, (int)table->name.len, table->name.data);
+    }
+    return 0;
+}
+
+void pl_shard_define_first(struct pl_shard *shard)
+{
+    struct pl_reason why = { 0 };
+    int rc;
+
+    if (!brings_first(shard))
+        return;
+    rc = check_first(shard, &why);
+    if (rc == 0)
+        rc = define(shard, shard->modules->script, pl_buf_view(&shard->modules->first), &why);
+    if (rc == 0 || rc == PL_ENOMEM)
+        return;
+    pl_log(shard->options.logger, PL_LOG_ERROR, "the tables are not what the Lua modules say", "%s",
+           pl_reason_text(&why, rc));
+    pl_buf_deinit(&shard->modules->first);
+}
+
+/* ---- following the catalog -------------------------------------------------------------------------- */
+
+uint64_t pl_shard_catalog_modules(const struct pl_shard *shard)
+{
+    return pl_shard_catalog(shard)->modules_hash;
+}
+
+bool pl_shard_has_modules(const struct pl_shard *shard)
+{
+    return shard->modules->hash == pl_shard_catalog(shard)->modules_hash;
+}
+
+bool pl_shard_lacks_modules(const struct pl_shard *shard)
+{
+    return shard->modules->retry_ms != 0 &&
+           shard->modules->failed_hash == pl_shard_catalog(shard)->modules_hash;
+}
+
+bool pl_shard_wants_modules(const struct pl_shard *shard)
+{
+    if (pl_shard_has_modules(shard) || brings_first(shard) || pl_shard_catalog_is_stale(shard) ||
+        pl_shard_is_receiving(shard) || !pl_shard_catalog_is_applied(shard))
+        return false;
+    return !pl_shard_lacks_modules(shard) ||
+           pl_deadline_passed(pl_shard_now_ns(shard), shard->modules->failed_ns, shard->modules->retry_ms);
+}
+
+int pl_shard_read_modules(struct pl_shard *shard, struct pl_buf *packed)
+{
+    struct pl_bytes stored;
+    int rc;
+
+    pl_shard_drop_view(shard);
+    rc = pl_shard_renew_view(shard);
+    if (rc == 0)
+        rc = pl_catalog_read_modules(shard->evaluator.view.snapshot, &stored);
+    if (rc == 0)
+        pl_buf_append_bytes(packed, stored);
+    else if (rc == PL_ENOTFOUND)
+        pl_pack_begin(packed);
+    pl_shard_drop_view(shard);
+    return rc == 0 || rc == PL_ENOTFOUND ? pl_buf_status(packed) : rc;
+}
+
+static bool is_still_wanted(const struct pl_shard *shard, uint64_t hash)
+{
+    return hash == pl_shard_catalog(shard)->modules_hash && !pl_shard_has_modules(shard);
+}
+
+bool pl_shard_take_modules(struct pl_shard *shard, uint64_t hash, struct pl_script *script)
+{
+    if (!is_still_wanted(shard, hash))
+        return false;
+    use(shard, script, hash);
+    return true;
+}
+
+/* It is tried again, because a busy machine may have missed the time limit, or lacked memory. */
+void pl_shard_fail_modules(struct pl_shard *shard, uint64_t hash, const char *sentence)
+{
+    struct pl_modules *modules = shard->modules;
+
+    if (!is_still_wanted(shard, hash))
+        return;
+    if (!pl_shard_lacks_modules(shard)) {
+        pl_log(shard->options.logger, PL_LOG_ERROR,
+               "this node does not lead: it cannot load the cluster's Lua modules", "%s", sentence);
+        modules->retry_ms = RETRY_MS_MIN;
+    } else if (modules->retry_ms < RETRY_MS_MAX) {
+        modules->retry_ms *= 2;
+    }
+    modules->failed_hash = hash;
+    modules->failed_ns = pl_shard_now_ns(shard);
+}

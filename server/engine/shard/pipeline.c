@@ -1,0 +1,592 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/pipeline.h"
+
+#include "base/deadline.h"
+#include "engine/records/change.h"
+#include "engine/records/history.h"
+#include "engine/shard/catalog_state.h"
+#include "engine/shard/catalog_sync.h"
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/cross_group.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
+
+#include <stdlib.h>
+
+enum {
+    BATCH_BYTES_MAX = 4 << 20,
+    BATCH_OPERATIONS_MAX = 4096,
+    UNCOMMITTED_BYTES_MAX = 64 << 20,
+    MARK_AFTER_MS = 1000,
+    PREPARE_RETRY_MS = 1000,
+};
+
+struct pl_pipeline {
+    bool defers_syncs;
+    struct pl_batch *gathering;
+    struct pl_batch *in_flight; /* on the sync worker */
+    struct pl_batch *durable;   /* to be applied; oldest first */
+    size_t durable_bytes;       /* of their changes */
+    struct pl_batch *spare;
+    uint64_t batch_number; /* the last one given out */
+    uint64_t applied_batch;
+    struct pl_operation *finished_first, *finished_last;
+    uint64_t synced_ns; /* when the journal was last completely durable */
+    uint64_t active_ns; /* when a tick last found the shard at work */
+
+    /* Written by the worker that prepares journal segments. */
+    atomic_int prepare_error;
+    _Atomic uint64_t prepare_failed_ns; /* 0: the last attempt succeeded */
+};
+
+struct pl_pipeline *pl_pipeline_new(void)
+{
+    struct pl_pipeline *pipeline = calloc(1, sizeof *pipeline);
+
+    if (pipeline == NULL)
+        return NULL;
+    pipeline->gathering = pl_batch_new();
+    if (pipeline->gathering == NULL) {
+        free(pipeline);
+        return NULL;
+    }
+    pipeline->gathering->number = pipeline->batch_number = 1;
+    return pipeline;
+}
+
+static void free_batches(struct pl_batch *batch)
+{
+    while (batch != NULL) {
+        struct pl_batch *next = batch->next;
+
+        pl_batch_free(batch);
+        batch = next;
+    }
+}
+
+void pl_pipeline_free(struct pl_pipeline *pipeline)
+{
+    if (pipeline == NULL)
+        return;
+    free_batches(pipeline->gathering);
+    free_batches(pipeline->in_flight);
+    free_batches(pipeline->durable);
+    free_batches(pipeline->spare);
+    free(pipeline);
+}
+
+void pl_shard_start_pipeline(struct pl_shard *shard)
+{
+    shard->pipeline->synced_ns = shard->pipeline->active_ns = pl_shard_now_ns(shard);
+}
+
+/* ---- gathering ---------------------------------------------------------------------------------------- */
+
+/* Reserve the next batch before a change is gathered, so that sealing it cannot fail. */
+static int reserve_batch(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+
+    if (pipeline->spare == NULL)
+        pipeline->spare = pl_batch_new();
+    return pipeline->spare == NULL ? PL_ENOMEM : 0;
+}
+
+static struct pl_batch *fresh_batch(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    struct pl_batch *batch;
+
+    if (reserve_batch(shard) != 0)
+        return NULL;
+    batch = pipeline->spare;
+    pipeline->spare = batch->next;
+    batch->next = NULL;
+    batch->number = ++pipeline->batch_number;
+    return batch;
+}
+
+void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+
+    if (op->holds > 0) {
+        op->holds--;
+        return;
+    }
+    op->next = NULL;
+    if (pipeline->finished_last == NULL)
+        pipeline->finished_first = op;
+    else
+        pipeline->finished_last->next = op;
+    pipeline->finished_last = op;
+}
+
+/* Is there anything that a write just evaluated may have read, and that is not yet applied? */
+static bool anything_unapplied(const struct pl_shard *shard)
+{
+    const struct pl_pipeline *pipeline = shard->pipeline;
+
+    return pipeline->gathering->change_count > 0 || pipeline->in_flight != NULL || pipeline->durable != NULL;
+}
+
+/* A schema change that changes nothing may repeat one that the other groups still lack. */
+void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op)
+{
+    if (anything_unapplied(shard) || (shard->member && !pl_shard_may_answer(shard)))
+        pl_batch_add_operation(shard->pipeline->gathering, op);
+    else if (shard->is_spread && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+        pl_shard_finish_when_synced(shard, op, pl_shard_catalog(shard)->tables->catalog_version);
+    else
+        pl_shard_finish(shard, op);
+}
+
+static void note_for_count(struct pl_shard *shard, struct pl_collection_count *count,
+                           const struct pl_effect *effect)
+{
+    struct pl_collection_work work = { .view = &shard->evaluator.view,
+                                       .partition_count = shard->partition_count };
+
+    pl_collection_count_note(count, &work, effect->key, effect->value, effect->kind == PL_EFFECT_DELETE);
+}
+
+static int show_in_overlay(struct pl_shard *shard, struct pl_bytes change)
+{
+    struct pl_collection_count *count = pl_maintenance_counting(shard->maintenance);
+    struct pl_effect effect;
+    int rc;
+
+    while ((rc = pl_change_take(&change, &effect)) == 1) {
+        /* Evaluating a write never reads stream records. */
+        if (effect.kind == PL_EFFECT_COUNT || pl_sequence_is_in(effect.key))
+            continue;
+        if (count != NULL)
+            note_for_count(shard, count, &effect);
+        rc = pl_inflight_set(shard->inflight, shard->pipeline->gathering->number, effect.key, effect.value,
+                             effect.kind == PL_EFFECT_DELETE);
+        if (rc != 0)
+            return rc;
+    }
+    return rc;
+}
+
+static size_t effect_count(struct pl_bytes change)
+{
+    struct pl_effect effect;
+    size_t count = 0;
+
+    while (pl_change_take(&change, &effect) == 1)
+        count++;
+    return count;
+}
+
+/* Everything that can fail comes first, because the group cannot take a change back. */
+static int append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change, enum pl_journal_use use,
+                  struct pl_reason *why)
+{
+    struct pl_head *head = &shard->heads[partition];
+    struct pl_bytes copy;
+    int rc = reserve_batch(shard);
+
+    if (rc == 0)
+        rc = pl_inflight_reserve(shard->inflight, effect_count(change));
+    if (rc == 0 && shard->crosses_groups)
+        rc = pl_shard_reserve_queues(shard, change);
+    if (rc == 0)
+        rc = pl_batch_copy_change(shard->pipeline->gathering, change, &copy);
+    if (rc == 0)
+        rc = pl_group_append(shard->group, partition, head->last + 1, copy, use, why);
+    if (rc != 0)
+        return rc;
+    pl_batch_add_change(shard->pipeline->gathering, copy, partition, ++head->last);
+    rc = show_in_overlay(shard, copy);
+    PL_ASSERT(rc == 0); /* room was reserved, and the bytes were made here */
+    if (shard->crosses_groups)
+        pl_shard_note_queues(shard, copy);
+    shard->stats.changes++;
+    return 0;
+}
+
+/* A delete whose item goes into a history frees nothing, so it is treated like a put. */
+int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change,
+                    enum pl_journal_use use, struct pl_reason *why)
+{
+    int rc;
+
+    if (use == PL_JOURNAL_GROW || (pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0 ||
+        !pl_history_is_grown_by(change))
+        return append(shard, partition, change, use, why);
+    rc = pl_shard_check_space(shard);
+    if (rc == 0)
+        rc = append(shard, partition, change, PL_JOURNAL_GROW, why);
+    return rc == PL_EFULL ? pl_history_refuse_delete(why) : rc;
+}
+
+uint64_t pl_shard_attach_tables(struct pl_shard *shard, struct pl_tables *tables)
+{
+    struct pl_batch *batch = shard->pipeline->gathering;
+
+    pl_tables_unref(batch->tables);
+    batch->tables = pl_tables_ref(tables);
+    return batch->number;
+}
+
+/*
+ * A write that needed the next segment before it is there would make it on this thread. Nothing else would go on meanwhile, and the
+ * others would miss this node's signs of life. Where none can be made, the write itself is told why.
+ */
+static bool member_may_write(struct pl_shard *shard)
+{
+    return shard->pipeline->durable_bytes < UNCOMMITTED_BYTES_MAX && !pl_group_is_throttled(shard->group) &&
+           (shard->pipeline->prepare_failed_ns != 0 || pl_journal_is_ahead(shard->files.journal));
+}
+
+bool pl_shard_pipeline_has_room(struct pl_shard *shard)
+{
+    return shard->pipeline->gathering->size_bytes < BATCH_BYTES_MAX &&
+           shard->pipeline->gathering->operation_count < BATCH_OPERATIONS_MAX &&
+           (!shard->member || member_may_write(shard));
+}
+
+/* ---- syncing ------------------------------------------------------------------------------------------ */
+
+static bool must_sync(struct pl_shard *shard)
+{
+    if (shard->pipeline->gathering->must_sync)
+        return true;
+    if (shard->options.settings.sync.mode == PL_SYNC_ALWAYS)
+        return !shard->pipeline->defers_syncs;
+    return shard->options.settings.sync.mode == PL_SYNC_INTERVAL &&
+           pl_deadline_passed(pl_shard_now_ns(shard), shard->pipeline->synced_ns,
+                              shard->options.settings.sync.interval_ms);
+}
+
+static void append_durable(struct pl_shard *shard, struct pl_batch *batch)
+{
+    struct pl_batch **at = &shard->pipeline->durable;
+
+    while (*at != NULL)
+        at = &(*at)->next;
+    *at = batch;
+    shard->pipeline->durable_bytes += batch->size_bytes;
+}
+
+/* In a cluster, what has gathered becomes an entry of the log. False: not now. */
+static bool close_entry(struct pl_shard *shard)
+{
+    struct pl_batch *batch = shard->pipeline->gathering;
+
+    batch->term = pl_shard_lead_term(shard);
+    if (batch->change_count > 0) {
+        batch->entry = pl_group_close(shard->group, pl_shard_now_ns(shard));
+        if (batch->entry == 0)
+            return false;
+    }
+    /* One that only syncs the journal waits for no entry: what is the last one now may be cut. */
+    batch->after = pl_batch_is_empty(batch) ? 0 : pl_group_last(shard->group);
+    return true;
+}
+
+void pl_shard_seal(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    struct pl_batch *fresh;
+    uint64_t end;
+
+    if (pipeline->in_flight != NULL || pl_shard_has_failed(shard) ||
+        (pl_batch_is_empty(pipeline->gathering) && !pipeline->gathering->must_sync &&
+         !pl_group_wants_sync(shard->group)))
+        return;
+    if (reserve_batch(shard) != 0 || (shard->member && !close_entry(shard)))
+        return; /* no memory for another batch: this one goes on gathering */
+    fresh = fresh_batch(shard);
+    if (pl_journal_seal(shard->files.journal, must_sync(shard), &end)) {
+        pipeline->in_flight = pipeline->gathering;
+        pipeline->in_flight->end = end;
+    } else if (pl_journal_failed(shard->files.journal)) {
+        /*
+         * The journal failed while a worker prepared a segment. The gathered changes will never be written,
+         * so the batch must not count as durable.
+         */
+        fresh->next = pipeline->spare;
+        pipeline->spare = fresh;
+        pl_shard_fail(shard, PL_EIO, NULL);
+        return;
+    } else {
+        /* It has only operations that waited for earlier changes, which are durable by now. */
+        pipeline->gathering->end = pl_journal_end(shard->files.journal);
+        append_durable(shard, pipeline->gathering);
+    }
+    pipeline->gathering = fresh;
+    shard->stats.batches++;
+}
+
+void pl_shard_force_sync(struct pl_shard *shard)
+{
+    shard->pipeline->gathering->must_sync = true;
+    pl_shard_seal(shard);
+}
+
+void pl_shard_defer_syncs(struct pl_shard *shard, bool defers)
+{
+    shard->pipeline->defers_syncs = defers;
+}
+
+bool pl_shard_wants_sync(const struct pl_shard *shard)
+{
+    return shard->pipeline->in_flight != NULL;
+}
+
+int pl_shard_run_sync(struct pl_shard *shard, struct pl_reason *why)
+{
+    return pl_journal_run_sync(shard->files.journal, why);
+}
+
+void pl_shard_end_sync(struct pl_shard *shard, int rc, const struct pl_reason *why)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    struct pl_batch *batch = pipeline->in_flight;
+
+    pl_journal_end_sync(shard->files.journal, rc);
+    pipeline->in_flight = NULL;
+    if (rc != 0)
+        pl_shard_fail(shard, rc, why);
+    append_durable(shard, batch);
+    if (shard->member && rc == 0) {
+        pl_group_stored(shard->group, pl_shard_now_ns(shard));
+        pl_shard_heed_group(shard);
+    }
+    if (pl_journal_durable(shard->files.journal) == pl_journal_written(shard->files.journal))
+        pipeline->synced_ns = pl_shard_now_ns(shard);
+    pl_shard_finish_checkpoint(shard);
+    pl_shard_seal(shard);
+}
+
+/*
+ * After a second without work, record how far the journal is durable. With --sync interval, also sync the
+ * last writes.
+ */
+static void sync_when_idle(struct pl_shard *shard, uint64_t now)
+{
+    if (!pl_shard_is_idle(shard)) {
+        shard->pipeline->active_ns = now;
+        return;
+    }
+    if (!pl_deadline_passed(now, shard->pipeline->active_ns, MARK_AFTER_MS) || pl_shard_has_failed(shard))
+        return;
+    if (shard->options.settings.sync.mode == PL_SYNC_NEVER)
+        return;
+    if (pl_journal_mark(shard->files.journal) == 0 &&
+        pl_journal_end(shard->files.journal) > pl_journal_durable(shard->files.journal))
+        pl_shard_force_sync(shard);
+}
+
+/* With --sync interval the last write before a pause must be synced in time too, even if no later write follows. */
+static void keep_interval(struct pl_shard *shard, uint64_t now)
+{
+    if (shard->options.settings.sync.mode != PL_SYNC_INTERVAL || pl_shard_has_failed(shard) ||
+        pl_journal_durable(shard->files.journal) >= pl_journal_written(shard->files.journal) ||
+        !pl_deadline_passed(now, shard->pipeline->synced_ns, shard->options.settings.sync.interval_ms))
+        return;
+    pl_shard_force_sync(shard);
+}
+
+void pl_shard_tick_pipeline(struct pl_shard *shard, uint64_t now_ns)
+{
+    keep_interval(shard, now_ns);
+    sync_when_idle(shard, now_ns);
+}
+
+/* ---- journal segments --------------------------------------------------------------------------------- */
+
+/* Only another attempt shows whether a journal that was full has room again. */
+bool pl_shard_wants_prepare(const struct pl_shard *shard)
+{
+    if (pl_shard_has_failed(shard) ||
+        (shard->pipeline->prepare_failed_ns != 0 &&
+         !pl_deadline_passed(pl_shard_now_ns(shard), shard->pipeline->prepare_failed_ns, PREPARE_RETRY_MS)))
+        return false;
+    return pl_journal_wants_prepare(shard->files.journal) || pl_journal_full(shard->files.journal) ||
+           pl_shard_cannot_extend_journal(shard);
+}
+
+int pl_shard_run_prepare(struct pl_shard *shard, struct pl_reason *why)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    int rc = pl_journal_prepare(shard->files.journal, why);
+
+    if (rc != 0 && pipeline->prepare_failed_ns == 0)
+        pl_log(shard->options.logger, PL_LOG_WARN, "no journal segment ahead of need", "%s",
+               pl_reason_text(why, rc));
+    atomic_store(&pipeline->prepare_error, rc);
+    pipeline->prepare_failed_ns = rc == 0 ? 0 : pl_shard_now_ns(shard);
+    return rc;
+}
+
+int pl_shard_prepare_error(const struct pl_shard *shard)
+{
+    return atomic_load(&shard->pipeline->prepare_error);
+}
+
+/* ---- finishing ---------------------------------------------------------------------------------------- */
+
+static void finish_all(struct pl_shard *shard, struct pl_batch *batch)
+{
+    struct pl_operation *op = batch->first;
+    const struct pl_tables *tables = batch->tables != NULL ? batch->tables : pl_shard_catalog(shard)->tables;
+
+    while (op != NULL) {
+        struct pl_operation *next = op->next;
+
+        if (shard->is_spread && op->reply.rc == 0 && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA)
+            pl_shard_finish_when_synced(shard, op, tables->catalog_version);
+        else
+            pl_shard_finish(shard, op);
+        op = next;
+    }
+    batch->first = batch->last = NULL;
+}
+
+void pl_shard_retire_oldest(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    struct pl_batch *batch = pipeline->durable;
+
+    if (batch->lost_ns == 0)
+        pipeline->applied_batch = batch->number;
+    finish_all(shard, batch);
+    pipeline->durable = batch->next;
+    pipeline->durable_bytes -= batch->size_bytes;
+    pl_batch_reset(batch);
+    batch->next = pipeline->spare;
+    pipeline->spare = batch;
+}
+
+struct pl_operation *pl_shard_take(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+    struct pl_operation *first = pipeline->finished_first;
+
+    pipeline->finished_first = pipeline->finished_last = NULL;
+    return first;
+}
+
+static void drop_gathering(struct pl_shard *shard)
+{
+    struct pl_batch *batch = shard->pipeline->gathering;
+    uint64_t number = batch->number;
+    bool must_sync = batch->must_sync;
+
+    pl_batch_fail_after_lost_lead(batch, PL_ENOTLEADER);
+    finish_all(shard, batch);
+    pl_batch_reset(batch);
+    batch->number = number;
+    batch->must_sync = must_sync;
+}
+
+static void lose_batch(struct pl_shard *shard, struct pl_batch *batch)
+{
+    if (batch == NULL || batch->lost_ns != 0)
+        return;
+    batch->lost_ns = pl_shard_now_ns(shard);
+    if (batch->entry == 0)
+        pl_batch_fail_after_lost_lead(batch, PL_ENOTLEADER);
+}
+
+void pl_shard_lose_batches(struct pl_shard *shard)
+{
+    struct pl_pipeline *pipeline = shard->pipeline;
+
+    pl_inflight_clear(shard->inflight);
+    drop_gathering(shard);
+    lose_batch(shard, pipeline->in_flight);
+    for (struct pl_batch *batch = pipeline->durable; batch != NULL; batch = batch->next)
+        lose_batch(shard, batch);
+    /* Nobody waits for those batches any more. */
+    pipeline->applied_batch = pipeline->gathering->number - 1;
+}
+
+/*
+ * The batch will not be applied, or nobody knows when. Its writes get `rc`. An operation that changed nothing
+ * has perhaps read something that will not last, so it fails with PL_EREADONLY.
+ */
+static void fail_batch(struct pl_shard *shard, struct pl_batch *batch, int rc)
+{
+    for (struct pl_operation *op = batch->first; op != NULL; op = op->next) {
+        bool refused = op->reply.rc == PL_ECONDITION || op->reply.rc == PL_ECANCELLED;
+
+        if (op->reply.rc != 0 && !refused)
+            continue;
+        op->reply.has_item = false;
+        pl_operation_fail(op, refused || pl_operation_kind(op->name) == PL_OPERATION_READ ? PL_EREADONLY : rc,
+                          NULL);
+        if (refused)
+            op->reply.why = NULL;
+    }
+    finish_all(shard, batch);
+}
+
+/* These are on the disk, or on their way there: the next start may find them, or not. */
+static void fail_durable(struct pl_shard *shard)
+{
+    for (struct pl_batch *batch = shard->pipeline->durable; batch != NULL; batch = batch->next)
+        fail_batch(shard, batch, PL_EUNSURE);
+}
+
+void pl_shard_fail_batches(struct pl_shard *shard)
+{
+    fail_durable(shard);
+    /* The gathered changes have not reached the disk, and never will. */
+    fail_batch(shard, shard->pipeline->gathering, PL_EREADONLY);
+}
+
+void pl_shard_fail_waiting(struct pl_shard *shard)
+{
+    fail_durable(shard);
+    if (shard->pipeline->gathering->change_count == 0)
+        fail_batch(shard, shard->pipeline->gathering, PL_EUNSURE);
+    pl_shard_tell_flushed(shard, PL_ENOMEM);
+}
+
+/* ---- the state of the pipeline ------------------------------------------------------------------------ */
+
+bool pl_shard_pipeline_is_empty(const struct pl_shard *shard)
+{
+    const struct pl_pipeline *pipeline = shard->pipeline;
+
+    return pl_batch_is_empty(pipeline->gathering) && pipeline->in_flight == NULL &&
+           pipeline->durable == NULL && pipeline->finished_first == NULL;
+}
+
+bool pl_shard_pipeline_has_waiting(const struct pl_shard *shard)
+{
+    const struct pl_pipeline *pipeline = shard->pipeline;
+
+    if (pipeline->gathering->first != NULL || pipeline->in_flight != NULL || pipeline->finished_first != NULL)
+        return true;
+    for (const struct pl_batch *batch = pipeline->durable; batch != NULL; batch = batch->next)
+        if (batch->first != NULL)
+            return true;
+    return false;
+}
+
+const struct pl_batch *pl_shard_gathering(const struct pl_shard *shard)
+{
+    return shard->pipeline->gathering;
+}
+
+const struct pl_batch *pl_shard_in_flight(const struct pl_shard *shard)
+{
+    return shard->pipeline->in_flight;
+}
+
+struct pl_batch *pl_shard_oldest_durable(const struct pl_shard *shard)
+{
+    return shard->pipeline->durable;
+}
+
+uint64_t pl_shard_applied_batch(const struct pl_shard *shard)
+{
+    return shard->pipeline->applied_batch;
+}

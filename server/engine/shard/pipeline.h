@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_PIPELINE_H
+#define PL_SHARD_PIPELINE_H
+
+#include "engine/shard/batch.h"
+#include "engine/shard/shard.h"
+
+/**
+ * Batches on their way through the journal, and the operations that wait in them.
+ *
+ *     append ─▸ gathering ─▸ seal ─▸ in flight ┄▸ end_sync ─▸ durable ─▸ (applier.h) ─▸ retire ─▸ take
+ *
+ * While one batch is in flight on the sync worker, the next one gathers. An operation waits in its batch until that
+ * is applied, so no client learns of a write that is not durable.
+ */
+struct pl_pipeline;
+
+/** NULL: no memory. */
+struct pl_pipeline *pl_pipeline_new(void);
+/** NULL is allowed. */
+void pl_pipeline_free(struct pl_pipeline *pipeline);
+
+/** Call this once, when the journal is open. */
+void pl_shard_start_pipeline(struct pl_shard *shard);
+
+/**
+ * Add a change to the gathering batch, to the journal and to the overlay of writes in flight. `change` is copied. A
+ * failure leaves all three as they were.
+ */
+int pl_shard_append(struct pl_shard *shard, uint16_t partition, struct pl_bytes change,
+                    enum pl_journal_use use, struct pl_reason *why);
+
+/** Publish `tables` when the gathering batch is applied. Takes a reference of its own, and returns the batch's number. */
+uint64_t pl_shard_attach_tables(struct pl_shard *shard, struct pl_tables *tables);
+
+/**
+ * The operation has its reply, and pl_shard_take() may return it at once. Whoever has raised `op->holds` calls this once more,
+ * and only the last call counts.
+ */
+void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
+
+/** The operation has its reply, which must wait until everything that it may have read is applied. */
+void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op);
+
+/** Send the gathering batch to the disk, unless another one is in flight. */
+void pl_shard_seal(struct pl_shard *shard);
+
+/** Like pl_shard_seal(), but also for an empty batch, and with a sync in every sync mode. */
+void pl_shard_force_sync(struct pl_shard *shard);
+
+/** While this is set, writes are finished without a sync. Only for a single node, whose caller then forces one. */
+void pl_shard_defer_syncs(struct pl_shard *shard, bool defers);
+
+/** Start the syncs that are due by the clock. */
+void pl_shard_tick_pipeline(struct pl_shard *shard, uint64_t now_ns);
+
+/** False: a leader must wait for the disk or its followers before it evaluates another write. */
+bool pl_shard_pipeline_has_room(struct pl_shard *shard);
+
+/** True if no batch has content, and no finished operation waits to be taken. */
+bool pl_shard_pipeline_is_empty(const struct pl_shard *shard);
+
+/** True if a sync is in flight, or an operation has not been taken yet. */
+bool pl_shard_pipeline_has_waiting(const struct pl_shard *shard);
+
+/* Each is valid until the next seal, end of a sync or retirement. Only the gathering batch is never NULL. */
+const struct pl_batch *pl_shard_gathering(const struct pl_shard *shard);
+const struct pl_batch *pl_shard_in_flight(const struct pl_shard *shard);
+struct pl_batch *pl_shard_oldest_durable(const struct pl_shard *shard);
+
+/** The number of the newest batch that needs no more waiting for. */
+uint64_t pl_shard_applied_batch(const struct pl_shard *shard);
+
+/** Finish the operations of the oldest durable batch, which is applied or was lost, and recycle it. */
+void pl_shard_retire_oldest(struct pl_shard *shard);
+
+/** Leadership is lost: drop the gathering batch, and mark the others as lost. The applier finds out their outcome. */
+void pl_shard_lose_batches(struct pl_shard *shard);
+
+/** The shard has failed: finish all operations whose batches will not be applied. */
+void pl_shard_fail_batches(struct pl_shard *shard);
+
+/** The result of the last pl_shard_run_prepare(). */
+int pl_shard_prepare_error(const struct pl_shard *shard);
+
+#endif

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/dispatch.h"
+
+#include "engine/execute/commit.h"
+#include "engine/records/token.h"
+#include "engine/shard/cross_group.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/modules.h"
+#include "engine/shard/pipeline.h"
+
+static uint64_t wall_ms(const struct pl_shard *shard)
+{
+    int64_t now = pl_clock_wall_ms(&shard->options.clock);
+
+    return now > 0 ? (uint64_t)now : 0;
+}
+
+static int refresh_tables(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; i < op->child_count && rc == 0; i++)
+        rc = pl_shard_refresh_table(shard, &op->children[i]);
+    return rc;
+}
+
+static void count_refusals(struct pl_shard *shard, const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].reply.rc == PL_ECONDITION)
+            shard->stats.conditions_failed++;
+}
+
+/* The token's records are added to the same change, so both are written or neither. */
+static int commit(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+{
+    struct pl_buf *change = &shard->transact.change;
+    int rc;
+
+    token->result = op->reply.result != NULL ? op->reply.result->whole : pl_str("");
+    if (op->asked.token.data != NULL)
+        pl_token_set(op->asked.token, op->plan.partition, token, &op->plan.digest, wall_ms(shard), change);
+    rc = pl_buf_status(change);
+    if (rc == 0 && change->len > 0)
+        rc = pl_shard_append(shard, op->plan.partition, pl_buf_view(change),
+                             pl_shard_grows(op) ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK, pl_operation_why(op));
+    if (rc == 0)
+        pl_transact_charge(&shard->evaluator, op);
+    return rc;
+}
+
+/* The request was done before under this token. A procedure gets the result of that time. */
+static int repeat(struct pl_shard *shard, struct pl_operation *op, const struct pl_token *token)
+{
+    struct pl_value *result;
+    struct pl_bytes bytes;
+
+    if (op->plan.commit == NULL)
+        return pl_transact_repeat(&shard->evaluator, op);
+    result = pl_arena_alloc(&op->arena, sizeof *result);
+    bytes = pl_arena_copy(&op->arena, token->result);
+    if (result == NULL || bytes.data == NULL)
+        return PL_ENOMEM;
+    op->reply.result = pl_value_take(&bytes, result) ? result : NULL;
+    return 0;
+}
+
+/* 1: the token is known, and the reply is complete. */
+static int check(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+{
+    bool doubts_clock = pl_shard_doubts_clock(shard);
+    int rc = 0;
+
+    *token = (struct pl_token){ 0 };
+    if (op->asked.token.data != NULL)
+        rc =
+            pl_token_find(&shard->evaluator.view, op->asked.token, op->plan.partition, wall_ms(shard), token);
+    if (rc != 0)
+        return rc;
+    if (!token->alive && !(token->known && doubts_clock))
+        return pl_shard_check_room(shard, op);
+    if (token->digest.high != op->plan.digest.high || token->digest.low != op->plan.digest.low)
+        return PL_EMISMATCH;
+    rc = repeat(shard, op, token);
+    return rc != 0 ? rc : 1;
+}
+
+static int write_all(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_token token;
+    int rc = check(shard, op, &token);
+
+    if (rc == 1 && shard->crosses_groups)
+        pl_shard_touch_queues(shard); /* the entries of the first request may still be queued */
+    if (rc != 0)
+        return rc == 1 ? 0 : rc;
+    rc = op->plan.commit != NULL
+             ? pl_shard_evaluate_commit(shard, op)
+             : pl_transact_write(&shard->transact, &shard->evaluator, op, pl_shard_script(shard));
+    if (rc == PL_ECANCELLED)
+        count_refusals(shard, op);
+    return rc != 0 ? rc : commit(shard, op, &token);
+}
+
+int pl_shard_transact(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = op->plan.commit != NULL ? 0 : refresh_tables(shard, op);
+
+    shard->stats.transactions++;
+    if (rc != 0)
+        return rc;
+    return op->name == PL_OP_TRANSACT_GET ? pl_transact_get(&shard->evaluator, op) : write_all(shard, op);
+}
+
+/* ---- across groups ------------------------------------------------------------------------------------ */
+
+static bool is_function(const struct pl_operation *op)
+{
+    return op->plan.commit != NULL || op->name == PL_OP_UPDATE_PROGRESS;
+}
+
+static int check_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_token *token)
+{
+    int rc = is_function(op) ? 0 : refresh_tables(shard, op);
+
+    if (rc == 0 && op->name != PL_OP_TRANSACT_GET)
+        rc = op->name == PL_OP_UPDATE_PROGRESS ? pl_shard_check_progress(shard, op) : check(shard, op, token);
+    return rc == 0 && is_function(op) ? pl_shard_refresh_writes(shard, op) : rc;
+}
+
+int pl_shard_check_attempt(struct pl_shard *shard, struct pl_operation *op)
+{
+    struct pl_token token;
+
+    return check_attempt(shard, op, &token);
+}
+
+int pl_shard_commit_attempt(struct pl_shard *shard, struct pl_operation *op, struct pl_bytes record)
+{
+    const struct pl_commit *function = op->plan.commit;
+    struct pl_token token = { 0 };
+    int rc = check_attempt(shard, op, &token);
+
+    if (rc != 0)
+        return rc;
+    if (op->name == PL_OP_TRANSACT_GET)
+        return pl_transact_conclude_get(&shard->evaluator, op);
+    if (function != NULL && function->failure != 0)
+        return pl_operation_refuse(op, function->failure, "%s", function->message);
+    pl_buf_clear(&shard->transact.change);
+    pl_buf_append_bytes(&shard->transact.change, record);
+    return op->name == PL_OP_UPDATE_PROGRESS ? pl_shard_commit_progress(shard, op)
+                                             : commit(shard, op, &token);
+}
+
+int pl_shard_refuse_attempt(struct pl_shard *shard, struct pl_operation *op, int rc, bool out_of_time)
+{
+    if (rc == PL_ECANCELLED) {
+        pl_transact_cancel(&shard->evaluator, op);
+        count_refusals(shard, op);
+    }
+    return is_function(op) ? pl_shard_explain_commit(op, rc, out_of_time) : rc;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/shard/turn.h"
+
+#include "base/deadline.h"
+#include "engine/shard/applier.h"
+#include "engine/shard/catalog_sync.h"
+#include "engine/shard/checkpoint.h"
+#include "engine/shard/cross_group.h"
+#include "engine/shard/dispatch.h"
+#include "engine/shard/health.h"
+#include "engine/shard/internal.h"
+#include "engine/shard/leadership.h"
+#include "engine/shard/maintain.h"
+#include "engine/shard/modules.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/rebalance.h"
+
+#include <stdlib.h>
+
+enum { MEMBER_TURN_MS = 5 };
+
+struct pl_turn_queue {
+    struct pl_operation *first, *last;
+    size_t length;
+    uint32_t looked_ahead; /* the items of this many operations were prefetched */
+};
+
+struct pl_turn_queue *pl_turn_queue_new(void)
+{
+    return calloc(1, sizeof(struct pl_turn_queue));
+}
+
+void pl_turn_queue_free(struct pl_turn_queue *queue)
+{
+    free(queue);
+}
+
+size_t pl_shard_queue_length(const struct pl_shard *shard)
+{
+    return shard->queue->length;
+}
+
+void pl_shard_submit(struct pl_shard *shard, struct pl_operation *first)
+{
+    struct pl_turn_queue *queue = shard->queue;
+
+    while (first != NULL) {
+        struct pl_operation *op = first;
+
+        first = op->next;
+        op->next = NULL;
+        if (queue->last == NULL)
+            queue->first = op;
+        else
+            queue->last->next = op;
+        queue->last = op;
+        queue->length++;
+    }
+}
+
+/* Operations that will be refused need no room, so they do not have to wait for it. */
+static bool takes_up(struct pl_shard *shard)
+{
+    if (shard->queue->first == NULL)
+        return false;
+    if (pl_shard_check_writable(shard) != 0)
+        return true;
+    if (!pl_shard_leads(shard))
+        return !pl_shard_will_lead(shard);
+    if (shard->holds_writes)
+        return pl_shard_lacks_modules(shard);
+    return pl_shard_memory_has_room(shard) && pl_shard_pipeline_has_room(shard);
+}
+
+static struct pl_operation *pop(struct pl_shard *shard)
+{
+    struct pl_turn_queue *queue = shard->queue;
+    struct pl_operation *op = queue->first;
+
+    queue->first = op->next;
+    if (queue->first == NULL)
+        queue->last = NULL;
+    queue->length--;
+    return op;
+}
+
+static void take_up(struct pl_shard *shard, struct pl_operation *op)
+{
+    int rc = pl_shard_check_writable(shard);
+
+    if (rc == 0 && pl_shard_leads(shard) && !shard->holds_writes) {
+        pl_shard_dispatch(shard, op);
+        return;
+    }
+    pl_operation_fail(op, rc != 0 ? rc : PL_ENOTLEADER, NULL);
+    pl_shard_finish(shard, op);
+}
+
+/* The operation's own item, or those of its children, as far as there is room. */
+static size_t add_keys(const struct pl_operation *op, struct pl_bytes keys[PL_STORE_PREFETCH_MAX],
+                       size_t count)
+{
+    if (op->plan.place.key.len > 0)
+        keys[count++] = op->plan.place.key;
+    for (uint32_t i = 0; i < op->child_count && count < PL_STORE_PREFETCH_MAX; i++)
+        keys[count++] = op->children[i].plan.place.key;
+    return count;
+}
+
+/*
+ * The next operations of the queue will first read the items under their keys. Several are prefetched
+ * together, so that the shard waits for memory once and not for each.
+ */
+static void look_ahead(struct pl_shard *shard)
+{
+    struct pl_turn_queue *queue = shard->queue;
+    struct pl_bytes keys[PL_STORE_PREFETCH_MAX];
+    size_t count = 0;
+
+    queue->looked_ahead = 0;
+    for (struct pl_operation *op = queue->first;
+         op != NULL && count < PL_STORE_PREFETCH_MAX && queue->looked_ahead < PL_STORE_PREFETCH_MAX;
+         op = op->next, queue->looked_ahead++)
+        count = add_keys(op, keys, count);
+    if (count > 1 && pl_shard_renew_view(shard) == 0)
+        pl_snapshot_prefetch(shard->evaluator.view.snapshot, keys, count);
+}
+
+bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns)
+{
+    return shard->member && pl_deadline_passed(pl_shard_now_ns(shard), start_ns, MEMBER_TURN_MS);
+}
+
+bool pl_shard_turn(struct pl_shard *shard)
+{
+    struct pl_turn_queue *queue = shard->queue;
+    uint64_t began_ns = shard->member ? pl_shard_now_ns(shard) : 0;
+    bool more;
+
+    pl_shard_seal(shard);
+    pl_shard_watch_growth(shard);
+    if (shard->member) {
+        pl_shard_rebalance(shard);
+        pl_shard_step_cross_group(shard);
+    }
+    queue->looked_ahead = 0;
+    while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
+        if (queue->looked_ahead == 0)
+            look_ahead(shard);
+        queue->looked_ahead--;
+        take_up(shard, pop(shard));
+    }
+    more = pl_shard_maintain(shard, queue->first != NULL);
+    pl_shard_seal(shard);
+    if (pl_shard_is_idle(shard))
+        pl_shard_drop_view(shard);
+    return more || takes_up(shard);
+}
+
+void pl_shard_tick(struct pl_shard *shard)
+{
+    uint64_t now_ns = pl_shard_now_ns(shard);
+
+    if (pl_journal_failed(shard->files.journal))
+        pl_shard_fail(shard, PL_EIO, NULL); /* it may fail while no write is under way */
+    if (shard->member && !pl_shard_has_failed(shard)) {
+        pl_shard_drop_view(shard); /* under load it would pin the store for a whole checkpoint */
+        pl_group_set_applied(shard->group, pl_shard_applied(shard)->entry);
+        pl_shard_watch_disk(shard, now_ns);
+        pl_group_tick(shard->group, now_ns);
+        pl_shard_heed_group(shard);
+        pl_shard_leave_without_modules(shard);
+    }
+    pl_shard_end_schema_waits(shard, false);
+    pl_shard_watch_space(shard, now_ns);
+    pl_shard_begin_checkpoint(shard, now_ns);
+    pl_shard_tick_pipeline(shard, now_ns);
+    pl_maintenance_tick(shard->maintenance, now_ns);
+    pl_invalidations_tick(shard->invalidations, now_ns);
+}
+
+bool pl_shard_is_idle(const struct pl_shard *shard)
+{
+    return shard->queue->first == NULL && pl_shard_pipeline_is_empty(shard);
+}
+
+bool pl_shard_has_waiting(const struct pl_shard *shard)
+{
+    return shard->queue->first != NULL || pl_shard_pipeline_has_waiting(shard) || pl_shard_has_hooks(shard) ||
+           (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_SHARD_TURN_H
+#define PL_SHARD_TURN_H
+
+#include "engine/shard/shard.h"
+
+/** The operations that wait for pl_shard_turn(). */
+struct pl_turn_queue;
+
+/** NULL: no memory. */
+struct pl_turn_queue *pl_turn_queue_new(void);
+/** NULL is allowed. */
+void pl_turn_queue_free(struct pl_turn_queue *queue);
+
+size_t pl_shard_queue_length(const struct pl_shard *shard);
+
+/** True if a member has worked since `start_ns` for so long that it must first hear and answer the others. */
+bool pl_shard_must_yield(const struct pl_shard *shard, uint64_t start_ns);
+
+#endif

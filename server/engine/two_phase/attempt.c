@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/two_phase/attempt.h"
+
+#include "engine/catalog/catalog.h"
+#include "model/wire.h"
+
+#include <stdlib.h>
+
+void pl_attempt_deinit(struct pl_attempt *attempt)
+{
+    free(attempt->shares);
+    free(attempt->parts);
+    attempt->shares = NULL;
+    attempt->parts = NULL;
+    attempt->share_count = attempt->part_count = 0;
+}
+
+struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint16_t partition)
+{
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        if (attempt->shares[i].partition == partition)
+            return &attempt->shares[i];
+    return NULL;
+}
+
+static struct pl_bytes reads_of(const struct pl_operation *op)
+{
+    return op->plan.commit != NULL ? op->plan.commit->reads : pl_str("");
+}
+
+static uint16_t partition_of(const struct pl_read *read)
+{
+    return pl_get_be16(read->place.key.data);
+}
+
+static uint32_t child_count(const struct pl_attempt *attempt, const struct pl_operation *op)
+{
+    return attempt->reserves ? 0 : op->child_count;
+}
+
+/* ---- planning ----------------------------------------------------------------------------------------- */
+
+static void add_share(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                      const struct pl_leader_turn *turn, uint16_t partition)
+{
+    uint16_t group = pl_rpc_queue_owner(rpcs, turn->writer.epochs, partition), part = 0;
+
+    if (pl_attempt_share(attempt, partition) != NULL)
+        return;
+    while (part < attempt->part_count && attempt->parts[part].group != group)
+        part++;
+    if (part == attempt->part_count)
+        attempt->parts[attempt->part_count++] = (struct pl_attempt_part){ .group = group };
+    attempt->shares[attempt->share_count++] =
+        (struct pl_attempt_share){ .partition = partition, .part = part };
+}
+
+int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                    const struct pl_leader_turn *turn, struct pl_operation *op)
+{
+    size_t most = 1 + op->child_count;
+    struct pl_bytes reads;
+    struct pl_read read;
+
+    for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
+        most++;
+    pl_attempt_deinit(attempt);
+    attempt->shares = calloc(most, sizeof *attempt->shares);
+    attempt->parts = calloc(most, sizeof *attempt->parts);
+    if (attempt->shares == NULL || attempt->parts == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = 0; i < child_count(attempt, op); i++)
+        add_share(attempt, rpcs, turn, op->children[i].plan.partition);
+    for (reads = reads_of(op); pl_read_set_take(&reads, &read);)
+        add_share(attempt, rpcs, turn, partition_of(&read));
+    for (uint32_t i = 0; i < op->child_count; i++)
+        op->children[i].reply = (struct pl_reply){ 0 };
+    op->reply.why = NULL;
+    attempt->repeats = 0;
+    attempt->catalog_version = turn->writer.catalog->tables->catalog_version;
+    attempt->failure = 0;
+    attempt->out_of_time = false;
+    return 0;
+}
+
+/* ---- preparing ---------------------------------------------------------------------------------------- */
+
+static bool is_in_part(const struct pl_attempt *attempt, uint16_t partition, uint32_t part)
+{
+    return pl_attempt_share(attempt, partition)->part == part;
+}
+
+/* The copies own nothing, so free only `out->children`. The children's capacity is needed by index, to charge it. */
+static int copy_part(const struct pl_attempt *attempt, uint32_t part, const struct pl_operation *op,
+                     struct pl_operation *out)
+{
+    pl_operation_init(out, op->name == PL_OP_TRANSACT_GET ? PL_OP_TRANSACT_GET : PL_OP_TRANSACT_WRITE);
+    out->asked.report = PL_CAPACITY_INDEXES;
+    out->children = malloc((1 + op->child_count) * sizeof *out->children);
+    for (uint32_t i = 0; out->children != NULL && i < child_count(attempt, op); i++)
+        if (is_in_part(attempt, op->children[i].plan.partition, part))
+            pl_prepare_message_copy_child(&out->children[out->child_count++], &op->children[i]);
+    return out->children == NULL ? PL_ENOMEM : 0;
+}
+
+static int write_prepare(const struct pl_attempt *attempt, struct pl_prepare_message *prepare,
+                         const struct pl_operation *op, struct pl_buf *out)
+{
+    struct pl_buf own = { 0 };
+    struct pl_read read;
+    int rc = copy_part(attempt, prepare->part, op, &prepare->op);
+
+    for (struct pl_bytes reads = reads_of(op); pl_read_set_take(&reads, &read);)
+        if (is_in_part(attempt, partition_of(&read), prepare->part))
+            pl_buf_append_bytes(&own, read.whole);
+    prepare->commit.reads = pl_buf_view(&own);
+    if (rc == 0)
+        rc = pl_buf_status(&own);
+    if (rc == 0)
+        pl_prepare_message_write(prepare, out);
+    pl_buf_deinit(&own);
+    free(prepare->op.children);
+    return rc;
+}
+
+static int send_part(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs, struct pl_operation *op,
+                     uint32_t part)
+{
+    struct pl_prepare_message prepare = {
+        .attempt = attempt->id,
+        .part = (uint16_t)part,
+        .priority = attempt->priority,
+        .coordinator = attempt->coordinator,
+        .catalog_version = attempt->catalog_version,
+        .holds_nothing = !attempt->has_reservation && (attempt->part_count == 1 || attempt->first != 0),
+    };
+    int rc;
+
+    if (op->plan.commit != NULL) {
+        prepare.purpose = attempt->reserves ? PL_PREPARE_RESERVATION : PL_PREPARE_FUNCTION;
+        prepare.commit.seed = op->plan.commit->seed;
+    }
+    rc = write_prepare(attempt, &prepare, op, &rpcs->message);
+    if (rc == 0 && rpcs->message.len > PL_JOURNAL_PAYLOAD_MAX)
+        rc = pl_operation_refuse(op, PL_ELIMIT,
+                                 "the transaction's expressions are too large: change fewer items");
+    if (rc != 0) {
+        pl_buf_deinit(&rpcs->message);
+        return rc;
+    }
+    attempt->parts[part].state = PL_PART_SENT;
+    pl_rpc_queue_send(rpcs, attempt->parts[part].group, PL_MESSAGE_PREPARE, 0);
+    return 0;
+}
+
+static bool has_moved(const struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
+                      const struct pl_leader_turn *turn)
+{
+    for (const struct pl_attempt_share *share = attempt->shares;
+         share < attempt->shares + attempt->share_count; share++) {
+        const struct pl_attempt_part *part = &attempt->parts[share->part];
+
+        if (part->state != PL_PART_SENT)
+            continue;
+        if (attempt->repeats % PL_ATTEMPT_DOUBT_REPEATS == 0)
+            pl_rpc_queue_doubt(rpcs, share->partition, part->group);
+        if (pl_rpc_queue_owner(rpcs, turn->writer.epochs, share->partition) != part->group)
+            return true;
+    }
+    return false;
+}
+
+int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
+                       const struct pl_leader_turn *turn, struct pl_operation *op, bool again)
+{
+    const struct pl_attempt_share *first =
+        attempt->first == 0 ? NULL : pl_attempt_share(attempt, (uint16_t)(attempt->first - 1));
+    int rc = 0;
+
+    attempt->repeats += again;
+    if (again && has_moved(attempt, rpcs, turn))
+        return PL_EMOVED;
+    if (first == NULL || attempt->parts[first->part].state == PL_PART_ANSWERED) {
+        attempt->first = 0;
+        first = NULL;
+    }
+    for (uint32_t part = 0; part < attempt->part_count && rc == 0; part++)
+        if ((first == NULL || part == first->part) && (attempt->parts[part].state == PL_PART_UNSENT ||
+                                                       (again && attempt->parts[part].state == PL_PART_SENT)))
+            rc = send_part(attempt, rpcs, op, part);
+    return rc;
+}
+
+/* What the replies point to must live as long as the operation, so they are read into its arena. */
+static int read_replies(const struct pl_attempt *attempt, const struct pl_prepared *prepared,
+                        struct pl_operation *op, struct pl_reason **why)
+{
+    struct pl_operation part;
+    int rc = copy_part(attempt, prepared->part, op, &part);
+
+    part.arena = op->arena;
+    if (rc == 0)
+        rc = pl_wire_read_reply(prepared->reply, NULL, &part, NULL);
+    op->arena = part.arena;
+    for (uint32_t i = 0, taken = 0; rc == 0 && i < child_count(attempt, op); i++)
+        if (is_in_part(attempt, op->children[i].plan.partition, prepared->part))
+            op->children[i].reply = part.children[taken++].reply;
+    free(part.children);
+    *why = part.reply.why;
+    if (rc != 0)
+        return rc == PL_ENOMEM ? rc : PL_EIO;
+    return part.reply.rc == 0 && prepared->result != PL_PREPARED_LOCKED ? PL_EIO : part.reply.rc;
+}
+
+/* A cancellation lists all children, so any other failure goes before it. A conflict makes all else meaningless. */
+void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared *prepared,
+                            struct pl_operation *op)
+{
+    struct pl_reason *why;
+    int rc = read_replies(attempt, prepared, op, &why);
+
+    attempt->parts[prepared->part].state = PL_PART_ANSWERED;
+    attempt->out_of_time = attempt->out_of_time || prepared->out_of_time;
+    attempt->time_ms = prepared->time_ms > attempt->time_ms ? prepared->time_ms : attempt->time_ms;
+    for (uint32_t i = 0; i < attempt->share_count; i++)
+        if (attempt->shares[i].part == prepared->part)
+            attempt->shares[i].prepare = prepared->prepare;
+    if (rc != 0 && (attempt->failure == 0 || attempt->failure == PL_ECANCELLED || rc == PL_ECONFLICT)) {
+        attempt->failure = rc;
+        op->reply.why = why;
+    }
+}
+
+bool pl_attempt_is_answered(const struct pl_attempt *attempt)
+{
+    for (uint32_t i = 0; i < attempt->part_count; i++)
+        if (attempt->parts[i].state != PL_PART_ANSWERED)
+            return false;
+    return true;
+}
+
+void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs)
+{
+    struct pl_resolution abort = { .attempt = attempt->id };
+
+    for (uint32_t i = 0; i < attempt->part_count; i++)
+        if (attempt->parts[i].state != PL_PART_UNSENT)
+            pl_resolution_send(rpcs, attempt->parts[i].group, PL_MESSAGE_RESOLVE, &abort, 0);
+    pl_attempt_deinit(attempt);
+}
+
+/* ---- the COMMIT record -------------------------------------------------------------------------------- */
+
+void pl_attempt_put_record(const struct pl_attempt *attempt, uint64_t token_hash, struct pl_buf *change)
+{
+    struct pl_buf prepares = { 0 };
+
+    for (uint32_t i = 0; i < attempt->share_count; i++) {
+        pl_fields_put(&prepares, attempt->shares[i].partition, 2);
+        pl_lock_id_put(&prepares, attempt->shares[i].prepare);
+    }
+    pl_commit_record_put(change, &(struct pl_commit_record){ .partition = attempt->coordinator,
+                                                             .attempt = attempt->id,
+                                                             .time_ms = attempt->time_ms,
+                                                             .token_hash = token_hash,
+                                                             .prepares = pl_buf_view(&prepares) });
+    change->failed = change->failed || prepares.failed;
+    pl_buf_deinit(&prepares);
+}
+
+int pl_attempt_restore(struct pl_attempt *attempt, const struct pl_commit_record *record,
+                       uint32_t partition_count)
+{
+    struct pl_fields in = { .rest = record->prepares };
+
+    attempt->time_ms = record->time_ms;
+    attempt->shares = calloc(1 + record->prepares.len / PL_COMMIT_PREPARE_BYTES, sizeof *attempt->shares);
+    if (attempt->shares == NULL)
+        return PL_ENOMEM;
+    while (pl_fields_remain(&in)) {
+        struct pl_attempt_share *share = &attempt->shares[attempt->share_count++];
+
+        share->partition = (uint16_t)pl_fields_take(&in, 2, partition_count - 1);
+        share->prepare = pl_lock_id_take(&in);
+    }
+    return in.failed ? PL_ECORRUPT : 0;
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSACTION_ATTEMPT_H
+#define PL_TRANSACTION_ATTEMPT_H
+
+#include "engine/execute/leader_turn.h"
+#include "engine/two_phase/messages.h"
+
+/**
+ * One attempt of a transaction (coordinator.h): which groups it asks for what, and what they have answered. A *share* is what
+ * it needs of one partition, and a *part* is what it asks of one group. Only coordinator.c uses this.
+ */
+struct pl_attempt_share {
+    uint16_t partition, part;
+    bool is_resolved;
+    struct pl_lock_id prepare; /* zeroes: it is not locked */
+};
+
+struct pl_attempt_part {
+    uint16_t group;
+    enum { PL_PART_UNSENT, PL_PART_SENT, PL_PART_ANSWERED } state;
+};
+
+/** Zeroes, with the first three fields set, are one without shares. */
+struct pl_attempt {
+    struct pl_lock_id id;
+    struct pl_priority priority;
+    uint16_t coordinator;
+    bool reserves;        /* it only reserves the read set */
+    bool has_reservation; /* from an earlier run of the function, so it never holds nothing */
+
+    struct pl_attempt_share *shares;
+    struct pl_attempt_part *parts;
+    uint32_t share_count, part_count;
+    uint32_t first; /* 1 + the partition at which the last attempt died; 0: none */
+
+    uint32_t repeats; /* of its prepares or resolves */
+
+    /* All parts are prepared with this version, so that a backup has all of the transaction or nothing. */
+    uint64_t catalog_version;
+
+    /* From the answers. */
+    int failure;
+    bool out_of_time;
+    uint64_t time_ms;
+};
+
+/** A group that is silent for so many repetitions may have no leader, and have handed its partition off. */
+enum { PL_ATTEMPT_DOUBT_REPEATS = 8 };
+
+void pl_attempt_deinit(struct pl_attempt *attempt);
+
+/** Find the operation's shares and their groups, and forget earlier answers. PL_ENOMEM. */
+int pl_attempt_plan(struct pl_attempt *attempt, const struct pl_rpc_queue *rpcs,
+                    const struct pl_leader_turn *turn, struct pl_operation *op);
+
+/**
+ * Send the prepares that may be sent now, and with `again` also those without an answer. After an attempt has died, the next
+ * asks only that group at first. It holds nothing then, so it may wait there for its turn. PL_EMOVED: a silent group does not
+ * own its part any more. PL_ELIMIT, PL_ENOMEM.
+ */
+int pl_attempt_prepare(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs,
+                       const struct pl_leader_turn *turn, struct pl_operation *op, bool again);
+
+/** Give the children of a part that is locked or refused their replies. A failure goes into `attempt->failure`. */
+void pl_attempt_take_answer(struct pl_attempt *attempt, const struct pl_prepared *prepared,
+                            struct pl_operation *op);
+
+bool pl_attempt_is_answered(const struct pl_attempt *attempt);
+
+/** Tell the groups that were asked. If that is lost, they inquire. */
+void pl_attempt_abort(struct pl_attempt *attempt, struct pl_rpc_queue *rpcs);
+
+/** NULL: it has none in that partition. */
+struct pl_attempt_share *pl_attempt_share(const struct pl_attempt *attempt, uint16_t partition);
+
+/** Append the effect that stores its COMMIT record. */
+void pl_attempt_put_record(const struct pl_attempt *attempt, uint64_t token_hash, struct pl_buf *change);
+
+/** Take the shares of a COMMIT record. PL_ENOMEM, PL_ECORRUPT. */
+int pl_attempt_restore(struct pl_attempt *attempt, const struct pl_commit_record *record,
+                       uint32_t partition_count);
+
+#endif

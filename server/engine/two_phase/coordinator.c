@@ -1,0 +1,706 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/two_phase/coordinator.h"
+
+#include "base/deadline.h"
+#include "engine/records/change.h"
+#include "engine/records/ownership.h"
+#include "engine/two_phase/attempt.h"
+
+#include <stdlib.h>
+
+enum {
+    BUCKETS = 256,
+    TOKEN_SLOTS = 4096,
+    TRANSACTIONS_MAX = 65536,
+    REPEAT_MS = 100,
+    RETRY_MS = 2,
+    RETRY_MS_MAX = 20,
+    RESERVE_MS = 1000,
+    DELETE_MS = 50, /* a batch of its own would delay the next client's write, so deletions are collected */
+};
+
+enum state {
+    RESTING,   /* before an attempt */
+    PREPARING, /* and then waiting for its turn to commit */
+    RESERVED,  /* it has answered with a conflict, and keeps its locks for the next run */
+    RESOLVING,
+    RESOLVED, /* its record is still to be deleted */
+    ORPHANED, /* it was committed, perhaps, before the leadership ended. Only its reply is left */
+    ENDED,    /* the next sweep frees it */
+};
+
+struct transaction {
+    struct transaction *next;
+    enum state state;
+    struct pl_attempt attempt;
+    struct pl_operation *op; /* NULL: it is answered */
+    uint64_t token_hash;     /* 0: none, or it keeps no other waiting any more */
+    uint64_t since_ns;       /* of its beginning, and then of its commit */
+    uint64_t due_ns;
+    uint32_t pauses;
+};
+
+struct pl_coordinator {
+    struct pl_rpc_queue *rpcs;
+    struct pl_coordinator_callbacks callbacks;
+    struct pl_coordinator_stats stats;
+    uint32_t count;
+    uint64_t counter;
+    uint64_t due_ns; /* of the next sweep */
+    struct pl_buf change;
+    struct transaction *buckets[BUCKETS];
+    uint32_t tokens[TOKEN_SLOTS]; /* how many transactions have a token with that hash */
+};
+
+struct pl_coordinator *pl_coordinator_new(struct pl_rpc_queue *rpcs,
+                                          const struct pl_coordinator_callbacks *callbacks)
+{
+    struct pl_coordinator *c = calloc(1, sizeof *c);
+
+    if (c == NULL)
+        return NULL;
+    c->rpcs = rpcs;
+    c->callbacks = *callbacks;
+    return c;
+}
+
+static void free_first(struct pl_coordinator *c, struct transaction **at)
+{
+    struct transaction *t = *at;
+
+    *at = t->next;
+    c->count--;
+    pl_attempt_deinit(&t->attempt);
+    free(t);
+}
+
+void pl_coordinator_free(struct pl_coordinator *c)
+{
+    if (c == NULL)
+        return;
+    for (size_t i = 0; i < BUCKETS; i++)
+        while (c->buckets[i] != NULL)
+            free_first(c, &c->buckets[i]);
+    pl_buf_deinit(&c->change);
+    free(c);
+}
+
+struct pl_coordinator_stats pl_coordinator_stats(const struct pl_coordinator *c)
+{
+    struct pl_coordinator_stats stats = c->stats;
+
+    stats.is_idle = c->count == 0;
+    return stats;
+}
+
+/* ---- the transactions in memory ----------------------------------------------------------------------- */
+
+static void wake_at(struct pl_coordinator *c, struct transaction *t, uint64_t due_ns)
+{
+    t->due_ns = due_ns;
+    c->due_ns = due_ns < c->due_ns ? due_ns : c->due_ns;
+}
+
+static void set_token(struct pl_coordinator *c, struct transaction *t, uint64_t hash)
+{
+    c->tokens[t->token_hash % TOKEN_SLOTS] -= t->token_hash != 0;
+    c->tokens[hash % TOKEN_SLOTS] += hash != 0;
+    t->token_hash = hash;
+}
+
+static void set_state(struct pl_coordinator *c, struct transaction *t, enum state state)
+{
+    c->stats.unresolved += (uint32_t)(state == RESOLVING) - (uint32_t)(t->state == RESOLVING);
+    t->state = state;
+    if (state != RESTING && state != PREPARING && state != RESOLVING)
+        set_token(c, t, 0);
+}
+
+/* NULL: no memory. */
+static struct transaction *add(struct pl_coordinator *c, struct pl_lock_id id, uint16_t partition,
+                               uint64_t now_ns)
+{
+    struct transaction *t = malloc(sizeof *t);
+
+    if (t == NULL)
+        return NULL;
+    *t = (struct transaction){ .next = c->buckets[id.counter % BUCKETS],
+                               .attempt = { .id = id, .coordinator = partition },
+                               .since_ns = now_ns };
+    c->buckets[id.counter % BUCKETS] = t;
+    c->count++;
+    wake_at(c, t, now_ns);
+    return t;
+}
+
+/* NULL: no such attempt is running or committed. */
+static struct transaction *find(const struct pl_coordinator *c, struct pl_lock_id id)
+{
+    for (struct transaction *t = c->buckets[id.counter % BUCKETS]; t != NULL; t = t->next)
+        if (t->state >= PREPARING && t->state <= RESOLVED && pl_lock_id_equal(t->attempt.id, id))
+            return t;
+    return NULL;
+}
+
+static struct pl_operation *take_operation(struct pl_coordinator *c, struct transaction *t)
+{
+    struct pl_operation *op = t->op;
+
+    c->stats.operations--;
+    t->op = NULL;
+    return op;
+}
+
+static void release(struct pl_coordinator *c, struct transaction *t)
+{
+    if (t->op != NULL)
+        c->callbacks.release(c->callbacks.state, take_operation(c, t));
+}
+
+/* ---- ending without a commit -------------------------------------------------------------------------- */
+
+static void end_reservation(struct pl_coordinator *c, struct transaction *t)
+{
+    struct pl_commit *commit = t->op->plan.commit;
+    struct transaction *reservation = commit == NULL ? NULL : find(c, commit->history.reservation);
+
+    t->attempt.has_reservation = false;
+    if (reservation == NULL || reservation->state != RESERVED)
+        return;
+    pl_attempt_abort(&reservation->attempt, c->rpcs);
+    set_state(c, reservation, ENDED);
+}
+
+static void abort_transaction(struct pl_coordinator *c, struct transaction *t)
+{
+    pl_attempt_abort(&t->attempt, c->rpcs);
+    end_reservation(c, t);
+    set_state(c, t, ENDED);
+}
+
+/* The reply rests on what was read. */
+static void conclude(struct pl_coordinator *c, struct transaction *t, int rc)
+{
+    abort_transaction(c, t);
+    c->callbacks.answer(c->callbacks.state, take_operation(c, t), rc == 1 ? 0 : rc);
+}
+
+/* Nothing was done, and the reply rests on nothing. */
+static void fail(struct pl_coordinator *c, struct transaction *t, int rc)
+{
+    abort_transaction(c, t);
+    t->op->reply.rc = rc;
+    if (rc != PL_ECLOSED)
+        t->op->reply.why = NULL;
+    for (uint32_t i = 0; i < t->op->child_count; i++)
+        t->op->children[i].reply = (struct pl_reply){ 0 };
+    release(c, t);
+}
+
+static void time_out(struct pl_coordinator *c, struct transaction *t, const struct pl_leader_turn *turn)
+{
+    uint16_t group = c->rpcs->group;
+
+    for (uint32_t i = 0; i < t->attempt.part_count; i++)
+        if (t->attempt.parts[i].state == PL_PART_SENT)
+            group = t->attempt.parts[i].group;
+    if (turn->is_stopping || t->attempt.reserves)
+        fail(c, t, turn->is_stopping ? PL_ENOTLEADER : PL_ECONFLICT);
+    else
+        fail(c, t,
+             pl_operation_refuse(
+                 t->op, PL_ECLOSED,
+                 "the transaction could not commit within %d s, and nothing was done: g%u has no "
+                 "leader, or other transactions keep its items locked",
+                 PL_CROSS_GROUP_WAIT_MS / 1000, group));
+}
+
+static void rest(struct pl_coordinator *c, struct transaction *t, uint64_t due_ns)
+{
+    pl_attempt_abort(&t->attempt, c->rpcs);
+    set_state(c, t, RESTING);
+    wake_at(c, t, due_ns);
+}
+
+static void pause_before_retry(struct pl_coordinator *c, struct transaction *t, uint64_t now_ns)
+{
+    uint64_t ms = (uint64_t)t->pauses++ * RETRY_MS;
+
+    rest(c, t, now_ns + (ms < RETRY_MS_MAX ? ms : RETRY_MS_MAX) * PL_MS_NS);
+}
+
+/* ---- resolving ---------------------------------------------------------------------------------------- */
+
+static void send_resolve(struct pl_coordinator *c, const struct pl_leader_turn *turn,
+                         const struct transaction *t, const struct pl_attempt_share *share)
+{
+    struct pl_resolution resolution = { .attempt = t->attempt.id,
+                                        .partition = share->partition,
+                                        .prepare = share->prepare,
+                                        .commits = true,
+                                        .time_ms = t->attempt.time_ms };
+
+    pl_resolution_send(c->rpcs, pl_rpc_queue_owner(c->rpcs, turn->writer.epochs, share->partition),
+                       PL_MESSAGE_RESOLVE, &resolution, turn->newest_batch(turn));
+}
+
+static void send_resolves(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    bool doubts = ++t->attempt.repeats % PL_ATTEMPT_DOUBT_REPEATS == 0;
+
+    for (uint32_t i = 0; i < t->attempt.share_count; i++) {
+        const struct pl_attempt_share *share = &t->attempt.shares[i];
+
+        if (share->is_resolved)
+            continue;
+        if (doubts)
+            pl_rpc_queue_doubt(c->rpcs, share->partition,
+                               pl_rpc_queue_owner(c->rpcs, turn->writer.epochs, share->partition));
+        send_resolve(c, turn, t, share);
+    }
+    wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
+}
+
+/* After a handoff the new owner does the same. This leader goes on only for its client's reply. */
+static void keep_resolving(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    if (pl_leader_turn_is_overdue(turn, t->since_ns))
+        release(c, t);
+    if (t->op == NULL && !pl_writer_owns(&turn->writer, t->attempt.coordinator))
+        set_state(c, t, ENDED);
+    else
+        send_resolves(c, turn, t);
+}
+
+static void hear_resolved(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t from,
+                          const struct pl_resolution *resolved)
+{
+    struct transaction *t = find(c, resolved->attempt);
+    struct pl_attempt_share *share =
+        t == NULL || t->state != RESOLVING ? NULL : pl_attempt_share(&t->attempt, resolved->partition);
+    uint64_t period_ns = DELETE_MS * PL_MS_NS;
+
+    if (share == NULL || share->is_resolved)
+        return;
+    if (!resolved->is_owner) {
+        pl_rpc_queue_doubt(c->rpcs, share->partition, from);
+        wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
+        return;
+    }
+    share->is_resolved = true;
+    for (uint32_t i = 0; i < t->attempt.share_count; i++)
+        if (!t->attempt.shares[i].is_resolved)
+            return;
+    release(c, t);
+    set_state(c, t, RESOLVED);
+    wake_at(c, t, turn->now_ns - turn->now_ns % period_ns + period_ns);
+}
+
+static struct pl_bytes key_of(const struct transaction *t, uint8_t key[PL_LOCK_RECORD_KEY_BYTES])
+{
+    return pl_lock_record_key(key, PL_KIND_COMMIT, t->attempt.coordinator, t->attempt.id);
+}
+
+static void delete_record(struct pl_coordinator *c, struct pl_leader_turn *turn, struct transaction *t)
+{
+    uint8_t key[PL_LOCK_RECORD_KEY_BYTES];
+
+    pl_buf_clear(&c->change);
+    pl_change_delete(&c->change, key_of(t, key));
+    if (!pl_writer_owns(&turn->writer, t->attempt.coordinator) ||
+        (turn->may_write(turn) && pl_buf_status(&c->change) == 0 &&
+         turn->writer.append(&turn->writer, t->attempt.coordinator, pl_buf_view(&c->change),
+                             PL_JOURNAL_SHRINK) == 0))
+        set_state(c, t, ENDED);
+    else
+        wake_at(c, t, turn->now_ns + DELETE_MS * PL_MS_NS);
+}
+
+/* A second prepare of a committed attempt has another id, and is aborted. */
+static void hear_inquiry(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t from,
+                         struct pl_resolution *inquiry)
+{
+    const struct transaction *t = find(c, inquiry->attempt);
+    const struct pl_attempt_share *share =
+        t == NULL ? NULL : pl_attempt_share(&t->attempt, inquiry->partition);
+
+    if (!pl_writer_owns(&turn->writer, inquiry->coordinator) || inquiry->prepare.term == 0 ||
+        (t != NULL && t->state < RESOLVING))
+        return;
+    inquiry->commits = share != NULL && pl_lock_id_equal(share->prepare, inquiry->prepare);
+    inquiry->time_ms = share != NULL ? t->attempt.time_ms : 0;
+    pl_resolution_send(c->rpcs, from, PL_MESSAGE_RESOLVE, inquiry, turn->newest_batch(turn));
+}
+
+/* The next leader deletes the record after the resolves. The cleanup after a handoff deletes it too, which proves nothing. */
+static bool is_record_deleted(const struct pl_coordinator *c, struct pl_snapshot *snapshot,
+                              const struct transaction *t)
+{
+    uint8_t key[PL_LOCK_RECORD_KEY_BYTES];
+    struct pl_ownership ownership;
+    struct pl_bytes value;
+
+    return pl_ownership_read(snapshot, c->rpcs->group, &ownership) == 0 &&
+           pl_ownership_epoch(&ownership, t->attempt.coordinator) != 0 &&
+           pl_snapshot_get(snapshot, key_of(t, key), &value) == PL_ENOTFOUND;
+}
+
+/* Once the operation's batch is through, only this hold is left. */
+static void watch_orphan(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    if (t->op->reply.rc == 0 && !pl_leader_turn_is_overdue(turn, t->since_ns) &&
+        (t->op->holds > 0 || !is_record_deleted(c, turn->writer.view->snapshot, t))) {
+        wake_at(c, t, turn->now_ns + RETRY_MS * PL_MS_NS);
+        return;
+    }
+    release(c, t);
+    set_state(c, t, ENDED);
+}
+
+/* ---- deciding ----------------------------------------------------------------------------------------- */
+
+static bool has_writes(const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].name != PL_OP_GET && op->children[i].name != PL_OP_CONDITION_CHECK)
+            return true;
+    return false;
+}
+
+static void commit(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    uint64_t now_ms = (uint64_t)pl_clock_wall_ms(turn->writer.clock);
+    struct pl_operation *op = t->op;
+    int rc;
+
+    t->attempt.time_ms = now_ms > t->attempt.time_ms ? now_ms : t->attempt.time_ms;
+    pl_buf_clear(&c->change);
+    if (has_writes(op))
+        pl_attempt_put_record(&t->attempt, t->token_hash, &c->change);
+    rc = pl_buf_status(&c->change);
+    if (rc == 0)
+        rc = c->callbacks.commit(c->callbacks.state, op, pl_buf_view(&c->change));
+    if (rc != 0 || !has_writes(op)) {
+        conclude(c, t, rc);
+        return;
+    }
+    end_reservation(c, t);
+    set_state(c, t, RESOLVING);
+    t->since_ns = turn->now_ns;
+    op->holds++;
+    c->callbacks.answer(c->callbacks.state, op, 0);
+    t->attempt.repeats = 0;
+    send_resolves(c, turn, t);
+}
+
+static void decide(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    struct pl_attempt *attempt = &t->attempt;
+
+    if (attempt->reserves) {
+        t->op->plan.commit->history.reservation = attempt->id;
+        t->op->reply.rc = PL_ECONFLICT;
+        t->op->reply.why = NULL;
+        release(c, t);
+        set_state(c, t, RESERVED);
+        wake_at(c, t, turn->now_ns + RESERVE_MS * PL_MS_NS);
+    } else if (attempt->failure != 0) {
+        conclude(c, t,
+                 c->callbacks.refuse(c->callbacks.state, t->op, attempt->failure, attempt->out_of_time));
+    } else {
+        commit(c, turn, t);
+    }
+}
+
+/* ---- preparing ---------------------------------------------------------------------------------------- */
+
+static bool may_write(const struct pl_leader_turn *turn)
+{
+    return !turn->is_blocked && turn->may_write(turn);
+}
+
+static void keep_preparing(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t,
+                           bool again)
+{
+    int rc = pl_attempt_prepare(&t->attempt, c->rpcs, turn, t->op, again);
+
+    if (rc == PL_EMOVED)
+        pause_before_retry(c, t, turn->now_ns);
+    else if (rc != 0)
+        conclude(c, t, c->callbacks.refuse(c->callbacks.state, t->op, rc, false));
+    else if (!pl_attempt_is_answered(&t->attempt))
+        wake_at(c, t, turn->now_ns + REPEAT_MS * PL_MS_NS);
+    else if (may_write(turn))
+        decide(c, turn, t);
+    else
+        wake_at(c, t, turn->now_ns + 1);
+}
+
+/* A committed one counts until its resolves, so that the repetition's client finds the writes. */
+static const struct transaction *find_twin(const struct pl_coordinator *c, const struct transaction *t)
+{
+    for (size_t i = 0; t->token_hash != 0 && c->tokens[t->token_hash % TOKEN_SLOTS] > 1 && i < BUCKETS; i++)
+        for (const struct transaction *other = c->buckets[i]; other != NULL; other = other->next)
+            if (other->token_hash == t->token_hash &&
+                (other->state == RESOLVING || other->attempt.id.counter < t->attempt.id.counter))
+                return other;
+    return NULL;
+}
+
+static void begin_attempt(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    int rc = t->attempt.reserves ? 0 : c->callbacks.check(c->callbacks.state, t->op);
+
+    if (rc == 0)
+        rc = pl_attempt_plan(&t->attempt, c->rpcs, turn, t->op);
+    if (rc != 0) {
+        conclude(c, t, rc);
+        return;
+    }
+    c->stats.attempts++;
+    c->stats.retries += t->attempt.id.retry > 0;
+    t->attempt.id.retry++;
+    set_state(c, t, PREPARING);
+    keep_preparing(c, turn, t, false);
+}
+
+static void end_rest(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    const struct transaction *twin = find_twin(c, t);
+
+    if (!pl_leader_turn_is_overdue(turn, t->since_ns) && t->attempt.id.retry < UINT16_MAX) {
+        if (twin == NULL && may_write(turn))
+            begin_attempt(c, turn, t);
+        else
+            wake_at(c, t, turn->now_ns + (twin == NULL ? 1 : RETRY_MS * PL_MS_NS));
+    } else if (twin == NULL || turn->is_stopping) {
+        time_out(c, t, turn);
+    } else if (twin->state == RESOLVING && c->callbacks.check(c->callbacks.state, t->op) == 1) {
+        conclude(c, t, 0);
+    } else {
+        fail(c, t, PL_EINPROGRESS);
+    }
+}
+
+/* From the function's second run on, its next one gets a reservation, so that it does not starve. */
+static void hear_conflict(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t)
+{
+    const struct pl_commit *commit = t->op->plan.commit;
+
+    if (commit == NULL || commit->history.conflicts == 0) {
+        fail(c, t, PL_ECONFLICT);
+        return;
+    }
+    end_reservation(c, t);
+    t->attempt.reserves = true;
+    rest(c, t, turn->now_ns);
+}
+
+static void hear_death(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct transaction *t,
+                       uint16_t part)
+{
+    for (uint32_t i = 0; i < t->attempt.share_count; i++)
+        if (t->attempt.shares[i].part == part)
+            t->attempt.first = 1U + t->attempt.shares[i].partition;
+    end_reservation(c, t); /* the older request may be waiting for it */
+    rest(c, t, turn->now_ns);
+}
+
+static void hear_prepared(struct pl_coordinator *c, const struct pl_leader_turn *turn,
+                          const struct pl_prepared *prepared)
+{
+    struct transaction *t = find(c, prepared->attempt);
+
+    if (t == NULL || t->state != PREPARING || prepared->part >= t->attempt.part_count ||
+        t->attempt.parts[prepared->part].state != PL_PART_SENT)
+        return;
+    if (prepared->result == PL_PREPARED_MOVED)
+        pl_rpc_queue_doubt(c->rpcs, prepared->partition, t->attempt.parts[prepared->part].group);
+    if (prepared->result == PL_PREPARED_DIED) {
+        hear_death(c, turn, t, prepared->part);
+    } else if (prepared->result == PL_PREPARED_MOVED || prepared->result == PL_PREPARED_RETRY) {
+        pause_before_retry(c, t, turn->now_ns);
+    } else {
+        pl_attempt_take_answer(&t->attempt, prepared, t->op);
+        if (t->attempt.failure == PL_ECONFLICT)
+            hear_conflict(c, turn, t);
+        else
+            keep_preparing(c, turn, t, false);
+    }
+}
+
+/* ---- the interface ------------------------------------------------------------------------------------ */
+
+struct pl_priority pl_coordinator_next_priority(struct pl_coordinator *c, const struct pl_clock *clock)
+{
+    return (struct pl_priority){ (uint64_t)pl_clock_wall_ms(clock), ++c->counter << 16 | c->rpcs->group };
+}
+
+static uint64_t token_hash_of(const struct pl_operation *op)
+{
+    bool has_token =
+        (op->name == PL_OP_TRANSACT_WRITE || op->name == PL_OP_CALL) && op->asked.token.data != NULL;
+
+    return has_token ? pl_key_hash(op->asked.token) | UINT64_C(1) << 63 : 0;
+}
+
+bool pl_coordinator_has_token(const struct pl_coordinator *c, const struct pl_operation *op)
+{
+    uint64_t hash = token_hash_of(op);
+
+    return hash != 0 && c->tokens[hash % TOKEN_SLOTS] > 0;
+}
+
+int pl_coordinator_begin(struct pl_coordinator *c, struct pl_leader_turn *turn, struct pl_operation *op)
+{
+    struct pl_commit *commit = op->plan.commit;
+    struct pl_priority priority = pl_coordinator_next_priority(c, turn->writer.clock);
+    struct pl_lock_id id = { .group = c->rpcs->group, .term = turn->term, .counter = c->counter };
+    struct transaction *t = c->count < TRANSACTIONS_MAX ? add(c, id, op->plan.partition, turn->now_ns) : NULL;
+
+    if (t == NULL)
+        return c->count < TRANSACTIONS_MAX ? PL_ENOMEM : PL_EOVERLOAD;
+    if (commit != NULL && commit->history.priority.serial == 0)
+        commit->history.priority = priority;
+    t->op = op;
+    t->attempt.priority = commit != NULL ? commit->history.priority : priority;
+    t->attempt.has_reservation = commit != NULL && find(c, commit->history.reservation) != NULL;
+    c->stats.operations++;
+    set_token(c, t, token_hash_of(op));
+    end_rest(c, turn, t);
+    return 0;
+}
+
+void pl_coordinator_hear(struct pl_coordinator *c, struct pl_leader_turn *turn, uint16_t from,
+                         enum pl_group_message_kind kind, struct pl_bytes body)
+{
+    struct pl_resolution resolution;
+    struct pl_prepared prepared;
+
+    if (kind == PL_MESSAGE_PREPARED) {
+        if (pl_prepared_read(body, turn->writer.partition_count, &prepared))
+            hear_prepared(c, turn, &prepared);
+    } else if (pl_resolution_read(body, kind, turn->writer.partition_count, &resolution)) {
+        if (kind == PL_MESSAGE_RESOLVED)
+            hear_resolved(c, turn, from, &resolution);
+        else
+            hear_inquiry(c, turn, from, &resolution);
+    }
+}
+
+static void advance(struct pl_coordinator *c, struct pl_leader_turn *turn, struct transaction *t)
+{
+    switch (t->state) {
+    case RESTING:
+        end_rest(c, turn, t);
+        break;
+    case PREPARING:
+        if (pl_leader_turn_is_overdue(turn, t->since_ns))
+            time_out(c, t, turn);
+        else
+            keep_preparing(c, turn, t, true);
+        break;
+    case RESERVED:
+        pl_attempt_abort(&t->attempt, c->rpcs);
+        set_state(c, t, ENDED);
+        break;
+    case RESOLVING:
+        keep_resolving(c, turn, t);
+        break;
+    case RESOLVED:
+        delete_record(c, turn, t);
+        break;
+    case ORPHANED:
+        watch_orphan(c, turn, t);
+        break;
+    case ENDED:
+        break;
+    }
+}
+
+void pl_coordinator_step(struct pl_coordinator *c, struct pl_leader_turn *turn)
+{
+    if (c->count == 0 || (turn->now_ns < c->due_ns && !turn->is_stopping))
+        return;
+    c->due_ns = turn->now_ns + REPEAT_MS * PL_MS_NS;
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (struct transaction **at = &c->buckets[i], *t; (t = *at) != NULL;) {
+            if (t->due_ns <= turn->now_ns || (turn->is_stopping && t->op != NULL))
+                advance(c, turn, t);
+            if (t->state == ENDED) {
+                free_first(c, at);
+                continue;
+            }
+            wake_at(c, t, t->due_ns);
+            at = &t->next;
+        }
+}
+
+/* ---- partitions and leadership ------------------------------------------------------------------------ */
+
+/* The partition may have come back while this leader was still resolving its transaction. */
+static int load_record(struct pl_coordinator *c, const struct pl_leader_turn *turn, struct pl_bytes key,
+                       struct pl_bytes value)
+{
+    struct pl_commit_record record;
+    struct transaction *t;
+    int rc = pl_commit_record_read(key, value, &record);
+
+    if (rc != 0 || find(c, record.attempt) != NULL)
+        return rc;
+    t = add(c, record.attempt, record.partition, turn->now_ns);
+    if (t == NULL)
+        return PL_ENOMEM;
+    rc = pl_attempt_restore(&t->attempt, &record, turn->writer.partition_count);
+    set_token(c, t, record.token_hash);
+    set_state(c, t, rc == 0 ? RESOLVING : ENDED);
+    return rc;
+}
+
+int pl_coordinator_load(struct pl_coordinator *c, const struct pl_leader_turn *turn, uint16_t partition)
+{
+    struct pl_keyspace space = { PL_KIND_COMMIT, 0, turn->writer.partition_count };
+    struct pl_snapshot *snapshot = turn->writer.view->snapshot;
+    struct pl_bytes key, value;
+    struct pl_key first;
+    int rc;
+
+    pl_key_partition_start(&first, &space, partition, 0);
+    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
+        rc = load_record(c, turn, key, value);
+        if (rc == 0)
+            rc = pl_snapshot_next(snapshot, &key, &value);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+void pl_coordinator_end_reservations(struct pl_coordinator *c)
+{
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next)
+            if (t->state == RESERVED)
+                wake_at(c, t, 0);
+            else if (t->attempt.reserves && t->state < RESERVED)
+                fail(c, t, PL_ECONFLICT);
+}
+
+void pl_coordinator_drop(struct pl_coordinator *c, uint16_t partition)
+{
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next)
+            if (t->attempt.coordinator == partition && (t->state == RESTING || t->state == PREPARING))
+                fail(c, t, PL_EMOVED);
+}
+
+/* A commit that was in flight may be lost, so the next leadership begins from the stored records alone. */
+void pl_coordinator_lose_lead(struct pl_coordinator *c)
+{
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (struct transaction *t = c->buckets[i]; t != NULL; t = t->next) {
+            if (t->state == RESTING || t->state == PREPARING)
+                fail(c, t, PL_ENOTLEADER);
+            set_state(c, t, t->op != NULL ? ORPHANED : ENDED);
+            wake_at(c, t, 0);
+        }
+}

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/two_phase/holds.h"
+
+#include "base/deadline.h"
+#include "engine/catalog/catalog.h"
+#include "engine/records/change.h"
+
+#include <stdlib.h>
+
+enum { INQUIRE_MS = 50, OLD_MS = 1000 };
+
+struct pl_hold {
+    struct pl_hold *next;
+    struct pl_lock_request *request;
+    struct pl_lock_id attempt, prepare;
+    uint16_t partition, coordinator;
+    uint32_t inquiries;
+    uint64_t since_ns; /* of the prepare, or of the last inquiry */
+    uint64_t batch;    /* that has released it */
+};
+
+static size_t bucket_of(struct pl_lock_id attempt)
+{
+    return (attempt.counter + attempt.group * UINT64_C(101)) % PL_HOLD_BUCKETS;
+}
+
+bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt)
+{
+    const struct pl_hold *hold = holds->buckets[bucket_of(attempt)];
+
+    while (hold != NULL && !pl_lock_id_equal(hold->attempt, attempt))
+        hold = hold->next;
+    return hold != NULL;
+}
+
+/* ---- adding and releasing ----------------------------------------------------------------------------- */
+
+static int add(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_bytes key,
+               struct pl_bytes value)
+{
+    struct pl_lock_record record;
+    struct pl_lock_request *request;
+    struct pl_hold *hold;
+
+    if (pl_lock_record_read(key, value, &record) != 0 || record.coordinator >= turn->writer.partition_count)
+        return PL_ECORRUPT;
+    request = pl_lock_request_new(record.keys, record.priority);
+    hold = request == NULL ? NULL : malloc(sizeof *hold);
+    if (hold == NULL) {
+        free(request);
+        return PL_ENOMEM;
+    }
+    *hold = (struct pl_hold){ .next = holds->buckets[bucket_of(record.attempt)],
+                              .request = request,
+                              .attempt = record.attempt,
+                              .prepare = record.prepare,
+                              .partition = record.partition,
+                              .coordinator = record.coordinator,
+                              .since_ns = turn->now_ns };
+    holds->buckets[bucket_of(record.attempt)] = hold;
+    holds->count++;
+    holds->has_changed = request->is_held = true;
+    pl_lock_table_add(holds->locks, request);
+    return 0;
+}
+
+static void release(struct pl_holds *holds, struct pl_hold **at, uint64_t batch)
+{
+    struct pl_hold *hold = *at;
+
+    *at = hold->next;
+    hold->next = holds->released;
+    hold->batch = batch;
+    holds->released = hold;
+    holds->count--;
+    holds->has_changed = true;
+    pl_lock_table_remove(holds->locks, hold->request);
+}
+
+static void free_released(struct pl_holds *holds, uint64_t applied_batch)
+{
+    for (struct pl_hold **at = &holds->released, *hold; (hold = *at) != NULL;) {
+        if (hold->batch > applied_batch) {
+            at = &hold->next;
+            continue;
+        }
+        *at = hold->next;
+        pl_lock_table_admit_readers(holds->locks, hold->request);
+        free(hold->request);
+        free(hold);
+    }
+}
+
+int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uint16_t partition)
+{
+    struct pl_keyspace space = { PL_KIND_LOCK, 0, turn->writer.partition_count };
+    struct pl_snapshot *snapshot = turn->writer.view->snapshot;
+    struct pl_bytes key, value;
+    struct pl_key first;
+    int rc;
+
+    pl_key_partition_start(&first, &space, partition, 0);
+    rc = pl_snapshot_seek(snapshot, pl_key_view(&first), &key, &value);
+    while (rc == 0 && pl_key_in_partition(key, &space, partition)) {
+        rc = add(holds, turn, key, value);
+        if (rc == 0)
+            rc = pl_snapshot_next(snapshot, &key, &value);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* All records of one prepare are in one bucket, with the newest first. */
+int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes change, bool grows)
+{
+    struct pl_bytes rest = change;
+    struct pl_effect effect = { 0 };
+    struct pl_lock_record last;
+    uint32_t before = holds->count;
+    int rc = 0;
+
+    while (rc == 0 && pl_change_take(&rest, &effect) == 1)
+        rc = add(holds, turn, effect.key, effect.value);
+    if (holds->count == before || pl_lock_record_read(effect.key, effect.value, &last) != 0)
+        return rc;
+    if (rc == 0)
+        rc = turn->writer.append(&turn->writer, last.partition, change,
+                                 grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK);
+    while (rc != 0 && holds->count > before)
+        release(holds, &holds->buckets[bucket_of(last.attempt)], 0);
+    return rc;
+}
+
+void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch)
+{
+    for (size_t i = 0; i < PL_HOLD_BUCKETS && holds->count > 0; i++)
+        for (struct pl_hold **at = &holds->buckets[i]; *at != NULL;)
+            if ((*at)->partition == partition)
+                release(holds, at, batch);
+            else
+                at = &(*at)->next;
+}
+
+void pl_holds_clear(struct pl_holds *holds)
+{
+    for (size_t i = 0; i < PL_HOLD_BUCKETS && holds->count > 0; i++)
+        while (holds->buckets[i] != NULL)
+            release(holds, &holds->buckets[i], 0);
+    free_released(holds, UINT64_MAX);
+}
+
+/* ---- resolving ---------------------------------------------------------------------------------------- */
+
+static bool has_puts(struct pl_bytes intents)
+{
+    struct pl_fields in = { .rest = intents };
+    struct pl_intent intent;
+
+    while (pl_intent_take(&in, &intent))
+        if (intent.has_item)
+            return true;
+    return false;
+}
+
+/* Puts wait for disk space, with their locks. In the journal's reserve they would leave nothing for deletes. */
+static int write_intents(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes key,
+                         uint64_t commit_ms, bool *is_complete)
+{
+    struct pl_writer *writer = &turn->writer;
+    struct pl_buf *change = &holds->transact->change;
+    struct pl_lock_record record;
+    struct pl_bytes value;
+    bool grows;
+    int rc = pl_write_view_get(writer->view, key, &value);
+
+    if (rc != 0 || pl_lock_record_read(key, value, &record) != 0)
+        return rc != 0 ? rc : PL_ECORRUPT;
+    grows = has_puts(record.intents);
+    rc = grows ? turn->space_error : 0;
+    if (rc == 0)
+        rc = pl_transact_resolve(holds->transact, writer->evaluator, &record.intents, commit_ms,
+                                 writer->catalog->tables, writer->script);
+    if (rc != 0)
+        return rc;
+    *is_complete = record.intents.len == 0;
+    if (*is_complete)
+        pl_change_delete(change, key);
+    else
+        pl_lock_record_put(change, &record, writer->partition_count);
+    rc = pl_buf_status(change);
+    return rc != 0 ? rc
+                   : writer->append(writer, record.partition, pl_buf_view(change),
+                                    grows ? PL_JOURNAL_GROW : PL_JOURNAL_SHRINK);
+}
+
+static int delete_record(struct pl_leader_turn *turn, uint16_t partition, struct pl_bytes key)
+{
+    struct pl_buf *change = &turn->writer.evaluator->change;
+
+    pl_buf_clear(change);
+    pl_change_delete(change, key);
+    if (pl_buf_status(change) != 0)
+        return PL_ENOMEM;
+    return turn->writer.append(&turn->writer, partition, pl_buf_view(change), PL_JOURNAL_SHRINK);
+}
+
+/* False: the hold stays. */
+static bool resolve(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_hold **at,
+                    const struct pl_resolution *resolution)
+{
+    uint8_t bytes[PL_LOCK_RECORD_KEY_BYTES];
+    struct pl_bytes key = pl_lock_record_key(bytes, PL_KIND_LOCK, (*at)->partition, (*at)->prepare);
+    bool is_complete = !resolution->commits;
+    int rc = resolution->commits ? write_intents(holds, turn, key, resolution->time_ms, &is_complete)
+                                 : delete_record(turn, (*at)->partition, key);
+
+    if (rc != 0 || !is_complete)
+        return false;
+    release(holds, at, turn->newest_batch(turn));
+    return true;
+}
+
+/* The answer to a commit waits for the index entries of its writes. */
+struct answer {
+    struct pl_outbox_waiter waiter;
+    struct pl_rpc_queue *rpcs;
+    struct pl_resolution resolution;
+    uint16_t to;
+    uint64_t term, batch;
+};
+
+static void send_answer(struct pl_outbox_waiter *waiter, const struct pl_leader_turn *turn)
+{
+    struct answer *answer = pl_container_of(waiter, struct answer, waiter);
+
+    if (turn != NULL && turn->term == answer->term)
+        pl_resolution_send(answer->rpcs, answer->to, PL_MESSAGE_RESOLVED, &answer->resolution, answer->batch);
+    free(answer);
+}
+
+static void answer_commit(struct pl_holds *holds, const struct pl_leader_turn *turn, uint16_t to,
+                          const struct pl_resolution *resolution)
+{
+    struct answer *answer = malloc(sizeof *answer);
+
+    if (answer == NULL)
+        return;
+    *answer = (struct answer){ .waiter.done = send_answer,
+                               .rpcs = holds->rpcs,
+                               .resolution = *resolution,
+                               .to = to,
+                               .term = turn->term,
+                               .batch = turn->newest_batch(turn) };
+    answer->resolution.is_owner = pl_writer_owns(&turn->writer, resolution->partition);
+    if (!pl_outbox_await(holds->outbox, &answer->waiter, turn->now_ns))
+        send_answer(&answer->waiter, turn);
+}
+
+static bool is_meant(const struct pl_hold *hold, const struct pl_resolution *resolution)
+{
+    if (!pl_lock_id_equal(hold->attempt, resolution->attempt))
+        return false;
+    if (resolution->prepare.term == 0)
+        return !resolution->commits;
+    return hold->partition == resolution->partition && pl_lock_id_equal(hold->prepare, resolution->prepare);
+}
+
+void pl_holds_resolve(struct pl_holds *holds, struct pl_leader_turn *turn, uint16_t from,
+                      const struct pl_resolution *resolution)
+{
+    bool was_held = false;
+
+    pl_outbox_begin(holds->outbox);
+    for (struct pl_hold **at = &holds->buckets[bucket_of(resolution->attempt)]; *at != NULL;) {
+        if (!is_meant(*at, resolution))
+            at = &(*at)->next;
+        else if (resolve(holds, turn, at, resolution))
+            was_held = true;
+        else
+            return;
+    }
+    if (!resolution->commits)
+        return;
+    if (!was_held)
+        pl_outbox_touch(holds->outbox,
+                        resolution->partition); /* the first RESOLVE's entries may still be queued */
+    answer_commit(holds, turn, from, resolution);
+}
+
+/* ---- inquiries ---------------------------------------------------------------------------------------- */
+
+static void inquire(struct pl_holds *holds, const struct pl_leader_turn *turn, struct pl_hold *hold)
+{
+    struct pl_resolution inquiry = { .attempt = hold->attempt,
+                                     .partition = hold->partition,
+                                     .prepare = hold->prepare,
+                                     .coordinator = hold->coordinator };
+    uint16_t group = pl_rpc_queue_owner(holds->rpcs, turn->writer.epochs, hold->coordinator);
+
+    if (!pl_deadline_passed(turn->now_ns, hold->since_ns, hold->request->is_awaited ? INQUIRE_MS : OLD_MS))
+        return;
+    hold->since_ns = turn->now_ns;
+    pl_resolution_send(holds->rpcs, group, PL_MESSAGE_INQUIRE, &inquiry, 0);
+    if (hold->inquiries++ > 0)
+        pl_rpc_queue_doubt(holds->rpcs, hold->coordinator, group);
+}
+
+void pl_holds_step(struct pl_holds *holds, const struct pl_leader_turn *turn)
+{
+    free_released(holds, turn->applied_batch);
+    if (holds->count == 0 || turn->now_ns < holds->inquire_ns)
+        return;
+    holds->inquire_ns = turn->now_ns + INQUIRE_MS * PL_MS_NS;
+    for (size_t i = 0; i < PL_HOLD_BUCKETS; i++)
+        for (struct pl_hold *hold = holds->buckets[i]; hold != NULL; hold = hold->next)
+            inquire(holds, turn, hold);
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TRANSACTION_HOLDS_H
+#define PL_TRANSACTION_HOLDS_H
+
+#include "engine/execute/lock_table.h"
+#include "engine/execute/transact.h"
+#include "engine/outbox/sender.h"
+#include "engine/two_phase/messages.h"
+
+/**
+ * A participant's LOCK records in memory, from the prepare to the resolve. A *hold* is one record with its locks. Locks never
+ * expire: the participant asks the coordinator about those that are old, or that others wait for. Only participant.c uses this.
+ */
+enum { PL_HOLD_BUCKETS = 1024 };
+
+struct pl_hold;
+
+/** Set the first four fields, and zero the rest. */
+struct pl_holds {
+    struct pl_lock_table *locks;
+    struct pl_rpc_queue *rpcs;
+    struct pl_outbox *outbox;
+    struct pl_transact *transact;
+
+    uint32_t count;
+    bool has_changed; /* so waiters must look again. The participant clears it */
+    uint64_t inquire_ns;
+    struct pl_hold *released; /* readers still wait for these, until their batch is applied */
+    struct pl_hold *buckets[PL_HOLD_BUCKETS];
+};
+
+/** Add those that are applied in a partition. After a failure, drop the partition. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+int pl_holds_load(struct pl_holds *holds, const struct pl_leader_turn *turn, uint16_t partition);
+
+/** Append a change of LOCK records, and add them. A failure changes nothing. */
+int pl_holds_append(struct pl_holds *holds, struct pl_leader_turn *turn, struct pl_bytes change, bool grows);
+
+/** Forget a partition's. Readers go on when `batch` is applied. */
+void pl_holds_drop(struct pl_holds *holds, uint16_t partition, uint64_t batch);
+
+/** Forget all, at once. */
+void pl_holds_clear(struct pl_holds *holds);
+
+bool pl_holds_has(const struct pl_holds *holds, struct pl_lock_id attempt);
+
+/** Carry out a RESOLVE from group `from`, and answer a commit. After a failure the coordinator sends it again. */
+void pl_holds_resolve(struct pl_holds *holds, struct pl_leader_turn *turn, uint16_t from,
+                      const struct pl_resolution *resolution);
+
+/** In each turn of a leader. */
+void pl_holds_step(struct pl_holds *holds, const struct pl_leader_turn *turn);
+
+#endif

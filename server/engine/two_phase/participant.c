@@ -1,0 +1,490 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/two_phase/participant.h"
+
+#include "base/deadline.h"
+#include "engine/catalog/catalog.h"
+#include "engine/records/history.h"
+#include "engine/two_phase/holds.h"
+#include "model/wire.h"
+
+#include <stdlib.h>
+
+enum {
+    WAITERS_MAX = 4096,
+    LOOK_MS = 50,
+    LOCK_BYTES_MAX =
+        16 << 20, /* of one prepare's records: a resolve may have to write them again, with effects */
+};
+
+struct waiter {
+    struct waiter *next;
+    struct pl_lock_request *request;
+    uint64_t since_ns;
+    struct pl_operation *op; /* NULL: it has a prepare instead */
+    uint16_t from;
+    struct pl_prepare_message prepare[];
+};
+
+struct pl_participant {
+    struct pl_participant_options options;
+    struct waiter *waiters; /* the oldest priority first */
+    uint32_t waiter_count;
+    uint64_t waits, prepares;
+    uint64_t look_ns;
+    struct pl_buf keys, intents, change; /* scratch */
+    struct pl_holds holds;
+};
+
+struct pl_participant *pl_participant_new(const struct pl_participant_options *options)
+{
+    struct pl_participant *participant = calloc(1, sizeof *participant);
+
+    if (participant == NULL)
+        return NULL;
+    participant->options = *options;
+    participant->holds.locks = options->locks;
+    participant->holds.rpcs = options->rpcs;
+    participant->holds.outbox = options->outbox;
+    participant->holds.transact = options->transact;
+    return participant;
+}
+
+struct pl_participant_stats pl_participant_stats(const struct pl_participant *participant)
+{
+    const struct pl_holds *holds = &participant->holds;
+
+    return (struct pl_participant_stats){
+        .locks = holds->count,
+        .waiters = participant->waiter_count,
+        .waits = participant->waits,
+        .is_idle = holds->count == 0 && holds->released == NULL && participant->waiters == NULL,
+    };
+}
+
+/* ---- the queue ---------------------------------------------------------------------------------------- */
+
+static void free_waiter(struct waiter *waiter)
+{
+    if (waiter->op == NULL)
+        pl_operation_deinit(&waiter->prepare->op);
+    free(waiter->request);
+    free(waiter);
+}
+
+/* One that passes others may be the reason for them to die. */
+static void enqueue(struct pl_participant *participant, struct waiter *waiter)
+{
+    struct waiter **at = &participant->waiters;
+
+    while (*at != NULL && !pl_priority_is_older(waiter->request->priority, (*at)->request->priority))
+        at = &(*at)->next;
+    waiter->next = *at;
+    *at = waiter;
+    participant->holds.has_changed = participant->holds.has_changed || waiter->next != NULL;
+    participant->waiter_count++;
+    participant->waits++;
+    pl_lock_table_add(participant->options.locks, waiter->request);
+}
+
+static struct waiter *dequeue(struct pl_participant *participant, struct waiter **at)
+{
+    struct waiter *waiter = *at;
+
+    *at = waiter->next;
+    participant->waiter_count--;
+    pl_lock_table_remove(participant->options.locks, waiter->request);
+    return waiter;
+}
+
+/* Leaves the operation's keys in `participant->keys`. NULL: no memory. */
+static struct pl_lock_request *request_of(struct pl_participant *participant, const struct pl_operation *op,
+                                          enum pl_lock_mode read_mode, struct pl_priority priority)
+{
+    pl_buf_clear(&participant->keys);
+    pl_lock_keys_of(op, read_mode, &participant->keys);
+    if (pl_buf_status(&participant->keys) != 0)
+        return NULL;
+    return pl_lock_request_new(pl_buf_view(&participant->keys), priority);
+}
+
+int pl_participant_admit(struct pl_participant *participant, struct pl_operation *op,
+                         struct pl_priority priority, uint64_t now_ns)
+{
+    struct pl_lock_request *request = request_of(participant, op, PL_LOCK_READ, priority);
+    struct waiter *waiter;
+
+    if (request == NULL)
+        return PL_ENOMEM;
+    request->holds_nothing = true;
+    request->is_plain_read = op->name == PL_OP_GET || op->name == PL_OP_QUERY;
+    if (pl_lock_table_check(participant->options.locks, request) == PL_LOCK_FREE) {
+        free(request);
+        return 0;
+    }
+    waiter = participant->waiter_count < WAITERS_MAX ? malloc(sizeof *waiter) : NULL;
+    if (waiter == NULL) {
+        free(request);
+        return participant->waiter_count < WAITERS_MAX ? PL_ENOMEM : PL_EOVERLOAD;
+    }
+    *waiter = (struct waiter){ .request = request, .since_ns = now_ns, .op = op };
+    enqueue(participant, waiter);
+    return 1;
+}
+
+/* ---- a prepare ---------------------------------------------------------------------------------------- */
+
+static void answer(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                   const struct waiter *waiter, struct pl_prepared prepared)
+{
+    struct pl_rpc_queue *rpcs = participant->options.rpcs;
+    bool was_evaluated = prepared.result == PL_PREPARED_LOCKED || prepared.result == PL_PREPARED_REFUSED;
+
+    prepared.attempt = waiter->prepare->attempt;
+    prepared.part = waiter->prepare->part;
+    prepared.time_ms = (uint64_t)pl_history_clock_now(&turn->writer.evaluator->history, turn->writer.clock);
+    pl_prepared_write(&prepared, &rpcs->message);
+    if (was_evaluated)
+        pl_wire_write_reply(&waiter->prepare->op, &rpcs->message);
+    /* RETRY must not overtake the answer to an earlier copy of the same prepare. */
+    pl_rpc_queue_send(rpcs, waiter->from, PL_MESSAGE_PREPARED,
+                      was_evaluated || prepared.result == PL_PREPARED_RETRY ? turn->newest_batch(turn) : 0);
+}
+
+static bool grows(const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].name == PL_OP_PUT || op->children[i].name == PL_OP_UPDATE)
+            return true;
+    return false;
+}
+
+static bool deletes_into_history(const struct pl_operation *op)
+{
+    for (uint32_t i = 0; i < op->child_count; i++)
+        if (op->children[i].name == PL_OP_DELETE && op->children[i].plan.table->history.id != 0)
+            return true;
+    return false;
+}
+
+static int evaluate(struct pl_participant *participant, struct pl_leader_turn *turn,
+                    struct pl_prepare_message *prepare)
+{
+    struct pl_writer *writer = &turn->writer;
+    struct pl_operation *op = &prepare->op;
+    int rc;
+
+    pl_buf_clear(&participant->intents);
+    if (prepare->purpose == PL_PREPARE_RESERVATION)
+        return 0;
+    rc = pl_read_set_validate(prepare->commit.reads, prepare->commit.seed, writer->view);
+    if (rc == 0 && grows(op))
+        rc = turn->space_error;
+    if (rc == 0 && turn->space_error == PL_EFULL && deletes_into_history(op))
+        rc = pl_history_refuse_delete(pl_operation_why(op));
+    if (rc != 0)
+        return rc;
+    writer->evaluator->intents = &participant->intents;
+    rc = op->name == PL_OP_TRANSACT_GET
+             ? pl_transact_get(writer->evaluator, op)
+             : pl_transact_write(participant->options.transact, writer->evaluator, op, writer->script);
+    writer->evaluator->intents = NULL;
+    return rc;
+}
+
+static uint16_t partition_of(const struct pl_leader_turn *turn, const struct pl_lock *lock)
+{
+    return pl_key_partition(lock->key.pk_hash, turn->writer.partition_count);
+}
+
+static bool is_first_of_partition(const struct pl_leader_turn *turn, const struct pl_lock *lock)
+{
+    const struct pl_lock *first = lock->request->locks;
+
+    while (partition_of(turn, first) != partition_of(turn, lock))
+        first++;
+    return first == lock;
+}
+
+/* One change has a record for each partition, so all are locked or none. */
+static int store_locks(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
+                       struct pl_lock_id id)
+{
+    const struct pl_lock_request *request = waiter->request;
+    struct pl_prepare_message *prepare = waiter->prepare;
+    struct pl_buf *keys = &participant->keys, *change = &participant->change;
+    struct pl_lock_record record = { .coordinator = prepare->coordinator,
+                                     .prepare = id,
+                                     .attempt = prepare->attempt,
+                                     .priority = prepare->priority,
+                                     .intents = pl_buf_view(&participant->intents) };
+
+    pl_buf_clear(keys);
+    pl_buf_clear(change);
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++)
+        pl_lock_key_put(keys, lock->key);
+    record.keys = pl_buf_view(keys);
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        record.partition = partition_of(turn, lock);
+        if (is_first_of_partition(turn, lock))
+            pl_lock_record_put(change, &record, turn->writer.partition_count);
+    }
+    if (pl_buf_status(keys) != 0 || pl_buf_status(change) != 0)
+        return PL_ENOMEM;
+    if (change->len > LOCK_BYTES_MAX)
+        return pl_operation_refuse(
+            &prepare->op, PL_ELIMIT,
+            "the transaction writes more than %d MB of items in one group: change fewer items",
+            LOCK_BYTES_MAX >> 20);
+    return pl_holds_append(&participant->holds, turn, pl_buf_view(change),
+                           grows(&prepare->op) || deletes_into_history(&prepare->op));
+}
+
+/* While it waited, a partition may have left, or the catalog changed. */
+static bool answer_if_stale(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                            const struct waiter *waiter)
+{
+    const struct pl_lock_request *request = waiter->request;
+
+    for (const struct pl_lock *lock = request->locks; lock < request->locks + request->count; lock++) {
+        if (pl_writer_owns(&turn->writer, partition_of(turn, lock)))
+            continue;
+        answer(participant, turn, waiter,
+               (struct pl_prepared){ .result = PL_PREPARED_MOVED, .partition = partition_of(turn, lock) });
+        return true;
+    }
+    if (waiter->prepare->catalog_version == turn->writer.catalog->tables->catalog_version)
+        return false;
+    answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_RETRY });
+    return true;
+}
+
+static void run_prepare(struct pl_participant *participant, struct pl_leader_turn *turn,
+                        struct waiter *waiter)
+{
+    struct pl_prepared prepared = { .prepare = { .group = participant->options.rpcs->group,
+                                                 .term = turn->term,
+                                                 .counter = ++participant->prepares } };
+    struct pl_operation *op = &waiter->prepare->op;
+    int rc = evaluate(participant, turn, waiter->prepare);
+
+    prepared.out_of_time = rc == PL_ECANCELLED && participant->options.transact->out_of_time;
+    if (rc == PL_ECANCELLED) {
+        /* The reasons of all groups must be of one moment, so its items stay locked until the abort. */
+        pl_buf_clear(&participant->intents);
+        (void)store_locks(participant, turn, waiter, prepared.prepare);
+    }
+    op->reply.rc = rc != 0 ? rc : store_locks(participant, turn, waiter, prepared.prepare);
+    prepared.result = op->reply.rc == 0 ? PL_PREPARED_LOCKED : PL_PREPARED_REFUSED;
+    answer(participant, turn, waiter, prepared);
+    if (participant->change.capacity > LOCK_BYTES_MAX / 16) {
+        pl_buf_deinit(&participant->change);
+        pl_buf_deinit(&participant->intents);
+    }
+}
+
+static struct waiter **find_prepare(struct pl_participant *participant, struct pl_lock_id attempt)
+{
+    struct waiter **at = &participant->waiters;
+
+    while (*at != NULL && ((*at)->op != NULL || !pl_lock_id_equal((*at)->prepare->attempt, attempt)))
+        at = &(*at)->next;
+    return at;
+}
+
+/* True if it waits. */
+static bool begin_prepare(struct pl_participant *participant, struct pl_leader_turn *turn,
+                          struct waiter *waiter)
+{
+    struct pl_prepare_message *prepare = waiter->prepare;
+    enum pl_lock_verdict verdict;
+
+    waiter->request = request_of(participant, &prepare->op,
+                                 prepare->purpose == PL_PREPARE_RESERVATION ? PL_LOCK_RESERVE : PL_LOCK_READ,
+                                 prepare->priority);
+    if (waiter->request == NULL || answer_if_stale(participant, turn, waiter))
+        return false;
+    waiter->request->holds_nothing = prepare->holds_nothing;
+    verdict = pl_lock_table_check(participant->options.locks, waiter->request);
+    if (verdict == PL_LOCK_FREE && !turn->is_blocked) {
+        run_prepare(participant, turn, waiter);
+        return false;
+    }
+    if (verdict == PL_LOCK_DIE || participant->waiter_count == WAITERS_MAX) {
+        answer(
+            participant, turn, waiter,
+            (struct pl_prepared){ .result = verdict == PL_LOCK_DIE ? PL_PREPARED_DIED : PL_PREPARED_RETRY });
+        return false;
+    }
+    enqueue(participant, waiter);
+    participant->holds.has_changed = participant->holds.has_changed || turn->is_blocked;
+    return true;
+}
+
+static void hear_prepare(struct pl_participant *participant, struct pl_leader_turn *turn, uint16_t from,
+                         struct pl_bytes body)
+{
+    struct waiter *waiter = calloc(1, sizeof *waiter + sizeof waiter->prepare[0]);
+    int rc;
+
+    if (waiter == NULL)
+        return;
+    waiter->from = from;
+    waiter->since_ns = turn->now_ns;
+    rc = pl_prepare_message_read(body, turn->writer.catalog->tables, turn->writer.partition_count,
+                                 waiter->prepare);
+    if (rc == PL_EMOVED || (rc == 0 && pl_holds_has(&participant->holds, waiter->prepare->attempt)))
+        answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_RETRY });
+    else if (rc == 0 && *find_prepare(participant, waiter->prepare->attempt) == NULL &&
+             begin_prepare(participant, turn, waiter))
+        return;
+    free_waiter(waiter);
+}
+
+static void hear_resolve(struct pl_participant *participant, struct pl_leader_turn *turn, uint16_t from,
+                         struct pl_bytes body)
+{
+    struct pl_resolution resolution;
+    struct waiter **at;
+
+    if (!pl_resolution_read(body, PL_MESSAGE_RESOLVE, turn->writer.partition_count, &resolution))
+        return;
+    pl_holds_resolve(&participant->holds, turn, from, &resolution);
+    if (resolution.prepare.term != 0 || *(at = find_prepare(participant, resolution.attempt)) == NULL)
+        return;
+    free_waiter(dequeue(participant, at));
+    participant->holds.has_changed = true;
+}
+
+void pl_participant_hear(struct pl_participant *participant, struct pl_leader_turn *turn, uint16_t from,
+                         enum pl_group_message_kind kind, struct pl_bytes body)
+{
+    if (kind == PL_MESSAGE_PREPARE)
+        hear_prepare(participant, turn, from, body);
+    else
+        hear_resolve(participant, turn, from, body);
+}
+
+/* ---- a step ------------------------------------------------------------------------------------------- */
+
+static void give_up(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                    struct waiter *waiter)
+{
+    if (waiter->op == NULL)
+        answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_RETRY });
+    else if (turn->is_stopping)
+        participant->options.resume(participant->options.state, waiter->op, PL_ENOTLEADER);
+    else
+        participant->options.resume(
+            participant->options.state, waiter->op,
+            pl_operation_refuse(
+                waiter->op, PL_ECLOSED,
+                "a transaction has kept the item locked for %d s, and nothing was done: one of its "
+                "groups may have no leader, see perilune ring",
+                PL_CROSS_GROUP_WAIT_MS / 1000));
+}
+
+static void go_on(struct pl_participant *participant, struct pl_leader_turn *turn, struct waiter *waiter,
+                  enum pl_lock_verdict verdict)
+{
+    if (waiter->op != NULL)
+        participant->options.resume(participant->options.state, waiter->op, 0);
+    else if (verdict == PL_LOCK_DIE)
+        answer(participant, turn, waiter, (struct pl_prepared){ .result = PL_PREPARED_DIED });
+    else if (!answer_if_stale(participant, turn, waiter))
+        run_prepare(participant, turn, waiter);
+}
+
+/* Its function must run again in any case. On a hot item it would time out behind those that have reserved it. */
+static bool has_stale_reads(const struct pl_leader_turn *turn, const struct waiter *waiter)
+{
+    const struct pl_operation *op = waiter->op;
+    const struct pl_commit *commit = NULL;
+
+    if (op == NULL && waiter->prepare->purpose == PL_PREPARE_FUNCTION)
+        commit = &waiter->prepare->commit;
+    else if (op != NULL && !waiter->request->is_plain_read)
+        commit = op->plan.commit;
+    return commit != NULL &&
+           pl_read_set_validate(commit->reads, commit->seed, turn->writer.view) == PL_ECONFLICT;
+}
+
+/* What one waiter does matters only to those behind it, so one pass is enough. */
+static void serve_waiters(struct pl_participant *participant, struct pl_leader_turn *turn)
+{
+    bool is_held_up = false;
+
+    for (struct waiter **at = &participant->waiters; *at != NULL;) {
+        enum pl_lock_verdict verdict = pl_lock_table_check(participant->options.locks, (*at)->request);
+        struct waiter *waiter = *at;
+
+        if (verdict == PL_LOCK_WAIT && has_stale_reads(turn, waiter))
+            verdict = PL_LOCK_FREE; /* to be refused */
+        if (verdict == PL_LOCK_FREE && (turn->is_blocked || !turn->may_write(turn))) {
+            is_held_up = true;
+            verdict = PL_LOCK_WAIT;
+        }
+        if (verdict == PL_LOCK_WAIT && !pl_leader_turn_is_overdue(turn, waiter->since_ns)) {
+            at = &waiter->next;
+            continue;
+        }
+        dequeue(participant, at);
+        if (verdict == PL_LOCK_WAIT)
+            give_up(participant, turn, waiter);
+        else
+            go_on(participant, turn, waiter, verdict);
+        free_waiter(waiter);
+    }
+    participant->holds.has_changed = is_held_up;
+}
+
+void pl_participant_step(struct pl_participant *participant, struct pl_leader_turn *turn)
+{
+    pl_holds_step(&participant->holds, turn);
+    if (!participant->holds.has_changed && turn->now_ns < participant->look_ns && !turn->is_stopping)
+        return;
+    participant->look_ns = turn->now_ns + LOOK_MS * PL_MS_NS;
+    serve_waiters(participant, turn);
+}
+
+/* ---- partitions and leadership ------------------------------------------------------------------------ */
+
+int pl_participant_load(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                        uint16_t partition)
+{
+    int rc = pl_holds_load(&participant->holds, turn, partition);
+
+    if (rc != 0)
+        pl_holds_drop(&participant->holds, partition, 0);
+    return rc;
+}
+
+void pl_participant_drop(struct pl_participant *participant, const struct pl_leader_turn *turn,
+                         uint16_t partition)
+{
+    pl_holds_drop(&participant->holds, partition, turn->newest_batch(turn));
+}
+
+void pl_participant_lose_lead(struct pl_participant *participant)
+{
+    while (participant->waiters != NULL) {
+        struct waiter *waiter = dequeue(participant, &participant->waiters);
+
+        if (waiter->op != NULL)
+            participant->options.resume(participant->options.state, waiter->op, PL_ENOTLEADER);
+        free_waiter(waiter);
+    }
+    pl_holds_clear(&participant->holds);
+}
+
+void pl_participant_free(struct pl_participant *participant)
+{
+    if (participant == NULL)
+        return;
+    while (participant->waiters != NULL)
+        free_waiter(dequeue(participant, &participant->waiters));
+    pl_holds_clear(&participant->holds);
+    pl_buf_deinit(&participant->keys);
+    pl_buf_deinit(&participant->intents);
+    pl_buf_deinit(&participant->change);
+    free(participant);
+}

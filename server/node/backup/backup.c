@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/backup/backup.h"
+
+#include "engine/shard/backup.h"
+#include "model/base64.h"
+#include "node/backup/backup_pace.h"
+#include "node/backup/offline_backup.h"
+#include "node/internal.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+
+enum { BACKUPS_MAX = 8 }; /* each takes one of the store's spare readers */
+
+struct pl_node_backup {
+    struct pl_node *node;
+    struct pl_host *host; /* held, so that its files stay under the snapshot; NULL: the node has no replica */
+    struct pl_attachment *attachment;
+    struct pl_attachment_job job;
+    struct pl_driver_job opening;
+    sem_t opened;
+    bool allows_follower;
+    struct pl_buf table, block;
+    struct pl_backup *source;
+    struct pl_offline_backup *offline; /* in place of `source` */
+    struct pl_backup_pace pace;
+    struct pl_node_backup_row row;
+    pl_node_backup_fn done;
+    void *state;
+};
+
+/* ---- the moment ------------------------------------------------------------------------------------- */
+
+/* On the shard's thread. A directory at rest is read as it is. */
+static void open_source(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, opening);
+    struct pl_node_backup_row *row = &backup->row;
+
+    if (backup->node->options.no_background_work || backup->allows_follower ||
+        pl_replica_is_newest(backup->host->replica))
+        row->rc = pl_backup_open(shard, pl_buf_view(&backup->table), &row->json, &backup->source, &row->why);
+    else
+        row->rc = PL_ENOTLEADER;
+    sem_post(&backup->opened);
+}
+
+static int open_offline(struct pl_node_backup *backup)
+{
+    return pl_offline_backup_open(backup->node, pl_buf_view(&backup->table), &backup->row.json,
+                                  &backup->offline, &backup->row.why);
+}
+
+static int read_manifest(struct pl_node_backup *backup)
+{
+    struct pl_node_backup_row *row = &backup->row;
+
+    if (backup->node->options.no_background_work &&
+        (backup->node->options.companion_count > 0 || atomic_load(&backup->node->routing.is_spread)))
+        return open_offline(backup);
+    if (backup->host == NULL && backup->node->options.no_background_work)
+        return pl_reason_set(&row->why, PL_EINVALID,
+                             "this node holds no replica: use another node's directory");
+    row->rc = PL_ENOTLEADER;
+    if (backup->host != NULL) {
+        pl_driver_run(backup->host->replica->driver, &backup->opening);
+        while (sem_wait(&backup->opened) != 0)
+            continue;
+    }
+    if (row->rc == PL_EMOVED && backup->node->options.no_background_work)
+        return open_offline(backup);
+    if (row->rc != PL_ENOTLEADER)
+        return row->rc;
+    if (backup->node->options.no_background_work)
+        return pl_reason_set(
+            &row->why, PL_EINVALID,
+            "this node had not finished copying its cluster's data: use another node's directory");
+    pl_node_tell_leader(backup->node, &row->why);
+    return row->rc;
+}
+
+/* ---- rows ------------------------------------------------------------------------------------------- */
+
+static int read_block(struct pl_node_backup *backup)
+{
+    struct pl_buf *json = &backup->row.json;
+    int rc = pl_backup_pace_begin(&backup->pace, backup->host->replica, &backup->row.why);
+
+    if (rc == 0)
+        rc = pl_backup_read(backup->source, &backup->block, &backup->row.last);
+    if (rc != 0)
+        return rc;
+    pl_buf_clear(json);
+    pl_buf_append_byte(json, '"');
+    pl_base64_write(json, pl_buf_view(&backup->block));
+    pl_buf_append_byte(json, '"');
+    pl_backup_pace_end(&backup->pace);
+    return pl_buf_status(json);
+}
+
+static void read_row(struct pl_attachment_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, job);
+
+    if (backup->offline != NULL)
+        backup->row.rc = pl_offline_backup_read(backup->offline, &backup->row.json, &backup->row.last);
+    else
+        backup->row.rc = backup->source == NULL ? read_manifest(backup) : read_block(backup);
+    pl_attachment_post(&job->message);
+}
+
+static void deliver_row(struct pl_attachment_job *job)
+{
+    struct pl_node_backup *backup = pl_container_of(job, struct pl_node_backup, job);
+
+    backup->done(backup->state, &backup->row);
+}
+
+int pl_node_backup_open(struct pl_attachment *attachment, struct pl_bytes table, pl_node_backup_fn done,
+                        void *state, struct pl_node_backup **out)
+{
+    struct pl_node_backup *backup = malloc(sizeof *backup);
+    int rc;
+
+    if (backup == NULL)
+        return PL_ENOMEM;
+    *backup = (struct pl_node_backup){ .node = pl_attachment_node(attachment),
+                                       .host = pl_host_hold(pl_attachment_node(attachment)),
+                                       .attachment = attachment,
+                                       .job = { .body = read_row, .done = deliver_row },
+                                       .opening.body = open_source,
+                                       .done = done,
+                                       .state = state };
+    sem_init(&backup->opened, 0, 0);
+    pl_buf_append_bytes(&backup->table, table);
+    rc = atomic_fetch_add(&backup->node->backups, 1) < BACKUPS_MAX ? pl_buf_status(&backup->table)
+                                                                   : PL_EOVERLOAD;
+    if (rc != 0) {
+        pl_node_backup_close(backup);
+        return rc;
+    }
+    *out = backup;
+    return 0;
+}
+
+void pl_node_backup_allow_follower(struct pl_node_backup *backup)
+{
+    backup->allows_follower = true;
+}
+
+int pl_node_backup_read(struct pl_node_backup *backup)
+{
+    return pl_attachment_start_job(backup->attachment, &backup->job);
+}
+
+void pl_node_backup_close(struct pl_node_backup *backup)
+{
+    if (backup == NULL)
+        return;
+    pl_backup_close(backup->source);
+    pl_offline_backup_close(backup->offline);
+    pl_host_release(backup->host);
+    atomic_fetch_sub(&backup->node->backups, 1);
+    sem_destroy(&backup->opened);
+    pl_buf_deinit(&backup->table);
+    pl_buf_deinit(&backup->block);
+    pl_buf_deinit(&backup->row.json);
+    free(backup);
+}

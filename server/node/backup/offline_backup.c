@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/backup/offline_backup.h"
+
+#include "base/fields.h"
+#include "engine/shard/applier.h"
+#include "engine/shard/backup.h"
+#include "engine/shard/backup_survey.h"
+#include "node/backup/snapshot_sum.h"
+#include "node/internal.h"
+
+#include <stdlib.h>
+
+enum { POSITION_BYTES = 2, NAMED_BYTES_MAX = 300 };
+
+struct source {
+    struct source *next;
+    struct pl_host *host; /* held */
+    struct pl_driver_job job;
+    struct pl_shard *shard;
+    struct pl_backup_log log;
+    struct pl_backup_survey survey;
+    struct pl_buf epochs;   /* not 0 for the partitions that are read here */
+    bool is_chosen;         /* for any */
+    struct pl_backup *part; /* NULL: there is nothing more to read */
+    uint16_t position;      /* see pl_backup_read_part() */
+};
+
+struct pl_offline_backup {
+    struct source *sources;
+    struct pl_buf prepares, records;
+    uint64_t chain;
+};
+
+/* ---- the replicas ------------------------------------------------------------------------------------- */
+
+/* Without threads, the shard's thread is the caller's. */
+static void take_shard(struct pl_shard *shard, struct pl_driver_job *job)
+{
+    pl_container_of(job, struct source, job)->shard = shard;
+}
+
+/* Takes `host`. */
+static int add_source(struct pl_offline_backup *backup, struct pl_host *host)
+{
+    struct source *source = malloc(sizeof *source);
+
+    if (source == NULL) {
+        pl_host_release(host);
+        return PL_ENOMEM;
+    }
+    *source = (struct source){ .next = backup->sources, .host = host, .job.body = take_shard };
+    backup->sources = source;
+    pl_driver_run(host->replica->driver, &source->job);
+    source->log = pl_backup_survey_log(source->shard);
+    return 0;
+}
+
+static int add_node(struct pl_offline_backup *backup, struct pl_node *node)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        if (rc == 0)
+            rc = add_source(backup, hosts[i]);
+        else
+            pl_host_release(hosts[i]);
+    return rc;
+}
+
+static bool is_in_group(const struct source *source, uint16_t group)
+{
+    return source->log.member_id != 0 && source->host->group == group;
+}
+
+/* Logs are compared as in an election. */
+static bool has_newest_log(const struct pl_offline_backup *backup, const struct source *source)
+{
+    const struct pl_backup_log *own = &source->log;
+
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
+        if (is_in_group(s, source->host->group) &&
+            (s->log.last_term != own->last_term ? s->log.last_term > own->last_term
+                                                : s->log.last_entry > own->last_entry))
+            return false;
+    return own->member_id != 0;
+}
+
+/*
+ * A write is acknowledged before the journal records its commit, so the newest log of each group is applied to its end. The
+ * other logs may end with entries that a later leader has replaced.
+ */
+static int add_sources(struct pl_offline_backup *backup, struct pl_node *node, struct pl_reason *why)
+{
+    int rc = add_node(backup, node);
+
+    for (uint32_t i = 0; i < node->options.companion_count && rc == 0; i++)
+        rc = add_node(backup, node->options.companions[i]);
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        if (has_newest_log(backup, s))
+            rc = pl_shard_apply_whole_log(s->shard, why);
+        if (rc == 0)
+            rc = pl_backup_survey(s->shard, &backup->prepares, &s->survey);
+    }
+    return rc;
+}
+
+/* ---- choosing copies ---------------------------------------------------------------------------------- */
+
+static bool is_newer(const struct pl_backup_survey *a, const struct pl_backup_survey *b, uint32_t partition)
+{
+    return a->ranks[partition] != b->ranks[partition] ? a->ranks[partition] > b->ranks[partition]
+                                                      : a->applied_entry > b->applied_entry;
+}
+
+/* NULL: there is no copy. */
+static const struct source *find_copy(const struct pl_offline_backup *backup, uint32_t partition)
+{
+    const struct source *best = NULL;
+
+    for (const struct source *s = backup->sources; s != NULL; s = s->next)
+        if (s->survey.ranks[partition] != 0 &&
+            (best == NULL || is_newer(&s->survey, &best->survey, partition)))
+            best = s;
+    return best;
+}
+
+/* False: there is no copy. */
+static bool choose_copy(struct pl_offline_backup *backup, uint32_t partition)
+{
+    const struct source *best = find_copy(backup, partition);
+
+    for (struct source *s = backup->sources; s != NULL; s = s->next) {
+        pl_fields_put(&s->epochs, s == best, 4);
+        s->is_chosen = s->is_chosen || s == best;
+    }
+    return best != NULL;
+}
+
+static void name_range(struct pl_buf *names, uint32_t first, uint32_t last)
+{
+    pl_buf_append_format(names, "%s%u", names->len > 0 ? ", " : "", first);
+    if (last > first)
+        pl_buf_append_format(names, "-%u", last);
+}
+
+static int choose_copies(struct pl_offline_backup *backup, const struct pl_node *node, struct pl_reason *why)
+{
+    uint32_t count = pl_node_partition_count(node), first = 0;
+    struct pl_buf names = { 0 };
+    int rc;
+
+    for (uint32_t p = 0; p <= count; p++) {
+        if (p < count && !choose_copy(backup, p))
+            continue;
+        if (first < p)
+            name_range(&names, first, p - 1);
+        first = p + 1;
+    }
+    rc = pl_buf_status(&names);
+    if (rc == 0 && names.len > 0)
+        rc = pl_reason_set(
+            why, PL_EINVALID,
+            "%s not hold every partition of the ring: no copy of %.*s%s was found. Start the nodes and "
+            "use --connect, or give perilune backup a --data for each node that is left",
+            node->options.companion_count > 0 ? "these directories do" : "this directory does",
+            names.len > NAMED_BYTES_MAX ? NAMED_BYTES_MAX : (int)names.len, names.data,
+            names.len > NAMED_BYTES_MAX ? "..." : "");
+    pl_buf_deinit(&names);
+    return rc;
+}
+
+/* ---- what may be missing ------------------------------------------------------------------------------ */
+
+/* Then every majority includes one of the sources. */
+static bool has_half_of(const struct pl_offline_backup *backup, uint16_t group, const uint16_t *voters,
+                        uint32_t count)
+{
+    uint32_t found = 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct source *s = backup->sources;
+
+        while (s != NULL && !(is_in_group(s, group) && s->log.member_id == voters[i]))
+            s = s->next;
+        found += s != NULL;
+    }
+    return 2 * found >= count;
+}
+
+static bool has_all_writes(const struct pl_offline_backup *backup, const struct source *source,
+                           uint32_t partition)
+{
+    const struct pl_members *members = &source->log.members;
+    bool is_handed_off = source->survey.ranks[partition] % 2 == 1;
+
+    return !is_handed_off && has_newest_log(backup, source) &&
+           has_half_of(backup, source->host->group, members->voters, members->voter_count) &&
+           has_half_of(backup, source->host->group, members->old_voters, members->old_voter_count);
+}
+
+int pl_offline_backup_prepare(struct pl_node *node, bool *may_lack_writes, struct pl_reason *why)
+{
+    struct pl_offline_backup *backup = calloc(1, sizeof *backup);
+    int rc = backup == NULL ? PL_ENOMEM : add_sources(backup, node, why);
+    bool is_refused = false, is_complete = true;
+
+    for (uint32_t p = 0; rc == 0 && p < pl_node_partition_count(node) && !is_refused; p++) {
+        const struct source *source = find_copy(backup, p);
+
+        is_refused = source == NULL;
+        is_complete = is_complete && !is_refused && has_all_writes(backup, source, p);
+    }
+    *may_lack_writes = !is_complete && !is_refused;
+    pl_offline_backup_close(backup);
+    return rc;
+}
+
+/* ---- opening ------------------------------------------------------------------------------------------ */
+
+/* Items may belong to any table of the newest catalog, so all parts use that one. */
+static struct pl_backup_plan make_plan(const struct pl_offline_backup *backup, struct pl_bytes table)
+{
+    struct pl_backup_plan plan = { .table = table, .prepares = pl_buf_view(&backup->prepares) };
+    const struct pl_backup_survey *newest = NULL;
+    bool do_catalogs_differ = false;
+
+    for (const struct source *s = backup->sources; s != NULL; s = s->next) {
+        if (!s->is_chosen)
+            continue;
+        plan.is_mixed = newest != NULL;
+        plan.rebuilds_indexes = plan.is_mixed || s->survey.has_queued || plan.prepares.len > 0;
+        do_catalogs_differ |= newest != NULL && s->survey.catalog_version != newest->catalog_version;
+        if (newest == NULL || s->survey.catalog_version > newest->catalog_version)
+            newest = &s->survey;
+    }
+    if (do_catalogs_differ)
+        plan.catalog = pl_buf_view(&newest->catalog);
+    return plan;
+}
+
+static int open_parts(struct pl_offline_backup *backup, struct pl_bytes table, struct pl_buf *sum,
+                      struct pl_reason *why)
+{
+    struct pl_backup_plan plan = make_plan(backup, table);
+    struct pl_buf manifest = { 0 };
+    int rc = 0;
+
+    for (struct source *s = backup->sources; s != NULL && rc == 0; s = s->next) {
+        if (!s->is_chosen)
+            continue;
+        plan.epochs = pl_buf_view(&s->epochs);
+        pl_buf_clear(&manifest);
+        rc = s->epochs.failed ? PL_ENOMEM : pl_backup_open_part(s->shard, &plan, &manifest, &s->part, why);
+        if (rc == 0)
+            rc = pl_snapshot_sum_manifest(sum, pl_buf_view(&manifest));
+    }
+    pl_buf_deinit(&manifest);
+    backup->chain = pl_snapshot_sum_chain(pl_buf_view(sum));
+    return rc;
+}
+
+int pl_offline_backup_open(struct pl_node *node, struct pl_bytes table, struct pl_buf *manifest,
+                           struct pl_offline_backup **out, struct pl_reason *why)
+{
+    struct pl_offline_backup *backup = calloc(1, sizeof *backup);
+    int rc = backup == NULL ? PL_ENOMEM : add_sources(backup, node, why);
+
+    if (rc == 0)
+        rc = choose_copies(backup, node, why);
+    if (rc == 0)
+        rc = open_parts(backup, table, manifest, why);
+    if (rc != 0) {
+        pl_offline_backup_close(backup);
+        return rc;
+    }
+    *out = backup;
+    return 0;
+}
+
+void pl_offline_backup_close(struct pl_offline_backup *backup)
+{
+    if (backup == NULL)
+        return;
+    for (struct source *source; (source = backup->sources) != NULL;) {
+        backup->sources = source->next;
+        pl_backup_close(source->part);
+        pl_backup_survey_deinit(&source->survey);
+        pl_buf_deinit(&source->epochs);
+        pl_host_release(source->host);
+        free(source);
+    }
+    pl_buf_deinit(&backup->prepares);
+    pl_buf_deinit(&backup->records);
+    free(backup);
+}
+
+/* ---- reading ------------------------------------------------------------------------------------------ */
+
+static struct source *find_next(const struct pl_offline_backup *backup)
+{
+    struct source *next = NULL;
+
+    for (struct source *s = backup->sources; s != NULL; s = s->next)
+        if (s->part != NULL && (next == NULL || s->position < next->position))
+            next = s;
+    return next;
+}
+
+int pl_offline_backup_read(struct pl_offline_backup *backup, struct pl_buf *json, bool *last)
+{
+    struct pl_bytes records = pl_str("");
+
+    for (struct source *source; records.len == 0 && (source = find_next(backup)) != NULL;) {
+        bool is_over;
+        int rc = pl_backup_read_part(source->part, &backup->records, &is_over);
+
+        if (rc != 0)
+            return rc;
+        source->position = pl_get_le16(backup->records.data);
+        records = pl_bytes(backup->records.data + POSITION_BYTES, backup->records.len - POSITION_BYTES);
+        if (is_over) {
+            pl_backup_close(source->part);
+            source->part = NULL;
+        }
+    }
+    *last = records.len == 0;
+    return pl_snapshot_sum_block(records, &backup->chain, json);
+}

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/backup/snapshot_sum.h"
+
+#include "model/base64.h"
+#include "storage/disk/backup_block.h"
+
+#include <cjson/cJSON.h>
+
+enum { FAULTS_MAX = 100 };
+
+static cJSON *member(const cJSON *json, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(json, name);
+}
+
+static cJSON *parse(struct pl_bytes text)
+{
+    return cJSON_ParseWithLength(text.data, text.len);
+}
+
+/* Unless `rc` is a failure, `json` replaces `sum`. Frees both trees. */
+static int conclude(int rc, cJSON *json, cJSON *part, struct pl_buf *sum)
+{
+    char *text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
+
+    if (text != NULL) {
+        pl_buf_clear(sum);
+        pl_buf_append_bytes(sum, pl_str(text));
+    }
+    if (rc == 0)
+        rc = text == NULL ? PL_ENOMEM : pl_buf_status(sum);
+    cJSON_free(text);
+    cJSON_Delete(json);
+    cJSON_Delete(part);
+    return rc;
+}
+
+static int add_number(cJSON *sum, const cJSON *part, const char *name)
+{
+    cJSON *to = member(sum, name), *from = member(part, name);
+
+    if (!cJSON_IsNumber(to) || !cJSON_IsNumber(from))
+        return PL_EIO;
+    cJSON_SetNumberHelper(to, to->valuedouble + from->valuedouble);
+    return 0;
+}
+
+/* ---- manifests ---------------------------------------------------------------------------------------- */
+
+/* Equal catalogs list their tables in the same order. */
+static int add_tables(const cJSON *sum, const cJSON *part)
+{
+    int rc = 0;
+
+    if (!cJSON_IsArray(sum) || !cJSON_IsArray(part) || cJSON_GetArraySize(sum) != cJSON_GetArraySize(part))
+        return PL_EIO;
+    for (cJSON *to = sum->child, *from = part->child; to != NULL && from != NULL && rc == 0;
+         to = to->next, from = from->next)
+        rc = cJSON_Compare(member(to, "id"), member(from, "id"), true) ? add_number(to, from, "items")
+                                                                       : PL_EIO;
+    return rc;
+}
+
+int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest)
+{
+    cJSON *json, *part;
+
+    if (sum->len == 0) {
+        pl_buf_append_bytes(sum, manifest);
+        return pl_buf_status(sum);
+    }
+    json = parse(pl_buf_view(sum));
+    part = parse(manifest);
+    return conclude(add_tables(member(json, "tables"), member(part, "tables")), json, part, sum);
+}
+
+/* ---- reports ------------------------------------------------------------------------------------------ */
+
+static int move_member(cJSON *to, cJSON *from, const char *name)
+{
+    cJSON *moved = cJSON_DetachItemFromObjectCaseSensitive(from, name);
+
+    if (cJSON_AddItemToObject(to, name, moved))
+        return 0;
+    cJSON_Delete(moved);
+    return PL_ENOMEM;
+}
+
+static int add_faults(cJSON *sum, uint16_t group, const cJSON *part)
+{
+    if (!cJSON_IsArray(sum) || !cJSON_IsArray(part))
+        return PL_EIO;
+    for (const cJSON *fault = part->child; fault != NULL && cJSON_GetArraySize(sum) < FAULTS_MAX;
+         fault = fault->next) {
+        struct pl_reason named;
+
+        if (!cJSON_IsString(fault))
+            return PL_EIO;
+        pl_reason_set(&named, 0, "g%u: %s", group, fault->valuestring);
+        if (!cJSON_AddItemToArray(sum, cJSON_CreateString(named.text)))
+            return PL_ENOMEM;
+    }
+    return 0;
+}
+
+static bool is_u32(const cJSON *json)
+{
+    return json->valuedouble >= 0 && json->valuedouble <= UINT32_MAX;
+}
+
+/* Equal catalogs list their indexes in the same order. */
+static int add_index_sums(cJSON *sum, cJSON *part)
+{
+    cJSON *to = member(sum, "index_sums"), *from = member(part, "index_sums");
+
+    if (to == NULL || from == NULL)
+        return to != NULL ? PL_EIO : from == NULL ? 0 : move_member(sum, part, "index_sums");
+    for (to = to->child, from = from->child; to != NULL && from != NULL; to = to->next, from = from->next)
+        for (cJSON *a = to->child, *b = from->child; a != NULL && b != NULL; a = a->next, b = b->next) {
+            if (!is_u32(a) || !is_u32(b))
+                return PL_EIO;
+            cJSON_SetNumberHelper(a, (uint32_t)a->valuedouble + (uint32_t)b->valuedouble);
+        }
+    return to == NULL && from == NULL ? 0 : PL_EIO;
+}
+
+/* Each group counts all tables, so that number is not summed. */
+static int add_report(cJSON *sum, uint16_t group, cJSON *part)
+{
+    cJSON *ok = member(sum, "ok"), *tables = member(sum, "tables");
+    int rc = ok == NULL || tables == NULL ? PL_EIO
+                                          : add_faults(member(sum, "faults"), group, member(part, "faults"));
+
+    if (rc != 0)
+        return rc;
+    if (!cJSON_IsTrue(member(part, "ok")))
+        ok->type = cJSON_False;
+    if (cJSON_GetNumberValue(member(part, "tables")) > tables->valuedouble)
+        cJSON_SetNumberHelper(tables, cJSON_GetNumberValue(member(part, "tables")));
+    for (const cJSON *each = sum->child; each != NULL && rc == 0; each = each->next)
+        if (cJSON_IsNumber(each) && each != tables)
+            rc = add_number(sum, part, each->string);
+    if (rc == 0 && member(part, "skipped") != NULL && member(sum, "skipped") == NULL)
+        rc = move_member(sum, part, "skipped");
+    return rc != 0 ? rc : add_index_sums(sum, part);
+}
+
+int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes report)
+{
+    static const char nothing[] = "{\"ok\":true,\"tables\":0,\"items\":0,\"index_entries\":0,\"expiries\":0,"
+                                  "\"stream_records\":0,\"size_bytes\":0,\"locks\":0,\"commits\":0,"
+                                  "\"queued_entries\":0,\"fault_count\":0,\"faults\":[]}";
+    cJSON *json = parse(sum->len == 0 ? pl_str(nothing) : pl_buf_view(sum)), *part = parse(report);
+
+    return conclude(add_report(json, group, part), json, part, sum);
+}
+
+static int add_difference(cJSON *report, const char *index, uint32_t partition)
+{
+    cJSON *count = member(report, "fault_count"), *faults = member(report, "faults");
+    struct pl_reason fault;
+
+    member(report, "ok")->type = cJSON_False;
+    cJSON_SetNumberHelper(count, count->valuedouble + 1);
+    pl_reason_set(&fault, 0, "%s: the entries in partition %u differ from their items", index, partition);
+    if (cJSON_GetArraySize(faults) >= FAULTS_MAX)
+        return 0;
+    return cJSON_AddItemToArray(faults, cJSON_CreateString(fault.text)) ? 0 : PL_ENOMEM;
+}
+
+int pl_snapshot_sum_compare_indexes(struct pl_buf *sum)
+{
+    cJSON *json = parse(pl_buf_view(sum)),
+          *sums = cJSON_DetachItemFromObjectCaseSensitive(json, "index_sums");
+    int rc = json == NULL ? PL_ENOMEM : 0;
+
+    for (const cJSON *index = cJSON_IsObject(sums) ? sums->child : NULL; index != NULL; index = index->next) {
+        uint32_t partition = 0;
+
+        for (const cJSON *each = index->child; each != NULL && rc == 0; each = each->next, partition++)
+            rc = each->valuedouble == 0 ? 0 : add_difference(json, index->string, partition);
+    }
+    return conclude(rc, json, sums, sum);
+}
+
+/* ---- blocks ------------------------------------------------------------------------------------------- */
+
+uint64_t pl_snapshot_sum_chain(struct pl_bytes manifest)
+{
+    return pl_backup_chain_begin(manifest);
+}
+
+int pl_snapshot_sum_block(struct pl_bytes records, uint64_t *chain, struct pl_buf *json)
+{
+    static const char header[PL_BACKUP_HEADER_BYTES];
+    struct pl_buf block = { 0 };
+    int rc;
+
+    pl_buf_append(&block, header, sizeof header);
+    pl_buf_append_bytes(&block, records);
+    rc = pl_buf_status(&block);
+    if (rc == 0) {
+        pl_backup_block_seal(&block, chain);
+        pl_buf_clear(json);
+        pl_buf_append_byte(json, '"');
+        pl_base64_write(json, pl_buf_view(&block));
+        pl_buf_append_byte(json, '"');
+    }
+    pl_buf_deinit(&block);
+    return rc != 0 ? rc : pl_buf_status(json);
+}

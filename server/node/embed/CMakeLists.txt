@@ -1,0 +1,4 @@
+add_library(pl_node_embed STATIC
+  given_clock.c
+  perilune.c)
+target_link_libraries(pl_node_embed PUBLIC pl_node_backup)

@@ -1,0 +1,7 @@
+add_library(pl_node_procedure STATIC
+  call.c
+  fetch.c
+  run_lock.c
+  runner.c
+  write_buffer.c)
+target_link_libraries(pl_node_procedure PUBLIC pl_engine_execute)

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/procedure/call.h"
+
+#include "base/feature.h"
+
+#include <xxhash.h>
+
+/* The digest covers the request and not the writes, which may differ from run to run. */
+static int prepare_token(struct pl_operation *op, uint32_t partition_count)
+{
+    struct pl_bytes name = op->asked.procedure, args = op->asked.item.bytes;
+    XXH128_hash_t hash = XXH3_128bits_withSeed(args.data, args.len, XXH3_64bits(name.data, name.len));
+
+    op->plan.digest = (struct pl_digest){ .high = hash.high64, .low = hash.low64 };
+    op->plan.partition = pl_key_partition(pl_key_hash(op->asked.token), partition_count);
+    return pl_transaction_check_token(op->asked.token, pl_operation_why(op));
+}
+
+int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count)
+{
+    struct pl_procedure_call *call = pl_arena_zalloc(&op->arena, 1, sizeof *call);
+
+    if (call == NULL)
+        return PL_ENOMEM;
+    op->plan.commit = &call->commit;
+    if (op->asked.item.bytes.len > PL_TRANSACTION_BYTES_MAX)
+        return pl_operation_refuse(op, PL_EINVALID, "the arguments of a procedure cannot exceed 4 MB");
+    return op->asked.token.data != NULL ? prepare_token(op, partition_count) : 0;
+}
+
+static int call_function(struct pl_operation *op, struct pl_script *script, const struct pl_db_callbacks *db,
+                         struct pl_buf *scratch, struct pl_reason *why)
+{
+    struct pl_routine_call arguments = { .args = op->asked.item, .arena = &op->arena, .buf = scratch };
+    struct pl_bytes name = pl_bytes_shortened(op->asked.procedure, PL_TABLE_NAME_MAX), bytes;
+    const struct pl_routine *routine =
+        script == NULL ? NULL : pl_script_find_routine(script, PL_ROUTINE_PROCEDURE, name);
+    struct pl_value *result = &pl_procedure_call_of(op)->result;
+    int rc;
+
+    if (routine == NULL)
+        return pl_reason_set(why, PL_ENOTFOUND, "no module defines a procedure named %.*s", (int)name.len,
+                             name.data);
+    pl_buf_clear(scratch);
+    rc = pl_script_call_routine(script, routine, &arguments, db, why);
+    if (rc != 0)
+        return rc;
+    bytes = pl_arena_copy(&op->arena, arguments.result.whole);
+    if (bytes.data == NULL)
+        return PL_ENOMEM;
+    op->reply.result = pl_value_take(&bytes, result) ? result : NULL;
+    return 0;
+}
+
+int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct pl_runner *runner,
+                     struct pl_buf *scratch)
+{
+    struct pl_runner_options options = { .arena = &op->arena,
+                                         .actor = op->asked.actor,
+                                         .cascade_depth = op->asked.cascade_depth,
+                                         .conflicts = pl_procedure_call_of(op)->conflicts,
+                                         .history = &op->plan.commit->history,
+                                         .strict = true,
+                                         .fails_on_error = true };
+    struct pl_db_callbacks db = pl_runner_begin(runner, &options);
+    struct pl_reason why;
+    int rc;
+
+    why.text[0] = '\0';
+    rc = pl_runner_outcome(runner, call_function(op, script, &db, scratch, &why), &why);
+    if (runner->failure != 0 && rc != PL_EREJECTED) /* a refusal is meant for the client */
+        pl_script_redact(script, &why);
+    if (rc == 0 && op->asked.token.data != NULL)
+        op->features |= PL_FEATURE_PROCEDURES;
+    else if (rc == 0 && runner->buffer.count > 0)
+        op->plan.partition = runner->buffer.writes[0].plan.partition;
+    return pl_runner_hand_over(runner, op, rc, &why);
+}
+
+bool pl_procedure_retry(struct pl_operation *op)
+{
+    for (; op->child_count > 0; op->child_count--)
+        pl_operation_deinit(&op->children[op->child_count - 1]);
+    op->reply = (struct pl_reply){ 0 };
+    if (++pl_procedure_call_of(op)->conflicts < PL_RUNNER_CONFLICTS_MAX)
+        return true;
+    op->reply.rc = pl_operation_refuse(
+        op, PL_ECONFLICT, "the procedure conflicted with other writes %d times, and wrote nothing",
+        PL_RUNNER_CONFLICTS_MAX);
+    return false;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROCEDURE_CALL_H
+#define PL_PROCEDURE_CALL_H
+
+#include "engine/script/script.h"
+#include "node/procedure/runner.h"
+
+/**
+ * One CALL of a procedure. The client's own operation carries the commit, so no worker waits for the disk:
+ *
+ *     client's thread: prepare ─▸ worker: run ─▸ shard: token, validation, writes ─▸ client's thread
+ *                                    ▴                                                     │
+ *                                    └───────────────── retry, after a conflict ───────────┘
+ *
+ * Errors and refusals go to the shard too. There they are validated, and a known token replaces them with the
+ * first result.
+ */
+struct pl_procedure_call {
+    struct pl_commit commit;
+    struct pl_value result;
+    uint32_t conflicts;
+    uint64_t deadline_ns; /* for the queue: a run does not begin after it */
+};
+
+/** Check the request, and give it its state in its own arena. PL_EINVALID, PL_ENOMEM. */
+int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count);
+
+static inline struct pl_procedure_call *pl_procedure_call_of(const struct pl_operation *op)
+{
+    return pl_container_of(op->plan.commit, struct pl_procedure_call, commit);
+}
+
+/**
+ * Run the procedure once. `script` may be NULL, and `scratch` is any buffer. With 0 the caller submits `op` to
+ * the shard; the only error is PL_ENOMEM. Either way the caller then ends the runner's run.
+ */
+int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct pl_runner *runner,
+                     struct pl_buf *scratch);
+
+/** `op` has come back with PL_ECONFLICT. True: it is ready to run again. False: it has its final reply. */
+bool pl_procedure_retry(struct pl_operation *op);
+
+#endif

@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/procedure/runner.h"
+
+#include "engine/execute/prepare.h"
+#include "engine/execute/prepare_transaction.h"
+#include "node/procedure/fetch.h"
+#include "node/procedure/run_lock.h"
+
+enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
+
+void pl_runner_deinit(struct pl_runner *runner)
+{
+    pl_write_buffer_deinit(&runner->buffer);
+    pl_arena_deinit(&runner->arena);
+    pl_buf_deinit(&runner->reads.entries);
+}
+
+/* With several groups, a reservation (engine/execute/commit.h) does the work of the run lock. */
+static bool is_spread(const struct pl_runner *runner)
+{
+    return runner->executor->is_spread(runner->executor);
+}
+
+/* ---- failures --------------------------------------------------------------------------------------- */
+
+bool pl_runner_is_transient(int rc)
+{
+    return rc == PL_ENOMEM || rc == PL_EFULL || rc == PL_EIO || rc == PL_EREADONLY || rc == PL_EOVERLOAD ||
+           rc == PL_ETHROUGHPUT || rc == PL_ECONFLICT || rc == PL_ECLOSED || rc == PL_ENOTFOUND ||
+           rc == PL_ENOTLEADER || rc == PL_EMOVED || rc == PL_EREGION;
+}
+
+/* A cancelled transaction has the cause only in the replies of its children. */
+static int cause_of(const struct pl_operation *request, int rc)
+{
+    return rc == PL_ECANCELLED ? pl_commit_find_refused(request, rc)->reply.rc : rc;
+}
+
+static void fail_run(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
+{
+    struct pl_runner *runner = state;
+
+    if (runner->failure == 0)
+        runner->failure =
+            pl_commit_explain(pl_commit_find_refused(request, rc), site, cause_of(request, rc), &runner->why);
+}
+
+static int exceed_limit(struct pl_runner *runner, struct pl_operation *request, const char *limit)
+{
+    runner->exceeds_limit = true;
+    return pl_operation_refuse(request, PL_ELIMIT, "%s", limit);
+}
+
+static int check_read_set(struct pl_runner *runner, struct pl_operation *request)
+{
+    if (runner->reads.item_count > PL_READ_SET_ITEMS_MAX)
+        return exceed_limit(runner, request, "a transaction can read at most 1000 items");
+    if (runner->reads.size_bytes > PL_TRANSACTION_BYTES_MAX)
+        return exceed_limit(runner, request, "a transaction can read at most 4 MB");
+    return pl_buf_status(&runner->reads.entries);
+}
+
+/* ---- dry runs --------------------------------------------------------------------------------------- */
+
+/* A failure of the dry run itself, such as a refused earlier write, fails the run. */
+static int dry_run(struct pl_runner *runner, struct pl_operation *request, struct pl_item *images)
+{
+    struct pl_operation op, *writes[PL_TRANSACTION_CHILDREN_MAX];
+    struct pl_dry_run asked = {
+        .writes = writes, .request = request, .images = images, .read_set = &runner->reads
+    };
+    struct pl_commit commit = { .dry_run = &asked };
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(request, &count);
+    int rc;
+
+    /* The parts name different items, so no write is found twice. */
+    for (uint32_t i = 0; i < count; i++)
+        asked.write_count +=
+            pl_write_buffer_find(&runner->buffer, &parts[i].plan.place, writes + asked.write_count);
+    pl_operation_init(&op, PL_OP_DRY_RUN);
+    op.plan.commit = &commit;
+    op.plan.partition = parts[0].plan.partition;
+    rc = is_spread(runner) ? pl_fetch_stored(runner->executor, &op) : 0;
+    if (rc == 0)
+        rc = pl_executor_run(runner->executor, &op);
+    if (rc != 0)
+        runner->failure = pl_reason_set(&runner->why, rc, "%s", pl_reply_sentence(&op.reply));
+    /* A dry run leaves out the writes of other items, which might have made room in a full collection. */
+    runner->exceeds_limit =
+        commit.exceeds_limit || (runner->buffer.count > asked.write_count &&
+                                 (rc != 0 ? rc : cause_of(request, request->reply.rc)) == PL_ECOLLECTION);
+    pl_operation_deinit(&op);
+    if (rc == 0)
+        rc = check_read_set(runner, request);
+    return rc != 0 ? rc : request->reply.rc;
+}
+
+/* ---- writes ----------------------------------------------------------------------------------------- */
+
+static int flush(struct pl_runner *runner)
+{
+    if (runner->buffer.count > 0)
+        runner->failure = runner->options.flush(runner->options.state, &runner->why);
+    return runner->failure;
+}
+
+static int make_room(struct pl_runner *runner, struct pl_operation *request, const struct pl_operation *write,
+                     const struct pl_item *image)
+{
+    bool has_room = pl_write_buffer_has_room(&runner->buffer, write, image);
+
+    if (runner->options.flush != NULL)
+        return has_room && pl_write_buffer_find(&runner->buffer, &write->plan.place, NULL) == 0
+                   ? 0
+                   : flush(runner);
+    if (has_room)
+        return 0;
+    return exceed_limit(runner, request,
+                        runner->buffer.count == PL_TRANSACTION_CHILDREN_MAX
+                            ? "a transaction can make at most 100 writes"
+                            : "a transaction can write at most 4 MB");
+}
+
+static int buffer_write(struct pl_runner *runner, struct pl_operation *request, struct pl_operation *write,
+                        const struct pl_item *image, struct pl_call_site site)
+{
+    struct pl_arena *arena = runner->options.arena != NULL ? runner->options.arena : &runner->arena;
+    int rc = make_room(runner, request, write, image);
+
+    pl_request_set_actor(write, runner->options.actor, runner->options.cascade_depth);
+    return rc != 0 ? rc : pl_write_buffer_add(&runner->buffer, arena, write, image, site);
+}
+
+static int prepare_write(struct pl_runner *runner, struct pl_operation *request)
+{
+    const struct pl_tables *tables = runner->executor->tables(runner->executor);
+    uint32_t partition_count = runner->executor->partition_count;
+
+    if (request->name == PL_OP_BATCH_WRITE)
+        return pl_prepare_batch(request, tables, partition_count);
+    if (request->name != PL_OP_TRANSACT_WRITE)
+        return pl_prepare(request, tables, partition_count);
+    if (request->asked.token.data != NULL)
+        return exceed_limit(runner, request, "db:transact cannot have a token inside another transaction");
+    return pl_prepare_transaction(request, tables, partition_count);
+}
+
+/* Such an update would be buffered as a delete, which in a global table would also delete another region's insert. */
+static bool creates_nothing(const struct pl_operation *write, struct pl_item image)
+{
+    return write->name == PL_OP_UPDATE && image.bytes.data == NULL && write->plan.table->global != NULL;
+}
+
+static int run_write(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+{
+    struct pl_item images[PL_TRANSACTION_CHILDREN_MAX];
+    bool is_blind = pl_write_is_blind(request);
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(request, &count);
+    int rc = prepare_write(runner, request);
+
+    if (rc == 0 && !is_blind)
+        rc = dry_run(runner, request, images);
+    if (rc == PL_ECANCELLED && request->name == PL_OP_BATCH_WRITE) {
+        request->reply.why = pl_commit_find_refused(request, rc)->reply.why;
+        return cause_of(request, rc);
+    }
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        if (parts[i].name != PL_OP_CONDITION_CHECK && (is_blind || !creates_nothing(&parts[i], images[i])))
+            rc = buffer_write(runner, request, &parts[i], is_blind ? NULL : &images[i], site);
+    return rc;
+}
+
+/* ---- reads ------------------------------------------------------------------------------------------ */
+
+/* The ordinary read checks and charges the request, also when a dry run then replaces its result. */
+static int run_get(struct pl_runner *runner, struct pl_operation *get)
+{
+    bool reads_at_shard = runner->options.conflicts > 0 && !is_spread(runner);
+    int rc;
+
+    if (!reads_at_shard)
+        get->plan.read_set = &runner->reads;
+    rc = pl_executor_run(runner->executor, get);
+    if (rc != 0)
+        return rc;
+    if (reads_at_shard || pl_write_buffer_find(&runner->buffer, &get->plan.place, NULL) > 0)
+        return dry_run(runner, get, NULL);
+    return check_read_set(runner, get);
+}
+
+static int run_gets(struct pl_runner *runner, struct pl_operation *request)
+{
+    pl_row_fn row = request->row;
+    int rc;
+
+    request->row = NULL;
+    rc = pl_executor_run(runner->executor, request);
+    if (rc == 0)
+        rc = dry_run(runner, request, NULL);
+    if (rc == 0 && request->reply.unprocessed > 0 && runner->options.fails_on_error)
+        rc = PL_ETHROUGHPUT; /* the unprocessed items would look absent */
+    for (uint32_t i = 0; i < request->child_count && rc == 0 && request->name == PL_OP_BATCH_GET; i++)
+        if (request->children[i].reply.has_item)
+            rc = row(&request->children[i], request->children[i].reply.item);
+    return rc;
+}
+
+static bool can_be_validated(struct pl_runner *runner, const struct pl_operation *walk)
+{
+    const struct pl_table *table =
+        pl_tables_find(runner->executor->tables(runner->executor), walk->asked.table_name);
+    const struct pl_index *index = table == NULL ? NULL : pl_table_index(table, walk->asked.walk.index_name);
+
+    return walk->name == PL_OP_QUERY && (index == NULL || !index->global);
+}
+
+static bool would_see(const struct pl_operation *walk, const struct pl_operation *write)
+{
+    const struct pl_index *index = walk->plan.index;
+
+    if (write->plan.table->id != walk->plan.table->id)
+        return false;
+    if (walk->name == PL_OP_SCAN || (index != NULL && index->global))
+        return true;
+    if (index != NULL || walk->plan.read_set == NULL)
+        return pl_bytes_equal(write->plan.pk, walk->plan.pk);
+    return pl_read_set_last_range_contains(walk->plan.read_set, write->plan.place.key);
+}
+
+/* A query sees only applied writes. An empty commit returns when all commits before it are applied. */
+static int wait_for_earlier_commits(struct pl_runner *runner)
+{
+    struct pl_commit nothing = { 0 };
+    struct pl_operation op;
+    int rc;
+
+    if (runner->options.conflicts < EXCLUSIVE_AFTER_CONFLICTS || runner->has_waited || is_spread(runner))
+        return 0;
+    runner->has_waited = true;
+    pl_operation_init(&op, PL_OP_COMMIT);
+    op.plan.commit = &nothing;
+    rc = pl_executor_run(runner->executor, &op);
+    pl_operation_deinit(&op);
+    return rc;
+}
+
+static int run_walk(struct pl_runner *runner, struct pl_operation *walk, struct pl_call_site site)
+{
+    int rc = wait_for_earlier_commits(runner);
+
+    if (!walk->asked.unvalidated && can_be_validated(runner, walk))
+        walk->plan.read_set = &runner->reads;
+    if (rc == 0)
+        rc = pl_executor_run(runner->executor, walk);
+    if (rc == 0)
+        rc = check_read_set(runner, walk);
+    for (uint32_t i = 0; i < runner->buffer.count && rc == 0; i++)
+        if (would_see(walk, &runner->buffer.writes[i]))
+            rc = exceed_limit(runner, walk,
+                              "a query, scan or count cannot see the transaction's own writes: run it before "
+                              "them, or use db:get");
+    if (rc == 0 && runner->options.strict && walk->plan.read_set == NULL && !walk->asked.unvalidated) {
+        pl_operation_refuse(
+            walk, 0,
+            "a procedure that writes cannot rely on a scan, a table's count or a global index, because "
+            "concurrent writes to them are not detected: use db:get, or pass unvalidated = true");
+        pl_commit_explain(walk, site, PL_EINVALID, &runner->unvalidated);
+    }
+    return rc;
+}
+
+/* ---- requests --------------------------------------------------------------------------------------- */
+
+static int run_by_itself(struct pl_runner *runner, struct pl_operation *request)
+{
+    int rc = flush(runner);
+
+    pl_request_set_actor(request, runner->options.actor, runner->options.cascade_depth);
+    return rc != 0 ? rc : pl_executor_run(runner->executor, request);
+}
+
+static int dispatch(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+{
+    if (runner->options.flush != NULL && !pl_write_is_blind(request) && request->name != PL_OP_CALL)
+        return run_by_itself(runner, request);
+    switch (request->name) {
+    case PL_OP_GET:
+        return run_get(runner, request);
+    case PL_OP_BATCH_GET:
+    case PL_OP_TRANSACT_GET:
+        return run_gets(runner, request);
+    case PL_OP_QUERY:
+    case PL_OP_SCAN:
+        return run_walk(runner, request, site);
+    case PL_OP_PUT:
+    case PL_OP_UPDATE:
+    case PL_OP_DELETE:
+    case PL_OP_BATCH_WRITE:
+    case PL_OP_TRANSACT_WRITE:
+        return run_write(runner, request, site);
+    default:
+        pl_operation_refuse(
+            request, PL_EINVALID, "%s",
+            request->name == PL_OP_CALL
+                ? "db:call is not allowed inside a transaction: call the Lua function directly"
+                : "only items can be read and written inside a transaction");
+        fail_run(runner, request, PL_EINVALID, site);
+        return PL_EINVALID;
+    }
+}
+
+/* A function could mistake these errors for an absent item or a failed condition, so they fail its run. */
+static void note_error(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
+{
+    struct pl_runner *runner = state;
+    int cause = cause_of(request, rc);
+    bool is_refusal = cause == PL_ECONDITION || cause == PL_EREJECTED;
+
+    if (runner->exceeds_limit || cause == PL_ENOTLEADER || cause == PL_EMOVED || cause == PL_EUNSURE ||
+        cause == PL_ENOMEM || cause == PL_EREGION || (runner->options.fails_on_error && !is_refusal))
+        fail_run(runner, request, rc, site);
+    else if (pl_runner_is_transient(cause))
+        runner->transient_error = cause;
+}
+
+static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
+{
+    struct pl_runner *runner = state;
+    int rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
+
+    request->reply.rc = rc;
+    if (rc == 0)
+        return 0;
+    note_error(runner, request, rc, site);
+    if (runner->failure == 0)
+        return rc;
+    runner->aborted = true;
+    request->reply.has_item = false;
+    return pl_operation_fail(request, runner->failure, &runner->why);
+}
+
+/* ---- the beginning and the end ---------------------------------------------------------------------- */
+
+struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options)
+{
+    struct pl_executor *executor = runner->executor;
+
+    runner->options = *options;
+    runner->exceeds_limit = runner->aborted = runner->has_waited = false;
+    runner->failure = runner->transient_error = 0;
+    runner->unvalidated.text[0] = '\0';
+    runner->reads.seed = runner->reads.seed != 0 ? runner->reads.seed + 1 : pl_random_next(&executor->random);
+    if (executor->run_lock != NULL && options->flush == NULL && !is_spread(runner))
+        runner->lock_generation =
+            pl_run_lock_acquire(executor->run_lock, options->conflicts >= EXCLUSIVE_AFTER_CONFLICTS);
+    return (struct pl_db_callbacks){ .run = run_request,
+                                     .refused = fail_run,
+                                     .failed = note_error,
+                                     .state = runner,
+                                     .aborted = &runner->aborted };
+}
+
+int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why)
+{
+    if (pl_buf_status(&runner->reads.entries) != 0) {
+        pl_read_set_clear(&runner->reads); /* its last entry is incomplete */
+        return pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    }
+    if (runner->failure != 0)
+        return pl_reason_set(why, runner->failure, "%s", runner->why.text);
+    if (rc == 0 && runner->buffer.count > 0 && runner->unvalidated.text[0] != '\0')
+        return pl_reason_set(why, PL_EINVALID, "%s", runner->unvalidated.text);
+    /* A function that fails in assert(db:get(..)) because it was throttled is not at fault. */
+    return (rc == PL_ESCRIPT || rc == PL_EREJECTED) && runner->transient_error != 0 ? runner->transient_error
+                                                                                    : rc;
+}
+
+static void unlock(struct pl_runner *runner)
+{
+    if (runner->lock_generation != 0)
+        pl_run_lock_release(runner->executor->run_lock, runner->lock_generation);
+    runner->lock_generation = 0;
+}
+
+void pl_runner_end(struct pl_runner *runner)
+{
+    unlock(runner);
+    runner->options.history = NULL;
+    pl_write_buffer_clear(&runner->buffer);
+    pl_arena_reset(&runner->arena);
+    pl_read_set_clear(&runner->reads);
+    runner->executor->wait(runner->executor); /* so that the next run sees the newest tables */
+}
+
+static struct pl_commit_history history_of(const struct pl_runner *runner)
+{
+    struct pl_commit_history history = { 0 };
+
+    if (runner->options.history == NULL || runner->options.conflicts == 0)
+        return history;
+    history = *runner->options.history;
+    history.conflicts = runner->options.conflicts;
+    return history;
+}
+
+int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct pl_reason *why)
+{
+    struct pl_commit commit = { .reads = pl_buf_view(&runner->reads.entries),
+                                .seed = runner->reads.seed,
+                                .history = history_of(runner) };
+
+    op->plan.commit = &commit;
+    op->children = runner->buffer.writes;
+    op->child_count = runner->buffer.count;
+    runner->executor->submit(runner->executor, op);
+    unlock(runner);
+    runner->executor->wait(runner->executor);
+    if (op->reply.rc != 0)
+        pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
+    runner->exceeds_limit = runner->exceeds_limit || commit.exceeds_limit;
+    if (runner->options.history != NULL)
+        *runner->options.history = commit.history;
+    op->plan.commit = NULL;
+    op->child_count = 0;
+    pl_runner_end(runner);
+    return op->reply.rc;
+}
+
+int pl_runner_rollback(struct pl_runner *runner, int rc, struct pl_reason *why)
+{
+    struct pl_operation op;
+
+    pl_write_buffer_clear(&runner->buffer);
+    if (runner->reads.item_count > 0 && !pl_runner_is_transient(rc)) {
+        pl_operation_init(&op, PL_OP_COMMIT);
+        if (pl_runner_commit(runner, &op, why) != 0)
+            rc = op.reply.rc;
+        pl_operation_deinit(&op);
+    }
+    pl_runner_end(runner);
+    return rc;
+}
+
+int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int rc,
+                        const struct pl_reason *why)
+{
+    struct pl_write_buffer *buffer = &runner->buffer;
+    struct pl_commit *commit = op->plan.commit;
+    const char *message = rc == 0 ? "" : pl_reason_text(why, rc);
+
+    if (rc != 0)
+        pl_write_buffer_clear(buffer);
+    *commit =
+        (struct pl_commit){ .reads = pl_arena_copy(&op->arena, pl_buf_view(&runner->reads.entries)),
+                            .seed = runner->reads.seed,
+                            .history = history_of(runner),
+                            .failure = rc,
+                            .message =
+                                pl_arena_copy(&op->arena, pl_bytes(message, strlen(message) + 1)).data };
+    op->children = pl_arena_alloc(&op->arena, buffer->count * sizeof *op->children);
+    if (commit->reads.data == NULL || commit->message == NULL || op->children == NULL)
+        return PL_ENOMEM;
+    for (; op->child_count < buffer->count; op->child_count++)
+        op->children[op->child_count] = buffer->writes[op->child_count];
+    buffer->count = 0;
+    return 0;
+}

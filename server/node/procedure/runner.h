@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_PROCEDURE_RUNNER_H
+#define PL_PROCEDURE_RUNNER_H
+
+#include "engine/execute/commit.h"
+#include "engine/script/bind_db.h"
+#include "node/procedure/executor.h"
+#include "node/procedure/write_buffer.h"
+
+/**
+ * Runs the requests of a Lua function as one serializable transaction, by optimistic concurrency control.
+ *
+ *     begin ─▸ the function's requests ─▸ outcome ─▸ commit, rollback or hand_over
+ *
+ *     a read           runs on this thread, and joins the read set
+ *     a blind write    waits in the write buffer
+ *     any other write  is evaluated by a dry run on the shard. Its item joins the read set, and its result the
+ *                      write buffer. A get of a written item needs a dry run too
+ *
+ * The caller runs the function again after PL_ECONFLICT. From the second run on, gets are dry runs, which also
+ * see writes that are still on their way to the disk. From the third on, the run is exclusive (run_lock.h).
+ * With several groups, reads go to their owners, a dry run first fetches its items (fetch.h), and a commit that
+ * conflicts again reserves its read set for the next run.
+ *
+ * A runner belongs to one thread and serves one run after another. Zeroed memory with an `executor` is ready.
+ */
+enum { PL_RUNNER_CONFLICTS_MAX = 10 };
+
+struct pl_runner_options {
+    struct pl_arena *arena; /* for pl_runner_hand_over(): that of its operation. Otherwise NULL */
+    enum pl_actor actor;    /* of the writes */
+    uint8_t cascade_depth;
+    uint32_t conflicts;                /* of the runs before this one */
+    struct pl_commit_history *history; /* which the caller keeps from one run to the next. May be NULL */
+    bool strict;                       /* a run that writes must mark the reads that cannot be validated */
+    bool fails_on_error; /* the function may handle only a failed condition or a refusal by before_write */
+    /*
+     * Not NULL: autocommit mode, which has no limits and no isolation. Blind writes are buffered while they fit
+     * and name different items. Any other request calls this to commit them, and then runs by itself.
+     */
+    int (*flush)(void *state, struct pl_reason *why);
+    void *state;
+};
+
+struct pl_runner {
+    struct pl_executor *executor;
+    struct pl_runner_options options;
+    struct pl_write_buffer buffer;
+    struct pl_read_set reads;
+    bool exceeds_limit; /* the run or its commit failed only because it does not fit into a transaction */
+
+    /* Private. */
+    struct pl_arena arena;        /* of the buffered writes, unless the options have one */
+    uint64_t lock_generation;     /* 0: the run lock is not held */
+    bool aborted;                 /* the function must end at once */
+    bool has_waited;              /* for the commits before this exclusive run */
+    int failure;                  /* makes the run fail, whatever the function does */
+    int transient_error;          /* of a request; the function may handle it */
+    struct pl_reason why;         /* of `failure` */
+    struct pl_reason unvalidated; /* the error if a strict run writes; empty: it may write */
+};
+
+void pl_runner_deinit(struct pl_runner *runner);
+
+/** Begin a run, and return the callbacks for the function's `db`. May wait for the run lock. */
+struct pl_db_callbacks pl_runner_begin(struct pl_runner *runner, const struct pl_runner_options *options);
+
+/** The result of the run, given the function's own result in `rc` and `why`. */
+int pl_runner_outcome(struct pl_runner *runner, int rc, struct pl_reason *why);
+
+/**
+ * Commit with `op`, a COMMIT or an UPDATE_PROGRESS without children, and wait for the reply. Ends the run.
+ * Outside a run it just runs `op`. `why` may be NULL.
+ */
+int pl_runner_commit(struct pl_runner *runner, struct pl_operation *op, struct pl_reason *why);
+
+/**
+ * End a run that failed with `rc`, and write nothing. Returns `rc` if what it read is still true, and otherwise
+ * PL_ECONFLICT or the error that prevented the validation.
+ */
+int pl_runner_rollback(struct pl_runner *runner, int rc, struct pl_reason *why);
+
+/**
+ * Move the read set into `op->plan.commit`, with the writes as `op`'s children, or else the failure `rc`. The
+ * caller submits `op` and then ends the run. PL_ENOMEM.
+ */
+int pl_runner_hand_over(struct pl_runner *runner, struct pl_operation *op, int rc,
+                        const struct pl_reason *why);
+
+/** End the run and discard what is left of it. A second call does nothing. */
+void pl_runner_end(struct pl_runner *runner);
+
+/** Whether `rc` is an error that the function has not caused, and that may soon be over. */
+bool pl_runner_is_transient(int rc);
+
+#endif

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/procedure/write_buffer.h"
+
+#include "engine/records/place.h"
+
+#include <stdlib.h>
+
+void pl_write_buffer_clear(struct pl_write_buffer *buffer)
+{
+    for (uint32_t i = 0; i < buffer->count; i++)
+        pl_operation_deinit(&buffer->writes[i]);
+    buffer->count = 0;
+    buffer->size_bytes = 0;
+}
+
+void pl_write_buffer_deinit(struct pl_write_buffer *buffer)
+{
+    pl_write_buffer_clear(buffer);
+    free(buffer->writes);
+    buffer->writes = NULL;
+}
+
+bool pl_write_is_blind(const struct pl_operation *request)
+{
+    const struct pl_asked *asked = &request->asked;
+
+    return (request->name == PL_OP_PUT || request->name == PL_OP_DELETE || request->name == PL_OP_UPDATE ||
+            request->name == PL_OP_BATCH_WRITE) &&
+           asked->condition_text.len == 0 && asked->condition_name.len == 0 &&
+           asked->returns == PL_RETURN_NONE && asked->report == PL_CAPACITY_NONE;
+}
+
+static uint64_t size_of(const struct pl_operation *write, const struct pl_item *image)
+{
+    uint64_t sum = write->asked.item.bytes.len + write->asked.update_text.len;
+
+    for (uint32_t i = 0; i < write->asked.params.value_count; i++)
+        sum += write->asked.params.values[i].value.whole.len;
+    return image != NULL ? image->bytes.len : sum;
+}
+
+bool pl_write_buffer_has_room(const struct pl_write_buffer *buffer, const struct pl_operation *write,
+                              const struct pl_item *image)
+{
+    return buffer->count == 0 || (buffer->count < PL_TRANSACTION_CHILDREN_MAX &&
+                                  buffer->size_bytes + size_of(write, image) <= PL_TRANSACTION_BYTES_MAX);
+}
+
+static bool copy_bytes(struct pl_arena *arena, struct pl_bytes from, struct pl_bytes *to)
+{
+    *to = from.len > 0 ? pl_arena_copy(arena, from) : pl_str("");
+    return to->data != NULL;
+}
+
+/* Copying is cheaper than moving, after which the next request would have to allocate all its memory again. */
+static int copy_write(struct pl_operation *to, struct pl_arena *arena, const struct pl_operation *from,
+                      const struct pl_item *image)
+{
+    const struct pl_item *item = image != NULL ? image : &from->asked.item;
+    bool deletes = from->name == PL_OP_DELETE || item->bytes.data == NULL;
+
+    pl_operation_init(to, deletes ? PL_OP_DELETE : PL_OP_PUT);
+    if (!copy_bytes(arena, item->bytes, &to->asked.item.bytes) ||
+        !copy_bytes(arena, from->plan.pk, &to->plan.pk) ||
+        !copy_bytes(arena, from->plan.tail, &to->plan.tail) ||
+        !copy_bytes(arena, from->plan.place.key, &to->plan.place.key) ||
+        !copy_bytes(arena, from->plan.place.full, &to->plan.place.full))
+        return PL_ENOMEM;
+    to->asked.item.size_bytes = item->size_bytes;
+    to->asked.actor = from->asked.actor;
+    to->asked.cascade_depth = from->asked.cascade_depth;
+    to->plan.table = pl_table_ref(from->plan.table);
+    to->plan.partition = from->plan.partition;
+    to->plan.is_final = image != NULL;
+    return 0;
+}
+
+/* The expression's tree is in the operation's own arena, so that moves too. */
+static void move_update(struct pl_operation *to, struct pl_operation *from)
+{
+    *to = *from;
+    to->asked.params.arena =
+        NULL; /* the only pointer into the operation itself, and needed only for parsing */
+    pl_operation_init(from, from->name);
+}
+
+int pl_write_buffer_add(struct pl_write_buffer *buffer, struct pl_arena *arena, struct pl_operation *write,
+                        const struct pl_item *image, struct pl_call_site site)
+{
+    uint64_t size_bytes = size_of(write, image);
+
+    if (buffer->writes == NULL)
+        buffer->writes = calloc(PL_TRANSACTION_CHILDREN_MAX, sizeof *buffer->writes);
+    if (buffer->writes == NULL || !copy_bytes(arena, site.file, &site.file))
+        return PL_ENOMEM;
+    if (write->name == PL_OP_UPDATE && image == NULL)
+        move_update(&buffer->writes[buffer->count], write);
+    else if (copy_write(&buffer->writes[buffer->count], arena, write, image) != 0)
+        return PL_ENOMEM;
+    buffer->writes[buffer->count++].asked.site = site;
+    buffer->size_bytes += size_bytes;
+    return 0;
+}
+
+uint32_t pl_write_buffer_find(const struct pl_write_buffer *buffer, const struct pl_place *place,
+                              struct pl_operation **out)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < buffer->count; i++) {
+        struct pl_operation *write = &buffer->writes[i];
+
+        if (!pl_place_equal(&write->plan.place, place))
+            continue;
+        if (write->plan.is_final)
+            count = 0;
+        if (out != NULL)
+            out[count] = write;
+        count++;
+    }
+    return count;
+}

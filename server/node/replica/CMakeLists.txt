@@ -1,0 +1,12 @@
+add_library(pl_node_replica STATIC
+  attachment.c
+  driver.c
+  fetcher.c
+  lag.c
+  membership_change.c
+  replica.c
+  replica_set.c
+  role.c
+  state_sender.c
+  watch.c)
+target_link_libraries(pl_node_replica PUBLIC pl_engine_shard pl_node_router pl_node_stream)

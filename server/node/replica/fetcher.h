@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MULTIRAFT_FETCHER_H
+#define PL_MULTIRAFT_FETCHER_H
+
+#include "model/operation.h"
+#include "storage/store/store.h"
+
+/**
+ * A replica's thread that waits for the disk on behalf of others. It reads the pages of all cold operations that have come
+ * meanwhile at the same time, so one thread keeps the disk busy. Operations come back in their order, and unchanged: a
+ * failure is left for the real read to find.
+ */
+struct pl_fetcher;
+
+/** `fetched` gets a list linked by `next`, on the fetcher's thread. The store must outlive the fetcher. */
+int pl_fetcher_start(struct pl_store *store, void (*fetched)(void *state, struct pl_operation *first),
+                     void *state, struct pl_fetcher **out);
+
+/** Finish what was submitted, and free the fetcher. NULL is allowed. */
+void pl_fetcher_stop(struct pl_fetcher *fetcher);
+
+/** Hand over a list of parked operations (node/router/parking.h), linked by `next`. Any thread. */
+void pl_fetcher_submit(struct pl_fetcher *fetcher, struct pl_operation *first, struct pl_operation *last);
+
+/** How many operations it has fetched for. Any thread. NULL is allowed. */
+uint64_t pl_fetcher_count(struct pl_fetcher *fetcher);
+
+#endif

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/replica/role.h"
+
+enum { NODE_BITS = 16, BEHIND_MS_MAX = 10000 };
+
+void pl_role_init(struct pl_role *role)
+{
+    *role = (struct pl_role){ 0 };
+    pl_watchers_init(&role->watchers);
+}
+
+void pl_role_deinit(struct pl_role *role)
+{
+    pl_watchers_deinit(&role->watchers);
+}
+
+/* True when it was another. */
+static bool update(atomic_uint_fast64_t *word, uint64_t value)
+{
+    if (atomic_load(word) == value)
+        return false;
+    atomic_store(word, value);
+    return true;
+}
+
+/* The term comes before the entry: who reads them the other way round has a term in which that entry was committed. */
+void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now)
+{
+    bool changed = update(&role->leader, now->term << NODE_BITS | now->leader);
+
+    if (changed && now->leader != 0)
+        atomic_store(&role->isolated, false);
+    atomic_store(&role->whole, now->whole);
+    atomic_store(&role->corrupt, now->corrupt);
+    if (now->leader != 0) /* an election neither causes a lag nor ends one */
+        atomic_store(&role->lags, now->behind_ms > BEHIND_MS_MAX);
+    changed = update(&role->applied_entry, now->applied_entry) || changed;
+    changed = update(&role->lead_term, now->lead_term) || changed;
+    if (changed)
+        pl_watchers_notify(&role->watchers);
+}
+
+void pl_role_set_isolated(struct pl_role *role, bool isolated)
+{
+    atomic_store(&role->isolated, isolated);
+}
+
+bool pl_role_is_isolated(const struct pl_role *role)
+{
+    return atomic_load(&role->isolated);
+}
+
+void pl_role_hear(struct pl_role *role, const struct pl_role_news *news)
+{
+    atomic_store(&role->is_ring, true);
+    atomic_store(&role->nearby, news->nearby_entry << NODE_BITS | news->nearby);
+    if (!update(&role->heard_leader, news->leader.term << NODE_BITS | news->leader.node))
+        return;
+    if (news->leader.node != 0)
+        atomic_store(&role->isolated, false);
+    pl_watchers_notify(&role->watchers);
+}
+
+void pl_role_retire(struct pl_role *role)
+{
+    atomic_store(&role->retired, true);
+}
+
+void pl_role_clear(struct pl_role *role)
+{
+    pl_role_acknowledge(role, pl_role_applied(role));
+    pl_role_publish(role, &(struct pl_shard_role){ 0 });
+    atomic_store(&role->retired, false);
+}
+
+bool pl_role_is_whole(const struct pl_role *role)
+{
+    return atomic_load(&role->whole) && !atomic_load(&role->retired);
+}
+
+/* With the term in the high bits, the greater word is the newer one, or the one that names a leader. */
+static bool has_missed_leader(uint64_t own, uint64_t heard)
+{
+    return (uint16_t)heard != 0 && heard > own;
+}
+
+struct pl_leader pl_role_leader(const struct pl_role *role)
+{
+    uint64_t word = atomic_load(&role->leader), heard = atomic_load(&role->heard_leader);
+
+    if (has_missed_leader(word, heard))
+        word = heard;
+    return (struct pl_leader){ .term = word >> NODE_BITS, .node = (uint16_t)word };
+}
+
+uint64_t pl_role_applied(const struct pl_role *role)
+{
+    return atomic_load(&role->applied_entry);
+}
+
+static void raise_to(atomic_uint_fast64_t *word, uint64_t entry)
+{
+    uint_fast64_t known = atomic_load(word);
+
+    while (known < entry && !atomic_compare_exchange_weak(word, &known, entry))
+        continue;
+}
+
+void pl_role_acknowledge(struct pl_role *role, uint64_t entry)
+{
+    raise_to(&role->acknowledged_entry, entry);
+}
+
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings)
+{
+    raise_to(&role->crossings, crossings);
+}
+
+uint64_t pl_role_watermark(const struct pl_role *role)
+{
+    uint64_t applied = pl_role_applied(role), acknowledged = atomic_load(&role->acknowledged_entry);
+
+    return applied > acknowledged ? applied : acknowledged;
+}
+
+void pl_role_acknowledge_tables(struct pl_role *role, uint64_t entry)
+{
+    raise_to(&role->tables_entry, entry);
+}
+
+bool pl_role_knows_tables(const struct pl_role *role)
+{
+    uint64_t acknowledged = atomic_load(&role->tables_entry);
+
+    return pl_role_is_whole(role) && pl_role_applied(role) >= acknowledged;
+}
+
+bool pl_role_is_corrupt(const struct pl_role *role)
+{
+    return atomic_load(&role->corrupt);
+}
+
+bool pl_role_has_own_writes(const struct pl_role *role)
+{
+    uint64_t acknowledged = atomic_load(&role->acknowledged_entry);
+
+    return pl_role_applied(role) >= acknowledged;
+}
+
+/* A replica that does not hear a leader that its node hears may have been taken out of the group. */
+static bool is_reliable(const struct pl_role *role)
+{
+    return !atomic_load(&role->lags) && !pl_role_is_corrupt(role) &&
+           !has_missed_leader(atomic_load(&role->leader), atomic_load(&role->heard_leader));
+}
+
+bool pl_role_serves_reads(const struct pl_role *role)
+{
+    return pl_role_is_whole(role) && pl_role_has_own_writes(role) &&
+           (is_reliable(role) || pl_role_is_isolated(role));
+}
+
+bool pl_role_serves_others(const struct pl_role *role, uint64_t watermark)
+{
+    return pl_role_is_whole(role) && pl_role_applied(role) >= watermark &&
+           (pl_role_lead_term(role) != 0 || (is_reliable(role) && pl_role_leader(role).node != 0));
+}
+
+uint16_t pl_role_nearby(const struct pl_role *role, bool *is_current)
+{
+    uint64_t word = atomic_load(&role->nearby);
+
+    *is_current = word >> NODE_BITS >= pl_role_watermark(role);
+    return (uint16_t)word;
+}

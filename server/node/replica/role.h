@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_MULTIRAFT_ROLE_H
+#define PL_MULTIRAFT_ROLE_H
+
+#include "engine/shard/shard.h"
+#include "node/replica/watch.h"
+
+/**
+ * A node's role in a group, for the threads that serve clients: who leads, and how far the log is applied here. The replica's
+ * thread publishes it. In a ring the node may have no replica, and then knows the leader from other nodes. Each request looks
+ * at it, so reading takes no lock. All functions may be called from any thread.
+ */
+struct pl_role {
+    atomic_uint_fast64_t leader;    /* the term, and in the lowest 16 bits the node */
+    atomic_uint_fast64_t lead_term; /* in which this node evaluates writes; 0: it does not */
+    atomic_uint_fast64_t applied_entry;
+    atomic_uint_fast64_t
+        acknowledged_entry; /* the watermark: the newest whose writes clients of this node were told of */
+    atomic_uint_fast64_t tables_entry; /* the same, for changes of tables */
+    atomic_bool whole, lags, corrupt, isolated;
+    /* Only in a ring. */
+    atomic_bool is_ring, retired;
+    atomic_uint_fast64_t crossings;    /* those of the routing table that the watermark covers */
+    atomic_bool is_dissolved;          /* the group has left the ring */
+    atomic_uint_fast64_t heard_leader; /* like `leader` */
+    atomic_uint_fast64_t nearby;       /* the entry that it has applied, and in the lowest 16 bits the node */
+    struct pl_watchers watchers;       /* notified when the leader or the applied entry changes */
+};
+
+struct pl_leader {
+    uint64_t term;
+    uint16_t node; /* 0: nobody is known to lead in it */
+};
+
+void pl_role_init(struct pl_role *role);
+void pl_role_deinit(struct pl_role *role);
+
+/** Call it before any operation is finished whose entry it covers. `now->leader` is a node. */
+void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now);
+
+/** Neither a leader nor a majority of the voters is connected, so no election is worth waiting for. A new leader ends it. */
+void pl_role_set_isolated(struct pl_role *role, bool isolated);
+bool pl_role_is_isolated(const struct pl_role *role);
+
+/** What this node has heard from others in a ring. */
+struct pl_role_news {
+    struct pl_leader leader; /* a node that says that it leads */
+    uint16_t nearby;         /* a node in this zone whose replica serves eventual reads; 0: none */
+    uint64_t nearby_entry;   /* that it has applied */
+};
+void pl_role_hear(struct pl_role *role, const struct pl_role_news *news);
+
+/** True from the first pl_role_hear() on. `role` may be NULL. */
+static inline bool pl_role_is_ring(const struct pl_role *role)
+{
+    return role != NULL && atomic_load(&role->is_ring);
+}
+
+/** From the first call on nothing is read from the replica. Call the second once it has stopped. */
+void pl_role_retire(struct pl_role *role);
+void pl_role_clear(struct pl_role *role);
+
+/** True if this node has a replica with all data. */
+bool pl_role_is_whole(const struct pl_role *role);
+
+struct pl_leader pl_role_leader(const struct pl_role *role);
+
+/** The term in which this node evaluates writes; 0: it does not. */
+static inline uint64_t pl_role_lead_term(const struct pl_role *role)
+{
+    return atomic_load(&role->lead_term);
+}
+
+uint64_t pl_role_applied(const struct pl_role *role);
+
+/** A client of this node is about to be told of a write that the log has up to `entry`. */
+void pl_role_acknowledge(struct pl_role *role, uint64_t entry);
+
+/** A read under the leader's lease has raised the watermark. It was sent when the routing table had so many crossings. */
+void pl_role_cover_crossings(struct pl_role *role, uint64_t crossings);
+
+/** Each eventual read that this node sends to another carries it. It covers the writes that it has made as a leader. */
+uint64_t pl_role_watermark(const struct pl_role *role);
+
+/** Also call this if that write has changed tables. */
+void pl_role_acknowledge_tables(struct pl_role *role, uint64_t entry);
+
+/** False while the state is copied, or lacks a change of tables that this node has acknowledged. */
+bool pl_role_knows_tables(const struct pl_role *role);
+
+/** True once this node has found its store or journal damaged. */
+bool pl_role_is_corrupt(const struct pl_role *role);
+
+/** True if this node has applied every write that it has acknowledged since it started. */
+bool pl_role_has_own_writes(const struct pl_role *role);
+
+/**
+ * May eventual reads be answered here? Never while the state is copied or lacks a write that this node has acknowledged.
+ * A node that is corrupt or more than 10 s behind its leader answers them only while it is isolated.
+ */
+bool pl_role_serves_reads(const struct pl_role *role);
+
+/** May an eventual read of another node, which carries `watermark`, be answered here? */
+bool pl_role_serves_others(const struct pl_role *role, uint64_t watermark);
+
+/** The node in this zone that serves eventual reads; 0: none. `*is_current` says whether it had reached the watermark. */
+uint16_t pl_role_nearby(const struct pl_role *role, bool *is_current);
+
+#endif

@@ -1,0 +1,11 @@
+add_library(pl_node_router STATIC
+  describe.c
+  gather.c
+  hot_keys.c
+  metrics_sum.c
+  parking.c
+  records.c
+  router.c
+  sketch.c
+  table_stats.c)
+target_link_libraries(pl_node_router PUBLIC pl_storage_raft pl_engine_execute)

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/router/parking.h"
+
+#include "engine/execute/read.h"
+
+enum {
+    FETCHING_WEIGHT_MAX = 2048,
+    ROWS_WEIGHT = 16, /* of a read of several items */
+    QUERY_LEAVES_MAX = 32,
+    LEAF_ITEMS = 4, /* a leaf with fewer has large ones, and those fill a page of results soon */
+};
+
+static uint32_t weight_of(const struct pl_operation *op)
+{
+    return op->name == PL_OP_QUERY || op->child_count > 0 ? ROWS_WEIGHT : 1;
+}
+
+/* ---- what an operation will read ---- */
+
+static struct pl_store_range range_of_query(struct pl_operation *op, uint32_t partition_count)
+{
+    static const char last_tail[] = "\xff\xff\xff\xff";
+    const struct pl_asked_walk *asked = &op->asked.walk;
+    const struct pl_plan_walk *plan = &op->plan.walk;
+    struct pl_bytes tail = asked->has_start_key ? plan->start_tail
+                           : asked->descending  ? plan->high
+                                                : plan->low;
+    struct pl_keyspace space = pl_read_keyspace(op, partition_count);
+    struct pl_store_range range = { .is_descending = asked->descending, .leaves_max = QUERY_LEAVES_MAX };
+    struct pl_key start;
+
+    pl_key_seek(&start, &space, op->plan.pk, asked->descending && tail.len == 0 ? pl_str(last_tail) : tail,
+                &range.prefix_len);
+    range.key = pl_arena_copy(&op->arena, pl_key_view(&start));
+    if (asked->limit > 0 && asked->limit / LEAF_ITEMS < QUERY_LEAVES_MAX)
+        range.leaves_max = (uint16_t)(asked->limit / LEAF_ITEMS);
+    return range;
+}
+
+static void add_if_cold(struct pl_parked *parked, struct pl_snapshot *snapshot, struct pl_store_range range)
+{
+    if (range.key.data != NULL && parked->range_count < PL_STORE_FETCH_MAX &&
+        pl_snapshot_is_cold(snapshot, &range))
+        parked->ranges[parked->range_count++] = range;
+}
+
+static void find_cold_ranges(struct pl_parked *parked, struct pl_snapshot *snapshot, uint32_t partition_count,
+                             struct pl_operation *op)
+{
+    if (op->name == PL_OP_QUERY)
+        add_if_cold(parked, snapshot, range_of_query(op, partition_count));
+    else
+        add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->plan.place.key });
+    for (uint32_t i = 0; i < op->child_count; i++)
+        add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->children[i].plan.place.key });
+}
+
+/* ---- parking and resuming ---- */
+
+static void append(struct pl_operation_sequence *sequence, struct pl_operation *op)
+{
+    if (sequence->first == NULL)
+        sequence->first = op;
+    else
+        sequence->last->parked->next = op;
+    sequence->last = op;
+}
+
+int pl_parking_add(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                   struct pl_operation *op)
+{
+    bool is_behind = op->sequence != NULL && op->sequence->first != NULL;
+    struct pl_parked *parked =
+        pl_arena_zalloc(&op->arena, 1, sizeof *parked + (1 + op->child_count) * sizeof parked->ranges[0]);
+
+    if (parked == NULL)
+        return is_behind ? PL_ENOMEM : 0;
+    if (snapshot != NULL && parking->fetching_weight < FETCHING_WEIGHT_MAX) {
+        find_cold_ranges(parked, snapshot, partition_count, op);
+        pl_cold_sampler_note(&parking->sampler, op->child_count > 0 ? op->child_count : 1,
+                             parked->range_count);
+        parked->is_fetching = parked->range_count > 0;
+    }
+    if (!parked->is_fetching && !is_behind)
+        return 0;
+    op->parked = parked;
+    if (parked->is_fetching)
+        parking->fetching_weight += weight_of(op);
+    if (op->sequence != NULL)
+        append(op->sequence, op);
+    return 0;
+}
+
+void pl_parking_fetched(struct pl_parking *parking, struct pl_operation *op)
+{
+    struct pl_operation *end = NULL;
+
+    parking->fetching_weight -= weight_of(op);
+    op->parked->is_fetching = false;
+    /* They leave the sequence before any of them resumes, because its owner may end with the last. */
+    if (op->sequence != NULL) {
+        if (op->sequence->first != op)
+            return;
+        for (end = op; end != NULL && !end->parked->is_fetching;)
+            end = end->parked->next;
+        op->sequence->first = end;
+    }
+    while (op != end) {
+        struct pl_operation *next = op->parked->next;
+
+        op->resume(op);
+        op = next;
+    }
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ROUTE_PARKING_H
+#define PL_ROUTE_PARKING_H
+
+#include "model/operation.h"
+#include "storage/store/state.h"
+
+/**
+ * An operation is *cold* if the pages of its items are not in the page cache. It would stop its I/O thread or its shard, and
+ * all other requests there, until the disk has answered. So the router *parks* it, while a fetcher reads those pages
+ * (node/replica/fetcher.h), and then runs it again:
+ *
+ *     prepare ─▸ cold? ─ no ─▸ run
+ *                  └ yes ┄▸ the fetcher reads ┄▸ `op->resume` ─▸ run
+ *
+ * Operations behind a parked one in its sequence are parked too, and all of them resume in order.
+ */
+
+/** Of a parked operation, in its arena. */
+struct pl_parked {
+    struct pl_operation *next; /* in its sequence */
+    uint32_t generation;       /* of the router's replica */
+    bool is_fetching;
+    uint32_t range_count; /* at most PL_STORE_FETCH_MAX */
+    struct pl_store_range ranges[];
+};
+
+/** What one router has parked. Zeroes are a new one. */
+struct pl_parking {
+    struct pl_cold_sampler sampler;
+    uint32_t fetching_weight; /* this bounds the replies that become due at once */
+};
+
+/** True if `op` has to be given to pl_parking_add(). That is rare while the store is cached. */
+static inline bool pl_parking_is_due(struct pl_parking *parking, const struct pl_operation *op)
+{
+    return op->resume != NULL && (pl_cold_sampler_is_due(&parking->sampler) ||
+                                  (op->sequence != NULL && op->sequence->first != NULL));
+}
+
+/**
+ * Park a prepared operation if it is cold, or behind a parked one: then `op->parked` is set. If that is fetching, the caller
+ * must hand the operation to the fetcher. `snapshot` may be NULL. PL_ENOMEM: it can neither run now nor be parked.
+ */
+int pl_parking_add(struct pl_parking *parking, struct pl_snapshot *snapshot, uint32_t partition_count,
+                   struct pl_operation *op);
+
+/** `op` is back from the fetcher. Calls `resume` of the operations that may run now. */
+void pl_parking_fetched(struct pl_parking *parking, struct pl_operation *op);
+
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ROUTE_RECORDS_H
+#define PL_ROUTE_RECORDS_H
+
+#include "engine/records/stream.h"
+#include "model/operation.h"
+
+/**
+ * Runs RECORDS, which returns a page of one partition of a stream: at most `limit` records and about 1 MB.
+ * PL_ENOTFOUND: the table has no such stream, or the stream no such partition. PL_ETRIMMED: the records after
+ * the position were trimmed. `op->plan.table` must be set. The snapshot must be renewed, after `sequences`
+ * were asked.
+ */
+int pl_records_read(struct pl_snapshot *snapshot, const struct pl_sequences *sequences,
+                    struct pl_operation *op);
+
+#endif

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ROUTE_ROUTER_H
+#define PL_ROUTE_ROUTER_H
+
+#include "base/clock.h"
+#include "engine/execute/lock_table.h"
+#include "engine/execute/read.h"
+#include "engine/records/counters.h"
+#include "model/operation.h"
+#include "model/tables.h"
+#include "node/router/hot_keys.h"
+#include "storage/disk/datadir.h"
+#include "storage/raft/lease.h"
+#include "storage/store/state.h"
+
+/**
+ * Sends each operation where it belongs. A read runs right here, on this thread's own snapshot. A write
+ * travels to the shard that owns the partition, and its reply comes back to this thread. Each I/O thread (and
+ * each embedding program) has one router.
+ *
+ * In a cluster a consistent read is answered only under a lease. Without one it fails with PL_ENOTLEADER, perhaps after
+ * some of its rows. So does what asks for a table or an index that is not known here: the node that leads may know it.
+ *
+ * In a ring, whatever needs a partition that the replica's group does not own fails with PL_EMOVED. A consistent
+ * GET or QUERY must not pass the lock of a transaction. If it is routed, it waits at the shard; otherwise it fails with PL_ENOTLEADER.
+ *
+ * The router is told where the shards are and how to reach them. It knows nothing of sockets, so the line
+ * protocol, HTTP and the embedded engine all use it.
+ */
+struct pl_router;
+struct pl_ownership;
+
+/** What a router needs from its node. All functions are called on the router's own thread. */
+struct pl_router_callbacks {
+    /** Hand `op` to shard `shard`. From now on it belongs to the shard, until pl_router_returned(). */
+    void (*submit)(void *state, uint32_t shard, struct pl_operation *op);
+    /** Hand a cold `op` to the replica's fetcher, until pl_router_returned(). NULL: nothing is parked (parking.h). */
+    void (*fetch)(void *state, struct pl_operation *op);
+    /** The newest set of tables, with a reference for the caller. Never NULL. */
+    struct pl_tables *(*tables)(void *state);
+    /** How many items the background filling of index `id` has gone through; 0 when it has not begun. */
+    uint64_t (*filled)(void *state, uint32_t id);
+    /** Append the table's metrics for these partitions, as a part of a sum (metrics_sum.h). */
+    int (*metrics)(void *state, struct pl_bytes table, struct pl_span span, struct pl_buf *out);
+    /** RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: the code that runs triggers owns `op` until pl_router_returned(). */
+    void (*dead_letters)(void *state, struct pl_operation *op);
+    /** A new CALL, or one that came back with an error. True: it is complete. False: pl_router_returned() follows. */
+    bool (*call)(void *state, struct pl_operation *op);
+    /** PL_ENOTLEADER: write the sentence that says where it can be done. `why` may be NULL. */
+    void (*tell_leader)(void *state, struct pl_reason *why);
+    void *state;
+};
+
+struct pl_router_options {
+    uint32_t partition_count;
+    uint32_t shard_count;
+    struct pl_clock clock;
+    struct pl_hot_keys_set *hot_keys; /* outlives the router, which adds its operations */
+    struct pl_router_callbacks callbacks;
+};
+
+/** What a router reads from a replica on its node. */
+struct pl_router_replica {
+    struct pl_state *state;
+    struct pl_counters *counters; /* for DESCRIBE */
+    const struct pl_lease *lease; /* for consistent reads; NULL: this node's state is always the newest */
+    const struct pl_sequences *sequences; /* for RECORDS */
+    const struct pl_datadir *dir;         /* says whether the ring is on; NULL on a single server */
+    uint16_t group;
+    const struct pl_lock_table *locks; /* for consistent reads in a ring */
+};
+
+/** It begins without a replica, and then fails all operations with PL_ENOTLEADER. */
+int pl_router_new(const struct pl_router_options *options, struct pl_router **out);
+void pl_router_free(struct pl_router *router);
+
+/**
+ * Use `replica` until the next call; NULL: none. No GET may be deferred. After PL_ENOMEM or PL_EIO the router has no
+ * replica.
+ */
+int pl_router_set_replica(struct pl_router *router, const struct pl_router_replica *replica);
+
+/**
+ * Run or send `op`. True: it is complete, `op->reply` is set, and `op->done` is not called. Rows were given
+ * to `op->row`. False: it travels, and `op->done` will be called exactly once, later, on this thread. If it is
+ * parked, `op->resume` is called instead.
+ */
+bool pl_router_run(struct pl_router *router, struct pl_operation *op);
+
+/**
+ * Call this at the end of the caller's turn. It does the GETs that were deferred, several at a time, so that
+ * their memory can be prefetched together. Calls `done` of each.
+ */
+void pl_router_flush(struct pl_router *router);
+
+/** `done` of a routed read calls this if `op->plan.has_waited`. Then the read is complete, as after pl_router_run(). */
+void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op);
+
+/** A write came back from its shard: completes it (or its batch) by calling `done`. One that is back from the fetcher resumes. */
+void pl_router_returned(struct pl_router *router, struct pl_operation *op);
+
+/**
+ * Between the requests of one loop turn, reads share a snapshot taken at the first read. Call this before the
+ * loop sleeps: a snapshot that is kept pins every page, and the file grows without end. The router also calls
+ * it after a write came back, so that the next read sees the write.
+ */
+void pl_router_release_snapshot(struct pl_router *router);
+
+/** Let the next operation see the newest tables, although this turn has begun with others. */
+void pl_router_renew_tables(struct pl_router *router);
+
+/** Which partitions the replica owns now. Good until the router's next operation. PL_ENOMEM, PL_EIO, PL_ECORRUPT. */
+int pl_router_ownership(struct pl_router *router, struct pl_ownership *out);
+
+/** The tables that this thread's requests see now. Good until pl_router_release_snapshot(). */
+const struct pl_tables *pl_router_tables(struct pl_router *router);
+
+#endif

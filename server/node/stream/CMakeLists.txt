@@ -1,0 +1,13 @@
+add_library(pl_node_stream STATIC
+  dead_letters.c
+  feed.c
+  lag.c
+  lane.c
+  position.c
+  record_json.c
+  schedule.c
+  trigger.c
+  trigger_deliver.c
+  trigger_read.c
+  trigger_run.c)
+target_link_libraries(pl_node_stream PUBLIC pl_node_task)

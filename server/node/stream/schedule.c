@@ -1,0 +1,489 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/stream/schedule.h"
+
+#include <stdlib.h>
+
+enum { RELOAD_PAUSE_MS = 200, DELIVER_HELD_BYTES_MAX = 32 << 20 };
+
+/* A lane, and the result of its last step. */
+struct slot {
+    struct pl_trigger_lane lane;
+    enum pl_lane_step last;
+    bool busy;
+    uint64_t trims;         /* of the partition, when the lane was last given out */
+    uint64_t rest_until_ns; /* it stays idle at least until then */
+    /* Copies for reports, because a lane that a worker has must not be read. */
+    uint64_t position;
+    bool paused;
+};
+
+/* A partition, as one trigger sees it. */
+struct place {
+    struct slot *slots;            /* `parallel` of them; NULL until something was applied there */
+    struct pl_trigger_lane *fresh; /* being loaded */
+    uint64_t due_ns;               /* of loading */
+    uint32_t turn_slot;            /* where the next search begins */
+    uint32_t epoch;                /* of its lanes */
+};
+
+struct pl_schedule_entry {
+    struct pl_schedule_entry *next;
+    struct pl_trigger_source source;
+    struct pl_trigger_stats stats;
+    struct pl_trigger_budget
+        budget;              /* of a `deliver` trigger: a slow receiver must not use up the shared one */
+    uint32_t turn_partition; /* where the next search begins */
+    uint32_t taken;          /* tasks that are not given back yet */
+    uint32_t held;           /* how many tasks and other users hold it */
+    bool retired;            /* the table's definition has another trigger instead, or none */
+    bool was_named;          /* by the set of tables that is being learned */
+    struct place places[];
+};
+
+struct pl_schedule {
+    struct pl_schedule_options options;
+    struct pl_schedule_entry *entries;
+    struct pl_schedule_entry *run_turn, *deliver_turn; /* where the next search of each kind begins */
+    struct pl_trigger_budget budget;
+    uint32_t epochs[]; /* of each partition; 0: another group owns it */
+};
+
+int pl_schedule_new(const struct pl_schedule_options *options, struct pl_schedule **out)
+{
+    struct pl_schedule *schedule =
+        calloc(1, sizeof *schedule + options->partition_count * sizeof schedule->epochs[0]);
+
+    if (schedule == NULL)
+        return PL_ENOMEM;
+    schedule->options = *options;
+    schedule->budget.max_bytes = PL_TRIGGER_HELD_BYTES_MAX;
+    pl_schedule_own(schedule, &(struct pl_ownership){ .default_epoch = 1 });
+    *out = schedule;
+    return 0;
+}
+
+void pl_schedule_own(struct pl_schedule *schedule, const struct pl_ownership *ownership)
+{
+    for (uint32_t p = 0; p < schedule->options.partition_count; p++)
+        schedule->epochs[p] = pl_ownership_epoch(ownership, p);
+}
+
+/* ---- entries ---------------------------------------------------------------------------------------- */
+
+static void free_place(struct pl_trigger_budget *budget, struct place *place, uint32_t parallel)
+{
+    for (uint32_t i = 0; place->slots != NULL && i < parallel; i++) {
+        atomic_fetch_sub(&budget->held_bytes, place->slots[i].lane.charged_bytes);
+        pl_lane_deinit(&place->slots[i].lane.lane);
+    }
+    free(place->slots);
+    free(place->fresh);
+}
+
+static void free_entry(struct pl_schedule *schedule, struct pl_schedule_entry *entry)
+{
+    struct pl_schedule_entry **at = &schedule->entries;
+
+    PL_ASSERT(entry->held == 0);
+    while (*at != entry)
+        at = &(*at)->next;
+    *at = entry->next;
+    schedule->run_turn = schedule->deliver_turn = NULL;
+    for (uint32_t p = 0; p < schedule->options.partition_count; p++)
+        free_place(entry->source.budget, &entry->places[p], entry->source.trigger.parallel);
+    pl_table_unref(entry->source.table);
+    free(entry);
+}
+
+void pl_schedule_free(struct pl_schedule *schedule)
+{
+    if (schedule == NULL)
+        return;
+    while (schedule->entries != NULL)
+        free_entry(schedule, schedule->entries);
+    free(schedule);
+}
+
+static void release(struct pl_schedule *schedule, struct pl_schedule_entry *entry)
+{
+    if (--entry->held == 0 && entry->retired)
+        free_entry(schedule, entry);
+}
+
+static struct pl_schedule_entry *find(struct pl_schedule *schedule, uint32_t trigger_id)
+{
+    struct pl_schedule_entry *entry = schedule->entries;
+
+    while (entry != NULL && (entry->retired || entry->source.trigger.id != trigger_id))
+        entry = entry->next;
+    return entry;
+}
+
+static bool is_same(const struct pl_trigger_source *source, const struct pl_table *table,
+                    const struct pl_trigger *b)
+{
+    const struct pl_trigger *a = &source->trigger;
+
+    return source->table->id == table->id && source->table->stream_id == table->stream_id &&
+           a->created_ms == b->created_ms && a->on_insert == b->on_insert && a->on_modify == b->on_modify &&
+           a->on_remove == b->on_remove && a->batch == b->batch && a->batch_window_ms == b->batch_window_ms &&
+           a->retries == b->retries && a->max_age_s == b->max_age_s && a->parallel == b->parallel &&
+           a->deliver == b->deliver && a->paused == b->paused && a->atomic == b->atomic &&
+           a->on_conflict == b->on_conflict && a->from_all == b->from_all;
+}
+
+static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *from)
+{
+    atomic_store(&to->runs, atomic_load(&from->runs));
+    atomic_store(&to->records, atomic_load(&from->records));
+    atomic_store(&to->conflicts, atomic_load(&from->conflicts));
+    atomic_store(&to->autocommit_runs, atomic_load(&from->autocommit_runs));
+    atomic_store(&to->failures, atomic_load(&from->failures));
+    atomic_store(&to->dead_letters, atomic_load(&from->dead_letters));
+    atomic_store(&to->trimmed, atomic_load(&from->trimmed));
+}
+
+static int add_entry(struct pl_schedule *schedule, struct pl_table *table, const struct pl_trigger *trigger,
+                     struct pl_schedule_entry *before)
+{
+    struct pl_schedule_entry *entry =
+        calloc(1, sizeof *entry + schedule->options.partition_count * sizeof entry->places[0]);
+
+    if (entry == NULL)
+        return PL_ENOMEM;
+    entry->source.table = pl_table_ref(table);
+    entry->source.trigger = *trigger;
+    entry->source.stats = &entry->stats;
+    entry->budget.max_bytes = DELIVER_HELD_BYTES_MAX;
+    entry->source.budget = trigger->deliver ? &entry->budget : &schedule->budget;
+    entry->was_named = true;
+    if (before != NULL)
+        copy_stats(&entry->stats, &before->stats);
+    entry->next = schedule->entries;
+    schedule->entries = entry;
+    return 0;
+}
+
+/* Until its first copy is complete, a global table refuses all requests, and its triggers would only fail. */
+static bool is_being_copied(const struct pl_table *table)
+{
+    return table->global != NULL &&
+           (table->global->state == PL_GLOBAL_JOINING || table->global->state == PL_GLOBAL_COPYING);
+}
+
+static int learn_trigger(struct pl_schedule *schedule, struct pl_table *table,
+                         const struct pl_trigger *trigger)
+{
+    struct pl_trigger rules = pl_trigger_source_of(table, trigger, schedule->options.settings).trigger;
+    struct pl_schedule_entry *entry = find(schedule, trigger->id);
+
+    rules.paused = rules.paused || is_being_copied(table);
+    if (entry != NULL && is_same(&entry->source, table, &rules)) {
+        entry->was_named = true;
+        return 0;
+    }
+    return add_entry(schedule, table, &rules, entry);
+}
+
+static void retire_others(struct pl_schedule *schedule)
+{
+    struct pl_schedule_entry *entry, *next;
+
+    for (entry = schedule->entries; entry != NULL; entry = next) {
+        next = entry->next;
+        entry->retired = entry->retired || !entry->was_named;
+        if (entry->retired && entry->held == 0)
+            free_entry(schedule, entry);
+    }
+}
+
+int pl_schedule_learn(struct pl_schedule *schedule, const struct pl_tables *tables)
+{
+    int rc = 0;
+
+    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next)
+        entry->was_named = false;
+    for (uint32_t t = 0; t < tables->count && rc == 0; t++) {
+        struct pl_table *table = tables->tables[t];
+
+        for (uint32_t i = 0; i < table->trigger_count && table->stream_id != 0 && rc == 0; i++)
+            rc = learn_trigger(schedule, table, &table->triggers[i]);
+    }
+    if (rc == 0)
+        retire_others(schedule);
+    return rc;
+}
+
+/* ---- choosing a task -------------------------------------------------------------------------------- */
+
+static void note_due(uint64_t *due_ns, uint64_t when_ns)
+{
+    if (when_ns < *due_ns)
+        *due_ns = when_ns;
+}
+
+static bool is_ready(const struct slot *slot, uint64_t applied, uint64_t trims, uint64_t now_ns,
+                     uint64_t *due_ns)
+{
+    const struct pl_lane *lane = &slot->lane.lane;
+
+    if (slot->busy)
+        return false;
+    if (slot->last == PL_LANE_IDLE && applied <= lane->looked && trims == slot->trims)
+        return false;
+    if (now_ns < slot->rest_until_ns) {
+        note_due(due_ns, slot->rest_until_ns);
+        return false;
+    }
+    if (slot->last != PL_LANE_WAIT)
+        return true;
+    if (now_ns >= lane->due_ns || (lane->pauses == 0 && applied > lane->looked))
+        return true;
+    note_due(due_ns, lane->due_ns);
+    return false;
+}
+
+/* Allocate the memory for the result here, so that giving the task back cannot fail. */
+static bool take_loading(struct pl_schedule_entry *entry, uint32_t partition, uint64_t applied,
+                         uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    struct place *place = &entry->places[partition];
+
+    if (applied == 0 || place->fresh != NULL)
+        return false;
+    if (now_ns < place->due_ns) {
+        note_due(due_ns, place->due_ns);
+        return false;
+    }
+    place->fresh = calloc(entry->source.trigger.parallel, sizeof *place->fresh);
+    if (place->fresh == NULL) {
+        place->due_ns = now_ns + RELOAD_PAUSE_MS * UINT64_C(1000000);
+        note_due(due_ns, place->due_ns);
+        return false;
+    }
+    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
+        place->fresh[i].epoch = place->epoch;
+    out->lanes = place->fresh;
+    return true;
+}
+
+static bool take_lane(struct pl_schedule_entry *entry, struct place *place, uint64_t trims, uint64_t now_ns,
+                      struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++) {
+        struct slot *slot = &place->slots[place->turn_slot];
+
+        if (++place->turn_slot == entry->source.trigger.parallel)
+            place->turn_slot = 0;
+        if (!is_ready(slot, out->applied, trims, now_ns, due_ns))
+            continue;
+        slot->busy = true;
+        slot->lane.lane.outdated = slot->lane.lane.outdated || trims != slot->trims;
+        slot->trims = trims;
+        out->lane = &slot->lane;
+        return true;
+    }
+    return false;
+}
+
+/* End the lanes of an earlier epoch. False: a task still has one. */
+static bool renew_place(struct pl_schedule_entry *entry, struct place *place, uint32_t epoch)
+{
+    for (uint32_t i = 0; place->slots != NULL && i < entry->source.trigger.parallel; i++)
+        if (place->slots[i].busy)
+            return false;
+    if (place->fresh != NULL)
+        return false;
+    free_place(entry->source.budget, place, entry->source.trigger.parallel);
+    *place = (struct place){ .epoch = epoch };
+    return true;
+}
+
+static bool take_at(struct pl_schedule *schedule, struct pl_schedule_entry *entry, uint32_t partition,
+                    uint64_t now_ns, struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    struct place *place = &entry->places[partition];
+    uint64_t trims = pl_sequences_trims(schedule->options.sequences, (uint16_t)partition);
+    uint32_t epoch = schedule->epochs[partition];
+    bool taken;
+
+    if ((place->epoch != epoch && !renew_place(entry, place, epoch)) || epoch == 0)
+        return false;
+    *out = (struct pl_schedule_task){ .entry = entry,
+                                      .source = &entry->source,
+                                      .partition = (uint16_t)partition };
+    out->applied = pl_sequences_applied_of(schedule->options.sequences, (uint16_t)partition,
+                                           entry->source.table->stream_id);
+    taken = place->slots == NULL ? take_loading(entry, partition, out->applied, now_ns, out, due_ns)
+                                 : take_lane(entry, place, trims, now_ns, out, due_ns);
+    entry->held += taken;
+    entry->taken += taken;
+    return taken;
+}
+
+/* A changed trigger waits for its predecessor's deliveries, which could otherwise arrive after later records. */
+static bool follows_delivery(const struct pl_schedule_entry *entry)
+{
+    for (const struct pl_schedule_entry *older = entry->next; older != NULL; older = older->next)
+        if (older->source.trigger.id == entry->source.trigger.id && older->taken > 0)
+            return true;
+    return false;
+}
+
+/* Once many deliveries are under way, the remaining workers are kept for triggers that have none, and for jobs. */
+static bool may_add_delivery(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry)
+{
+    enum { SHARED_DELIVERIES_MAX = 32 };
+    uint32_t deliveries = 0;
+
+    for (const struct pl_schedule_entry *other = schedule->entries; other != NULL; other = other->next)
+        deliveries += other->source.trigger.deliver ? other->taken : 0;
+    return entry->taken == 0 ||
+           (entry->taken < schedule->options.deliveries_max && deliveries < SHARED_DELIVERIES_MAX);
+}
+
+static bool may_take(const struct pl_schedule *schedule, const struct pl_schedule_entry *entry, bool deliver)
+{
+    if (entry->retired || entry->source.trigger.paused || entry->source.trigger.deliver != deliver)
+        return false;
+    return !deliver || (may_add_delivery(schedule, entry) && !follows_delivery(entry));
+}
+
+/* Each trigger remembers its next partition, so one that often hits its limit still serves all of them. */
+static bool take_from(struct pl_schedule *schedule, struct pl_schedule_entry *entry, uint64_t now_ns,
+                      struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    while (entry->turn_partition < schedule->options.partition_count)
+        if (take_at(schedule, entry, entry->turn_partition++, now_ns, out, due_ns))
+            return true;
+    entry->turn_partition = 0;
+    return false;
+}
+
+bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_ns,
+                      struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    struct pl_schedule_entry **turn = deliver ? &schedule->deliver_turn : &schedule->run_turn;
+    uint32_t count = 0, visits;
+
+    *due_ns = UINT64_MAX;
+    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next)
+        count++;
+    for (visits = count; visits > 0; visits--, *turn = (*turn)->next) {
+        if (*turn == NULL)
+            *turn = schedule->entries;
+        if (!may_take(schedule, *turn, deliver))
+            continue;
+        if ((*turn)->turn_partition > 0)
+            visits = count + 1; /* come back for its earlier partitions */
+        if (take_from(schedule, *turn, now_ns, out, due_ns))
+            return true;
+    }
+    return false;
+}
+
+static void note_state(struct slot *slot)
+{
+    const struct pl_lane *lane = &slot->lane.lane;
+
+    slot->position = lane->position;
+    slot->paused = lane->pauses > 0;
+}
+
+static struct slot *slots_of(const struct pl_schedule_entry *entry)
+{
+    return calloc(entry->source.trigger.parallel, sizeof(struct slot));
+}
+
+static void end_loading(struct pl_schedule_entry *entry, struct place *place, int rc, uint64_t now_ns)
+{
+    struct slot *slots = rc == 0 ? slots_of(entry) : NULL;
+
+    for (uint32_t i = 0; slots != NULL && i < entry->source.trigger.parallel; i++) {
+        slots[i].lane = place->fresh[i];
+        slots[i].last = PL_LANE_READ;
+        note_state(&slots[i]);
+    }
+    if (slots == NULL)
+        place->due_ns = now_ns + RELOAD_PAUSE_MS * UINT64_C(1000000);
+    place->slots = slots;
+    free(place->fresh);
+    place->fresh = NULL;
+}
+
+void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
+                           enum pl_lane_step step, uint64_t now_ns)
+{
+    if (task->lanes != NULL) {
+        end_loading(task->entry, &task->entry->places[task->partition], rc, now_ns);
+    } else {
+        struct slot *slot = pl_container_of(task->lane, struct slot, lane);
+
+        if (step == PL_LANE_IDLE && task->source->trigger.deliver)
+            slot->rest_until_ns = now_ns + schedule->options.rest_ns;
+        slot->last = step;
+        slot->busy = false;
+        note_state(slot);
+    }
+    task->entry->taken--;
+    release(schedule, task->entry);
+}
+
+/* ---- reports ---------------------------------------------------------------------------------------- */
+
+struct pl_schedule_entry *pl_schedule_hold(struct pl_schedule *schedule, uint32_t trigger_id,
+                                           const struct pl_trigger_source **source)
+{
+    struct pl_schedule_entry *entry = find(schedule, trigger_id);
+
+    if (entry != NULL) {
+        entry->held++;
+        *source = &entry->source;
+    }
+    return entry;
+}
+
+void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry *entry)
+{
+    release(schedule, entry);
+}
+
+static uint64_t count_paused(const struct place *place, uint32_t parallel)
+{
+    uint64_t paused = 0;
+
+    for (uint32_t i = 0; place->slots != NULL && i < parallel; i++)
+        paused += place->slots[i].paused;
+    return paused;
+}
+
+bool pl_schedule_positions(struct pl_schedule *schedule, uint32_t trigger_id, uint16_t partition,
+                           uint64_t positions[PL_PROGRESS_SLOTS_MAX])
+{
+    struct pl_schedule_entry *entry = find(schedule, trigger_id);
+    const struct place *place = entry == NULL ? NULL : &entry->places[partition];
+
+    if (place == NULL || place->slots == NULL || place->epoch != schedule->epochs[partition])
+        return false;
+    for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
+        positions[i] = place->slots[i].position;
+    return true;
+}
+
+bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struct pl_schedule_report *out)
+{
+    struct pl_schedule_entry *entry = find(schedule, trigger_id);
+
+    if (entry == NULL)
+        return false;
+    *out = (struct pl_schedule_report){ .runs = atomic_load(&entry->stats.runs),
+                                        .records = atomic_load(&entry->stats.records),
+                                        .conflicts = atomic_load(&entry->stats.conflicts),
+                                        .autocommit_runs = atomic_load(&entry->stats.autocommit_runs),
+                                        .failures = atomic_load(&entry->stats.failures),
+                                        .dead_letters = atomic_load(&entry->stats.dead_letters),
+                                        .trimmed = atomic_load(&entry->stats.trimmed) };
+    for (uint32_t p = 0; p < schedule->options.partition_count; p++)
+        out->waiting += count_paused(&entry->places[p], entry->source.trigger.parallel);
+    return true;
+}

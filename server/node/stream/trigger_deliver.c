@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/stream/trigger_internal.h"
+
+#include "node/task/task.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { ID_BYTES = 64 };
+
+/* A replay can reach a worker without `task` if a reload has just turned `run` into `deliver`. */
+static struct pl_table_script *find_script(const struct pl_trigger_context *context,
+                                           const struct pl_trigger_source *source)
+{
+    return context->task == NULL || context->script == NULL
+               ? NULL
+               : pl_script_table(context->script, source->table->name);
+}
+
+static int call_deliver(struct pl_task *task, struct pl_table_script *script, struct pl_bytes name,
+                        uint8_t cascade_depth, struct pl_script_batch *batch, struct pl_reason *why)
+{
+    int rc = pl_task_begin(task, cascade_depth);
+
+    batch->http = &task->http;
+    if (rc == 0)
+        rc = pl_script_trigger_named(script, name, batch, &task->db, why);
+    /* If the function fails because the database is full or throttled, that must not use up its retries. */
+    if ((rc == PL_ESCRIPT || rc == PL_EREJECTED) && task->request_error != PL_ENOTFOUND &&
+        pl_runner_is_transient(task->request_error))
+        rc = task->request_error;
+    return pl_task_end(task, rc, why);
+}
+
+int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                       const struct pl_stream_record *record, bool *delivered, struct pl_reason *why)
+{
+    struct pl_table_script *script = find_script(context, source);
+    struct pl_script_record shown;
+    struct pl_script_batch batch = { .records = &shown, .count = 1 };
+    char id[ID_BYTES];
+    int rc;
+
+    if (script == NULL)
+        return pl_reason_set(why, PL_ECLOSED, "the table's module is not loaded");
+    pl_buf_clear(&context->scratch);
+    rc = pl_trigger_show_record(source, record, &context->scratch, &shown);
+    if (rc != 0)
+        return rc;
+    snprintf(id, sizeof id, "%016" PRIx64 "-%u-%u-%" PRIu64, context->task->options.database_id,
+             source->table->stream_id, record->partition, record->sequence);
+    shown.id = id;
+    rc = call_deliver(context->task, script, source->trigger.name, (uint8_t)(record->cascade_depth + 1),
+                      &batch, why);
+    *delivered = batch.handled > 0;
+    atomic_fetch_add_explicit(&source->stats->runs, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&source->stats->records, batch.handled, memory_order_relaxed);
+    return rc;
+}

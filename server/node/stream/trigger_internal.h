@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STREAM_TRIGGER_INTERNAL_H
+#define PL_STREAM_TRIGGER_INTERNAL_H
+
+#include "node/stream/trigger.h"
+
+/**
+ * What the files of a trigger's step share. No other file includes this.
+ *
+ *     trigger.c        the step; the change that ends it; dead letters
+ *     trigger_read.c   records are copied from the stream
+ *     trigger_run.c    one run of the Lua function, and the fallback to autocommit mode
+ *     trigger_deliver.c  one call of a `deliver` function
+ */
+
+/** One run of the function, and its requests. */
+struct pl_trigger_run {
+    struct pl_trigger_context *context;
+    const struct pl_trigger_source *source;
+    uint16_t partition;
+    uint32_t conflicts; /* of earlier runs, in a row */
+    struct pl_commit_history history;
+    uint32_t lone_conflicts; /* those of them that had a single record */
+    bool autocommit;
+};
+
+/** Call this after reading. PL_EMOVED: the lane's partition has moved, so what was read may be incomplete. */
+static inline int pl_trigger_check_owner(struct pl_trigger_context *context, const struct pl_trigger_lane *at)
+{
+    return pl_trigger_check_epochs(context, (struct pl_span){ at->partition, at->partition }, at->epoch);
+}
+
+/** Read the lane's next records into its memory. `applied`: see pl_trigger_step(). A failure keeps what was read before it. */
+int pl_trigger_read_piece(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                          struct pl_trigger_lane *at, uint64_t applied);
+
+/**
+ * Call the function with `records`. 0: the run is still open in `context->runner`, and `batch` says which record
+ * it named as failed. After a failure the run has ended.
+ */
+int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
+                           uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why);
+
+/** Whether a run or its commit failed with `rc` only because it conflicted or was too large. Counts conflicts. */
+bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc);
+/** The run of a single record has ended with `rc`. True: repeat it now, perhaps in autocommit mode. */
+bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_reason *why);
+
+/** Prepare `record` for a Lua function. `out` has views into the record, and into what is appended to `keys`. */
+int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
+                           struct pl_buf *keys, struct pl_script_record *out);
+
+/** Call the trigger's `deliver`. After 0, `*delivered` is false if the filter rejected the record. */
+int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                       const struct pl_stream_record *record, bool *delivered, struct pl_reason *why);
+
+/** An update of the trigger's progress that changes nothing yet. */
+struct pl_progress_update pl_trigger_progress_update(const struct pl_trigger_source *source);
+
+/** Commit `progress_update` with the open run of `context->runner`, if any, and wait for the reply. */
+int pl_trigger_move(struct pl_trigger_context *context, uint16_t partition,
+                    struct pl_progress_update *progress_update, struct pl_reason *why);
+
+/** Log an event of the trigger, at most once a minute for each place in its module. */
+void pl_trigger_log(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                    enum pl_log_level level, const char *event, const char *sentence);
+
+#endif

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/stream/trigger_internal.h"
+
+#include <stdlib.h>
+
+int pl_trigger_show_record(const struct pl_trigger_source *source, const struct pl_stream_record *record,
+                           struct pl_buf *keys, struct pl_script_record *out)
+{
+    *out = (struct pl_script_record){ .event = pl_stream_event_name(record->event),
+                                      .by = pl_actor_name(record->actor),
+                                      .region = record->origin.region,
+                                      .is_conflict = record->origin.is_conflict,
+                                      .sequence = record->sequence,
+                                      .at_ms = record->at_ms,
+                                      .has_new = record->has_new,
+                                      .has_old = record->has_old,
+                                      .new = record->new,
+                                      .old = record->old };
+    return pl_stream_record_keys(record, &source->table->keys, keys, &out->keys);
+}
+
+/*
+ * The keys that are built lie in one buffer, which must not move while there are views into it. So all room
+ * is reserved first.
+ */
+static int show_records(const struct pl_trigger_source *source, const struct pl_lane_record *records,
+                        uint32_t record_count, struct pl_buf *keys, struct pl_script_record *out)
+{
+    size_t room = 0;
+
+    for (uint32_t i = 0; i < record_count; i++)
+        room += records[i].value.len;
+    if (pl_buf_reserve(keys, room) == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = 0; i < record_count; i++) {
+        int rc = pl_trigger_show_record(source, &records[i].record, keys, &out[i]);
+
+        if (rc != 0)
+            return rc;
+    }
+    return 0;
+}
+
+static uint8_t depth_of(const struct pl_lane_record *records, uint32_t record_count)
+{
+    uint8_t depth = 0;
+
+    for (uint32_t i = 0; i < record_count; i++)
+        if (records[i].record.cascade_depth > depth)
+            depth = records[i].record.cascade_depth;
+    return (uint8_t)(depth + 1);
+}
+
+/* In autocommit mode: commit the buffered writes without the checkpoint. */
+static int flush(void *state, struct pl_reason *why)
+{
+    struct pl_trigger_run *run = state;
+    struct pl_progress_update progress_update = pl_trigger_progress_update(run->source);
+
+    return pl_trigger_move(run->context, run->partition, &progress_update, why);
+}
+
+static int call_function(struct pl_trigger_run *run, struct pl_script_batch *batch,
+                         const struct pl_db_callbacks *db, struct pl_reason *why)
+{
+    struct pl_table_script *script = NULL;
+
+    if (run->context->script != NULL)
+        script = pl_script_table(run->context->script, run->source->table->name);
+    if (script == NULL)
+        return pl_reason_set(why, PL_ECLOSED, "the table's module is not loaded");
+    return pl_script_trigger_named(script, run->source->trigger.name, batch, db, why);
+}
+
+int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
+                           uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why)
+{
+    struct pl_script_record *shown = calloc(record_count, sizeof *shown);
+    struct pl_runner *runner = &run->context->runner;
+    struct pl_runner_options options = { .actor = PL_ACTOR_TRIGGER,
+                                         .cascade_depth = depth_of(records, record_count),
+                                         .conflicts = run->conflicts,
+                                         .history = &run->history,
+                                         .fails_on_error = run->source->trigger.atomic,
+                                         .flush = run->autocommit ? flush : NULL,
+                                         .state = run };
+    struct pl_db_callbacks db = pl_runner_begin(runner, &options);
+    struct pl_buf keys = { 0 };
+    int rc = shown == NULL ? PL_ENOMEM : show_records(run->source, records, record_count, &keys, shown);
+
+    why->text[0] = '\0';
+    *batch = (struct pl_script_batch){ .records = shown, .count = record_count };
+    if (rc == 0)
+        rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
+    if (rc != 0)
+        rc = pl_runner_rollback(runner, rc, why);
+    if (run->source->stats != NULL && rc != PL_ECLOSED) {
+        atomic_fetch_add_explicit(&run->source->stats->runs, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&run->source->stats->records, batch->handled, memory_order_relaxed);
+    }
+    pl_buf_deinit(&keys);
+    free(shown);
+    return rc;
+}
+
+bool pl_trigger_run_did_not_fit(struct pl_trigger_run *run, int rc)
+{
+    if (rc != PL_ECONFLICT)
+        return pl_trigger_is_failure(rc) && run->context->runner.exceeds_limit;
+    run->conflicts++;
+    if (run->source->stats != NULL)
+        atomic_fetch_add_explicit(&run->source->stats->conflicts, 1, memory_order_relaxed);
+    return true;
+}
+
+bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_reason *why)
+{
+    if (run->autocommit || !pl_trigger_run_did_not_fit(run, rc))
+        return false;
+    if (rc == PL_ECONFLICT && ++run->lone_conflicts < PL_RUNNER_CONFLICTS_MAX)
+        return true;
+    if (run->source->trigger.atomic)
+        return false;
+    pl_trigger_log(run->context, run->source, PL_LOG_WARN, "a trigger runs a record in autocommit mode",
+                   rc == PL_ECONFLICT ? "it kept conflicting with other writes" : why->text);
+    if (run->source->stats != NULL)
+        atomic_fetch_add_explicit(&run->source->stats->autocommit_runs, 1, memory_order_relaxed);
+    run->autocommit = true;
+    return true;
+}

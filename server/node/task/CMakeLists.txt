@@ -1,0 +1,9 @@
+pkg_check_modules(CURL REQUIRED libcurl)
+add_library(pl_node_task STATIC
+  bind_http.c
+  http_client.c
+  job.c
+  task.c
+  url.c)
+target_link_libraries(pl_node_task PUBLIC pl_node_procedure)
+target_include_directories(pl_node_task PRIVATE ${CURL_INCLUDE_DIRS}) # loaded at the first request: see http_client.h

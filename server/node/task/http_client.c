@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/task/http_client.h"
+
+#include "node/task/url.h"
+
+#include <curl/curl.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <pthread.h>
+#include <strings.h>
+#include <unistd.h>
+
+/* ---- loading libcurl -------------------------------------------------------------------------------- */
+
+#define CURL_FUNCTIONS(X)                                                                                    \
+    X(global_init)                                                                                           \
+    X(easy_init)                                                                                             \
+    X(easy_reset)                                                                                            \
+    X(easy_setopt)                                                                                           \
+    X(easy_perform)                                                                                          \
+    X(easy_getinfo)                                                                                          \
+    X(easy_strerror)                                                                                         \
+    X(easy_cleanup)                                                                                          \
+    X(slist_append)                                                                                          \
+    X(slist_free_all)
+#define POINTER(name) __typeof__(curl_##name) *(name);
+#define SYMBOL(name)  { "curl_" #name, &curl.name },
+
+/* Shared by the whole process, as if it were linked with the library. */
+static struct {
+    CURL_FUNCTIONS(POINTER)
+} curl;
+static pthread_mutex_t load_lock = PTHREAD_MUTEX_INITIALIZER;
+static bool loaded;
+
+static int open_library(struct pl_reason *why)
+{
+    static const struct {
+        const char *name;
+        void *pointer;
+    } symbols[] = { CURL_FUNCTIONS(SYMBOL) };
+    void *library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+
+    for (size_t i = 0; i < sizeof symbols / sizeof *symbols; i++) {
+        void *function = library == NULL ? NULL : dlsym(library, symbols[i].name);
+
+        if (function == NULL)
+            return pl_reason_set(why, PL_ECONFIG, "install the package libcurl4: %s", dlerror());
+        memcpy(symbols[i].pointer, &function, sizeof function);
+    }
+    if (curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+        return pl_reason_set(why, PL_ECONFIG, "libcurl could not be initialized");
+    return 0;
+}
+
+/* A failure is not remembered, so the package can be installed while the server runs. */
+static int load(struct pl_reason *why)
+{
+    int rc;
+
+    pthread_mutex_lock(&load_lock);
+    rc = loaded ? 0 : open_library(why);
+    loaded = rc == 0;
+    pthread_mutex_unlock(&load_lock);
+    return rc;
+}
+
+/* ---- the client ------------------------------------------------------------------------------------- */
+
+int pl_http_client_check_settings(const char *hosts, const char *ca_file, struct pl_reason *why)
+{
+    if (ca_file != NULL && access(ca_file, R_OK) != 0)
+        return pl_reason_set(why, PL_ECONFIG, "--script-ca: cannot read %s: %s", ca_file, strerror(errno));
+    return pl_url_check_hosts(hosts, why);
+}
+
+void pl_http_client_reset(struct pl_http_client *client)
+{
+    pl_buf_deinit(&client->request_headers);
+    pl_buf_deinit(&client->headers);
+    pl_buf_deinit(&client->body);
+}
+
+void pl_http_client_deinit(struct pl_http_client *client)
+{
+    pl_http_client_reset(client);
+    if (client->curl != NULL)
+        curl.easy_cleanup(client->curl);
+    client->curl = NULL;
+}
+
+/* ---- request headers -------------------------------------------------------------------------------- */
+
+static bool is_token(struct pl_bytes name)
+{
+    for (size_t i = 0; i < name.len; i++)
+        if (name.data[i] <= ' ' || name.data[i] > '~' || strchr("\"(),/:;<=>?@[\\]{}", name.data[i]) != NULL)
+            return false;
+    return name.len > 0;
+}
+
+static bool has_control_character(struct pl_bytes value)
+{
+    for (size_t i = 0; i < value.len; i++)
+        if (((uint8_t)value.data[i] < ' ' && value.data[i] != '\t') || value.data[i] == '\x7f')
+            return true;
+    return false;
+}
+
+int pl_http_client_add_header(struct pl_http_client *client, struct pl_bytes name, struct pl_bytes value,
+                              struct pl_reason *why)
+{
+    /* With these a script could address another site on the same server, or hide a second request in a body. */
+    static const char *const reserved[] = { "Host", "Content-Length", "Transfer-Encoding" };
+    struct pl_buf *headers = &client->request_headers;
+
+    if (headers->len + name.len + value.len > PL_HTTP_CLIENT_HEADERS_MAX)
+        return pl_reason_set(why, PL_EINVALID, "the headers are larger than %d KB",
+                             PL_HTTP_CLIENT_HEADERS_MAX >> 10);
+    if (!is_token(name))
+        return pl_reason_set(why, PL_EINVALID,
+                             "a header's name is empty, or has a line break, space or separator");
+    if (has_control_character(value))
+        return pl_reason_set(why, PL_EINVALID, "a header's value has a line break or control character");
+    for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++)
+        if (name.len == strlen(reserved[i]) && strncasecmp(name.data, reserved[i], name.len) == 0)
+            return pl_reason_set(why, PL_EINVALID, "the header %s is set automatically", reserved[i]);
+    value = pl_bytes_trim(value);
+    pl_buf_append_bytes(headers, name);
+    pl_buf_append_bytes(headers,
+                        pl_str(value.len > 0 ? ": " : ";")); /* libcurl's notation for an empty value */
+    pl_buf_append_bytes(headers, value);
+    pl_buf_append_byte(headers, '\0');
+    return pl_buf_status(headers);
+}
+
+/* NULL: out of memory. */
+static struct curl_slist *list_headers(const struct pl_buf *headers)
+{
+    struct curl_slist *list = curl.slist_append(NULL, "Expect:"); /* do not wait for 100 Continue */
+
+    for (size_t at = 0; list != NULL && at < headers->len; at += strlen(headers->data + at) + 1) {
+        if (curl.slist_append(list, headers->data + at) == NULL) {
+            curl.slist_free_all(list);
+            return NULL;
+        }
+    }
+    return list;
+}
+
+/* ---- the transfer ----------------------------------------------------------------------------------- */
+
+/* Returning 0 makes libcurl end the transfer with CURLE_WRITE_ERROR. */
+static size_t append_within(struct pl_buf *buf, struct pl_bytes bytes, size_t len_max)
+{
+    if (buf->len + bytes.len > len_max)
+        return 0;
+    pl_buf_append_bytes(buf, bytes);
+    return buf->failed ? 0 : bytes.len;
+}
+
+static size_t receive_header(char *data, size_t size, size_t count, void *headers)
+{
+    struct pl_bytes line = pl_bytes(data, size * count);
+
+    if (!pl_bytes_has_prefix(line, pl_str("HTTP/")))
+        return append_within(headers, line, PL_HTTP_CLIENT_HEADERS_MAX);
+    pl_buf_clear(headers); /* any headers so far belong to a 1xx response */
+    return line.len;
+}
+
+static size_t receive_body(char *data, size_t size, size_t count, void *body)
+{
+    return append_within(body, pl_bytes(data, size * count), PL_HTTP_CLIENT_BODY_MAX);
+}
+
+static int poll_cancelled(void *state, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
+                          curl_off_t sent)
+{
+    const struct pl_http_client *client = state;
+
+    (void)to_receive, (void)received, (void)to_send, (void)sent;
+    return client->is_cancelled(client->state);
+}
+
+#define SET(client, option, value) (curl.easy_setopt((client)->curl, CURLOPT_##option, value) == CURLE_OK)
+
+/* An empty proxy makes libcurl ignore http_proxy and similar environment variables. */
+static bool set_policy(struct pl_http_client *client)
+{
+    return SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") && SET(client, NOSIGNAL, 1L) &&
+           SET(client, USERAGENT, "perilune/" PL_VERSION) &&
+           (client->ca_file == NULL || SET(client, CAINFO, client->ca_file));
+}
+
+static bool set_callbacks(struct pl_http_client *client)
+{
+    return SET(client, HEADERFUNCTION, receive_header) && SET(client, HEADERDATA, &client->headers) &&
+           SET(client, WRITEFUNCTION, receive_body) && SET(client, WRITEDATA, &client->body) &&
+           SET(client, XFERINFOFUNCTION, poll_cancelled) && SET(client, XFERINFODATA, client) &&
+           SET(client, NOPROGRESS, 0L);
+}
+
+static bool set_request(struct pl_http_client *client, const struct pl_http_client_request *request)
+{
+    if (request->body.data != NULL && !(SET(client, POSTFIELDSIZE_LARGE, (curl_off_t)request->body.len) &&
+                                        SET(client, POSTFIELDS, request->body.data)))
+        return false;
+    return SET(client, URL, request->url.data) && SET(client, TIMEOUT_MS, (long)request->timeout_ms) &&
+           (strcmp(request->method, "HEAD") == 0 ? SET(client, NOBODY, 1L)
+                                                 : SET(client, CUSTOMREQUEST, request->method));
+}
+
+static CURLcode transfer(struct pl_http_client *client, const struct pl_http_client_request *request)
+{
+    struct curl_slist *headers = list_headers(&client->request_headers);
+    CURLcode code = CURLE_OUT_OF_MEMORY;
+
+    if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) && set_callbacks(client) &&
+        set_request(client, request))
+        code = curl.easy_perform(client->curl);
+    if (code == CURLE_OK)
+        code = curl.easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &client->status);
+    curl.easy_reset(client->curl);
+    curl.slist_free_all(headers);
+    return code;
+}
+
+/* libcurl's detailed messages quote the host, so only its general ones are used. */
+static int explain(CURLcode code, uint32_t timeout_ms, struct pl_reason *why)
+{
+    switch (code) {
+    case CURLE_OPERATION_TIMEDOUT:
+        return pl_reason_set(why, PL_EIO, "timed out after %u ms", timeout_ms);
+#if LIBCURL_VERSION_NUM >= 0x080600
+    case CURLE_TOO_LARGE:
+#endif
+    case CURLE_WRITE_ERROR:
+    case CURLE_OUT_OF_MEMORY: /* also libcurl's result for an endless header line, which must count as a failure */
+        return pl_reason_set(why, PL_EIO,
+                             "the response is too large: the limits are %d MB of body and %d KB of headers",
+                             PL_HTTP_CLIENT_BODY_MAX >> 20, PL_HTTP_CLIENT_HEADERS_MAX >> 10);
+    case CURLE_PEER_FAILED_VERIFICATION:
+        return pl_reason_set(why, PL_EIO,
+                             "the server's certificate is expired, for another host, or from an unknown "
+                             "authority (see --script-ca)");
+    default:
+        return pl_reason_set(why, PL_EIO, "%s", curl.easy_strerror(code));
+    }
+}
+
+int pl_http_client_send(struct pl_http_client *client, const struct pl_http_client_request *request,
+                        struct pl_reason *why)
+{
+    struct pl_url_host host;
+    CURLcode code;
+    int rc = pl_url_parse(request->url, &host, why);
+
+    if (rc != 0)
+        return rc;
+    if (!pl_url_is_allowed(&host, client->hosts) && (client->sender == NULL || client->hosts != NULL))
+        return pl_reason_set(why, PL_EINVALID, "the URL's host is not allowed: add it to --script-hosts");
+    if (client->sender != NULL)
+        return client->sender->send(client->sender->state, client, request, why);
+    rc = load(why);
+    if (rc != 0)
+        return rc;
+    if (client->curl == NULL)
+        client->curl = curl.easy_init();
+    if (client->curl == NULL)
+        return PL_ENOMEM;
+    code = transfer(client, request);
+    if (client->headers.failed || client->body.failed)
+        return PL_ENOMEM;
+    return code == CURLE_OK ? 0 : explain(code, request->timeout_ms, why);
+}
+
+bool pl_http_client_take_header(struct pl_bytes *headers, struct pl_bytes *name, struct pl_bytes *value)
+{
+    while (headers->len > 0) {
+        const char *line = headers->data, *end = memchr(line, '\n', headers->len), *colon;
+
+        if (end == NULL)
+            break;
+        *headers = pl_bytes(end + 1, headers->len - (size_t)(end + 1 - line));
+        colon = memchr(line, ':', (size_t)(end - line));
+        if (colon == NULL)
+            continue;
+        if (end[-1] == '\r')
+            end--;
+        *name = pl_bytes(line, (size_t)(colon - line));
+        *value = pl_bytes_trim(pl_bytes(colon + 1, (size_t)(end - colon - 1)));
+        return true;
+    }
+    return false;
+}

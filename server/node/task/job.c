@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/task/job.h"
+
+#include <xxhash.h>
+
+enum {
+    MS_PER_S = 1000,
+    RETRY_DOUBLINGS_MAX = 6, /* the pause before a retry grows from 1 s to 64 s */
+    /* If the clock is set back by less, no run is repeated. More is taken as the correction of a wrong clock. */
+    CLOCK_STEP_MAX_S = 3 * 3600,
+};
+
+static int64_t now_ms(const struct pl_job *job)
+{
+    return pl_clock_wall_ms(&job->task->options.clock);
+}
+
+/* ---- the record ------------------------------------------------------------------------------------- */
+
+static uint16_t partition_of(const struct pl_job *job)
+{
+    return pl_job_record_partition(pl_str(job->routine->name), job->task->options.executor->partition_count);
+}
+
+static int load(const struct pl_job *job, struct pl_job_record *out)
+{
+    int rc = pl_snapshot_renew(job->snapshot);
+
+    if (rc == 0)
+        rc = pl_job_record_get(job->snapshot, partition_of(job), pl_str(job->routine->name), out);
+    pl_snapshot_reset(job->snapshot);
+    return rc;
+}
+
+static int store(const struct pl_job *job, struct pl_job_record *record, enum pl_job_state state,
+                 struct pl_reason *why)
+{
+    struct pl_job_update update = { .name = pl_str(job->routine->name) };
+    struct pl_operation op;
+    int rc;
+
+    record->state = state;
+    record->version++;
+    update.record = *record;
+    pl_operation_init(&op, PL_OP_UPDATE_JOB);
+    op.features = PL_FEATURE_TASKS;
+    op.plan.partition = partition_of(job);
+    op.asked.job_update = &update;
+    rc = pl_executor_run(job->task->options.executor, &op);
+    if (rc != 0)
+        pl_reason_set(why, rc, "%s", pl_reply_sentence(&op.reply));
+    pl_operation_deinit(&op);
+    return rc;
+}
+
+/* ---- running ---------------------------------------------------------------------------------------- */
+
+void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *result)
+{
+    struct pl_routine_call call = { .http = &job->task->http, .due_s = due_s };
+    int rc = pl_task_begin(job->task, 0);
+
+    result->ran = rc == 0;
+    result->due_s = due_s;
+    if (rc == 0)
+        rc = pl_script_call_routine(job->script, job->routine, &call, &job->task->db, &result->why);
+    result->rc = pl_task_end(job->task, rc, &result->why);
+    if (result->rc != 0)
+        pl_script_redact(job->script, &result->why);
+}
+
+static int run_recorded(const struct pl_job *job, struct pl_job_record *record, struct pl_job_result *result,
+                        struct pl_reason *why)
+{
+    uint32_t doublings = record->failures < RETRY_DOUBLINGS_MAX ? record->failures : RETRY_DOUBLINGS_MAX;
+    int rc = store(job, record, PL_JOB_STARTED, why);
+
+    if (rc != 0)
+        return rc;
+    pl_job_run(job, record->due_s, result);
+    if (pl_task_is_interrupted(result->rc))
+        return result->rc;
+    if (result->rc == 0 || ++record->failures > job->routine->retries)
+        return store(job, record, PL_JOB_DONE, why);
+    record->retry_ms = now_ms(job) + ((int64_t)MS_PER_S << doublings);
+    return store(job, record, PL_JOB_RETRYING, why);
+}
+
+/* ---- deciding --------------------------------------------------------------------------------------- */
+
+static uint64_t hash_schedule(const struct pl_cron *cron)
+{
+    uint64_t fields[] = { cron->seconds, cron->minutes,  cron->hours,     cron->days,
+                          cron->months,  cron->weekdays, cron->either_day };
+
+    return XXH3_64bits(fields, sizeof fields);
+}
+
+static int advance(const struct pl_job *job, struct pl_job_record *record, struct pl_job_result *result,
+                   struct pl_reason *why)
+{
+    int64_t now_s = now_ms(job) / MS_PER_S, latest_s = pl_cron_latest(&job->routine->cron, now_s);
+    uint64_t schedule = hash_schedule(&job->routine->cron);
+
+    if (record->state == PL_JOB_STARTED)
+        return run_recorded(job, record, result, why);
+    /* A new schedule has missed nothing, so it counts from now. */
+    if (record->version == 0 || record->schedule != schedule || record->due_s > now_s + CLOCK_STEP_MAX_S) {
+        *record = (struct pl_job_record){ .version = record->version, .schedule = schedule, .due_s = now_s };
+        return store(job, record, PL_JOB_DONE, why);
+    }
+    if (latest_s > record->due_s)
+        *record =
+            (struct pl_job_record){ .version = record->version, .schedule = schedule, .due_s = latest_s };
+    else if (record->state == PL_JOB_DONE || now_ms(job) < record->retry_ms)
+        return 0;
+    return run_recorded(job, record, result, why);
+}
+
+/* A server that knows no other region runs every job, so a module can be tried on a laptop. */
+static bool belongs_elsewhere(const struct pl_job *job)
+{
+    const struct pl_engine_settings *settings = job->task->options.settings;
+
+    return job->routine->region[0] != '\0' && settings->regions != NULL &&
+           !pl_bytes_equal(pl_str(job->routine->region), settings->region);
+}
+
+int pl_job_step(const struct pl_job *job, struct pl_job_result *result, struct pl_reason *why)
+{
+    struct pl_job_record record;
+    int rc;
+
+    if (job->routine->paused || belongs_elsewhere(job)) {
+        result->next_ms = INT64_MAX;
+        return 0;
+    }
+    rc = load(job, &record);
+    if (rc == 0)
+        rc = advance(job, &record, result, why);
+    if (rc != 0)
+        return rc;
+    result->next_ms = pl_cron_next(&job->routine->cron, record.due_s) * MS_PER_S;
+    if (record.state == PL_JOB_RETRYING && record.retry_ms < result->next_ms)
+        result->next_ms = record.retry_ms;
+    if (record.schedule != hash_schedule(&job->routine->cron))
+        result->next_ms =
+            now_ms(job); /* a run of the previous schedule was repeated; the next step switches */
+    return 0;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_TASK_JOB_H
+#define PL_TASK_JOB_H
+
+#include "engine/records/job_record.h"
+#include "node/task/task.h"
+
+/**
+ * Runs a job when its schedule and its stored record say so:
+ *
+ *     read the record ─▸ store STARTED for `due` ─▸ run ─▸ store DONE, or RETRYING after a failure
+ *
+ * Each store is a compare-and-set through the log, so only the leader can start a run, and a deposed leader
+ * cannot finish one that its successor has taken over. Whoever finds STARTED repeats the run with the same `due`.
+ * The caller must not run two steps of one job at the same time.
+ */
+struct pl_job {
+    struct pl_task *task;
+    struct pl_snapshot *snapshot; /* renewed and reset within a step */
+    struct pl_script *script;
+    const struct pl_routine *routine; /* in `script` */
+};
+
+/** Zero it before a call. */
+struct pl_job_result {
+    bool ran; /* the function was called for `due_s`, and ended with `rc` and `why` */
+    int64_t due_s;
+    int rc;
+    struct pl_reason why;
+    int64_t
+        next_ms; /* wall time at which the next step is due; INT64_MAX: the job is paused, or another region's */
+};
+
+/**
+ * Do what is due now: at most one run. An error means that the record could not be read or stored, or that the
+ * run was interrupted. Then `next_ms` is not set, and the step should be tried again soon.
+ */
+int pl_job_step(const struct pl_job *job, struct pl_job_result *result, struct pl_reason *why);
+
+/** Call the function once, without reading or changing the record. */
+void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *result);
+
+#endif

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/task/task.h"
+
+#include "base/deadline.h"
+#include "engine/execute/commit.h"
+#include "node/task/bind_http.h"
+
+bool pl_task_is_interrupted(int rc)
+{
+    return rc == PL_ENOTLEADER || rc == PL_EUNSURE || rc == PL_ECLOSED || rc == PL_EMOVED;
+}
+
+static void note_interruption(struct pl_task *task, int rc)
+{
+    if (!pl_task_is_interrupted(rc))
+        return;
+    task->aborted = true;
+    task->failure = pl_reason_set(&task->why, rc, "%s", pl_error_sentence(rc));
+}
+
+int pl_task_check(struct pl_task *task)
+{
+    note_interruption(task, task->options.check(task->options.state));
+    return task->failure;
+}
+
+/* ---- the function's requests ------------------------------------------------------------------------ */
+
+/* A cancelled transaction has its cause only in the reply of one of its writes. */
+static int cause_of(const struct pl_operation *op, int rc)
+{
+    return rc == PL_ECANCELLED ? pl_commit_find_refused(op, rc)->reply.rc : rc;
+}
+
+/* The function never sees a failover, which it could mistake for a missing item or a failed condition. */
+static int run_request(void *state, struct pl_operation *op, struct pl_call_site site)
+{
+    struct pl_task *task = state;
+
+    (void)site;
+    if (pl_task_check(task) != 0)
+        return pl_operation_fail(op, task->failure, &task->why);
+    pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);
+    pl_executor_run(task->options.executor, op);
+    if (op->reply.rc == 0 && op->reply.unprocessed > 0)
+        op->reply.rc = PL_ETHROUGHPUT; /* the rest of the batch would be lost, or look absent */
+    task->request_error = cause_of(op, op->reply.rc);
+    note_interruption(task, task->request_error);
+    return op->reply.rc;
+}
+
+/* The function may not look at the result of this write, so the run fails rather than lose it. */
+static void refuse_run(void *state, const struct pl_operation *op, int rc, struct pl_call_site site)
+{
+    struct pl_task *task = state;
+
+    if (task->aborted)
+        return;
+    task->aborted = true;
+    task->failure = pl_commit_explain(pl_commit_find_refused(op, rc), site, cause_of(op, rc), &task->why);
+    if (task->failure == PL_ENOTFOUND)
+        task->failure =
+            PL_ESCRIPT; /* an unknown procedure. To a trigger, the code means that it was removed */
+}
+
+/* The function could mistake any other error for an absent item or a failed condition, and drop its work. */
+static void note_error(void *state, const struct pl_operation *op, int rc, struct pl_call_site site)
+{
+    int cause = cause_of(op, rc);
+
+    if (cause != PL_ECONDITION && cause != PL_EREJECTED)
+        refuse_run(state, op, rc, site);
+}
+
+static bool is_cancelled(void *task)
+{
+    return pl_task_check(task) != 0;
+}
+
+/* ---- runs ------------------------------------------------------------------------------------------- */
+
+void pl_task_init(struct pl_task *task, const struct pl_task_options *options)
+{
+    *task = (struct pl_task){
+        .options = *options,
+        .client = { .hosts = options->settings->script_hosts,
+                    .ca_file = options->settings->script_ca,
+                    .sender = options->http,
+                    .is_cancelled = is_cancelled,
+                    .state = task },
+        .db = { .run = run_request,
+                .refused = refuse_run,
+                .failed = note_error,
+                .state = task,
+                .aborted = &task->aborted },
+        .http = { .push = pl_bind_http_push, .state = task },
+    };
+}
+
+void pl_task_deinit(struct pl_task *task)
+{
+    pl_http_client_deinit(&task->client);
+}
+
+int pl_task_begin(struct pl_task *task, uint8_t cascade_depth)
+{
+    task->cascade_depth = cascade_depth;
+    task->deadline_ns =
+        pl_clock_monotonic_ns(&task->options.clock) + task->options.settings->task_time_ms * PL_MS_NS;
+    task->request_error = task->failure = 0;
+    task->aborted = false;
+    task->http.error.text[0] = '\0';
+    return pl_task_check(task);
+}
+
+int pl_task_end(struct pl_task *task, int rc, struct pl_reason *why)
+{
+    pl_http_client_reset(&task->client);
+    if (rc != 0)
+        pl_task_check(task); /* a shutdown ends a function by way of its time limit */
+    if (!task->aborted)
+        return rc;
+    *why = task->why;
+    return task->failure;
+}

@@ -1,0 +1,10 @@
+add_library(pl_node_worker STATIC
+  jobs.c
+  procedures.c
+  relay.c
+  task_pool.c
+  tasks.c
+  triggers.c
+  worker.c
+  worker_relay.c)
+target_link_libraries(pl_node_worker PUBLIC pl_node_replica)

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/jobs.h"
+
+#include "node/task/job.h"
+
+#include <cjson/cJSON.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { MS_PER_S = 1000, RETRY_STEP_MS = 1000 };
+
+struct pl_job_entry {
+    struct pl_job_entry *next;
+    struct pl_jobs *jobs;
+    char name[PL_ROUTINE_NAME_MAX + 1];
+    struct pl_task_work work;
+    bool busy;                              /* `work` is in the pool */
+    bool removed;                           /* by a reload; the entry is freed once it is not busy */
+    struct pl_operation *request, *waiting; /* RUN_JOB: the one that `work` serves, and the next one */
+
+    /* `next_ms` was computed by a step. It is valid for the same modules and leader, unless the clock goes back. */
+    int64_t next_ms, planned_ms;
+    uint64_t planned_term;
+    bool planned;
+
+    uint64_t runs, failures;
+    int64_t last_due_s;
+    struct pl_reason last_error; /* empty if the latest run succeeded */
+};
+
+static void run_work(struct pl_task_work *work, struct pl_trigger_context *context);
+
+/* ---- the list --------------------------------------------------------------------------------------- */
+
+void pl_jobs_init(struct pl_jobs *jobs, struct pl_task_pool *pool)
+{
+    *jobs = (struct pl_jobs){ .pool = pool };
+    pthread_mutex_init(&jobs->lock, NULL);
+}
+
+void pl_jobs_deinit(struct pl_jobs *jobs)
+{
+    pl_job_list_free(jobs->first);
+    pthread_mutex_destroy(&jobs->lock);
+}
+
+int pl_job_list_add(const struct pl_script *script, struct pl_job_entry **list)
+{
+    for (uint32_t i = 0; pl_script_routine(script, PL_ROUTINE_JOB, i) != NULL; i++) {
+        struct pl_job_entry *entry = malloc(sizeof *entry);
+
+        if (entry == NULL)
+            return PL_ENOMEM;
+        *entry = (struct pl_job_entry){ .next = *list, .work.run = run_work };
+        memcpy(entry->name, pl_script_routine(script, PL_ROUTINE_JOB, i)->name, sizeof entry->name);
+        *list = entry;
+    }
+    return 0;
+}
+
+void pl_job_list_free(struct pl_job_entry *list)
+{
+    for (struct pl_job_entry *next; list != NULL; list = next) {
+        next = list->next;
+        free(list);
+    }
+}
+
+static struct pl_job_entry *find(struct pl_job_entry *list, struct pl_bytes name)
+{
+    while (list != NULL && !pl_bytes_equal(pl_str(list->name), name))
+        list = list->next;
+    return list;
+}
+
+static void free_removed(struct pl_jobs *jobs)
+{
+    for (struct pl_job_entry **link = &jobs->first; *link != NULL;) {
+        struct pl_job_entry *entry = *link;
+
+        if (entry->removed && !entry->busy) {
+            *link = entry->next;
+            free(entry);
+        } else {
+            link = &entry->next;
+        }
+    }
+}
+
+void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list)
+{
+    pthread_mutex_lock(&jobs->lock);
+    for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
+        entry->removed = find(list, pl_str(entry->name)) == NULL;
+        entry->planned = false;
+    }
+    while (list != NULL) {
+        struct pl_job_entry *entry = list;
+
+        list = entry->next;
+        entry->removed = find(jobs->first, pl_str(entry->name)) != NULL; /* the old entry stays instead */
+        entry->jobs = jobs;
+        entry->next = jobs->first;
+        jobs->first = entry;
+    }
+    free_removed(jobs);
+    pthread_mutex_unlock(&jobs->lock);
+}
+
+/* ---- starting work ---------------------------------------------------------------------------------- */
+
+/* The entry's work is over. True: it stays busy with the request that was waiting. False: it may be freed. */
+static bool take_waiting(struct pl_job_entry *entry)
+{
+    struct pl_jobs *jobs = entry->jobs;
+    bool busy;
+
+    pthread_mutex_lock(&jobs->lock);
+    entry->request = entry->waiting;
+    entry->waiting = NULL;
+    busy = entry->busy = entry->request != NULL;
+    free_removed(jobs);
+    pthread_mutex_unlock(&jobs->lock);
+    return busy;
+}
+
+/* The caller has made the entry busy, and does not hold the lock. */
+static void submit(struct pl_job_entry *entry, uint64_t term)
+{
+    int rc;
+
+    entry->work.term = term;
+    rc = pl_task_pool_submit(entry->jobs->pool, &entry->work);
+    if (rc == 0)
+        return;
+    do {
+        if (entry->request != NULL) {
+            pl_operation_fail(entry->request, rc, NULL);
+            pl_attachment_return(entry->request, entry->request);
+        }
+    } while (take_waiting(entry));
+}
+
+static struct pl_job_entry *find_earliest(const struct pl_jobs *jobs, uint64_t term, int64_t now_ms)
+{
+    struct pl_job_entry *earliest = NULL;
+
+    for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
+        if (entry->busy)
+            continue;
+        if (!entry->planned || entry->planned_term != term || now_ms < entry->planned_ms)
+            entry->next_ms = now_ms;
+        if (entry->next_ms < (earliest == NULL ? INT64_MAX : earliest->next_ms))
+            earliest = entry;
+    }
+    return earliest;
+}
+
+uint64_t pl_jobs_dispatch(struct pl_jobs *jobs, uint64_t term, int64_t now_ms)
+{
+    struct pl_job_entry *entry;
+
+    pthread_mutex_lock(&jobs->lock);
+    entry = find_earliest(jobs, term, now_ms);
+    if (entry == NULL || entry->next_ms > now_ms) {
+        uint64_t wait_ms = entry == NULL ? UINT64_MAX : (uint64_t)(entry->next_ms - now_ms);
+
+        pthread_mutex_unlock(&jobs->lock);
+        return wait_ms;
+    }
+    entry->busy = entry->planned = true;
+    entry->planned_term = term;
+    entry->planned_ms = now_ms;
+    entry->next_ms = now_ms + RETRY_STEP_MS; /* stays if the step fails */
+    pthread_mutex_unlock(&jobs->lock);
+    submit(entry, term);
+    return 0;
+}
+
+int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term)
+{
+    struct pl_bytes name = op->asked.job;
+    struct pl_job_entry *entry;
+    bool starts = false;
+    int rc = 0;
+
+    pthread_mutex_lock(&jobs->lock);
+    entry = find(jobs->first, name);
+    if (entry == NULL || entry->removed) {
+        rc = pl_operation_refuse(op, PL_ENOTFOUND, "there is no job named %.*s", (int)name.len, name.data);
+    } else if (entry->waiting != NULL) {
+        rc = pl_operation_refuse(op, PL_EINUSE,
+                                 "the job %s is running, and another request is waiting for it", entry->name);
+    } else if (entry->busy) {
+        entry->waiting = op;
+    } else {
+        entry->request = op;
+        starts = entry->busy = true;
+    }
+    pthread_mutex_unlock(&jobs->lock);
+    if (starts)
+        submit(entry, term);
+    return rc;
+}
+
+/* ---- on a worker ------------------------------------------------------------------------------------ */
+
+static void log_failure(const struct pl_job_entry *entry, const struct pl_trigger_context *context,
+                        enum pl_log_level level, const char *event, const char *message)
+{
+    char function[sizeof "jobs." + PL_ROUTINE_NAME_MAX];
+
+    snprintf(function, sizeof function, "jobs.%s", entry->name);
+    pl_script_log_failure(context->script_log, level, event, pl_str(""), pl_str(function), message);
+}
+
+static void record_result(struct pl_job_entry *entry, const struct pl_trigger_context *context,
+                          const struct pl_job_result *result)
+{
+    bool finished = result->ran && !pl_task_is_interrupted(result->rc), failed = finished && result->rc != 0;
+    const char *error = failed ? pl_reason_text(&result->why, result->rc) : "";
+
+    if (failed)
+        log_failure(entry, context, PL_LOG_ERROR, "a job failed", error);
+    pthread_mutex_lock(&entry->jobs->lock);
+    if (result->next_ms != 0)
+        entry->next_ms = result->next_ms;
+    if (finished) {
+        entry->runs++;
+        entry->failures += failed;
+        entry->last_due_s = result->due_s;
+        pl_script_log_redact(context->script_log, error, &entry->last_error);
+    }
+    pthread_mutex_unlock(&entry->jobs->lock);
+}
+
+static int find_job(const struct pl_job_entry *entry, const struct pl_trigger_context *context,
+                    struct pl_job *job, struct pl_reason *why)
+{
+    *job = (struct pl_job){ .task = context->task, .snapshot = context->snapshot, .script = context->script };
+    if (job->script != NULL)
+        job->routine = pl_script_find_routine(job->script, PL_ROUTINE_JOB, pl_str(entry->name));
+    return job->routine != NULL ? 0 : pl_reason_set(why, PL_ENOTFOUND, "the job's module is not loaded");
+}
+
+static void run_step(struct pl_job_entry *entry, const struct pl_trigger_context *context)
+{
+    struct pl_job_result result = { 0 };
+    struct pl_reason why = { 0 };
+    struct pl_job job;
+    int rc = find_job(entry, context, &job, &why);
+
+    if (rc == 0)
+        rc = pl_job_step(&job, &result, &why);
+    if (rc != 0 && rc != PL_EINUSE && !pl_task_is_interrupted(rc))
+        log_failure(entry, context, PL_LOG_WARN, "a job waits", pl_reason_text(&why, rc));
+    record_result(entry, context, &result);
+}
+
+static void run_request(struct pl_job_entry *entry, const struct pl_trigger_context *context)
+{
+    struct pl_operation *op = entry->request;
+    struct pl_job_result result = { 0 };
+    struct pl_job job;
+
+    result.rc = find_job(entry, context, &job, &result.why);
+    if (result.rc == 0)
+        pl_job_run(&job, pl_clock_wall_ms(&context->clock) / MS_PER_S, &result);
+    record_result(entry, context, &result);
+    /* PL_ENOTLEADER would promise that nothing was done. */
+    if (result.ran && pl_task_is_interrupted(result.rc))
+        result.rc = pl_reason_set(&result.why, PL_ECLOSED,
+                                  "a failover or shutdown interrupted the job; part of it may have run");
+    if (result.rc != 0)
+        pl_operation_fail(op, result.rc, &result.why);
+}
+
+static void run_work(struct pl_task_work *work, struct pl_trigger_context *context)
+{
+    struct pl_job_entry *entry = pl_container_of(work, struct pl_job_entry, work);
+    struct pl_operation *op = entry->request;
+
+    if (op != NULL)
+        run_request(entry, context);
+    else
+        run_step(entry, context);
+    /* Going through the pool again gives the next run the newest modules. */
+    if (take_waiting(entry))
+        submit(entry, work->term);
+    if (op != NULL)
+        pl_attachment_return(op, op);
+}
+
+/* ---- metrics ---------------------------------------------------------------------------------------- */
+
+static bool add_number(cJSON *json, const char *name, int64_t value)
+{
+    return cJSON_AddNumberToObject(json, name, (double)value) != NULL;
+}
+
+static bool add_stats(const struct pl_job_entry *entry, uint64_t term, cJSON *json)
+{
+    bool has_next =
+        entry->planned && entry->planned_term == term && !entry->busy && entry->next_ms != INT64_MAX;
+
+    return json != NULL && add_number(json, "runs", (int64_t)entry->runs) &&
+           add_number(json, "failures", (int64_t)entry->failures) &&
+           cJSON_AddBoolToObject(json, "running", entry->busy) != NULL &&
+           (!has_next || add_number(json, "next_at", entry->next_ms / MS_PER_S)) &&
+           (entry->runs == 0 || add_number(json, "last_due", entry->last_due_s)) &&
+           (entry->last_error.text[0] == '\0' ||
+            cJSON_AddStringToObject(json, "last_error", entry->last_error.text) != NULL);
+}
+
+int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, cJSON *json)
+{
+    bool complete = true;
+    cJSON *all;
+
+    pthread_mutex_lock(&jobs->lock);
+    all = jobs->first == NULL ? NULL : cJSON_AddObjectToObject(json, "jobs");
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL && complete; entry = entry->next)
+        complete = all != NULL && add_stats(entry, term, cJSON_AddObjectToObject(all, entry->name));
+    pthread_mutex_unlock(&jobs->lock);
+    return complete ? 0 : PL_ENOMEM;
+}

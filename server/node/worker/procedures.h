@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_PROCEDURES_H
+#define PL_NODE_PROCEDURES_H
+
+#include "node/worker/worker.h"
+
+/**
+ * The queue and the workers that run a host's procedures (node/procedure/call.h). The threads start with the first
+ * call. In an engine without threads a call runs in its caller's thread.
+ */
+struct pl_procedures;
+struct cJSON;
+
+/** Since the start. All hosts of a node share them. */
+struct pl_procedure_counts {
+    atomic_uint_fast64_t calls, conflicts, failures;
+};
+
+int pl_procedures_new(const struct pl_workers_options *options, struct pl_procedure_counts *counts,
+                      struct pl_procedures **out);
+/** End running procedures, and refuse waiting and later calls. A second call does nothing. */
+void pl_procedures_stop(struct pl_procedures *procedures);
+/** It must be stopped or unused. NULL is allowed. */
+void pl_procedures_free(struct pl_procedures *procedures);
+
+/** As pl_workers_load() and pl_workers_switch(). Nothing is loaded if no module has procedures. */
+int pl_procedures_load(struct pl_procedures *procedures, const struct pl_script *script,
+                       struct pl_worker_scripts *out, struct pl_reason *why);
+void pl_procedures_switch(struct pl_procedures *procedures, struct pl_worker_scripts *scripts);
+
+/** While the catalog has newer modules than the workers, calls get PL_ENOTLEADER, so their node sends them again. Any thread. */
+void pl_procedures_await_modules(struct pl_procedures *procedures, bool awaits);
+
+/**
+ * Take a new CALL, or one that has come back with an error. True: `op` has its final reply. False: it will come
+ * back through pl_attachment_return(). Any thread.
+ */
+bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *op);
+
+/** Without threads: the executor for the embedding program's own transactions. PL_ENOMEM, PL_EIO. */
+int pl_procedures_executor(struct pl_procedures *procedures, struct pl_executor **out);
+
+/** Add the member "procedures" to STATS, once there has been a call. Any thread. PL_ENOMEM. */
+int pl_procedures_stats(const struct pl_procedure_counts *counts, struct cJSON *json);
+
+#endif

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_TASKS_H
+#define PL_NODE_TASKS_H
+
+#include "node/worker/triggers.h"
+
+/**
+ * Decides when a group's tasks run: `deliver` triggers and, in group 0, jobs.
+ * The dispatcher thread runs no Lua and never
+ * waits for the network, so a slow task delays no other.
+ *
+ *     lanes of `deliver` triggers (triggers.h) ─┬─▸ dispatcher ─▸ task_pool.h ─▸ node/task/task.h
+ *     jobs that are due (jobs.h) ───────────────┘                     ▴
+ *     JOB, and REPLAY or PURGE of a `deliver` trigger ────────────────┘
+ *
+ * Without threads, the embedding program does the dispatcher's work in pl_tasks_turn().
+ */
+struct pl_tasks;
+
+/** `triggers` must outlive the tasks. PL_ECONFIG for a bad --script-hosts or --script-ca; PL_ENOMEM. */
+int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers, bool runs_jobs,
+                 struct pl_tasks **out, struct pl_reason *why);
+/** Call this after pl_triggers_start(). No scheduled job starts while `*clock_in_doubt`; NULL means never. */
+int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, const atomic_bool *clock_in_doubt);
+/** Abort running tasks and wait for them. NULL is allowed, and so is a second call. */
+void pl_tasks_stop(struct pl_tasks *tasks);
+/** The tasks must be stopped, or never have been started. NULL is allowed. */
+void pl_tasks_free(struct pl_tasks *tasks);
+
+/** What the tasks need of a set of modules. It is all zero if they have no tasks. */
+struct pl_task_modules {
+    struct pl_script *script;
+    struct pl_job_entry *jobs;
+    bool has_deliveries;
+};
+void pl_task_modules_deinit(struct pl_task_modules *modules);
+
+/** Like pl_triggers_load() and pl_triggers_switch(). `out` must be deinitialized after a failure too. */
+int pl_tasks_load(struct pl_tasks *tasks, const struct pl_script *script, struct pl_task_modules *out,
+                  struct pl_reason *why);
+void pl_tasks_switch(struct pl_tasks *tasks, struct pl_task_modules *modules);
+
+/**
+ * Serve RUN_JOB, REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS; a request about a `run` trigger is passed on to the
+ * triggers. `op` comes back through pl_attachment_return(). Any thread.
+ */
+void pl_tasks_request(struct pl_tasks *tasks, struct pl_operation *op);
+
+/** Like pl_triggers_turn(), for triggers and tasks together. */
+uint64_t pl_tasks_turn(struct pl_tasks *tasks, uint32_t time_ms);
+
+/** Add the jobs to the node's STATS. `tasks` may be NULL. PL_ENOMEM. */
+int pl_tasks_stats(struct pl_tasks *tasks, struct cJSON *json);
+
+#endif

@@ -1,0 +1,713 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/triggers.h"
+
+#include "base/deadline.h"
+#include "node/stream/dead_letters.h"
+#include "node/stream/feed.h"
+
+#include <cjson/cJSON.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/*
+ * What a worker does (work(), or pl_triggers_turn() without threads), until the triggers are stopped:
+ *
+ *     sleep_until   records are applied, a pause is over, or somebody asks for dead letters
+ *     do_next       learn the newest tables and owners; take a request for dead letters, or the lane that is due
+ *     step_lane     one step of that lane (node/stream/trigger.h), without the lock; then it is given back
+ *
+ * A step's reads and writes go through the worker's executor (worker.h).
+ */
+
+enum { LAG_RECORDS_MAX = 10000, LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
+
+struct worker {
+    struct pl_triggers *triggers;
+    struct pl_worker *base; /* in the pool */
+    struct pl_watch watch;
+    uint64_t round_ns; /* when it last began to look for work after a pause */
+    struct pl_trigger_context context;
+
+    /* Under the lock. */
+    bool woken;
+};
+
+struct pl_triggers {
+    struct pl_workers pool;
+    const struct pl_sequences *sequences;
+    atomic_bool are_defined, awaits_modules;
+    struct worker workers[PL_WORKERS_MAX];
+    bool turning; /* without threads: pl_triggers_turn() is running */
+
+    pthread_mutex_t lock;  /* of everything below */
+    pthread_cond_t wake;   /* there is something to do */
+    pthread_cond_t urgent; /* the same, but for work that must not wait for the next round */
+    struct pl_schedule *schedule;
+    struct pl_snapshot *snapshot; /* for what the group owns; NULL on a single server */
+    struct pl_tables *known;      /* the tables that the schedule has learned; NULL: none yet */
+    uint64_t term;                /* of the lease then */
+    struct pl_operation *requests_first, *requests_last;
+    bool request_runs; /* only one worker at a time handles dead letters */
+};
+
+/* ---- new and free ----------------------------------------------------------------------------------- */
+
+int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers **out)
+{
+    struct pl_triggers *triggers = calloc(1, sizeof *triggers);
+
+    if (triggers == NULL)
+        return PL_ENOMEM;
+    pl_workers_init(&triggers->pool, options, (uint32_t)options->settings->trigger_threads);
+    pthread_mutex_init(&triggers->lock, NULL);
+    pl_deadline_cond_init(&triggers->wake);
+    pl_deadline_cond_init(&triggers->urgent);
+    *out = triggers;
+    return 0;
+}
+
+void pl_triggers_free(struct pl_triggers *triggers)
+{
+    if (triggers == NULL)
+        return;
+    pl_workers_deinit(&triggers->pool);
+    pl_schedule_free(triggers->schedule);
+    pl_tables_unref(triggers->known);
+    pthread_mutex_destroy(&triggers->lock);
+    pthread_cond_destroy(&triggers->wake);
+    pthread_cond_destroy(&triggers->urgent);
+    free(triggers);
+}
+
+/* Under the lock. */
+static void wake_at_once(struct pl_triggers *triggers)
+{
+    pthread_cond_broadcast(&triggers->wake);
+    pthread_cond_broadcast(&triggers->urgent);
+}
+
+/* ---- the modules ------------------------------------------------------------------------------------ */
+
+static bool has_triggers(const struct pl_script *script)
+{
+    for (uint32_t i = 0; i < pl_script_table_count(script); i++)
+        if (pl_script_definition((struct pl_script *)script, i)->trigger_count > 0)
+            return true;
+    return false;
+}
+
+int pl_triggers_load(struct pl_triggers *triggers, const struct pl_script *script,
+                     struct pl_worker_scripts *out, struct pl_reason *why)
+{
+    return triggers == NULL || !has_triggers(script) ? 0 : pl_workers_load(&triggers->pool, script, out, why);
+}
+
+static void wake_all(struct pl_triggers *triggers)
+{
+    pthread_mutex_lock(&triggers->lock);
+    for (uint32_t i = 0; i < triggers->pool.count; i++)
+        triggers->workers[i].woken = true;
+    wake_at_once(triggers);
+    pthread_mutex_unlock(&triggers->lock);
+}
+
+void pl_triggers_switch(struct pl_triggers *triggers, struct pl_worker_scripts *scripts)
+{
+    if (triggers == NULL)
+        return;
+    atomic_store(&triggers->are_defined, scripts->all[0] != NULL);
+    pl_workers_switch(&triggers->pool, scripts);
+    wake_all(triggers);
+}
+
+bool pl_triggers_are_defined(const struct pl_triggers *triggers)
+{
+    return atomic_load(&triggers->are_defined);
+}
+
+void pl_triggers_await_modules(struct pl_triggers *triggers, bool awaits)
+{
+    if (atomic_exchange(&triggers->awaits_modules, awaits) && !awaits)
+        wake_all(triggers);
+}
+
+/* ---- callbacks of a step ---------------------------------------------------------------------------- */
+
+static void wake_worker(void *state)
+{
+    struct worker *worker = state;
+
+    pthread_mutex_lock(&worker->triggers->lock);
+    worker->woken = true;
+    pthread_cond_broadcast(&worker->triggers->wake);
+    pthread_mutex_unlock(&worker->triggers->lock);
+}
+
+/* The worker finds new records itself, by the partitions' sequence numbers. */
+static void notified(struct pl_watch *watch)
+{
+    (void)watch;
+}
+
+static bool is_ending(void *state)
+{
+    struct pl_workers *pool = state;
+
+    return atomic_load(&pool->stopping);
+}
+
+int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context *context)
+{
+    const struct pl_workers_options *options = &worker->pool->options;
+    struct pl_feed_source source;
+    int rc = pl_attachment_feed_source(worker->attachment, &source);
+
+    if (rc == 0)
+        *context = (struct pl_trigger_context){ .snapshot = source.snapshot,
+                                                .partition_count = source.partition_count,
+                                                .is_member = source.is_member,
+                                                .group = source.group,
+                                                .runner.executor = &worker->executor,
+                                                .is_ending = is_ending,
+                                                .state = worker->pool,
+                                                .clock = options->clock,
+                                                .random = options->random,
+                                                .logger = options->logger,
+                                                .script_log = options->script_log };
+    return rc;
+}
+
+/* ---- choosing the next task ------------------------------------------------------------------------- */
+
+/* In a cluster the node that leads runs the triggers. */
+static bool leads(const struct pl_triggers *triggers)
+{
+    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
+
+    return lease == NULL || pl_lease_term(lease) != 0;
+}
+
+/* A reply that there are no dead letters has no entry in the log, so only the lease proves it. */
+static bool holds_lease(const struct pl_triggers *triggers)
+{
+    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
+
+    return lease == NULL || pl_lease_holds(lease, pl_lease_term(lease), &triggers->pool.options.clock);
+}
+
+/* What the lanes know is from before another node led: they end, and begin where their triggers have come meanwhile. */
+static void forget_last_lead(struct pl_triggers *triggers)
+{
+    static const struct pl_tables none;
+    const struct pl_lease *lease = triggers->pool.options.attachments->replica->lease;
+    uint64_t term = lease == NULL ? 0 : pl_lease_term(lease);
+
+    if (term == triggers->term)
+        return;
+    triggers->term = term;
+    pl_schedule_learn(triggers->schedule, &none);
+    pl_tables_unref(triggers->known);
+    triggers->known = NULL;
+}
+
+static int learn_ownership(struct pl_triggers *triggers)
+{
+    const struct pl_replica *replica = triggers->pool.options.attachments->replica;
+    struct pl_ownership ownership;
+    int rc;
+
+    if (triggers->snapshot == NULL)
+        return 0;
+    rc = pl_snapshot_renew(triggers->snapshot);
+    if (rc == 0)
+        rc = pl_ownership_read(triggers->snapshot, replica->group, &ownership);
+    if (rc == 0)
+        pl_schedule_own(triggers->schedule, &ownership);
+    pl_snapshot_reset(triggers->snapshot);
+    return rc;
+}
+
+/* False: not all is learned, because memory was missing or this node does not lead. Under the lock. */
+static bool learn(struct pl_triggers *triggers)
+{
+    const struct pl_attachment_source *attachments = triggers->pool.options.attachments;
+    struct pl_tables *now;
+    bool learned;
+
+    forget_last_lead(triggers);
+    if (!leads(triggers) || learn_ownership(triggers) != 0)
+        return false;
+    now = pl_replica_tables(attachments->replica);
+    learned = now == triggers->known || pl_schedule_learn(triggers->schedule, now) == 0;
+    if (learned && now != triggers->known) {
+        pl_tables_unref(triggers->known);
+        triggers->known = pl_tables_ref(now);
+    }
+    pl_tables_unref(now);
+    return learned;
+}
+
+/* Under the lock. */
+static bool request_waits(const struct pl_triggers *triggers)
+{
+    return triggers->requests_first != NULL && !triggers->request_runs;
+}
+
+static struct pl_operation *take_request(struct pl_triggers *triggers)
+{
+    struct pl_operation *op = triggers->requests_first;
+
+    if (!request_waits(triggers))
+        return NULL;
+    triggers->requests_first = op->next;
+    if (triggers->requests_first == NULL)
+        triggers->requests_last = NULL;
+    triggers->request_runs = true;
+    return op;
+}
+
+static struct pl_schedule_entry *hold(struct pl_triggers *triggers, uint32_t trigger_id,
+                                      const struct pl_trigger_source **source)
+{
+    struct pl_schedule_entry *entry;
+
+    pthread_mutex_lock(&triggers->lock);
+    learn(triggers);
+    entry = pl_schedule_hold(triggers->schedule, trigger_id, source);
+    pthread_mutex_unlock(&triggers->lock);
+    return entry;
+}
+
+void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trigger_context *context,
+                                    struct pl_operation *op)
+{
+    const struct pl_trigger_source *source;
+    const struct pl_trigger *trigger;
+    const struct pl_table *table;
+    struct pl_schedule_entry *entry = NULL;
+    int rc = !holds_lease(triggers)
+                 ? PL_ENOTLEADER
+                 : pl_dead_letters_find_trigger(
+                       op, context->runner.executor->tables(context->runner.executor), &table, &trigger);
+
+    if (rc == 0 && atomic_load(&triggers->awaits_modules))
+        rc = PL_EMOVED; /* it is sent again */
+    if (rc == 0) {
+        entry = hold(triggers, trigger->id, &source);
+        rc = entry != NULL ? 0 : leads(triggers) ? PL_EINUSE : PL_ENOTLEADER;
+    }
+    if (rc == 0)
+        pl_dead_letters_run(context, source, op);
+    else
+        op->reply.rc = rc;
+    context->runner.executor->wait(context->runner.executor); /* releases the snapshot */
+    pthread_mutex_lock(&triggers->lock);
+    if (entry != NULL)
+        pl_schedule_release(triggers->schedule, entry);
+    pthread_mutex_unlock(&triggers->lock);
+}
+
+static void do_request(struct worker *worker, struct pl_operation *op)
+{
+    struct pl_triggers *triggers = worker->triggers;
+
+    pl_triggers_serve_dead_letters(triggers, &worker->context, op);
+    pthread_mutex_lock(&triggers->lock);
+    triggers->request_runs = false;
+    pthread_mutex_unlock(&triggers->lock);
+    pl_attachment_return(op, op);
+}
+
+/* Other workers sleep until a time that they computed earlier. Now something may be due before it. Under the lock. */
+static void notify_others(struct pl_triggers *triggers)
+{
+    for (uint32_t i = 0; i < triggers->pool.count; i++)
+        triggers->workers[i].woken = true;
+    pthread_cond_broadcast(&triggers->wake);
+}
+
+static void give_back(struct pl_triggers *triggers, const struct pl_schedule_task *task, int rc,
+                      enum pl_lane_step step)
+{
+    bool pauses = (step == PL_LANE_WAIT || rc != 0) && !task->source->trigger.deliver;
+
+    pthread_mutex_lock(&triggers->lock);
+    pl_schedule_give_back(triggers->schedule, task, rc, step,
+                          pl_clock_monotonic_ns(&triggers->pool.options.clock));
+    if (pauses)
+        notify_others(triggers);
+    pthread_mutex_unlock(&triggers->lock);
+}
+
+/* A `deliver` step handles one record. Quick ones, such as filtered records, follow each other without a handover. */
+static enum pl_lane_step step_lane(struct pl_trigger_context *context, const struct pl_schedule_task *task)
+{
+    bool deliver = task->source->trigger.deliver;
+    uint64_t end_ns = deliver ? pl_clock_monotonic_ns(&context->clock) + ROUND_NS : 0;
+    enum pl_lane_step step;
+
+    do
+        step = pl_trigger_step(context, task->source, task->lane, task->applied);
+    while (deliver && step == PL_LANE_RUN && pl_clock_monotonic_ns(&context->clock) < end_ns);
+    return step;
+}
+
+void pl_triggers_run_step(struct pl_triggers *triggers, struct pl_trigger_context *context,
+                          const struct pl_schedule_task *task)
+{
+    if (task->lanes != NULL)
+        give_back(triggers, task, pl_trigger_load(context, task->source, task->partition, task->lanes),
+                  PL_LANE_READ);
+    else
+        give_back(triggers, task, 0, step_lane(context, task));
+}
+
+void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_schedule_task *task)
+{
+    give_back(triggers, task, PL_ENOMEM, PL_LANE_READ);
+}
+
+/* Under the lock. */
+static bool take_step(struct pl_triggers *triggers, bool deliver, uint64_t now_ns,
+                      struct pl_schedule_task *task, uint64_t *due_ns)
+{
+    bool learned = learn(triggers), may_run = !atomic_load(&triggers->awaits_modules);
+
+    *due_ns = UINT64_MAX;
+    if (may_run && pl_schedule_take(triggers->schedule, deliver, now_ns, task, due_ns))
+        return true;
+    if ((!learned || !may_run) && *due_ns > now_ns + LEARN_PAUSE_NS)
+        *due_ns = now_ns + LEARN_PAUSE_NS;
+    return false;
+}
+
+bool pl_triggers_take_delivery(struct pl_triggers *triggers, uint64_t now_ns, struct pl_schedule_task *task,
+                               uint64_t *due_ns)
+{
+    bool taken;
+
+    pthread_mutex_lock(&triggers->lock);
+    taken = take_step(triggers, true, now_ns, task, due_ns);
+    pthread_mutex_unlock(&triggers->lock);
+    return taken;
+}
+
+/* Do the next task, of any kind. False: nothing is due before `*due_ns`. */
+static bool do_next(struct worker *worker, uint64_t *due_ns)
+{
+    struct pl_triggers *triggers = worker->triggers;
+    uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
+    struct pl_schedule_task task;
+    struct pl_operation *request;
+    bool taken;
+
+    pthread_mutex_lock(&triggers->lock);
+    request = take_request(triggers);
+    taken = request == NULL && take_step(triggers, false, now_ns, &task, due_ns);
+    worker->base->term = taken ? triggers->term : 0;
+    pthread_mutex_unlock(&triggers->lock);
+    /* Only now: a node gets its modules just before it begins to lead. */
+    worker->context.script = pl_worker_script(worker->base);
+    if (request != NULL)
+        do_request(worker, request);
+    else if (taken)
+        pl_triggers_run_step(triggers, &worker->context, &task);
+    return request != NULL || taken;
+}
+
+/* ---- with threads ----------------------------------------------------------------------------------- */
+
+static void sleep_until(struct worker *worker, uint64_t due_ns)
+{
+    struct pl_triggers *triggers = worker->triggers;
+    uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
+    struct timespec until = pl_deadline_in(due_ns > now_ns && due_ns != UINT64_MAX ? due_ns - now_ns : 0);
+    bool timed_out = due_ns <= now_ns;
+
+    pthread_mutex_lock(&triggers->lock);
+    while (!worker->woken && !timed_out && !atomic_load(&triggers->pool.stopping) &&
+           !request_waits(triggers)) {
+        if (due_ns == UINT64_MAX)
+            pthread_cond_wait(&triggers->wake, &triggers->lock);
+        else
+            timed_out = pthread_cond_timedwait(&triggers->wake, &triggers->lock, &until) != 0;
+    }
+    worker->woken = false;
+    pthread_mutex_unlock(&triggers->lock);
+    pl_attachment_deliver(worker->base->attachment);
+}
+
+/*
+ * Under load single records are applied all the time. A step for each of them would cost more than the work
+ * of the triggers. So rounds are some milliseconds apart, but after a longer pause a round begins at once.
+ * Dead letters, new modules and the end of the server do not wait for a round either.
+ */
+static void keep_apart(struct worker *worker)
+{
+    struct pl_triggers *triggers = worker->triggers;
+    uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock),
+             next_ns = worker->round_ns + ROUND_NS;
+    bool over = now_ns >= next_ns || next_ns - now_ns > ROUND_NS;
+    struct timespec until = pl_deadline_in(over ? 0 : next_ns - now_ns);
+
+    pthread_mutex_lock(&triggers->lock);
+    while (!over && !atomic_load(&worker->base->has_next_script) && !atomic_load(&triggers->pool.stopping) &&
+           !request_waits(triggers))
+        over = pthread_cond_timedwait(&triggers->urgent, &triggers->lock, &until) != 0;
+    pthread_mutex_unlock(&triggers->lock);
+    worker->round_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
+}
+
+static void *work(void *arg)
+{
+    struct worker *worker = arg;
+    uint64_t due_ns;
+
+    while (!atomic_load(&worker->triggers->pool.stopping))
+        if (!do_next(worker, &due_ns)) {
+            sleep_until(worker, due_ns);
+            keep_apart(worker);
+        }
+    return NULL;
+}
+
+/* ---- without ---------------------------------------------------------------------------------------- */
+
+uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms)
+{
+    uint64_t start_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock), now_ns = start_ns, due_ns = 0;
+    bool more = true;
+
+    if (triggers->turning || triggers->pool.options.threads)
+        return UINT64_MAX;
+    triggers->turning = true;
+    while (more && now_ns - start_ns < time_ms * UINT64_C(1000000)) {
+        more = do_next(&triggers->workers[0], &due_ns);
+        now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
+    }
+    triggers->turning = false;
+    if (more || due_ns == UINT64_MAX)
+        return more ? 0 : UINT64_MAX;
+    return due_ns > now_ns ? (due_ns - now_ns) / 1000000 + 1 : 0;
+}
+
+/* ---- the interface ---------------------------------------------------------------------------------- */
+
+static void append_request(struct pl_triggers *triggers, struct pl_operation *op)
+{
+    if (triggers->requests_last == NULL)
+        triggers->requests_first = op;
+    else
+        triggers->requests_last->next = op;
+    triggers->requests_last = op;
+}
+
+/* In a cluster another node can do it. */
+static void refuse_request(const struct pl_triggers *triggers, struct pl_operation *op)
+{
+    pl_operation_fail(
+        op, triggers->pool.options.attachments->replica->lease != NULL ? PL_ENOTLEADER : PL_ECLOSED, NULL);
+    pl_attachment_return(op, op);
+}
+
+void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operation *op)
+{
+    uint64_t due_ns;
+    bool ending;
+
+    op->next = NULL;
+    pthread_mutex_lock(&triggers->lock);
+    ending = atomic_load(&triggers->pool.stopping);
+    if (!ending)
+        append_request(triggers, op);
+    wake_at_once(triggers);
+    pthread_mutex_unlock(&triggers->lock);
+    if (ending)
+        refuse_request(triggers, op);
+    else if (!triggers->pool.options.threads)
+        do_next(&triggers->workers[0], &due_ns);
+}
+
+static int attach(struct pl_triggers *triggers, struct worker *worker)
+{
+    int rc;
+
+    if (worker->watch.notified != NULL)
+        return 0;
+    worker->triggers = triggers;
+    worker->base = &triggers->pool.all[worker - triggers->workers];
+    rc = worker->base->attachment != NULL ? 0 : pl_worker_attach(worker->base, wake_worker, worker);
+    if (rc == 0)
+        rc = pl_triggers_init_context(worker->base, &worker->context);
+    if (rc != 0)
+        return rc;
+    worker->watch.notified = notified;
+    pl_attachment_watch(worker->base->attachment, &worker->watch);
+    return 0;
+}
+
+int pl_triggers_open(struct pl_triggers *triggers)
+{
+    const struct pl_workers_options *pool = &triggers->pool.options;
+    const struct pl_replica *replica = pool->attachments->replica;
+    struct pl_schedule_options options = { .partition_count = pool->attachments->partition_count,
+                                           .sequences = replica->sequences,
+                                           .settings = pool->settings,
+                                           .deliveries_max = (uint32_t)pool->settings->task_threads,
+                                           .rest_ns = pool->threads ? ROUND_NS : 0 };
+    int rc = pl_schedule_new(&options, &triggers->schedule);
+
+    triggers->sequences = replica->sequences;
+    return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
+}
+
+int pl_triggers_start(struct pl_triggers *triggers)
+{
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && i < triggers->pool.count; i++)
+        rc = attach(triggers, &triggers->workers[i]);
+    for (uint32_t i = 0; rc == 0 && i < triggers->pool.count && triggers->pool.options.threads; i++)
+        if (!triggers->pool.all[i].has_thread)
+            rc = pl_worker_start(&triggers->pool.all[i], "pl-trigger", work, &triggers->workers[i]);
+    return rc;
+}
+
+/* Requests for dead letters that were not served get a failure. */
+static void refuse_requests(struct pl_triggers *triggers)
+{
+    struct pl_operation *op;
+
+    pthread_mutex_lock(&triggers->lock);
+    op = triggers->requests_first;
+    triggers->requests_first = triggers->requests_last = NULL;
+    pthread_mutex_unlock(&triggers->lock);
+    while (op != NULL) {
+        struct pl_operation *next = op->next;
+
+        refuse_request(triggers, op);
+        op = next;
+    }
+}
+
+static void detach(struct worker *worker)
+{
+    if (worker->watch.notified == NULL)
+        return;
+    pl_attachment_unwatch(worker->base->attachment, &worker->watch);
+    worker->watch.notified = NULL;
+    pl_trigger_context_deinit(&worker->context);
+}
+
+void pl_triggers_stop(struct pl_triggers *triggers)
+{
+    if (triggers == NULL)
+        return;
+    pthread_mutex_lock(&triggers->lock);
+    atomic_store(&triggers->pool.stopping, true);
+    wake_at_once(triggers);
+    pthread_mutex_unlock(&triggers->lock);
+    pl_workers_join(&triggers->pool);
+    refuse_requests(triggers);
+    for (uint32_t i = 0; i < triggers->pool.count; i++)
+        detach(&triggers->workers[i]);
+    pl_workers_detach(&triggers->pool);
+    pl_snapshot_close(triggers->snapshot);
+    triggers->snapshot = NULL;
+}
+
+/* ---- figures ---------------------------------------------------------------------------------------- */
+
+static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
+                          const struct pl_trigger_source *source, uint16_t partition,
+                          uint64_t positions[PL_PROGRESS_SLOTS_MAX])
+{
+    bool known;
+    int rc = 0;
+
+    pthread_mutex_lock(&triggers->lock);
+    known = pl_schedule_positions(triggers->schedule, source->trigger.id, partition, positions);
+    pthread_mutex_unlock(&triggers->lock);
+    for (uint8_t i = 0; !known && rc == 0 && i < source->trigger.parallel; i++) {
+        struct pl_progress progress;
+
+        rc = pl_progress_get(snapshot, partition, source->trigger.id, i, &progress);
+        positions[i] = progress.sequence;
+    }
+    return rc;
+}
+
+static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
+                    const struct pl_trigger_source *source, struct pl_span span, struct pl_lag *lag)
+{
+    uint64_t positions[PL_PROGRESS_SLOTS_MAX];
+    int rc = pl_snapshot_renew(snapshot);
+
+    for (uint32_t p = span.first; rc == 0 && p <= span.last && lag->records < lag->records_max; p++) {
+        if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
+            continue;
+        rc = find_positions(triggers, snapshot, source, (uint16_t)p, positions);
+        if (rc == 0)
+            rc = pl_lag_add(snapshot, source, (uint16_t)p, positions, lag);
+    }
+    pl_snapshot_reset(snapshot);
+    return rc;
+}
+
+static bool add(cJSON *json, const char *name, uint64_t value)
+{
+    return cJSON_AddNumberToObject(json, name, (double)value) != NULL;
+}
+
+static bool add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source, struct pl_span span,
+                    struct pl_snapshot *snapshot, cJSON *json)
+{
+    struct pl_lag lag = { .records_max = LAG_RECORDS_MAX };
+    int64_t now_ms = pl_clock_wall_ms(&triggers->pool.options.clock);
+
+    if (snapshot == NULL || find_lag(triggers, snapshot, source, span, &lag) != 0)
+        return true; /* the figures that are known are added */
+    return add(json, "lag_records", lag.records) &&
+           add(json, "lag_ms",
+               lag.oldest_ms == 0 || lag.oldest_ms > now_ms ? 0 : (uint64_t)(now_ms - lag.oldest_ms));
+}
+
+static bool add_work(struct pl_triggers *triggers, const struct pl_trigger_source *source,
+                     struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
+{
+    struct pl_schedule_report report = { 0 }; /* of a trigger that was declared a moment ago */
+
+    pthread_mutex_lock(&triggers->lock);
+    (void)pl_schedule_report(triggers->schedule, source->trigger.id, &report);
+    pthread_mutex_unlock(&triggers->lock);
+    return add(json, "runs", report.runs) && add(json, "records", report.records) &&
+           add(json, "failures", report.failures) && add(json, "waiting", report.waiting) &&
+           add(json, "trimmed", report.trimmed) && add(json, "conflicts", report.conflicts) &&
+           add(json, "autocommit_runs", report.autocommit_runs) &&
+           add_lag(triggers, source, span, snapshot, json);
+}
+
+int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
+                      struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
+{
+    cJSON *all = table->trigger_count == 0 ? NULL : cJSON_AddObjectToObject(json, "triggers");
+
+    if (all == NULL)
+        return table->trigger_count == 0 ? 0 : PL_ENOMEM;
+    for (uint32_t i = 0; i < table->trigger_count; i++) {
+        struct pl_trigger_source source = { .table = table, .trigger = table->triggers[i] };
+        char name[PL_TABLE_NAME_MAX + 1];
+        cJSON *at;
+
+        if (triggers != NULL)
+            source = pl_trigger_source_of(table, &table->triggers[i], triggers->pool.options.settings);
+        snprintf(name, sizeof name, "%.*s", (int)source.trigger.name.len, source.trigger.name.data);
+        at = cJSON_AddObjectToObject(all, name);
+        if (at == NULL || (source.trigger.paused && cJSON_AddTrueToObject(at, "paused") == NULL) ||
+            !add(at, "dead_letters",
+                 (uint64_t)pl_counters_sum(counters, source.trigger.id, span.first, span.last).items) ||
+            (triggers != NULL && !add_work(triggers, &source, span, snapshot, at)))
+            return PL_ENOMEM;
+    }
+    return 0;
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_TRIGGERS_H
+#define PL_NODE_TRIGGERS_H
+
+#include "engine/records/counters.h"
+#include "node/stream/lag.h"
+#include "node/stream/schedule.h"
+#include "node/worker/worker.h"
+
+/**
+ * Runs the triggers of the partitions that a group owns, while its replica here leads.
+ * Each worker has its own set of the Lua modules, an attachment
+ * to the node like a client's, and a snapshot to read from. They sleep until records were applied, a pause is
+ * over, or a request for dead letters comes. Without threads the program's own thread does the same when it
+ * calls pl_triggers_turn().
+ *
+ *     shard ─notified─▸ worker ─ take ─▸ a step of a lane (node/stream/trigger.h) ─ give back ─▸ take ...
+ *                                             │ reads and writes, as a client
+ */
+struct pl_triggers;
+struct cJSON;
+
+/** Create the triggers. They do not run until they are opened and started. */
+int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers **out);
+/** Call this once the workers' replica is open. PL_ENOMEM, PL_EIO. */
+int pl_triggers_open(struct pl_triggers *triggers);
+/** Start the workers. After a failure some may run, and it may be called again. Not during pl_triggers_stop(). */
+int pl_triggers_start(struct pl_triggers *triggers);
+/**
+ * Stop all workers. Running functions are ended, and requests for dead letters fail with PL_ECLOSED (in a cluster those that have not begun with PL_ENOTLEADER). NULL is
+ * allowed, and so is a second call.
+ */
+void pl_triggers_stop(struct pl_triggers *triggers);
+/** They must be stopped, or never have been started. NULL is allowed. */
+void pl_triggers_free(struct pl_triggers *triggers);
+
+/**
+ * Load the texts of `script` again for each worker (for none, when `triggers` is NULL). Must run on a thread
+ * with the stack size that Lua needs.
+ */
+int pl_triggers_load(struct pl_triggers *triggers, const struct pl_script *script,
+                     struct pl_worker_scripts *out, struct pl_reason *why);
+/**
+ * Use these modules from now on; functions that are running finish with the old ones. Takes them. `triggers`
+ * may be NULL.
+ */
+void pl_triggers_switch(struct pl_triggers *triggers, struct pl_worker_scripts *scripts);
+
+/** True if the modules have any triggers. Any thread. */
+bool pl_triggers_are_defined(const struct pl_triggers *triggers);
+/** Nothing runs while the group has newer tables than modules: the old functions must not get the new triggers' records. */
+void pl_triggers_await_modules(struct pl_triggers *triggers, bool awaits);
+
+/** REPLAY_DEAD_LETTERS or PURGE_DEAD_LETTERS: `op` goes back through pl_attachment_return(). Any thread. */
+void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operation *op);
+
+/**
+ * Without threads: run what is due, for about `time_ms` at most. Does nothing when it is called from within
+ * itself. Returns the time in ms until something will be due. 0: there is more now. UINT64_MAX: nothing.
+ */
+uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms);
+
+/**
+ * Add the table's triggers to `json`, for STATS. Lag and dead letters are those of `span`. Any thread. `triggers` may be NULL. So may
+ * the snapshot, which belongs to the caller, and is renewed and reset here. PL_ENOMEM.
+ */
+int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
+                      struct pl_span span, struct pl_snapshot *snapshot, struct cJSON *json);
+
+/* For tasks.h, whose workers run the lanes of `deliver` triggers. Any thread. */
+
+/** Fill in the context of an attached worker, except for `script` and `task`. PL_ENOMEM, PL_EIO. */
+int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context *context);
+/** Like pl_schedule_take(). A step that was taken must be run or cancelled, which gives it back. */
+bool pl_triggers_take_delivery(struct pl_triggers *triggers, uint64_t now_ns, struct pl_schedule_task *task,
+                               uint64_t *due_ns);
+void pl_triggers_run_step(struct pl_triggers *triggers, struct pl_trigger_context *context,
+                          const struct pl_schedule_task *task);
+void pl_triggers_cancel_step(struct pl_triggers *triggers, const struct pl_schedule_task *task);
+/** Carry out a REPLAY or PURGE on the calling thread, and fill in its reply. */
+void pl_triggers_serve_dead_letters(struct pl_triggers *triggers, struct pl_trigger_context *context,
+                                    struct pl_operation *op);
+
+#endif

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/worker.h"
+
+#include "node/worker/worker_relay.h"
+
+void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count)
+{
+    pool->options = *options;
+    pool->count = options->threads ? count : 1;
+    for (uint32_t i = 0; i < pool->count; i++) {
+        pool->all[i].pool = pool;
+        pthread_mutex_init(&pool->all[i].lock, NULL);
+        pthread_cond_init(&pool->all[i].wake, NULL);
+    }
+}
+
+void pl_workers_deinit(struct pl_workers *pool)
+{
+    for (uint32_t i = 0; i < pool->count; i++) {
+        pl_script_free(pool->all[i].script);
+        pl_script_free(pool->all[i].next_script);
+        pthread_mutex_destroy(&pool->all[i].lock);
+        pthread_cond_destroy(&pool->all[i].wake);
+    }
+}
+
+/* ---- modules ---------------------------------------------------------------------------------------- */
+
+static uint64_t script_monotonic_ns(void *state)
+{
+    struct pl_workers *pool = state;
+
+    return atomic_load(&pool->stopping) ? UINT64_MAX : pl_clock_monotonic_ns(&pool->options.clock);
+}
+
+static int64_t script_wall_ms(void *state)
+{
+    struct pl_workers *pool = state;
+
+    return pl_clock_wall_ms(&pool->options.clock);
+}
+
+struct pl_clock pl_workers_script_clock(struct pl_workers *pool)
+{
+    return (struct pl_clock){ .monotonic_ns = script_monotonic_ns, .wall_ms = script_wall_ms, .state = pool };
+}
+
+void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts)
+{
+    for (int i = 0; i < PL_WORKERS_MAX; i++)
+        pl_script_free(scripts->all[i]);
+    *scripts = (struct pl_worker_scripts){ { NULL } };
+}
+
+int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, struct pl_worker_scripts *out,
+                    struct pl_reason *why)
+{
+    struct pl_clock clock = pl_workers_script_clock(pool);
+    struct pl_script_limits limits = { .time_ms = (uint32_t)pool->options.settings->trigger_time_ms,
+                                       .memory_bytes = pool->options.settings->script_memory_bytes };
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && i < pool->count; i++)
+        rc = pl_script_clone(script, &limits, clock, &out->all[i], why);
+    if (rc != 0)
+        pl_worker_scripts_deinit(out);
+    return rc;
+}
+
+void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *scripts)
+{
+    for (uint32_t i = 0; i < pool->count; i++) {
+        struct pl_worker *worker = &pool->all[i];
+
+        pthread_mutex_lock(&worker->lock);
+        pl_script_free(worker->next_script);
+        worker->next_script = scripts->all[i];
+        atomic_store(&worker->has_next_script, true);
+        pthread_mutex_unlock(&worker->lock);
+        scripts->all[i] = NULL;
+    }
+}
+
+struct pl_script *pl_worker_script(struct pl_worker *worker)
+{
+    if (!atomic_load(&worker->has_next_script))
+        return worker->script;
+    pl_script_free(worker->script);
+    pthread_mutex_lock(&worker->lock);
+    worker->script = worker->next_script;
+    worker->next_script = NULL;
+    atomic_store(&worker->has_next_script, false);
+    pthread_mutex_unlock(&worker->lock);
+    return worker->script;
+}
+
+/* ---- the executor ----------------------------------------------------------------------------------- */
+
+/* A reply may point into the snapshot, which is released before the function continues. */
+static void copy_from_snapshot(struct pl_operation *op, struct pl_item *item)
+{
+    item->bytes = pl_arena_copy(&op->arena, item->bytes);
+    if (item->bytes.data != NULL)
+        return;
+    op->reply.has_item = false;
+    pl_operation_fail(op, PL_ENOMEM, NULL);
+}
+
+static void finished(struct pl_operation *op)
+{
+    struct pl_worker *worker = op->owner;
+
+    worker->pending--;
+}
+
+static void submit(struct pl_executor *executor, struct pl_operation *op)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+
+    if (pl_worker_relay_submit(worker, op))
+        return;
+    op->owner = worker;
+    op->done = finished;
+    if (!pl_router_run(pl_attachment_router(worker->attachment), op)) {
+        worker->pending++;
+        pl_attachment_flush(worker->attachment);
+        return;
+    }
+    if (op->reply.rc == 0 && op->reply.has_item)
+        copy_from_snapshot(op, &op->reply.item);
+    if (op->reply.rc == 0 && op->reply.has_last_key)
+        copy_from_snapshot(op, &op->reply.last_key);
+}
+
+static void wake(void *state)
+{
+    struct pl_worker *worker = state;
+
+    pthread_mutex_lock(&worker->lock);
+    worker->woken = true;
+    pthread_mutex_unlock(&worker->lock);
+    pthread_cond_signal(&worker->wake);
+    if (worker->notify != NULL)
+        worker->notify(worker->notify_state);
+}
+
+/* The shard answers every operation, also when it fails or loses the lead. */
+static void wait_for_replies(struct pl_executor *executor)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+
+    pl_worker_relay_wait(worker);
+    while (worker->pending > 0) {
+        pthread_mutex_lock(&worker->lock);
+        while (!worker->woken)
+            pthread_cond_wait(&worker->wake, &worker->lock);
+        worker->woken = false;
+        pthread_mutex_unlock(&worker->lock);
+        pl_attachment_deliver(worker->attachment);
+    }
+    pl_router_release_snapshot(pl_attachment_router(worker->attachment));
+}
+
+static const struct pl_tables *tables(struct pl_executor *executor)
+{
+    struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
+
+    return pl_router_tables(pl_attachment_router(worker->attachment));
+}
+
+static bool is_spread(struct pl_executor *executor)
+{
+    return pl_worker_is_spread(pl_container_of(executor, struct pl_worker, executor));
+}
+
+/* ---- starting and stopping -------------------------------------------------------------------------- */
+
+int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state)
+{
+    const struct pl_workers_options *options = &worker->pool->options;
+
+    worker->notify = notify;
+    worker->notify_state = state;
+    worker->executor = (struct pl_executor){ .submit = submit,
+                                             .wait = wait_for_replies,
+                                             .tables = tables,
+                                             .is_spread = is_spread,
+                                             .run_lock = options->threads ? options->run_lock : NULL,
+                                             .partition_count = options->attachments->partition_count,
+                                             .random = options->random };
+    return pl_attachment_open(options->attachments, options->attachments->replica->group,
+                              options->threads ? wake : NULL, worker, &worker->attachment);
+}
+
+int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg)
+{
+    int rc = pl_driver_thread(&worker->thread, thread_name, body, arg);
+
+    worker->has_thread = rc == 0;
+    return rc;
+}
+
+void pl_workers_join(struct pl_workers *pool)
+{
+    for (uint32_t i = 0; i < pool->count; i++) {
+        if (pool->all[i].has_thread)
+            pthread_join(pool->all[i].thread, NULL);
+        pool->all[i].has_thread = false;
+    }
+}
+
+void pl_workers_detach(struct pl_workers *pool)
+{
+    for (uint32_t i = 0; i < pool->count; i++) {
+        pl_attachment_close(pool->all[i].attachment);
+        pool->all[i].attachment = NULL;
+    }
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_WORKER_H
+#define PL_NODE_WORKER_H
+
+#include "base/settings.h"
+#include "engine/script/script.h"
+#include "node/procedure/executor.h"
+#include "node/replica/attachment.h"
+
+/**
+ * A pool of workers that run Lua functions: triggers, procedures or tasks. Each worker has its own Lua state
+ * with all modules, and an attachment through which it reads and writes like a client. The owner of the pool
+ * decides what the workers run. In an engine without threads a pool has one worker, which the caller drives.
+ */
+enum { PL_WORKERS_MAX = 64 };
+
+/** Everything that these point to outlives the pool. */
+struct pl_workers_options {
+    const struct pl_attachment_source *attachments; /* complete before a worker is attached */
+    const struct pl_engine_settings *settings;
+    bool threads;
+    struct pl_clock clock;
+    struct pl_random random;
+    const struct pl_logger *logger;
+    struct pl_script_log *script_log;  /* NULL: failures are not logged */
+    const struct pl_http_sender *http; /* for tasks; NULL: the network */
+    struct pl_run_lock *run_lock;      /* node/procedure/run_lock.h */
+    struct pl_relay *relay;            /* to the other groups of a ring */
+};
+
+struct pl_worker {
+    struct pl_executor executor;
+    struct pl_workers *pool;
+    struct pl_attachment *attachment; /* NULL until it is attached */
+    atomic_bool has_next_script;      /* pl_worker_script() will return another script */
+    uint64_t term;                    /* in which its work began. 0: the current one */
+    bool
+        serves_clients; /* then it need not wait for index entries, because each client has waited for its own */
+
+    /* Private. */
+    struct pl_worker_relayed *relayed; /* see worker_relay.h */
+    void (*notify)(void *state);
+    void *notify_state;
+    pthread_t thread;
+    bool has_thread;
+    uint32_t pending; /* operations that have no reply yet */
+    struct pl_script *script;
+    pthread_mutex_t lock; /* protects the fields below */
+    pthread_cond_t wake;
+    bool woken;
+    struct pl_script *next_script;
+};
+
+struct pl_workers {
+    struct pl_workers_options options;
+    atomic_bool stopping; /* set by the owner. It makes running functions exceed their time limit at once */
+    uint32_t count;
+    struct pl_worker all[PL_WORKERS_MAX];
+};
+
+/** `pool` must be zeroed, and must not move afterwards. */
+void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count);
+/** The workers must be detached. */
+void pl_workers_deinit(struct pl_workers *pool);
+
+/** The clock for the workers' Lua states. It ends their time limits when the pool is stopping. */
+struct pl_clock pl_workers_script_clock(struct pl_workers *pool);
+
+/** One set of modules for each worker of a pool, or none at all. Begin with zeroes. */
+struct pl_worker_scripts {
+    struct pl_script *all[PL_WORKERS_MAX];
+};
+void pl_worker_scripts_deinit(struct pl_worker_scripts *scripts);
+
+/** Load the modules of `script` for each worker, on a thread with Lua's stack size. Errors as pl_script_load(). */
+int pl_workers_load(struct pl_workers *pool, const struct pl_script *script, struct pl_worker_scripts *out,
+                    struct pl_reason *why);
+/** Take the scripts. Running functions finish with the old ones. Any thread. */
+void pl_workers_switch(struct pl_workers *pool, struct pl_worker_scripts *scripts);
+
+/** The worker's newest modules, or NULL if it has none. The result of the previous call may be freed. */
+struct pl_script *pl_worker_script(struct pl_worker *worker);
+
+/**
+ * Connect the worker to the engine. `notify` may be NULL. Other threads call it when something waits for
+ * pl_attachment_deliver(). PL_ENOMEM, PL_EIO.
+ */
+int pl_worker_attach(struct pl_worker *worker, void (*notify)(void *state), void *state);
+/** Run `body(arg)` on the attached worker's own thread. PL_ENOMEM. */
+int pl_worker_start(struct pl_worker *worker, const char *thread_name, void *(*body)(void *arg), void *arg);
+
+/** Wait until the threads have ended. A second call does nothing. */
+void pl_workers_join(struct pl_workers *pool);
+/** Close the attachments, once the threads have ended. A second call does nothing. */
+void pl_workers_detach(struct pl_workers *pool);
+
+#endif

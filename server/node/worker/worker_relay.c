@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/worker/worker_relay.h"
+
+#include "engine/execute/commit.h"
+#include "engine/execute/prepare.h"
+#include "model/wire.h"
+#include "node/worker/relay.h"
+
+/* In the operation's arena. */
+struct pl_worker_relayed {
+    struct pl_relay_request request;
+    struct pl_worker *worker;
+    struct pl_read_set *read_set;
+    uint64_t term;
+    bool writes;
+    struct pl_worker_relayed *next;
+};
+
+static const struct pl_replica *replica_of(const struct pl_worker *worker)
+{
+    return worker->pool->options.attachments->replica;
+}
+
+bool pl_worker_is_spread(const struct pl_worker *worker)
+{
+    const struct pl_replica *replica = replica_of(worker);
+
+    return replica->lease != NULL &&
+           (replica->group != PL_META_GROUP || atomic_load(&replica->routing->is_spread));
+}
+
+/* ---- sending ------------------------------------------------------------------------------------------ */
+
+/* A write needs the lease, because the next leader may already run the same function. */
+static int check_lead(void *state)
+{
+    const struct pl_worker_relayed *relayed = state;
+    const struct pl_workers *pool = relayed->worker->pool;
+    const struct pl_lease *lease = replica_of(relayed->worker)->lease;
+    bool is_leader = relayed->writes ? pl_lease_holds(lease, relayed->term, &pool->options.clock)
+                                     : relayed->term != 0 && pl_lease_term(lease) == relayed->term;
+
+    return is_leader && !atomic_load(&pool->stopping) ? 0 : PL_ENOTLEADER;
+}
+
+static bool reads_global_index(struct pl_executor *executor, const struct pl_operation *op)
+{
+    const struct pl_table *table;
+    const struct pl_index *index;
+
+    if (op->asked.walk.index_name.len == 0)
+        return false;
+    table = pl_tables_find(executor->tables(executor), op->asked.table_name);
+    index = table == NULL ? NULL : pl_table_index(table, op->asked.walk.index_name);
+    return index != NULL && index->global;
+}
+
+static int await_indexes(struct pl_executor *executor, struct pl_operation *read)
+{
+    struct pl_commit commit = { .awaits_indexes = true };
+    struct pl_operation op;
+    int rc;
+
+    pl_operation_init(&op, PL_OP_COMMIT);
+    op.plan.commit = &commit;
+    rc = pl_executor_run(executor, &op);
+    if (rc != 0)
+        read->reply.rc = pl_operation_refuse(read, rc, "%s", pl_reply_sentence(&op.reply));
+    pl_operation_deinit(&op);
+    return rc;
+}
+
+/* Scans and global indexes take no locks, and a transaction takes its own. */
+static void ask_for_newest(struct pl_operation *op, bool of_global_index)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(op, &count);
+
+    for (uint32_t i = 0; i < count && op->name != PL_OP_TRANSACT_GET; i++) {
+        parts[i].asked.needs_lease = true;
+        parts[i].asked.waits_for_locks =
+            parts[i].name == PL_OP_GET || (op->name == PL_OP_QUERY && !of_global_index);
+    }
+}
+
+static void post(struct pl_worker *worker, struct pl_operation *op, struct pl_read_set *read_set)
+{
+    struct pl_worker_relayed *relayed = pl_arena_alloc(&op->arena, sizeof *relayed);
+
+    if (relayed == NULL) {
+        op->reply.rc = PL_ENOMEM;
+        return;
+    }
+    *relayed = (struct pl_worker_relayed){
+        .request = { .op = op, .check = check_lead, .state = relayed },
+        .worker = worker,
+        .read_set = read_set,
+        .term = worker->term != 0 ? worker->term : pl_lease_term(replica_of(worker)->lease),
+        .writes = pl_operation_kind(op->name) != PL_OPERATION_READ,
+        .next = worker->relayed,
+    };
+    if (read_set != NULL)
+        op->asked.read_seed = read_set->seed;
+    worker->relayed = relayed;
+    pl_relay_post(worker->pool->options.relay, &relayed->request);
+}
+
+bool pl_worker_relay_submit(struct pl_worker *worker, struct pl_operation *op)
+{
+    struct pl_read_set *read_set = NULL;
+    bool of_global_index;
+
+    if (!pl_worker_is_spread(worker))
+        return false;
+    if (op->name == PL_OP_GET || op->name == PL_OP_QUERY) {
+        read_set = op->plan.read_set;
+        op->plan.read_set = NULL;
+    }
+    if (op->name != PL_OP_DESCRIBE && !pl_wire_carries(op))
+        return false;
+    of_global_index = reads_global_index(&worker->executor, op);
+    if (of_global_index && !worker->serves_clients && await_indexes(&worker->executor, op) != 0)
+        return true;
+    if (pl_operation_kind(op->name) == PL_OPERATION_READ)
+        ask_for_newest(op, of_global_index);
+    post(worker, op, read_set);
+    return true;
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------ */
+
+static int prepare_part(struct pl_executor *executor, struct pl_operation *read)
+{
+    struct pl_reply reply = read->reply;
+    int rc;
+
+    pl_table_unref(read->plan.table);
+    read->plan.table = NULL;
+    read->plan.index = NULL;
+    rc = pl_prepare(read, executor->tables(executor), executor->partition_count);
+    read->reply = reply;
+    return rc;
+}
+
+/* The owner has accepted the request, so it fails here only while the two groups have different tables. */
+static int prepare_read(struct pl_executor *executor, struct pl_operation *op)
+{
+    uint32_t count;
+    struct pl_operation *parts = pl_request_parts(op, &count);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < count && rc == 0; i++)
+        if (parts[i].name == PL_OP_GET || parts[i].name == PL_OP_QUERY || parts[i].name == PL_OP_SCAN)
+            rc = prepare_part(executor, &parts[i]);
+    return rc == 0 || rc == PL_ENOMEM ? rc : PL_ECONFLICT;
+}
+
+static int finish_read(struct pl_worker_relayed *relayed)
+{
+    struct pl_operation *op = relayed->request.op;
+    int rc = prepare_read(&relayed->worker->executor, op);
+
+    if (rc != 0 || relayed->read_set == NULL)
+        return rc;
+    op->plan.read_set = relayed->read_set;
+    if (op->reply.reads == NULL || !pl_read_set_merge(relayed->read_set, op->reply.reads))
+        return pl_operation_refuse(op, PL_EIO, "another node's reply has no valid read set");
+    return 0;
+}
+
+static void finish(struct pl_worker_relayed *relayed)
+{
+    struct pl_operation *op = relayed->request.op;
+
+    if (op->reply.rc == PL_ECLOSED && check_lead(relayed) != 0)
+        op->reply = (struct pl_reply){ .rc = PL_ENOTLEADER };
+    else if (op->reply.rc == 0 && !relayed->writes && !op->asked.is_free)
+        op->reply.rc = finish_read(relayed);
+}
+
+void pl_worker_relay_wait(struct pl_worker *worker)
+{
+    for (; worker->relayed != NULL; worker->relayed = worker->relayed->next) {
+        pl_relay_wait(&worker->relayed->request);
+        finish(worker->relayed);
+    }
+}

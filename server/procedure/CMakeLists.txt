@@ -1,2 +1,0 @@
-add_library(pl_procedure STATIC call.c fetch.c run_lock.c runner.c write_buffer.c)
-target_link_libraries(pl_procedure PUBLIC pl_partition)

@@ -1,0 +1,7 @@
+add_subdirectory(net)
+add_subdirectory(peer)
+add_subdirectory(access)
+add_subdirectory(line)
+add_subdirectory(http)
+add_subdirectory(dynamo)
+add_subdirectory(dax)

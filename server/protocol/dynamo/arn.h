@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CODEC_DYNAMO_ARN_H
+#define PL_CODEC_DYNAMO_ARN_H
+
+#include "protocol/dynamo/call.h"
+
+/**
+ * Amazon Resource Names, with which requests may name a table. All results are views of the text that is given.
+ */
+
+/** True when `text` is an ARN, and not a name. */
+bool pl_dynamo_arn_is(struct pl_bytes text);
+
+/** `arn:<partition>:<service>:<region>:<account>:<resource>` */
+enum pl_dynamo_arn_field {
+    PL_DYNAMO_ARN_PARTITION = 1,
+    PL_DYNAMO_ARN_SERVICE,
+    PL_DYNAMO_ARN_REGION,
+    PL_DYNAMO_ARN_ACCOUNT,
+    PL_DYNAMO_ARN_RESOURCE, /* all that is left */
+};
+
+/** Empty when there are not as many fields. */
+struct pl_bytes pl_dynamo_arn_field(struct pl_bytes arn, enum pl_dynamo_arn_field field);
+
+/** The table of `arn:aws..:dynamodb:<region>:<account>:table/<name>`. False for any other form. Views of `arn`. */
+bool pl_dynamo_arn_table(struct pl_bytes arn, struct pl_bytes *name);
+
+/** `<table's ARN>/backup/<creation time in ms, 14 digits>-<id, 8 hex digits>` */
+struct pl_dynamo_backup_arn {
+    struct pl_bytes table;
+    int64_t created_ms;
+    uint32_t id; /* 0: the last part has another form, so there is no such backup */
+};
+
+/** False if `arn` is not the ARN of a backup. */
+bool pl_dynamo_arn_backup(struct pl_bytes arn, struct pl_dynamo_backup_arn *out);
+
+/** True when it is of this server's account. The region is not checked. */
+bool pl_dynamo_arn_is_own(const struct pl_dynamo_request *request, struct pl_bytes arn);
+
+#endif

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: MIT */
+#include "protocol/dynamo/authorize.h"
+
+#include "protocol/dynamo/arn.h"
+#include "protocol/dynamo/statement.h"
+#include "protocol/dynamo/stream_names.h"
+
+/* A malformed ARN is taken as a name. If a pattern matches that, the call itself rejects it. */
+static struct pl_bytes name_of(struct pl_bytes table)
+{
+    if (pl_dynamo_arn_is(table))
+        (void)pl_dynamo_arn_table(table, &table);
+    return table;
+}
+
+static int require(struct pl_dynamo_request *request, enum pl_permission permission, struct pl_bytes table)
+{
+    return pl_access_require(&request->access, permission, name_of(table));
+}
+
+static bool asks_for(const struct pl_dynamo_node *structure, const char *member)
+{
+    struct pl_bytes text = pl_dynamo_get_text(structure, member);
+
+    return text.data != NULL && !pl_bytes_equal(text, pl_str("NONE"));
+}
+
+static const char ON_FAILURE[] = "ReturnValuesOnConditionCheckFailure";
+
+/* --- where a call names its tables --- */
+
+static int no_table(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    (void)request;
+    (void)permission;
+    return 0;
+}
+
+static int all_tables(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    return require(request, permission, PL_EVERYTHING);
+}
+
+static int table_name(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    return require(request, permission, pl_dynamo_get_text(request->input, "TableName"));
+}
+
+static int optional_table(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    return pl_dynamo_has(request->input, "TableName") ? table_name(request, permission) : 0;
+}
+
+static int listed_tables(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    if (pl_dynamo_has(request->input, "TableName"))
+        return table_name(request, permission);
+    request->needs_filter = !pl_key_may(request->access.key, permission, PL_EVERYTHING);
+    return 0;
+}
+
+/* Looking up the two members costs more than asking whether the key may read anyway. */
+static int written_item(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    struct pl_bytes table = name_of(pl_dynamo_get_text(request->input, "TableName"));
+    int rc = pl_access_require(&request->access, permission, table);
+
+    if (rc == 0 && !pl_key_may(request->access.key, PL_PERMISSION_READ, table) &&
+        (asks_for(request->input, "ReturnValues") || asks_for(request->input, ON_FAILURE)))
+        rc = pl_access_require(&request->access, PL_PERMISSION_READ, table);
+    return rc;
+}
+
+static int resource_arn(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    return require(request, permission, pl_dynamo_get_text(request->input, "ResourceArn"));
+}
+
+/* The call refuses a malformed ARN, and one whose backup is of another table. */
+static int backup_arn(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    struct pl_dynamo_backup_arn arn;
+    bool is_valid = pl_dynamo_arn_backup(pl_dynamo_get_text(request->input, "BackupArn"), &arn);
+
+    return require(request, permission, is_valid ? arn.table : PL_EVERYTHING);
+}
+
+/* `permission` is for the source, whose items the new table shows. */
+static int restored_table(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    const struct pl_dynamo_node *in = request->input;
+    const char *source = pl_dynamo_has(in, "SourceTableArn") ? "SourceTableArn" : "SourceTableName";
+    int rc = pl_dynamo_has(in, "BackupArn") ? backup_arn(request, permission)
+                                            : require(request, permission, pl_dynamo_get_text(in, source));
+
+    return rc != 0 ? rc : require(request, PL_PERMISSION_ADMIN, pl_dynamo_get_text(in, "TargetTableName"));
+}
+
+static int require_stream(struct pl_dynamo_request *request, enum pl_permission permission,
+                          struct pl_bytes arn)
+{
+    struct pl_bytes table, label;
+
+    return require(request, permission,
+                   pl_dynamo_stream_arn_split(arn, &table, &label) ? table : PL_EVERYTHING);
+}
+
+static int stream_arn(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    return require_stream(request, permission, pl_dynamo_get_text(request->input, "StreamArn"));
+}
+
+static int shard_iterator(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    struct pl_dynamo_iterator iterator;
+
+    return pl_dynamo_iterator_read(pl_dynamo_get_text(request->input, "ShardIterator"), &iterator)
+               ? require_stream(request, permission, iterator.stream_arn)
+               : all_tables(request, permission);
+}
+
+static int batch(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    const struct pl_dynamo_node *at = pl_dynamo_get(request->input, "RequestItems")->first;
+    int rc = 0;
+
+    for (; at != NULL && rc == 0; at = at->next)
+        rc = require(request, permission, at->name);
+    return rc;
+}
+
+/* `kind` is the member's name in the transaction's item, such as "Put". */
+static int require_action(struct pl_dynamo_request *request, const char *kind,
+                          const struct pl_dynamo_node *action)
+{
+    struct pl_bytes table = pl_dynamo_get_text(action, "TableName");
+    bool writes = strcmp(kind, "Get") != 0 && strcmp(kind, "ConditionCheck") != 0;
+    int rc = writes ? require(request, PL_PERMISSION_WRITE, table) : 0;
+
+    if (rc == 0 && (!writes || asks_for(action, ON_FAILURE)))
+        rc = require(request, PL_PERMISSION_READ, table);
+    return rc;
+}
+
+static int transaction(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    const struct pl_dynamo_node *at = pl_dynamo_get(request->input, "TransactItems")->first;
+    int rc = 0;
+
+    (void)permission;
+    for (; at != NULL; at = at->next)
+        for (uint32_t i = 0; at->members != NULL && i < at->shape->member_count && rc == 0; i++)
+            if (at->members[i] != NULL)
+                rc = require_action(request, at->shape->members[i].name, at->members[i]);
+    return rc;
+}
+
+/* --- PartiQL --- */
+
+static int require_statement(struct pl_dynamo_request *request, const struct pl_dynamo_parsed *parsed)
+{
+    const struct pl_partiql *s = &parsed->partiql;
+    bool writes = s->verb != PL_PARTIQL_SELECT && s->verb != PL_PARTIQL_EXISTS;
+    int rc;
+
+    if (s->verb == PL_PARTIQL_CALL)
+        return pl_access_require(&request->access, PL_PERMISSION_CALL, s->procedure);
+    rc = writes ? pl_access_require(&request->access, PL_PERMISSION_WRITE, s->table) : 0;
+    if (rc == 0 && (!writes || s->returns != PL_RETURN_NONE || asks_for(parsed->structure, ON_FAILURE)))
+        rc = pl_access_require(&request->access, PL_PERMISSION_READ, s->table);
+    return rc;
+}
+
+/* A statement that cannot be parsed fails the whole call, because a leader of another release might accept it. */
+static int require_statements(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,
+                              enum pl_partiql_call call)
+{
+    int rc;
+
+    if (pl_key_may(request->access.key, PL_PERMISSION_ADMIN, PL_EVERYTHING))
+        return 0;
+    rc = pl_dynamo_statements_parse(request, first, call);
+    for (const struct pl_dynamo_parsed *at = request->parsed; at != NULL && rc == 0; at = at->next)
+        rc = require_statement(request, at);
+    return rc;
+}
+
+static int statement(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    (void)permission;
+    return require_statements(request, request->input, PL_PARTIQL_ALONE);
+}
+
+static int statement_batch(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    (void)permission;
+    return require_statements(request, pl_dynamo_get(request->input, "Statements")->first,
+                              PL_PARTIQL_IN_BATCH);
+}
+
+static int statement_transaction(struct pl_dynamo_request *request, enum pl_permission permission)
+{
+    (void)permission;
+    return require_statements(request, pl_dynamo_get(request->input, "TransactStatements")->first,
+                              PL_PARTIQL_IN_TRANSACTION);
+}
+
+/* --- the rules --- */
+
+/* Frequent calls come first. Without a permission, the function knows which ones the call needs. */
+static const struct rule {
+    const struct pl_dynamo_call *call;
+    int (*require)(struct pl_dynamo_request *request, enum pl_permission permission);
+    enum pl_permission permission;
+} rules[] = {
+    { &pl_dynamo_get_item, table_name, PL_PERMISSION_READ },
+    { &pl_dynamo_put_item, written_item, PL_PERMISSION_WRITE },
+    { &pl_dynamo_update_item, written_item, PL_PERMISSION_WRITE },
+    { &pl_dynamo_delete_item, written_item, PL_PERMISSION_WRITE },
+    { &pl_dynamo_query, table_name, PL_PERMISSION_READ },
+    { &pl_dynamo_scan, table_name, PL_PERMISSION_READ },
+    { &pl_dynamo_batch_get_item, batch, PL_PERMISSION_READ },
+    { &pl_dynamo_batch_write_item, batch, PL_PERMISSION_WRITE },
+    { &pl_dynamo_transact_get_items, transaction },
+    { &pl_dynamo_transact_write_items, transaction },
+    { &pl_dynamo_execute_statement, statement },
+    { &pl_dynamo_batch_execute_statement, statement_batch },
+    { &pl_dynamo_execute_transaction, statement_transaction },
+
+    { &pl_dynamo_get_records, shard_iterator, PL_PERMISSION_READ },
+    { &pl_dynamo_get_shard_iterator, stream_arn, PL_PERMISSION_READ },
+    { &pl_dynamo_describe_stream, stream_arn, PL_PERMISSION_READ },
+    { &pl_dynamo_list_streams, listed_tables, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_list_tables, listed_tables, PL_PERMISSION_DESCRIBE },
+
+    { &pl_dynamo_describe_table, table_name, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_describe_time_to_live, table_name, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_describe_continuous_backups, table_name, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_describe_contributor_insights, table_name, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_describe_kinesis_streaming_destination, table_name, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_list_contributor_insights, optional_table, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_list_tags_of_resource, resource_arn, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_get_resource_policy, resource_arn, PL_PERMISSION_DESCRIBE },
+
+    { &pl_dynamo_create_table, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_update_table, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_delete_table, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_update_time_to_live, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_update_continuous_backups, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_tag_resource, resource_arn, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_untag_resource, resource_arn, PL_PERMISSION_ADMIN },
+
+    { &pl_dynamo_create_backup, table_name, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_delete_backup, backup_arn, PL_PERMISSION_ADMIN },
+    { &pl_dynamo_describe_backup, backup_arn, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_list_backups, listed_tables, PL_PERMISSION_DESCRIBE },
+    { &pl_dynamo_restore_table_from_backup, restored_table, PL_PERMISSION_READ },
+    { &pl_dynamo_restore_table_to_point_in_time, restored_table, PL_PERMISSION_READ },
+
+    /* Their answers do not depend on the database. */
+    { &pl_dynamo_describe_endpoints, no_table },
+    { &pl_dynamo_describe_limits, no_table },
+    { &pl_dynamo_list_exports, no_table },
+    { &pl_dynamo_list_imports, no_table },
+    { &pl_dynamo_list_global_tables, no_table },
+    { &pl_dynamo_create_global_table, no_table },
+    { &pl_dynamo_describe_global_table, no_table },
+    { &pl_dynamo_describe_global_table_settings, no_table },
+    { &pl_dynamo_update_global_table, no_table },
+    { &pl_dynamo_update_global_table_settings, no_table },
+
+    { NULL, all_tables, PL_PERMISSION_UNKNOWN },
+};
+
+int pl_dynamo_authorize(struct pl_dynamo_request *request)
+{
+    const struct rule *rule = rules;
+    int rc;
+
+    while (rule->call != request->call && rule->call != NULL)
+        rule++;
+    rc = rule->require(request, rule->permission);
+    request->verdict = rc == 0            ? PL_DYNAMO_ALLOWED
+                       : rc == PL_EDENIED ? PL_DYNAMO_DENIED
+                                          : PL_DYNAMO_UNDECIDED;
+    if (rc != PL_EDENIED)
+        return rc;
+    return pl_access_explain(&request->access, request->call->name, pl_operation_why(&request->op));
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: MIT */
+#include "protocol/dynamo/failure.h"
+
+#include "model/json/json.h"
+#include "protocol/dynamo/description.h"
+#include "protocol/dynamo/wording.h"
+
+#define MODEL   "com.amazonaws.dynamodb.v20120810#"
+#define SERVICE "com.amazon.coral.service#"
+
+/*
+ * Only exceptions are listed. By default the prefix is the API's, the sentence's member is "message", and the
+ * status is 400.
+ */
+static const struct {
+    const char *type, *prefix, *member;
+    uint16_t status;
+} types[] = {
+    { "ValidationException", "com.amazon.coral.validate#", "message", 400 },
+    { "SerializationException", SERVICE, "Message", 400 },
+    { "UnknownOperationException", SERVICE, "message", 400 },
+    { "MissingAuthenticationTokenException", SERVICE, "message", 400 },
+    { "IncompleteSignatureException", SERVICE, "message", 400 },
+    { "InvalidSignatureException", SERVICE, "message", 400 },
+    { "UnrecognizedClientException", SERVICE, "message", 400 },
+    { "AccessDeniedException", SERVICE, "Message", 400 },
+    { "ThrottlingException", "com.amazon.coral.availability#", "message", 400 },
+    { "TransactionCanceledException", MODEL, "Message", 400 },
+    { "IdempotentParameterMismatchException", MODEL, "Message", 400 },
+    { "TransactionInProgressException", MODEL, "Message", 400 },
+    { "InternalServerError", MODEL, "message", 500 },
+    { "ServiceUnavailable", MODEL, "message", 503 },
+};
+static const size_t type_count = sizeof types / sizeof types[0];
+
+static void write_sentence(struct pl_dynamo_request *request, int rc)
+{
+    struct pl_reason room;
+
+    if (request->sentence.data != NULL)
+        pl_json_write_string(&request->body, request->sentence);
+    else
+        pl_json_write_string(&request->body, pl_str(pl_dynamo_wording(request, rc, &room)));
+}
+
+/*
+ * The resource without units left: `IndexWriteProvisionedThroughputExceeded` and similar, and its ARN. A
+ * write does not report which of its indexes it was, so the table is named instead.
+ */
+static void write_throttling(struct pl_dynamo_request *request)
+{
+    const struct pl_operation *op = request->op.child_count > 0 ? &request->op.children[0] : &request->op;
+    bool writes = pl_operation_kind(op->name) == PL_OPERATION_WRITE;
+    bool index = op->plan.index != NULL ||
+                 strstr(pl_reason_text(op->reply.why, PL_ETHROUGHPUT), "secondary index") != NULL;
+    struct pl_buf *out = &request->body;
+
+    if (op->plan.table == NULL || request->context == NULL)
+        return;
+    pl_buf_append_format(
+        out, ",\"ThrottlingReasons\":[{\"reason\":\"%s%sProvisionedThroughputExceeded\",\"resource\":\"",
+        index ? "Index" : "Table", writes ? "Write" : "Read");
+    pl_dynamo_arn_write(out, request->context, op->plan.table->name);
+    if (op->plan.index != NULL) {
+        pl_buf_append_bytes(out, pl_str("/index/"));
+        pl_buf_append_bytes(out, op->plan.index->name);
+    }
+    pl_buf_append_bytes(out, pl_str("\"}]"));
+}
+
+static void write_body(struct pl_dynamo_request *request, const char *type, size_t known, int rc)
+{
+    struct pl_buf *out = &request->body;
+
+    pl_buf_clear(out);
+    pl_buf_append_format(out, "{\"__type\":\"%s%s\"", known < type_count ? types[known].prefix : MODEL, type);
+    if (!request->untold) {
+        pl_buf_append_format(out, ",\"%s\":", known < type_count ? types[known].member : "message");
+        write_sentence(request, rc);
+    }
+    if (rc == PL_ECONDITION && request->op.reply.has_item) {
+        pl_buf_append_bytes(out, pl_str(",\"Item\":"));
+        pl_json_write_item(out, PL_JSON_TYPED, request->op.reply.item);
+    }
+    if (rc == PL_ETHROUGHPUT)
+        write_throttling(request);
+    pl_buf_append_bytes(out, request->more);
+    pl_buf_append_byte(out, '}');
+}
+
+/* SDKs do not follow to another node, but repeat what is unavailable: over a new connection, which may lead there. */
+static const char *type_of(const struct pl_dynamo_request *request, int rc)
+{
+    if (request->error_type != NULL)
+        return request->error_type;
+    return rc == PL_ENOTLEADER ? "ServiceUnavailable" : pl_error_code(rc);
+}
+
+void pl_dynamo_failure_write(struct pl_dynamo_request *request, int rc)
+{
+    const char *type = type_of(request, rc);
+    size_t known = 0;
+
+    while (known < type_count && strcmp(types[known].type, type) != 0)
+        known++;
+    request->status = known < type_count ? types[known].status : 400;
+    write_body(request, type, known, rc);
+    if (pl_buf_status(&request->body) == 0)
+        return;
+    /* There is no memory for the sentence, so the body is empty and the status alone has to do. */
+    pl_buf_clear(&request->body);
+    request->status = 500;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_CODEC_DYNAMO_FAILURE_H
+#define PL_CODEC_DYNAMO_FAILURE_H
+
+#include "protocol/dynamo/dynamo.h"
+
+/**
+ * The body and status of an error, in place of whatever the body held:
+ *
+ *     {"__type":"com.amazonaws.dynamodb.v20120810#ResourceNotFoundException","message":"..."}
+ *
+ * The type is request->error_type or, without one, follows from `rc`. The sentence is request->sentence or,
+ * without one, the reply's in DynamoDB's wording (wording.h).
+ */
+void pl_dynamo_failure_write(struct pl_dynamo_request *request, int rc);
+
+#endif

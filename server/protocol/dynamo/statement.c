@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: MIT */
+#include "protocol/dynamo/statement.h"
+
+#include "model/json/json.h"
+#include "protocol/dynamo/params.h"
+
+const struct pl_dynamo_shape pl_dynamo_statement_text = {
+    .kind = PL_DYNAMO_STRING, .has_min = true, .min = 1, .max = PL_PARTIQL_TEXT_MAX
+};
+static const struct pl_dynamo_shape parameter = { .kind = PL_DYNAMO_VALUE,
+                                                  .name = "AttributeValue",
+                                                  .one_level_more = true };
+const struct pl_dynamo_shape pl_dynamo_statement_parameters = {
+    .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .element = &parameter
+};
+
+/* ---- reading ---------------------------------------------------------------------------------------- */
+
+int pl_dynamo_statement_check_parameters(struct pl_dynamo_request *request,
+                                         const struct pl_dynamo_node *structure)
+{
+    const struct pl_dynamo_node *list = pl_dynamo_get(structure, "Parameters");
+    const struct pl_dynamo_node *at = list != NULL ? list->first : NULL;
+
+    while (at != NULL && at->rc == 0)
+        at = at->next;
+    return pl_dynamo_check_value(request, at);
+}
+
+static int take_parameters(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                           struct pl_partiql_source *out)
+{
+    const struct pl_dynamo_node *list = pl_dynamo_get(structure, "Parameters");
+    struct pl_value *values;
+    int rc = pl_dynamo_statement_check_parameters(request, structure);
+
+    if (rc != 0 || list == NULL)
+        return rc;
+    values = pl_arena_zalloc(&request->arena, list->count, sizeof *values);
+    if (values == NULL)
+        return PL_ENOMEM;
+    for (const struct pl_dynamo_node *at = list->first; at != NULL; at = at->next)
+        values[out->parameter_count++] = pl_dynamo_node_value(at, &request->bytes);
+    out->parameters = values;
+    return 0;
+}
+
+/* Why the statement cannot use the index that it names; NULL: it can. */
+static const char *index_refusal(const struct pl_dynamo_statement *s)
+{
+    if (s->index == NULL)
+        return "The table does not have the specified index";
+    if (s->partiql.verb == PL_PARTIQL_EXISTS)
+        return "Operations on indices are not supported in transactions";
+    if (s->partiql.verb != PL_PARTIQL_SELECT)
+        return "This operation is not supported on an index";
+    if (s->partiql.source.call == PL_PARTIQL_IN_TRANSACTION)
+        return "Reads on indices are not supported within transactions.";
+    return NULL;
+}
+
+/* `parsed` is 0 or PL_EINVALID: an index with several attributes in a key is refused before most other mistakes. */
+static int find_table(struct pl_dynamo_request *request, struct pl_dynamo_statement *s, int parsed)
+{
+    const char *refusal;
+
+    if (s->partiql.table.len > 0)
+        s->table = pl_tables_find(request->context->tables, s->partiql.table);
+    if (s->table != NULL && s->partiql.index.len > 0)
+        s->index = pl_table_index(s->table, s->partiql.index);
+    if (s->index != NULL && (s->index->keys.partition_count > 1 || s->index->keys.sort_count > 1))
+        return pl_dynamo_invalid(request, "PartiQL statements cannot be executed on tables with "
+                                          "multi-attribute HASH keys or multi-attribute RANGE keys.");
+    if (parsed != 0)
+        return parsed;
+    if (s->table == NULL)
+        return PL_ENOTABLE;
+    refusal = s->partiql.index.len > 0 ? index_refusal(s) : NULL;
+    return refusal == NULL ? 0 : pl_dynamo_invalid(request, "%s", refusal);
+}
+
+/* A plan names key attributes and may be used in a later step, when the table is no longer this one. */
+static int keep_keys(struct pl_dynamo_request *request, struct pl_dynamo_statement *s)
+{
+    s->keys = s->index != NULL ? s->index->keys : s->table->keys;
+    s->keys.partition[0].name = pl_arena_copy(&request->arena, s->keys.partition[0].name);
+    s->keys.sort[0].name =
+        pl_arena_copy(&request->arena, s->keys.sort_count > 0 ? s->keys.sort[0].name : pl_str(""));
+    return s->keys.partition[0].name.data != NULL && s->keys.sort[0].name.data != NULL ? 0 : PL_ENOMEM;
+}
+
+static int parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                 enum pl_partiql_call call, struct pl_partiql *out)
+{
+    struct pl_partiql_source source = { .text = pl_dynamo_get_text(structure, "Statement"), .call = call };
+    int rc = take_parameters(request, structure, &source);
+
+    return rc != 0 ? rc : pl_partiql_parse(&source, &request->arena, out, pl_operation_why(&request->op));
+}
+
+int pl_dynamo_statements_parse(struct pl_dynamo_request *request, const struct pl_dynamo_node *first,
+                               enum pl_partiql_call call)
+{
+    const struct pl_dynamo_parsed **end = &request->parsed;
+    int rc = 0;
+
+    for (const struct pl_dynamo_node *at = first; at != NULL && rc == 0; at = at->next) {
+        struct pl_dynamo_parsed *parsed = pl_arena_zalloc(&request->arena, 1, sizeof *parsed);
+
+        if (parsed == NULL)
+            return PL_ENOMEM;
+        parsed->structure = at;
+        *end = parsed;
+        end = &parsed->next;
+        rc = parse(request, at, call, &parsed->partiql);
+    }
+    return rc;
+}
+
+int pl_dynamo_statement_read(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
+                             enum pl_partiql_call call, struct pl_dynamo_statement *out)
+{
+    struct pl_reason *why = pl_operation_why(&request->op);
+    int rc = 0;
+
+    *out = (struct pl_dynamo_statement){ .structure = structure };
+    if (request->parsed == NULL) {
+        rc = parse(request, structure, call, &out->partiql);
+    } else {
+        PL_ASSERT(request->parsed->structure == structure);
+        out->partiql = request->parsed->partiql;
+        request->parsed = request->parsed->next;
+    }
+    if (out->partiql.verb == PL_PARTIQL_CALL)
+        return rc;
+    if (rc != PL_ENOMEM)
+        rc = find_table(request, out, rc);
+    if (rc == 0)
+        rc = keep_keys(request, out);
+    if (rc != 0 || (call == PL_PARTIQL_ALONE && pl_dynamo_statement_reads(out)))
+        return rc;
+    return pl_partiql_target(&out->partiql, &out->keys, &request->arena, &out->target, why);
+}
+
+bool pl_dynamo_statement_reads(const struct pl_dynamo_statement *statement)
+{
+    return statement->partiql.verb == PL_PARTIQL_SELECT;
+}
+
+/* ---- the operation ---------------------------------------------------------------------------------- */
+
+void pl_dynamo_statement_operation(const struct pl_dynamo_request *request,
+                                   const struct pl_dynamo_statement *s, struct pl_operation *op)
+{
+    static const enum pl_operation_name names[] = {
+        [PL_PARTIQL_SELECT] = PL_OP_GET,
+        [PL_PARTIQL_INSERT] = PL_OP_PUT,
+        [PL_PARTIQL_UPDATE] = PL_OP_UPDATE,
+        [PL_PARTIQL_DELETE] = PL_OP_DELETE,
+        [PL_PARTIQL_EXISTS] = PL_OP_CONDITION_CHECK,
+    };
+    struct pl_bytes on_failure = pl_dynamo_get_text(s->structure, "ReturnValuesOnConditionCheckFailure");
+
+    if (s->partiql.verb == PL_PARTIQL_CALL) {
+        op->name = PL_OP_CALL;
+        op->asked.procedure = s->partiql.procedure;
+        op->asked.item = s->partiql.item;
+        op->asked.report = PL_CAPACITY_NONE;
+        return;
+    }
+    op->name = names[s->partiql.verb];
+    op->asked.failure_costs_old = true;
+    op->asked.table_name = s->partiql.table;
+    op->asked.item = s->target.item;
+    op->asked.returns = s->partiql.returns;
+    op->asked.return_old_on_failure = (op->name == PL_OP_UPDATE || op->name == PL_OP_DELETE) &&
+                                      pl_bytes_equal(on_failure, pl_str("ALL_OLD"));
+    op->asked.report = pl_dynamo_report_asked(request->input);
+    op->plan.condition = s->target.condition;
+    op->plan.update = s->partiql.update;
+    op->plan.projection = op->name == PL_OP_GET ? s->partiql.projection : NULL;
+}
+
+bool pl_dynamo_statement_is_duplicate(const struct pl_operation *op)
+{
+    return op->name == PL_OP_PUT && op->reply.rc == PL_ECONDITION;
+}
+
+void pl_dynamo_statement_write_result(struct pl_buf *out, const char *before, const struct pl_value *result)
+{
+    if (result == NULL || result->type == PL_TYPE_NULL)
+        return;
+    pl_buf_append_bytes(out, pl_str(before));
+    if (result->type == PL_TYPE_M) {
+        pl_json_write_item(out, PL_JSON_TYPED, (struct pl_item){ .bytes = result->payload });
+        return;
+    }
+    pl_buf_append_bytes(out, pl_str("{\"result\":"));
+    pl_json_write_value(out, PL_JSON_TYPED, *result);
+    pl_buf_append_byte(out, '}');
+}

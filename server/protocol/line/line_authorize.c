@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: MIT */
+#include "protocol/line/line_authorize.h"
+
+#include "protocol/line/line_parser.h"
+
+static int require_server(struct pl_access *access)
+{
+    return pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
+}
+
+static int authorize_region(struct pl_access *access, const struct pl_line *line)
+{
+    switch (line->region) {
+    case PL_LINE_REGION_HELLO: /* it exchanges only names and clocks */
+        return 0;
+    case PL_LINE_REGION_LIST:
+        return line->word.len > 0 ? pl_access_require(access, PL_PERMISSION_DESCRIBE, line->word)
+                                  : require_server(access);
+    case PL_LINE_REGION_INSPECT:
+        return pl_access_require(access, PL_PERMISSION_READ, line->word);
+    case PL_LINE_REGION_CHANGE:
+        return pl_access_require(access, PL_PERMISSION_ADMIN, line->word);
+    case PL_LINE_REGION_REPLICATE:
+        return pl_access_require(access, PL_PERMISSION_REPLICATE, line->word);
+    case PL_LINE_REGION_SWITCH:
+        break;
+    }
+    return require_server(access);
+}
+
+static int authorize_other(struct pl_access *access, const struct pl_line *line,
+                           const struct pl_operation *op)
+{
+    switch ((enum pl_verb_name)(line->verb - pl_verbs)) {
+    case PL_VERB_PING:
+    case PL_VERB_HELLO:
+    case PL_VERB_HELP:
+    case PL_VERB_QUIT:
+    case PL_VERB_ORDER:
+    case PL_VERB_NODES:  /* clients need it to find the leader */
+    case PL_VERB_TABLES: /* its reply is filtered */
+    case PL_VERB_WATCH:  /* daemon/line/watch.c reads its JSON, and requires `read` on each table */
+        return 0;
+    case PL_VERB_INVALIDATE: /* without a word, of everything */
+        return pl_access_require(access, PL_PERMISSION_WRITE, line->word);
+    case PL_VERB_TAIL:
+        return pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name);
+    case PL_VERB_BACKUP: /* without a word, of everything */
+        return pl_access_require(access, PL_PERMISSION_READ, line->word);
+    case PL_VERB_STATS: /* those of a table show its hot keys */
+        return line->word.len > 0 ? pl_access_require(access, PL_PERMISSION_READ, line->word)
+                                  : require_server(access);
+    case PL_VERB_RING:
+        if (line->ring.is_for_cache) /* as with NODES: a cache must find the leaders without `admin` */
+            return 0;
+        return line->ring.action == PL_LINE_RING_WHERE
+                   ? pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name)
+                   : require_server(access);
+    case PL_VERB_REGION:
+        return authorize_region(access, line);
+    case PL_VERB_NODE:
+    case PL_VERB_RELOAD:
+    case PL_VERB_CHECK:
+        return require_server(access);
+    default:
+        return pl_access_require(access, PL_PERMISSION_UNKNOWN, PL_EVERYTHING);
+    }
+}
+
+int pl_line_authorize(struct pl_access *access, const struct pl_line *line, struct pl_operation *op)
+{
+    return line->verb->kind == PL_VERB_OPERATION ? pl_access_require_operation(access, op)
+                                                 : authorize_other(access, line, op);
+}
+
+/* memchr() is several times faster than memmem() for a word this short. */
+static bool has_word(const char *at, const char *end, struct pl_bytes word)
+{
+    for (; (at = memchr(at, word.data[0], (size_t)(end - at))) != NULL; at++)
+        if ((size_t)(end - at) >= word.len && memcmp(at, word.data, word.len) == 0)
+            return true;
+    return false;
+}
+
+/* Only the clauses RAW, RETURN and ELSE make a write need more than `write`. */
+bool pl_line_is_surely_allowed(const struct pl_line *line, const struct pl_access_key *key)
+{
+    const char *end = line->rest.data + line->rest.len;
+    struct pl_bytes table = pl_line_word_at(pl_line_skip_space(line->rest.data, end), end);
+    const char *at = table.data + table.len;
+
+    return pl_key_may(key, PL_PERMISSION_WRITE, table) && !has_word(at, end, pl_str("RAW")) &&
+           (pl_key_may(key, PL_PERMISSION_READ, table) ||
+            (!has_word(at, end, pl_str("RETURN")) && !has_word(at, end, pl_str("ELSE"))));
+}
+
+/* --- TABLES --- */
+
+/* A table's name needs no escaping in JSON. */
+static bool is_visible(struct pl_bytes row, const struct pl_access_key *key)
+{
+    static const char head[] = "ROW {\"table\":\"";
+    const char *name, *end;
+
+    if (key == NULL || !pl_bytes_has_prefix(row, pl_str(head)))
+        return false;
+    name = row.data + sizeof head - 1;
+    end = memchr(name, '"', row.len - (sizeof head - 1));
+    return end != NULL && pl_key_may(key, PL_PERMISSION_DESCRIBE, pl_bytes(name, (size_t)(end - name)));
+}
+
+void pl_line_filter_tables(struct pl_buf *reply, struct pl_bytes tag, const struct pl_access_key *key)
+{
+    size_t skipped = tag.len + (tag.len > 0);
+    struct pl_buf kept = { .failed = reply->failed };
+    struct pl_bytes rest = pl_buf_view(reply);
+    uint32_t count = 0;
+    const char *end;
+
+    while (rest.len > skipped && (end = memchr(rest.data + skipped, '\n', rest.len - skipped)) != NULL) {
+        size_t len = (size_t)(end + 1 - rest.data);
+        struct pl_bytes line = pl_bytes(rest.data + skipped, len - skipped);
+
+        if (pl_bytes_has_prefix(line, pl_str("END "))) {
+            pl_buf_append(&kept, rest.data, skipped);
+            pl_buf_append_format(&kept, "END {\"count\":%u}\n", count);
+        } else if (pl_bytes_has_prefix(line, pl_str("ERR ")) || is_visible(line, key)) {
+            pl_buf_append(&kept, rest.data, len);
+            count++;
+        }
+        rest = pl_bytes(end + 1, rest.len - len);
+    }
+    pl_buf_deinit(reply);
+    *reply = kept;
+}

@@ -1,0 +1,6 @@
+add_library(pl_protocol_peer STATIC
+  frame.c
+  hello.c
+  peer_link.c
+  rpc_frames.c)
+target_link_libraries(pl_protocol_peer PUBLIC pl_model pl_protocol_net)

@@ -1,2 +1,0 @@
-add_library(pl_replica STATIC consensus.c election.c entries.c entry.c followers.c group.c group_start.c leader_clock.c lease.c members.c message.c outline.c state_transfer.c)
-target_link_libraries(pl_replica PUBLIC pl_store)

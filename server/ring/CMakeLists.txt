@@ -1,3 +1,0 @@
-add_library(pl_ring STATIC board.c local.c metadata.c plan.c planner.c planner_disks.c planner_groups.c planner_members.c
-            planner_moves.c planner_nodes.c planner_orders.c planner_replicas.c planner_usage.c routing_table.c rpc.c usage.c)
-target_link_libraries(pl_ring PUBLIC pl_replica)

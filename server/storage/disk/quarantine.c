@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/disk/quarantine.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#define KEPT      PL_DATADIR_DAMAGED
+#define DISCARDED KEPT ".old"
+
+enum { NEW_JOURNAL_BYTES = 256 << 20, OPEN_FOLDERS_MAX = 4 };
+
+/* In the order in which they are moved. */
+static const struct {
+    const char *name, *kept;
+} parts[] = { { "format", KEPT "/format" },
+              { "journal", KEPT "/journal" },
+              { "data", KEPT "/data" },
+              { "ring", KEPT "/ring" } };
+
+enum { PART_COUNT = sizeof parts / sizeof parts[0] };
+
+/* A path that is too long becomes empty, so that it names no other file. */
+static const char *join(char out[PATH_MAX], const char *path, const char *name)
+{
+    return snprintf(out, PATH_MAX, "%s/%s", path, name) < PATH_MAX ? out : "";
+}
+
+/* True when in doubt. */
+static bool exists(const char *path, const char *name)
+{
+    char full[PATH_MAX];
+    struct stat info;
+
+    return lstat(join(full, path, name), &info) == 0 || errno != ENOENT;
+}
+
+static int check_space(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    uint64_t needed_bytes = NEW_JOURNAL_BYTES, free_bytes;
+    char full[PATH_MAX];
+    struct stat store;
+    int rc = pl_disk_free_bytes(disk, path, &free_bytes, why);
+
+    if (stat(join(full, path, "data/0.mdb"), &store) == 0)
+        needed_bytes += (uint64_t)store.st_size;
+    if (rc != 0 || free_bytes >= needed_bytes)
+        return rc;
+    return pl_reason_set(why, PL_EFULL, "%s has too little disk space for a second copy of the data", path);
+}
+
+int pl_quarantine_check(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    struct stat dir, part;
+    char full[PATH_MAX];
+
+    if (stat(path, &dir) != 0 || !exists(path, "format"))
+        return pl_reason_set(why, PL_ENOTFOUND, "there is no data directory at %s", path);
+    for (size_t i = 0; i < PART_COUNT; i++) {
+        if (exists(path, parts[i].kept))
+            return pl_reason_set(why, PL_EINUSE, "%s/" KEPT " holds the files of an unfinished rebuild",
+                                 path);
+        if (lstat(join(full, path, parts[i].name), &part) == 0 &&
+            (S_ISLNK(part.st_mode) || (S_ISDIR(part.st_mode) && part.st_dev != dir.st_dev)))
+            return pl_reason_set(why, PL_ECONFIG, "%s/%s is a link or a mount point", path, parts[i].name);
+    }
+    return check_space(disk, path, why);
+}
+
+/* The caller closes `*file`, also after a failure. */
+static int lock(const struct pl_disk *disk, const char *path, struct pl_file **file, struct pl_reason *why)
+{
+    char full[PATH_MAX];
+    int rc = pl_disk_open(disk, join(full, path, "lock"), PL_DISK_WRITE | PL_DISK_CREATE, file, why);
+
+    return rc != 0 ? rc : pl_disk_lock(disk, *file, why);
+}
+
+static int move_parts(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    int rc = 0;
+
+    for (size_t i = 0; i < PART_COUNT && rc == 0; i++) {
+        if (exists(path, parts[i].name))
+            rc = pl_disk_rename(disk, join(from, path, parts[i].name), join(to, path, parts[i].kept), why);
+        if (rc == 0)
+            rc = pl_disk_sync_dir(disk, join(to, path, KEPT), why);
+        if (rc == 0)
+            rc = pl_disk_sync_dir(disk, path, why);
+    }
+    return rc;
+}
+
+int pl_quarantine_begin(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    struct pl_file *file = NULL;
+    char kept[PATH_MAX];
+    int rc = lock(disk, path, &file, why);
+
+    if (rc == 0)
+        rc = pl_quarantine_check(disk, path, why);
+    if (rc == 0 && !exists(path, KEPT))
+        rc = pl_disk_make_dir(disk, join(kept, path, KEPT), why);
+    if (rc == 0)
+        rc = pl_disk_sync_dir(disk, path, why);
+    if (rc == 0)
+        rc = move_parts(disk, path, why);
+    pl_disk_close(disk, file);
+    return rc;
+}
+
+static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)
+{
+    (void)info;
+    (void)type;
+    (void)walk;
+    return remove(path);
+}
+
+static int remove_discarded(const char *path, struct pl_reason *why)
+{
+    char full[PATH_MAX];
+
+    if (nftw(join(full, path, DISCARDED), remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS) == 0)
+        return 0;
+    return pl_reason_set(why, PL_EIO, "removing %s/" DISCARDED ": %s", path, strerror(errno));
+}
+
+int pl_quarantine_resume(const struct pl_disk *disk, const char *path, struct pl_datadir_facts *former,
+                         struct pl_reason *why)
+{
+    struct pl_file *file = NULL;
+    char kept[PATH_MAX];
+    struct stat info;
+    int rc;
+
+    *former = (struct pl_datadir_facts){ 0 };
+    (void)remove_discarded(path, NULL); /* usually there is nothing to remove */
+    if (stat(join(kept, path, KEPT "/format"), &info) != 0)
+        return 0;
+    rc = lock(disk, path, &file, why);
+    if (rc == 0 && !exists(path, "format"))
+        rc = move_parts(disk, path, why);
+    pl_disk_close(disk, file);
+    return rc != 0 ? rc : pl_datadir_look(disk, join(kept, path, KEPT), former, why);
+}
+
+/* Renamed first, so that a crash leaves nothing that looks like a usable copy. */
+int pl_quarantine_discard(const struct pl_disk *disk, const char *path, struct pl_reason *why)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    int rc = pl_disk_rename(disk, join(from, path, KEPT), join(to, path, DISCARDED), why);
+
+    if (rc == 0)
+        rc = pl_disk_sync_dir(disk, path, why);
+    return rc != 0 ? rc : remove_discarded(path, why);
+}

@@ -1,0 +1,15 @@
+add_library(pl_storage_raft STATIC
+  consensus.c
+  election.c
+  entries.c
+  entry.c
+  followers.c
+  group.c
+  group_start.c
+  leader_clock.c
+  lease.c
+  members.c
+  message.c
+  outline.c
+  state_transfer.c)
+target_link_libraries(pl_storage_raft PUBLIC pl_storage_store)

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_REPLICA_CONSENSUS_H
+#define PL_REPLICA_CONSENSUS_H
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "storage/raft/members.h"
+
+/**
+ * Raft for one group: who leads, and which entries of its log are committed.
+ *
+ * It only decides. An event goes in: a message, a tick, a finished write. Out comes a `struct pl_consensus_step`: what to
+ * store, and what to send. It has no clock, disk or socket of its own. It knows entries by index and term only; the
+ * caller keeps their bytes. Not thread-safe: one thread owns it.
+ *
+ *     tick, receive, append, stored ──▸ consensus ──▸ step: vote, cut, entries, messages
+ *                     ▴                                          │
+ *                     └───────────── when it is on disk ◂────────┘
+ *
+ * What the caller owes:
+ *
+ *  - It carries out each step in order: `copied` or `cut`, then the entries, then the vote, all through one queue to the disk.
+ *  - Messages of a step leave only when every vote that was to be stored so far is on disk.
+ *  - pl_consensus_stored() and pl_consensus_vote_stored() are called when that is so, in the same order, and not for
+ *    entries that a later step has cut or replaced by a copy.
+ *  - `now_ns` is read when the event has happened, and never goes back. With an older time, this node would give up too early
+ *    the leader that it hears, and that counts on it for its lease.
+ *  - Messages may be lost, late, doubled and out of order.
+ */
+struct pl_consensus;
+
+enum {
+    PL_CONSENSUS_PEERS_MAX = 2 * PL_VOTERS_MAX + PL_LEARNERS_MAX,
+    PL_CONSENSUS_MESSAGES_MAX = 2 * PL_CONSENSUS_PEERS_MAX,
+    PL_CONSENSUS_BACKOFF_MS_MAX = 10000, /* the most extra time that an election gets for slow disks */
+};
+
+enum pl_consensus_kind {
+    PL_CONSENSUS_VOTE,
+    PL_CONSENSUS_VOTE_REPLY,
+    PL_CONSENSUS_APPEND, /* with no entry it is a heartbeat */
+    PL_CONSENSUS_APPEND_REPLY,
+    PL_CONSENSUS_STAND, /* the leader hands over: stand for election now */
+    PL_CONSENSUS_COPY, /* the log here begins after `index`: the receiver needs a copy of the state as of then */
+};
+
+struct pl_consensus_message {
+    enum pl_consensus_kind kind;
+    uint16_t from, to;
+    uint64_t term;
+    uint64_t index,
+        index_term; /* VOTE: the last entry. APPEND: the entry before its own. COPY: the last entry copied */
+    /* APPEND: its entries are index + 1 to last, all of one term. APPEND_REPLY that `index` is not there: the last entry that
+     * may be the leader's, and its term. */
+    uint64_t last, entry_term;
+    uint64_t commit;   /* APPEND and its reply: what the sender knows to be committed */
+    uint64_t stored;   /* APPEND_REPLY: up to here the log is on disk, and the leader's */
+    uint64_t clock_ns; /* APPEND: the leader's. APPEND_REPLY: given back */
+    bool trial;        /* VOTE and its reply: would you vote for me? Nothing is promised */
+    bool transfer;     /* VOTE: the leader has asked for this election */
+    bool granted;      /* VOTE_REPLY: the vote. APPEND_REPLY: `index` is there */
+    bool copying;     /* APPEND_REPLY: what the entries change is still being copied: they do not count yet */
+    bool has_members; /* APPEND: its last entry is about members. COPY: always */
+    struct pl_members members;
+};
+
+/** What to do. Valid until the next call. */
+struct pl_consensus_step {
+    bool store_vote; /* pl_consensus_term() and pl_consensus_vote() */
+    uint64_t cut;    /* entries from here on are void; 0: none */
+    /** Entries to write, of `term`; 0: none. `received` ones are those of the message, others are the group's own. */
+    uint64_t first, last, term;
+    bool received;
+    bool has_members; /* the last of them is about members; without it, one of the group's own is a no-op */
+    struct pl_members members;
+    bool copied; /* the log begins anew, after the message's `index`, with the state that came along */
+    uint32_t message_count;
+    struct pl_consensus_message messages[PL_CONSENSUS_MESSAGES_MAX];
+};
+
+enum pl_consensus_role { PL_CONSENSUS_FOLLOWER, PL_CONSENSUS_CANDIDATE, PL_CONSENSUS_LEADER };
+
+struct pl_consensus_options {
+    uint16_t node;
+    uint32_t heartbeat_ms; /* 0: 50 */
+    /** How long a node refuses to vote after hearing a leader; 0: 300. Leases rely on it, so all nodes use the same. */
+    uint32_t election_ms;
+    /**
+     * An election starts after one to two times this long without a leader. Raised to `election_ms` if it is less.
+     * Safety does not depend on it, so nodes may differ.
+     */
+    uint32_t timeout_ms;
+    uint32_t entries_in_flight; /* on their way to one member; 0: 1024 */
+    struct pl_random random;
+
+    /* What was stored. A new log begins after index 0 and term 0, with the founder as its only voter. */
+    uint64_t term;
+    uint16_t vote;
+    uint64_t base_index, base_term;
+    struct pl_members base_members;
+    uint64_t commit; /* known to be committed; at least base_index */
+};
+
+/** PL_ENOMEM. What the log has after its base is told by pl_consensus_restore(), before anything else. */
+int pl_consensus_new(const struct pl_consensus_options *options, uint64_t now_ns, struct pl_consensus **out);
+void pl_consensus_free(struct pl_consensus *c);
+
+/** At start: the next entry on disk. `members` is NULL, or what it says of them. PL_ENOMEM. */
+int pl_consensus_restore(struct pl_consensus *c, uint64_t term, const struct pl_members *members);
+
+/* Events. Each fills `step` from scratch. */
+
+/** At least every 10 ms or so. Messages that wait are received first. */
+void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step);
+void pl_consensus_receive(struct pl_consensus *c, uint64_t now_ns, const struct pl_consensus_message *message,
+                          struct pl_consensus_step *step);
+
+/** A leader's next entry: its index, and it is in `step` too. 0: this node does not lead, hands over, or has no memory. */
+uint64_t pl_consensus_append(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step);
+
+/** The entry `index` of `term` is on disk, and so are all before it. */
+void pl_consensus_stored(struct pl_consensus *c, uint64_t now_ns, uint64_t index, uint64_t term,
+                         struct pl_consensus_step *step);
+/** There was no room for all entries of a message to `node`: `last` is the last that it has. The rest follows when that is answered. */
+void pl_consensus_shortened(struct pl_consensus *c, uint16_t node, uint64_t last);
+/** The vote of `term` is on disk. */
+void pl_consensus_vote_stored(struct pl_consensus *c, uint64_t now_ns, uint64_t term,
+                              struct pl_consensus_step *step);
+
+/**
+ * Replace the members: `to` has no old voters. Done when a configuration without old voters is committed. A leader that is
+ * not in it leads no longer then; whoever wants no pause hands over the lead first. False: this node does not lead, hands over,
+ * has committed nothing in its term yet or has no memory, or the last change is not through.
+ */
+bool pl_consensus_change(struct pl_consensus *c, uint64_t now_ns, const struct pl_members *to,
+                         struct pl_consensus_step *step);
+
+/** Hand the lead over to a voter. False: this node does not lead, or `node` is no voter. */
+bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node,
+                       struct pl_consensus_step *step);
+
+/** This node could not do a leader's work, so it lets the others stand first. It must stand at last: its log may be the newest. */
+void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant);
+
+/**
+ * The state that belongs to this node's log is still being copied. It follows and votes, but does not stand, and no entry is
+ * committed because it is here.
+ */
+void pl_consensus_set_copying(struct pl_consensus *c, bool copying);
+
+/**
+ * While it copies: up to this entry the log may have been counted before that began. A node that forgot it could elect one that
+ * lacks what is committed; one that claimed more could be in everybody's way. UINT64_MAX: it does not copy.
+ */
+uint64_t pl_consensus_promised(const struct pl_consensus *c);
+/** At start, instead of pl_consensus_set_copying(): it copied already, and had promised so much. */
+void pl_consensus_resume_copying(struct pl_consensus *c, uint64_t promised);
+
+/**
+ * Another node has said that the entry `index` is committed, as a leader in this term or an older one. It counts here as soon as the
+ * log has it from the present leader: tell it again when there are more entries.
+ */
+void pl_consensus_learn_commit(struct pl_consensus *c, uint64_t index);
+
+/** A leader's: this member is known to have its state. */
+bool pl_consensus_is_whole(const struct pl_consensus *c, uint16_t node);
+
+/** Entries up to `index`, which are committed, are kept no longer. */
+void pl_consensus_trim(struct pl_consensus *c, uint64_t index);
+
+/* What is so now. */
+enum pl_consensus_role pl_consensus_role(const struct pl_consensus *c);
+uint64_t pl_consensus_term(const struct pl_consensus *c);
+uint16_t pl_consensus_vote(const struct pl_consensus *c);   /* 0: none in this term */
+uint16_t pl_consensus_leader(const struct pl_consensus *c); /* 0: not known */
+/**
+ * A leader's: a member that lacks entries which it has answered for, as after an old copy of its directory was put back; 0: none is heard
+ * now. It gets no entries from this leader.
+ */
+uint16_t pl_consensus_forgetful(const struct pl_consensus *c);
+uint64_t pl_consensus_commit(const struct pl_consensus *c);
+uint64_t pl_consensus_last(const struct pl_consensus *c);
+/** The term of an entry from the base on. */
+uint64_t pl_consensus_term_of(const struct pl_consensus *c, uint64_t index);
+/** As of an entry from the base on. */
+const struct pl_members *pl_consensus_members(const struct pl_consensus *c, uint64_t index);
+
+/**
+ * Until when nobody else can lead, on this node's clock; 0: there is no lease, UINT64_MAX: there is nobody else. Strong
+ * reads look at the clock after they have read.
+ */
+uint64_t pl_consensus_lease_ns(const struct pl_consensus *c);
+
+#endif

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_REPLICA_CONSENSUS_INTERNAL_H
+#define PL_REPLICA_CONSENSUS_INTERNAL_H
+
+#include "storage/raft/consensus.h"
+#include "storage/raft/outline.h"
+
+/**
+ * What the files of consensus share, and nobody else sees:
+ *
+ *     consensus.c  the log of a leader and of its followers, leases, events
+ *     election.c   who may stand, who gets a vote, who has won
+ */
+
+/* What a leader knows of another member. */
+struct peer {
+    uint16_t node;
+    bool probing;     /* its log differs from ours somewhere after `matched`: heartbeats look for the place */
+    uint64_t matched; /* up to here it has our log on disk */
+    uint64_t counted; /* the same, while it had its state */
+    uint64_t sent;    /* up to here our log is on its way; while probing, the entry that is asked for */
+    uint64_t clock_ns;   /* the newest of our clock values that it has given back; 0: none in this term */
+    uint64_t matched_ns; /* when `matched` has grown last */
+    uint64_t forgot_ns;  /* when it has last said that it lacks what is matched; 0: never */
+    uint64_t heard_ns;   /* when it has last answered; or since when it is a member */
+};
+
+struct pl_consensus {
+    struct pl_consensus_options options;
+    uint64_t heartbeat_ns, election_ns, timeout_ns;
+    struct pl_outline log;
+    uint64_t now_ns;
+    struct pl_consensus_step *step; /* of the event that is being handled */
+
+    uint64_t term;
+    uint16_t vote, leader;
+    bool vote_stored;
+    enum pl_consensus_role role;
+    uint64_t commit;
+    uint64_t stored;                /* up to here the log is on disk */
+    uint64_t agreed;                /* a follower's: up to here the log is known to be the leader's */
+    uint64_t answered, answered_ns; /* for which entry, and when */
+    uint64_t heard_ns;              /* from a leader; or the start */
+    uint64_t leader_clock_ns;       /* the newest that it has sent in this term */
+    uint64_t due_ns;                /* a leader's next heartbeat, the others' next election */
+    uint64_t voted_ns;              /* when the last vote was handed to the disk */
+    uint64_t backoff_ns;            /* grows with each election that times out; 0 once there is a leader */
+
+    bool copying;      /* the state here is not whole */
+    uint64_t promised; /* then: up to here the log may have been counted before */
+
+    /* Since there was a leader last, this node has refused its vote to a voter whose log is older. */
+    bool obstructs;
+    bool reluctant;
+
+    /* A candidate's. */
+    bool trial, transfer;
+    uint16_t granted[PL_CONSENSUS_PEERS_MAX];
+    uint32_t granted_count;
+
+    /* A leader's. */
+    struct peer peers[PL_CONSENSUS_PEERS_MAX];
+    uint32_t peer_count;
+    uint16_t successor; /* the lead is being handed over to it; 0: no */
+    uint64_t successor_ns;
+    bool gave; /* it was told to stand */
+};
+
+/* ---- consensus.c ---- */
+
+/** Is the node in the list? */
+bool pl_consensus_lists(const uint16_t *nodes, uint32_t count, uint16_t node);
+bool pl_consensus_is_voter(const struct pl_members *members, uint16_t node);
+/** The configuration that counts. */
+const struct pl_configuration *pl_consensus_newest(const struct pl_consensus *c);
+/** The greatest value that a majority has reached; in a joint configuration, a majority of both halves. */
+uint64_t pl_consensus_majority(const struct pl_consensus *c,
+                               uint64_t (*value_of)(const struct pl_consensus *c, uint16_t node));
+
+/** A message of this step, to be filled in. */
+struct pl_consensus_message *pl_consensus_send(struct pl_consensus *c, enum pl_consensus_kind kind,
+                                               uint16_t to);
+/** The next election is some time from now. */
+void pl_consensus_wait(struct pl_consensus *c);
+void pl_consensus_store_vote(struct pl_consensus *c, uint64_t term, uint16_t vote);
+void pl_consensus_begin_term(struct pl_consensus *c, uint64_t term, uint16_t vote);
+/** Another node has begun the term: become a follower. The leader may not be known yet. */
+void pl_consensus_enter_term(struct pl_consensus *c, uint64_t term);
+/** The election is won. */
+void pl_consensus_lead(struct pl_consensus *c);
+
+/* ---- election.c ---- */
+
+bool pl_election_may_stand(const struct pl_consensus *c);
+/**
+ * Ask for votes. A trial comes first: a node that could not win disturbs nobody, and raises no term. `transfer`: the
+ * leader has asked for it.
+ */
+void pl_election_stand(struct pl_consensus *c, bool trial, bool transfer);
+/** The election timer has expired: start a pre-vote. */
+void pl_election_time_out(struct pl_consensus *c);
+
+/** This node's vote has reached the disk, and no leader is known: give the other nodes time to store theirs. */
+void pl_election_await_votes(struct pl_consensus *c);
+
+/** `node` has voted for this one. */
+void pl_election_count(struct pl_consensus *c, uint16_t node);
+void pl_election_receive(struct pl_consensus *c, const struct pl_consensus_message *message);
+void pl_election_receive_reply(struct pl_consensus *c, const struct pl_consensus_message *message);
+
+#endif

@@ -1,0 +1,581 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/state.h"
+
+#include "storage/store/write_behind.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#define DIRTY_BYTES_DEFAULT (UINT64_C(4) << 20)
+#define RELEASE_STEP_BYTES  (UINT64_C(32) << 20)
+
+struct pl_state {
+    struct pl_store *store;
+    uint64_t dirty_bytes_max;
+    pthread_mutex_t lock; /* of the two pointers: a snapshot must take both as of the same moment */
+    struct pl_memtable *active;
+    struct pl_memtable *frozen;  /* NULL: none */
+    struct pl_memtable *retired; /* flushed, and not yet freed; NULL: none */
+    size_t reserved_bytes;       /* that the active table had when the other was frozen */
+    atomic_size_t flushed_count; /* of the frozen table's keys */
+    _Atomic uint64_t freezes;    /* how many there have been */
+    _Atomic uint64_t published;  /* readers see the tables as of this version */
+    uint64_t version;            /* what is set now belongs to this version: the published one, or the next */
+};
+
+int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out)
+{
+    struct pl_state *state = calloc(1, sizeof *state);
+
+    if (state == NULL)
+        return PL_ENOMEM;
+    state->active = pl_memtable_new(seed);
+    if (state->active == NULL) {
+        free(state);
+        return PL_ENOMEM;
+    }
+    state->store = store;
+    state->dirty_bytes_max = dirty_bytes_max != 0 ? dirty_bytes_max : DIRTY_BYTES_DEFAULT;
+    pthread_mutex_init(&state->lock, NULL);
+    *out = state;
+    return 0;
+}
+
+void pl_state_adopt(struct pl_state *state, struct pl_memtable *replayed)
+{
+    pl_memtable_unref(state->active);
+    state->active = replayed;
+}
+
+void pl_state_free(struct pl_state *state)
+{
+    if (state == NULL)
+        return;
+    pl_memtable_unref(state->active);
+    pl_memtable_unref(state->frozen);
+    pl_memtable_unref(state->retired);
+    pthread_mutex_destroy(&state->lock);
+    free(state);
+}
+
+int pl_state_set(struct pl_state *state, struct pl_bytes key, struct pl_bytes value, bool tombstone)
+{
+    return pl_memtable_set(state->active, key, value, tombstone);
+}
+
+int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *entries, size_t count)
+{
+    return pl_memtable_set_many(state->active, entries, count);
+}
+
+void pl_state_hold(struct pl_state *state)
+{
+    state->version = atomic_load_explicit(&state->published, memory_order_relaxed) + 1;
+    pl_memtable_set_version(state->active, state->version);
+}
+
+void pl_state_publish(struct pl_state *state)
+{
+    atomic_store_explicit(&state->published, state->version, memory_order_release);
+}
+
+size_t pl_state_active_bytes(const struct pl_state *state)
+{
+    return pl_memtable_size_bytes(state->active) - (state->frozen == NULL ? 0 : state->reserved_bytes);
+}
+
+size_t pl_state_frozen_bytes(const struct pl_state *state)
+{
+    return state->frozen == NULL ? 0 : pl_memtable_size_bytes(state->frozen) + state->reserved_bytes;
+}
+
+double pl_state_flush_progress(const struct pl_state *state)
+{
+    size_t count = state->frozen == NULL ? 0 : pl_memtable_count(state->frozen);
+
+    return count == 0
+               ? 1
+               : (double)atomic_load_explicit(&state->flushed_count, memory_order_relaxed) / (double)count;
+}
+
+int pl_state_freeze(struct pl_state *state)
+{
+    struct pl_memtable *fresh;
+
+    if (state->frozen != NULL)
+        return PL_EINUSE;
+    fresh = pl_memtable_new_after(state->active);
+    if (fresh == NULL)
+        return PL_ENOMEM;
+    /* The store has no versions, so half a change must not get there. */
+    PL_ASSERT(atomic_load_explicit(&state->published, memory_order_relaxed) == state->version);
+    pl_memtable_set_version(fresh, state->version);
+    state->reserved_bytes = pl_memtable_size_bytes(fresh);
+    atomic_store_explicit(&state->flushed_count, 0, memory_order_relaxed);
+    pthread_mutex_lock(&state->lock);
+    state->frozen = state->active;
+    state->active = fresh;
+    atomic_fetch_add_explicit(&state->freezes, 1, memory_order_release);
+    pthread_mutex_unlock(&state->lock);
+    return 0;
+}
+
+void pl_state_drop_frozen(struct pl_state *state)
+{
+    pl_memtable_unref(state->retired); /* a snapshot has kept it, and will free it */
+    pthread_mutex_lock(&state->lock);
+    state->retired = state->frozen;
+    state->frozen = NULL;
+    pthread_mutex_unlock(&state->lock);
+    pl_state_release_some(state);
+}
+
+void pl_state_release_some(struct pl_state *state)
+{
+    if (state->retired != NULL && pl_memtable_free_some(state->retired, RELEASE_STEP_BYTES))
+        state->retired = NULL;
+}
+
+/* ---- flushing --------------------------------------------------------------------------------------- */
+
+static int flush_entry(struct pl_txn *txn, const struct pl_memtable_node *node)
+{
+    struct pl_memtable_entry entry;
+    int rc;
+
+    pl_memtable_read(node, &entry);
+    if (!entry.tombstone)
+        return pl_txn_put(txn, entry.key, entry.value);
+    rc = pl_txn_delete(txn, entry.key);
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* Read the pages for up to `count` keys from `*node` on, which then is the first that is left. True: some were not cached. */
+static bool fetch_pages(struct pl_txn *txn, const struct pl_memtable_node **node, size_t count)
+{
+    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    size_t n = 0;
+
+    for (; *node != NULL && n < count; *node = pl_memtable_next(*node))
+        ranges[n++] = (struct pl_store_range){ .key = pl_memtable_key(*node) };
+    return pl_txn_fetch(txn, ranges, n) > 0;
+}
+
+/* How far a flush has come. */
+struct flush {
+    const struct pl_memtable_node *node; /* the first that is left */
+    size_t count;                        /* of those before it */
+};
+
+/*
+ * Flush one transaction's worth. Neighbours in the order of keys lie anywhere in memory, so the nodes that come next are
+ * prefetched. So are the store's pages, if a sample shows that they are not cached.
+ */
+static int flush_some(struct pl_state *state, struct flush *flush)
+{
+    enum { AHEAD = 3, SAMPLE = 8 };
+    const struct pl_memtable_node *ahead = flush->node, *unfetched = flush->node;
+    struct pl_txn *txn;
+    bool is_cold;
+    int rc = pl_txn_begin(state->store, &txn);
+
+    if (rc != 0)
+        return rc;
+    is_cold = fetch_pages(txn, &unfetched, SAMPLE);
+    for (int i = 0; i < AHEAD; i++)
+        ahead = pl_memtable_next_ahead(ahead);
+    while (flush->node != NULL && rc == 0 && pl_txn_dirty_bytes(txn) < state->dirty_bytes_max) {
+        if (is_cold && flush->node == unfetched)
+            is_cold = fetch_pages(txn, &unfetched, PL_STORE_FETCH_MAX);
+        ahead = pl_memtable_next_ahead(ahead);
+        rc = flush_entry(txn, flush->node);
+        flush->node = pl_memtable_next(flush->node);
+        flush->count++;
+    }
+    if (rc != 0) {
+        pl_txn_abort(txn);
+        return rc;
+    }
+    return pl_txn_commit(txn);
+}
+
+int pl_state_flush(struct pl_state *state)
+{
+    struct flush flush = { .node = state->frozen == NULL ? NULL : pl_memtable_first(state->frozen) };
+    struct pl_write_behind behind;
+    int rc = 0;
+
+    pl_write_behind_init(&behind, state->store);
+    while (flush.node != NULL && (rc = flush_some(state, &flush)) == 0) {
+        atomic_store_explicit(&state->flushed_count, flush.count, memory_order_relaxed);
+        if (flush.node != NULL)
+            pl_write_behind_add(&behind);
+    }
+    return pl_write_behind_deinit(&behind) != 0 ? PL_EIO : rc;
+}
+
+/* ---- snapshots -------------------------------------------------------------------------------------- */
+
+/* The three places to look, newest first. */
+enum { ACTIVE, FROZEN, TABLES };
+
+struct pl_snapshot {
+    struct pl_state *state;
+    struct pl_reader *reader;
+    struct pl_cursor *cursor; /* opened with the first transaction */
+    struct pl_txn *txn;       /* NULL: reset */
+    struct pl_memtable *tables[TABLES];
+    uint64_t freezes;                  /* before it was renewed */
+    const _Atomic uint64_t *published; /* the state's, or `pinned` */
+    _Atomic uint64_t pinned;
+
+    /* The walk: each source stands on the next key that it has. */
+    bool down;
+    uint64_t version; /* of its begin */
+    const struct pl_memtable_node *nodes[TABLES];
+    bool stored; /* the store's cursor has a current key */
+    struct pl_bytes stored_key, stored_value;
+    struct pl_bytes key; /* what was given last */
+};
+
+int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out)
+{
+    struct pl_snapshot *snapshot = calloc(1, sizeof *snapshot);
+    int rc;
+
+    if (snapshot == NULL)
+        return PL_ENOMEM;
+    snapshot->state = state;
+    snapshot->published = &state->published;
+    rc = pl_reader_open(state->store, &snapshot->reader);
+    if (rc != 0) {
+        free(snapshot);
+        return rc;
+    }
+    *out = snapshot;
+    return 0;
+}
+
+void pl_snapshot_close(struct pl_snapshot *snapshot)
+{
+    if (snapshot == NULL)
+        return;
+    pl_snapshot_reset(snapshot);
+    if (snapshot->cursor != NULL)
+        pl_cursor_close(snapshot->cursor);
+    pl_reader_close(snapshot->reader);
+    free(snapshot);
+}
+
+void pl_snapshot_reset(struct pl_snapshot *snapshot)
+{
+    if (snapshot->txn == NULL)
+        return;
+    pl_reader_reset(snapshot->reader);
+    snapshot->txn = NULL;
+    snapshot->published = &snapshot->state->published;
+    for (int i = 0; i < TABLES; i++) {
+        pl_memtable_unref(snapshot->tables[i]);
+        snapshot->tables[i] = NULL;
+    }
+}
+
+bool pl_snapshot_is_renewed(const struct pl_snapshot *snapshot)
+{
+    return snapshot->txn != NULL;
+}
+
+bool pl_snapshot_is_current(const struct pl_snapshot *snapshot)
+{
+    return snapshot->txn != NULL && pl_reader_is_usable(snapshot->reader) &&
+           snapshot->freezes == atomic_load_explicit(&snapshot->state->freezes, memory_order_acquire);
+}
+
+static void take_tables(struct pl_snapshot *snapshot)
+{
+    struct pl_state *state = snapshot->state;
+
+    pthread_mutex_lock(&state->lock);
+    snapshot->freezes = atomic_load_explicit(&state->freezes, memory_order_relaxed);
+    snapshot->tables[ACTIVE] = pl_memtable_ref(state->active);
+    snapshot->tables[FROZEN] = state->frozen == NULL ? NULL : pl_memtable_ref(state->frozen);
+    pthread_mutex_unlock(&state->lock);
+}
+
+/*
+ * Take the tables first and the store second. What a flush moves in between is then seen twice; in the other
+ * order it would not be seen at all.
+ */
+static int take_sources(struct pl_snapshot *snapshot, struct pl_txn **txn)
+{
+    take_tables(snapshot);
+    return pl_reader_renew(snapshot->reader, txn);
+}
+
+int pl_snapshot_renew(struct pl_snapshot *snapshot)
+{
+    struct pl_txn *txn;
+    int rc;
+
+    pl_snapshot_reset(snapshot);
+    rc = take_sources(snapshot, &txn);
+    if (rc == 0) {
+        snapshot->txn = txn;
+        rc = snapshot->cursor == NULL ? pl_cursor_open(txn, &snapshot->cursor)
+                                      : pl_cursor_renew(snapshot->cursor, txn);
+        if (rc != 0)
+            pl_snapshot_reset(snapshot);
+        return rc;
+    }
+    for (int i = 0; i < TABLES; i++) {
+        pl_memtable_unref(snapshot->tables[i]);
+        snapshot->tables[i] = NULL;
+    }
+    return rc;
+}
+
+/* All values of this version are in the tables. */
+static uint64_t published_version(const struct pl_snapshot *snapshot)
+{
+    return atomic_load_explicit(snapshot->published, memory_order_acquire);
+}
+
+void pl_snapshot_pin(struct pl_snapshot *snapshot)
+{
+    atomic_store(&snapshot->pinned, published_version(snapshot));
+    snapshot->published = &snapshot->pinned;
+}
+
+int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out)
+{
+    struct pl_memtable_entry entry;
+    uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], key), version = published_version(snapshot);
+
+    for (int i = 0; i < TABLES; i++) {
+        if (snapshot->tables[i] == NULL ||
+            !pl_memtable_get_at(snapshot->tables[i], key, hash, version, &entry))
+            continue;
+        if (entry.tombstone)
+            return PL_ENOTFOUND;
+        *out = entry.value;
+        return 0;
+    }
+    return pl_txn_get(snapshot->txn, key, out);
+}
+
+/* Keys that are found in memory need no look into the store. */
+static size_t unknown_of(const struct pl_snapshot *snapshot, const struct pl_bytes *keys,
+                         const uint64_t *hashes, size_t count, struct pl_bytes *unknown)
+{
+    struct pl_memtable_entry entry;
+    size_t left = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        bool known = false;
+
+        for (int t = 0; t < TABLES && !known; t++)
+            known = snapshot->tables[t] != NULL &&
+                    pl_memtable_get(snapshot->tables[t], keys[i], hashes[i], &entry);
+        if (!known)
+            unknown[left++] = keys[i];
+    }
+    return left;
+}
+
+_Static_assert((int)PL_STORE_PREFETCH_MAX <= (int)PL_MEMTABLE_MANY_MAX, "one group serves both");
+
+void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *keys, size_t count)
+{
+    struct pl_bytes unknown[PL_STORE_PREFETCH_MAX];
+    uint64_t hashes[PL_STORE_PREFETCH_MAX] = { 0 };
+
+    PL_ASSERT(count <= PL_STORE_PREFETCH_MAX);
+    for (size_t i = 0; i < count; i++)
+        hashes[i] = pl_memtable_hash(snapshot->tables[ACTIVE], keys[i]);
+    for (int t = 0; t < TABLES; t++)
+        if (snapshot->tables[t] != NULL)
+            pl_memtable_prefetch(snapshot->tables[t], hashes, count);
+    count = unknown_of(snapshot, keys, hashes, count, unknown);
+    (void)pl_txn_prefetch(snapshot->txn, unknown, count);
+}
+
+bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range)
+{
+    uint64_t hash = pl_memtable_hash(snapshot->tables[ACTIVE], range->key);
+    struct pl_bytes unknown;
+
+    return (range->prefix_len > 0 || unknown_of(snapshot, &range->key, &hash, 1, &unknown) > 0) &&
+           pl_txn_is_cold(snapshot->txn, range->key);
+}
+
+/* ---- the walk --------------------------------------------------------------------------------------- */
+
+static int note_stored(struct pl_snapshot *s, int rc)
+{
+    s->stored = rc == 0;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+static int step_stored(struct pl_snapshot *s)
+{
+    return note_stored(s, s->down ? pl_cursor_prev(s->cursor, &s->stored_key, &s->stored_value)
+                                  : pl_cursor_next(s->cursor, &s->stored_key, &s->stored_value));
+}
+
+/*
+ * A skip list has links in one direction only, so a step down is a new search. Keys that were inserted after
+ * the walk began are skipped.
+ */
+static void step_table(struct pl_snapshot *s, int i, struct pl_bytes key)
+{
+    struct pl_memtable_entry entry = { .key = key };
+
+    do {
+        s->nodes[i] =
+            s->down ? pl_memtable_seek_before(s->tables[i], entry.key) : pl_memtable_next(s->nodes[i]);
+        if (s->nodes[i] == NULL)
+            return;
+        entry.key = pl_memtable_key(s->nodes[i]);
+    } while (!pl_memtable_read_at(s->nodes[i], s->version, &entry));
+}
+
+/* Begin in a table, at the node that a search has found. */
+static void enter_table(struct pl_snapshot *s, int i, const struct pl_memtable_node *node)
+{
+    struct pl_memtable_entry entry;
+
+    s->nodes[i] = node;
+    if (node != NULL && !pl_memtable_read_at(node, s->version, &entry))
+        step_table(s, i, pl_memtable_key(node));
+}
+
+/* The next key of all sources, with its newest value or the fact that it is deleted. False: none is left. */
+static bool choose(const struct pl_snapshot *s, struct pl_memtable_entry *out)
+{
+    bool found = s->stored;
+
+    *out = (struct pl_memtable_entry){ .key = s->stored_key, .value = s->stored_value };
+    for (int i = TABLES - 1; i >= 0; i--) {
+        struct pl_memtable_entry entry;
+        int order;
+
+        if (s->nodes[i] == NULL)
+            continue;
+        (void)pl_memtable_read_at(s->nodes[i], s->version, &entry); /* it has a value here */
+        order = found ? pl_bytes_compare(entry.key, out->key) : -1;
+        if (found && s->down)
+            order = -order;
+        /* A newer source wins where keys are equal. */
+        if (order > 0)
+            continue;
+        *out = entry;
+        found = true;
+    }
+    return found;
+}
+
+/* Move every source that stands on `key` one step further. */
+static int pass(struct pl_snapshot *s, struct pl_bytes key)
+{
+    for (int i = 0; i < TABLES; i++)
+        if (s->nodes[i] != NULL && pl_bytes_equal(pl_memtable_key(s->nodes[i]), key))
+            step_table(s, i, key);
+    if (s->stored && pl_bytes_equal(s->stored_key, key))
+        return step_stored(s);
+    return 0;
+}
+
+/* Give the next key that is not deleted. The sources stay on it. */
+static int next_visible(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+{
+    struct pl_memtable_entry entry;
+
+    while (choose(s, &entry)) {
+        int rc;
+
+        if (!entry.tombstone) {
+            s->key = *key = entry.key;
+            *value = entry.value;
+            return 0;
+        }
+        rc = pass(s, entry.key);
+        if (rc != 0)
+            return rc;
+    }
+    return PL_ENOTFOUND;
+}
+
+int pl_snapshot_seek(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
+                     struct pl_bytes *value)
+{
+    s->version = published_version(s);
+    return pl_snapshot_skip_to(s, at_least, key, value);
+}
+
+int pl_snapshot_skip_to(struct pl_snapshot *s, struct pl_bytes at_least, struct pl_bytes *key,
+                        struct pl_bytes *value)
+{
+    int rc;
+
+    s->down = false;
+    for (int i = 0; i < TABLES; i++)
+        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek(s->tables[i], at_least));
+    rc = note_stored(s, pl_cursor_seek(s->cursor, at_least, &s->stored_key, &s->stored_value));
+    return rc != 0 ? rc : next_visible(s, key, value);
+}
+
+int pl_snapshot_seek_before(struct pl_snapshot *s, struct pl_bytes below, struct pl_bytes *key,
+                            struct pl_bytes *value)
+{
+    int rc;
+
+    s->down = true;
+    s->version = published_version(s);
+    for (int i = 0; i < TABLES; i++)
+        enter_table(s, i, s->tables[i] == NULL ? NULL : pl_memtable_seek_before(s->tables[i], below));
+    rc = note_stored(s, pl_cursor_seek_before(s->cursor, below, &s->stored_key, &s->stored_value));
+    return rc != 0 ? rc : next_visible(s, key, value);
+}
+
+/* The tables have nothing more, so the key that was given last is the store's. */
+static bool only_store_is_left(const struct pl_snapshot *s)
+{
+    return s->nodes[ACTIVE] == NULL && s->nodes[FROZEN] == NULL && s->stored;
+}
+
+static int next_stored(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+{
+    int rc = s->down ? pl_cursor_prev(s->cursor, &s->stored_key, &s->stored_value)
+                     : pl_cursor_next(s->cursor, &s->stored_key, &s->stored_value);
+
+    s->stored = rc == 0;
+    if (rc != 0)
+        return rc;
+    s->key = *key = s->stored_key;
+    *value = s->stored_value;
+    return 0;
+}
+
+int pl_snapshot_next(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+{
+    int rc;
+
+    PL_ASSERT(!s->down); /* a walk that changes its direction must seek first */
+    if (only_store_is_left(s))
+        return next_stored(s, key, value);
+    rc = pass(s, s->key);
+    return rc != 0 ? rc : next_visible(s, key, value);
+}
+
+int pl_snapshot_prev(struct pl_snapshot *s, struct pl_bytes *key, struct pl_bytes *value)
+{
+    int rc;
+
+    if (!s->down)
+        return pl_snapshot_seek_before(s, s->key, key, value);
+    if (only_store_is_left(s))
+        return next_stored(s, key, value);
+    rc = pass(s, s->key);
+    return rc != 0 ? rc : next_visible(s, key, value);
+}

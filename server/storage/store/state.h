@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORE_STATE_H
+#define PL_STORE_STATE_H
+
+#include "storage/store/memtable.h"
+#include "storage/store/store.h"
+
+/**
+ * What is applied: the store's file, and over it, in memory, what has been applied since the last flush.
+ *
+ *     set ─▸ active memtable ─ freeze ─▸ frozen memtable ─ flush ─▸ the store
+ *              ▲ newest                    ▲                          ▲
+ *     get ─────┴───────────────────────────┴──────────────────────────┘  first to know wins
+ *
+ * Everything here is durable already, by the journal. Memory only saves the store from writing a page for
+ * every put. A flush goes through the keys in order, so a page that many puts touched is written once. It
+ * runs on a worker while the active table takes more. A crash loses both tables; the next start replays the
+ * journal into one (pl_state_adopt()).
+ *
+ * Threads: the shard sets, freezes and drops; one worker flushes; any thread may take snapshots.
+ */
+struct pl_state;
+
+/** A flush puts about `dirty_bytes_max` into each of its transactions; 0: 4 MiB. `seed`: see pl_memtable_new(). */
+int pl_state_new(struct pl_store *store, uint64_t dirty_bytes_max, uint64_t seed, struct pl_state **out);
+/**
+ * The table that recovery has filled (with the same seed) becomes the active one, before anything else is
+ * set. Takes the reference.
+ */
+void pl_state_adopt(struct pl_state *state, struct pl_memtable *replayed);
+/** Every snapshot must have been closed. What was not flushed is in the journal. NULL is allowed. */
+void pl_state_free(struct pl_state *state);
+
+/** Set or delete `key`, visible to every snapshot at once, unless held. PL_ENOMEM changes nothing. */
+int pl_state_set(struct pl_state *state, struct pl_bytes key, struct pl_bytes value, bool tombstone);
+
+/** Set several keys, in order; see pl_memtable_set_many(). After PL_ENOMEM set all of them again. */
+int pl_state_set_many(struct pl_state *state, const struct pl_memtable_entry *entries, size_t count);
+
+/**
+ * What is set from now on is invisible until pl_state_publish() shows all of it at once. So readers see a
+ * change of several keys whole or not at all. Calling it twice is allowed. Nothing may be frozen in between.
+ */
+void pl_state_hold(struct pl_state *state);
+void pl_state_publish(struct pl_state *state);
+
+/** The memory that each of the two tables takes. What a freeze allocates for the next table counts as frozen. */
+size_t pl_state_active_bytes(const struct pl_state *state);
+size_t pl_state_frozen_bytes(const struct pl_state *state);
+
+/** The share of the frozen table's keys that is in the store, from 0 to 1. */
+double pl_state_flush_progress(const struct pl_state *state);
+
+/** The active table becomes the frozen one, and an empty one takes over. PL_EINUSE: one is frozen already. */
+int pl_state_freeze(struct pl_state *state);
+
+/**
+ * Worker: put what is frozen into the store, in transactions of bounded size. After a failure it may be
+ * called again, and repeats what was done with the same result. PL_EFULL, PL_ENOMEM: later; PL_EIO is final.
+ */
+int pl_state_flush(struct pl_state *state);
+
+/** What was frozen is in the store. Its memory is released in steps: call pl_state_release_some() several times a second. */
+void pl_state_drop_frozen(struct pl_state *state);
+void pl_state_release_some(struct pl_state *state);
+
+/* ---- reading ---- */
+
+/**
+ * One thread's view of the state. Between renew and reset it sees at least what was applied when it was
+ * renewed. It also sees newer values as they are set or published: a read gives the newest value of its key,
+ * a walk the newest values at its beginning. It does not see what is set after a freeze
+ * (pl_snapshot_is_current()). While renewed it pins pages and memory, so a loop resets it before it sleeps.
+ */
+struct pl_snapshot;
+
+int pl_snapshot_open(struct pl_state *state, struct pl_snapshot **out);
+void pl_snapshot_close(struct pl_snapshot *snapshot); /* NULL is allowed */
+int pl_snapshot_renew(struct pl_snapshot *snapshot);
+void pl_snapshot_reset(struct pl_snapshot *snapshot); /* twice is allowed */
+/** Until it is reset, a renewed snapshot sees no version that is published later. Call it on the writer's thread. */
+void pl_snapshot_pin(struct pl_snapshot *snapshot);
+bool pl_snapshot_is_renewed(const struct pl_snapshot *snapshot);
+/**
+ * True when it is renewed and nothing was frozen since, so that it sees what is set now. Ask this before each
+ * new request is read, and renew when it is false.
+ */
+bool pl_snapshot_is_current(const struct pl_snapshot *snapshot);
+
+/** As pl_txn_get(); views are good until the snapshot is reset or renewed. */
+int pl_snapshot_get(struct pl_snapshot *snapshot, struct pl_bytes key, struct pl_bytes *out);
+
+/** Prefetch the memory that pl_snapshot_get() needs for these keys: at most PL_STORE_PREFETCH_MAX. */
+void pl_snapshot_prefetch(struct pl_snapshot *snapshot, const struct pl_bytes *keys, size_t count);
+
+/** True if a read of `range` would have to wait for the disk. See pl_txn_is_cold(). */
+bool pl_snapshot_is_cold(struct pl_snapshot *snapshot, const struct pl_store_range *range);
+
+/* One walk at a time, up or down. As pl_cursor_seek() and the other steps, but `key` and `value` must not be NULL. */
+int pl_snapshot_seek(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
+                     struct pl_bytes *value);
+int pl_snapshot_seek_before(struct pl_snapshot *snapshot, struct pl_bytes below, struct pl_bytes *key,
+                            struct pl_bytes *value);
+/** As pl_snapshot_seek(), within a walk that has begun: it goes on as of that beginning. */
+int pl_snapshot_skip_to(struct pl_snapshot *snapshot, struct pl_bytes at_least, struct pl_bytes *key,
+                        struct pl_bytes *value);
+int pl_snapshot_next(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
+int pl_snapshot_prev(struct pl_snapshot *snapshot, struct pl_bytes *key, struct pl_bytes *value);
+
+#endif

@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: MIT */
+#include "storage/store/store_internal.h"
+
+#include "storage/store/page.h"
+
+#include <sys/mman.h>
+
+/*
+ * A page that is not in the page cache stops the thread that touches it, so one thread reads one page at a time. Here the
+ * tree is walked with care instead: mincore() says whether the next page is there, and madvise() starts to read it without
+ * waiting. So many reads are under way before the first of them is waited for.
+ *
+ * All of this is advice. What is damaged or unexpected ends a look-up, and the real read then finds the same.
+ */
+enum {
+    CHECKED_LEVELS = 2, /* those above have a ten-thousandth of the pages, and every read passes them */
+    RUN_PAGES_MAX = 256,
+    SAMPLE_ONE_IN = 127,
+    CHECKS_FOR_A_COLD_READ = 32, /* so many checks take about as long as one read from an SSD */
+    CHECKS_MAX = 1024,
+};
+
+void pl_cold_sampler_note(struct pl_cold_sampler *sampler, size_t checked, size_t cold)
+{
+    size_t earned = sampler->checks_left + cold * CHECKS_FOR_A_COLD_READ;
+    size_t left = earned > checked ? earned - checked : 0;
+
+    sampler->checks_left = left < CHECKS_MAX ? (uint32_t)left : CHECKS_MAX;
+    sampler->skips_left = left > 0 ? 0 : SAMPLE_ONE_IN;
+}
+
+/* ---- pages ---- */
+
+/* Consecutive pages, RUN_PAGES_MAX at most. */
+struct run {
+    uint64_t first;
+    uint32_t count;
+};
+
+static void *address_of(const struct pl_store_tree *tree, uint64_t page)
+{
+    return (void *)(uintptr_t)(tree->map + page * tree->page_bytes);
+}
+
+static bool is_in_file(const struct pl_store_tree *tree, struct run run)
+{
+    return run.count > 0 && run.first <= tree->last_page && run.count - 1 <= tree->last_page - run.first;
+}
+
+static bool is_missing(const struct pl_store_tree *tree, struct run run)
+{
+    enum { SYSTEM_PAGE_BYTES_MIN = 4096 };
+    unsigned char present[RUN_PAGES_MAX * (PL_PAGE_BYTES_MAX / SYSTEM_PAGE_BYTES_MIN)];
+    size_t bytes = (size_t)run.count * tree->page_bytes, count = bytes / SYSTEM_PAGE_BYTES_MIN;
+
+    memset(present, 1, count); /* a system with larger pages fills in fewer */
+    if (!is_in_file(tree, run) || mincore(address_of(tree, run.first), bytes, present) != 0)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if ((present[i] & 1) == 0)
+            return true;
+    return false;
+}
+
+static void start_reading(const struct pl_store_tree *tree, struct run run)
+{
+    if (is_in_file(tree, run))
+        (void)madvise(address_of(tree, run.first), (size_t)run.count * tree->page_bytes, MADV_WILLNEED);
+}
+
+static void wait_for(const struct pl_store_tree *tree, struct run run)
+{
+    for (uint32_t i = 0; i < run.count && is_in_file(tree, run); i++)
+        (void)*(const volatile uint8_t *)address_of(tree, run.first + i);
+}
+
+/* ---- nodes ---- */
+
+/* Node `index` of the slot's page. NULL: there is none, or it does not fit into the page with `value_bytes` after its key. */
+static const uint8_t *node_at(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                              uint32_t index, size_t value_bytes)
+{
+    size_t at, key_at;
+
+    if (index >= slot->count)
+        return NULL;
+    at = pl_page_slot(slot->page, index);
+    key_at = at + PL_PAGE_NODE_HEADER_BYTES;
+    if (key_at > tree->page_bytes ||
+        key_at + pl_page_node_key_len(slot->page + at) + value_bytes > tree->page_bytes)
+        return NULL;
+    return slot->page + at;
+}
+
+/* The pages that a node points to: a branch's child, or a leaf's long value. None if there is no such node. */
+static struct run target_of(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                            uint32_t index)
+{
+    const uint8_t *node = node_at(tree, slot, index, slot->is_leaf ? sizeof(uint64_t) : 0);
+    uint64_t count;
+
+    if (node != NULL && !slot->is_leaf)
+        return (struct run){ pl_page_node_child(node), 1 };
+    if (node == NULL || (pl_page_node_flags(node) & PL_PAGE_NODE_BIG) == 0)
+        return (struct run){ 0 };
+    count = (PL_PAGE_HEADER_BYTES - 1 + (uint64_t)pl_page_node_value_len(node)) / tree->page_bytes + 1;
+    return (struct run){ pl_get_le64(node + PL_PAGE_NODE_HEADER_BYTES + pl_page_node_key_len(node)),
+                         count < RUN_PAGES_MAX ? (uint32_t)count : RUN_PAGES_MAX };
+}
+
+/* Start to read the targets of up to `count` nodes, from `index` on. A flush writes neighbours into consecutive pages. */
+static uint32_t read_targets(const struct pl_store_tree *tree, const struct pl_store_slot *slot,
+                             uint32_t index, int by, uint32_t count)
+{
+    struct run run = { 0 };
+    uint32_t done = 0;
+
+    for (; done < count && index < slot->count; done++, index += (uint32_t)by) {
+        struct run next = target_of(tree, slot, index);
+
+        if (next.first != run.first + run.count || run.count + next.count > RUN_PAGES_MAX) {
+            start_reading(tree, run);
+            run = (struct run){ next.first, 0 };
+        }
+        run.count += next.count;
+    }
+    start_reading(tree, run);
+    return done;
+}
+
+/* ---- one look-up ---- */
+
+struct lookup {
+    struct run next;            /* what it needs next. None: it has ended */
+    uint32_t level;             /* of that: 1 is a leaf, and 0 a long value */
+    struct pl_store_slot above; /* the node that points to it */
+};
+
+static struct lookup begin(const struct pl_store_tree *tree)
+{
+    return (struct lookup){ .next = { tree->root, 1 }, .level = tree->depth };
+}
+
+/* This touches the pages of `next`. */
+static void descend(const struct pl_store_tree *tree, struct lookup *l, struct pl_bytes key)
+{
+    uint64_t page = l->next.first;
+
+    l->next = (struct run){ 0 };
+    if (l->level == 0 || !pl_store_tree_search(tree, page, key, &l->above))
+        return;
+    if (!l->above.is_leaf || l->above.exact)
+        l->next = target_of(tree, &l->above, l->above.index);
+    l->level = l->above.is_leaf ? 0 : l->level - 1;
+}
+
+/* Branches are few, and so they are usually cached even if most leaves are not. */
+static bool is_next_missing(struct pl_txn *txn, const struct lookup *l)
+{
+    bool missing;
+
+    if (l->level <= 1)
+        return is_missing(&txn->tree, l->next);
+    if (l->level > CHECKED_LEVELS || !pl_cold_sampler_is_due(&txn->branch_sampler))
+        return false;
+    missing = is_missing(&txn->tree, l->next);
+    pl_cold_sampler_note(&txn->branch_sampler, 1, missing);
+    return missing;
+}
+
+/* True: it has stopped at pages that are not cached. */
+static bool descend_to_missing(struct pl_txn *txn, struct lookup *l, struct pl_bytes key)
+{
+    while (l->next.count > 0 && !is_next_missing(txn, l))
+        descend(&txn->tree, l, key);
+    return l->next.count > 0;
+}
+
+bool pl_txn_is_cold(struct pl_txn *txn, struct pl_bytes key)
+{
+    struct lookup l;
+
+    if (!pl_txn_find_tree(txn))
+        return false;
+    l = begin(&txn->tree);
+    return descend_to_missing(txn, &l, key);
+}
+
+/* ---- many look-ups ---- */
+
+/* How many more of the branch's leaves a walk may reach. A node's key divides its leaf from the one before. */
+static uint32_t count_leaves(const struct pl_store_tree *tree, const struct pl_store_slot *branch,
+                             const struct pl_store_range *range)
+{
+    uint32_t count = 0;
+
+    for (; count < range->leaves_max; count++) {
+        const uint8_t *node = node_at(
+            tree, branch, range->is_descending ? branch->index - count : branch->index + count + 1, 0);
+
+        if (node == NULL ||
+            !pl_bytes_has_prefix(pl_bytes(node + PL_PAGE_NODE_HEADER_BYTES, pl_page_node_key_len(node)),
+                                 pl_bytes(range->key.data, range->prefix_len)))
+            break;
+    }
+    return count;
+}
+
+static void start_lookup(const struct pl_store_tree *tree, const struct lookup *l,
+                         const struct pl_store_range *range)
+{
+    if (l->level == 1 && l->above.page != NULL)
+        read_targets(tree, &l->above, l->above.index, range->is_descending ? -1 : 1,
+                     1 + count_leaves(tree, &l->above, range));
+    else
+        start_reading(tree, l->next);
+}
+
+size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
+{
+    const struct pl_store_tree *tree = &txn->tree;
+    struct lookup lookups[PL_STORE_FETCH_MAX];
+
+    PL_ASSERT(count <= PL_STORE_FETCH_MAX);
+    if (!pl_txn_find_tree(txn))
+        return 0;
+    for (size_t i = 0; i < count; i++)
+        lookups[i] = begin(tree);
+    for (size_t reads = 0, started;; reads += started) {
+        started = 0;
+        for (size_t i = 0; i < count; i++)
+            if (descend_to_missing(txn, &lookups[i], ranges[i].key)) {
+                start_lookup(tree, &lookups[i], &ranges[i]);
+                started++;
+            }
+        if (started == 0)
+            return reads;
+        for (size_t i = 0; i < count; i++)
+            if (lookups[i].next.count > 0) {
+                wait_for(tree, lookups[i].next);
+                descend(tree, &lookups[i], ranges[i].key);
+            }
+    }
+}
+
+/* ---- ahead of a walk ---- */
+
+static uint32_t read_ahead(const struct pl_store_tree *tree, const struct pl_store_slot *slot, uint32_t index,
+                           int by, uint32_t count)
+{
+    return is_missing(tree, target_of(tree, slot, index)) ? read_targets(tree, slot, index, by, count) : 0;
+}
+
+uint32_t pl_txn_read_leaves_ahead(struct pl_txn *txn, struct pl_bytes key, int by, uint32_t count)
+{
+    struct lookup l;
+
+    if (!pl_txn_find_tree(txn))
+        return 0;
+    l = begin(&txn->tree);
+    while (l.next.count > 0 && l.level > 1)
+        descend(&txn->tree, &l, key);
+    return l.level == 1 ? read_ahead(&txn->tree, &l.above, l.above.index + (uint32_t)by, by, count) : 0;
+}
+
+uint32_t pl_txn_read_values_ahead(struct pl_txn *txn, struct pl_store_slot slot, int by, uint32_t count)
+{
+    return pl_txn_find_tree(txn) ? read_ahead(&txn->tree, &slot, slot.index, by, count) : 0;
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORE_STORE_INTERNAL_H
+#define PL_STORE_STORE_INTERNAL_H
+
+#include "storage/store/store.h"
+
+#include <lmdb.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/types.h>
+
+/** What the files of the store share. No other file includes this. */
+
+#define PL_STORE_NO_TXN UINT64_MAX
+
+/*
+ * Readers pass a gate, because growing the map moves it. `holders` counts the snapshots held, and while
+ * `growing` is set no new reader enters. A pin does not look at the map, so it does not pass the gate.
+ */
+struct pl_store {
+    MDB_env *env;
+    MDB_dbi dbi;
+    char *path;
+    const struct pl_logger *logger;
+    uint32_t page_bytes;
+    uint64_t map_bytes;
+    uint64_t map_moves; /* how often it may have moved: only while nobody holds it */
+    uint64_t map_bytes_max;
+    uint64_t disk_reserve_bytes;
+    bool read_only;
+    bool has_headroom; /* the writing thread's */
+
+    atomic_uint holders;
+    atomic_bool growing;
+    atomic_bool forked;  /* this is a child's copy after fork(): do not use it */
+    atomic_bool broken;  /* the map is lost and could not be restored */
+    atomic_bool corrupt; /* see pl_store_is_corrupt() */
+    pthread_mutex_t gate;
+    pthread_cond_t gate_moved;
+
+    struct pl_reader *readers; /* under `gate` */
+    struct pl_store *next;     /* in the registry */
+    dev_t device;
+    ino_t inode;
+
+    struct pl_txn *writing; /* LMDB allows one at a time, so one is enough */
+};
+
+/* The pages of one commit, to be read without LMDB. */
+struct pl_store_tree {
+    const uint8_t *map; /* NULL: not found yet */
+    uint64_t map_moves; /* of the store, when the map was found */
+    uint64_t txn_id;    /* the commit; 0: none yet */
+    uint64_t last_page, root;
+    uint32_t page_bytes;
+    uint32_t depth; /* 1: the root is a leaf */
+};
+
+/* Where a key that was looked for ahead is, or would be. */
+struct pl_store_place {
+    const uint8_t *at;    /* the last node of the leaf that is not above the key */
+    const uint8_t *above; /* the node after it; NULL: the leaf has no more */
+    bool exact;           /* `at` has the key */
+};
+
+struct pl_txn {
+    struct pl_store *store;
+    MDB_txn *mdb;
+    uint64_t dirty_bytes;
+    int failed; /* the first failure of a write: commit returns it */
+    bool writable;
+    MDB_cursor *putting; /* a writer's, where it has put something last; NULL: nowhere */
+
+    /* Of a reader's, for store_prefetch.c. */
+    struct pl_store_tree tree;
+    struct pl_store_place places[PL_STORE_PREFETCH_MAX]; /* in the order in which they were asked for */
+    size_t place, place_count;                           /* the next one to be asked for again, and the end */
+    struct pl_cold_sampler sampler, branch_sampler;
+};
+
+struct pl_reader {
+    struct pl_txn txn;
+    bool active;
+    bool pin;
+    _Atomic uint64_t txn_id; /* PL_STORE_NO_TXN while it holds nothing */
+    struct pl_reader *next;
+    struct pl_reader **at;
+};
+
+/* The store's own keys begin with two bytes 0xff, and readers never see them. This one holds the identity. */
+#define PL_STORE_IDENTITY_KEY "\xff\xffidentity"
+bool pl_store_is_own_key(struct pl_bytes key);
+
+/* The value behind the checksum that is stored with it. PL_ECORRUPT: it does not belong to that key, or has changed. */
+int pl_store_verify(struct pl_bytes key, struct pl_bytes stored, struct pl_bytes *out);
+
+/* 0, PL_ECLOSED in a child made by fork(), or PL_EIO when the map is lost. */
+int pl_store_usable(struct pl_store *store);
+
+/* Call these around every look at the map. Growth waits until all callers have left. */
+void pl_store_enter(struct pl_store *store);
+void pl_store_leave(struct pl_store *store);
+
+/* Of the file, up to its last page. Inside the gate, or on the writing thread. */
+uint64_t pl_store_used_bytes(struct pl_store *store);
+
+/* Give back what pl_store_keep_headroom() took. Nobody may be writing. */
+void pl_store_release_headroom(struct pl_store *store);
+
+int pl_store_error_from_mdb(int rc);
+
+/* Returns `rc`, the result of a read, and remembers PL_ECORRUPT. */
+static inline int pl_store_note_read(struct pl_store *store, int rc)
+{
+    if (rc == PL_ECORRUPT)
+        atomic_store(&store->corrupt, true);
+    return rc;
+}
+
+/*
+ * What pl_txn_prefetch() has found out about `key`. With PL_PREFETCHED_FOUND `*stored` is its value with the
+ * checksum, still unverified.
+ */
+enum pl_prefetched { PL_PREFETCHED_NOTHING, PL_PREFETCHED_FOUND, PL_PREFETCHED_ABSENT };
+enum pl_prefetched pl_txn_prefetched(struct pl_txn *txn, struct pl_bytes key, struct pl_bytes *stored);
+
+/* Fill in `txn->tree`. A write transaction gets the commit that it began from. False: only LMDB can read it. */
+bool pl_txn_find_tree(struct pl_txn *txn);
+
+/* The last node of a page that is not above a key. */
+struct pl_store_slot {
+    const uint8_t *page, *node;
+    uint32_t index, count; /* of the page's nodes */
+    bool is_leaf, exact;
+};
+
+/* False: there is none, or the page is not as expected. */
+bool pl_store_tree_search(const struct pl_store_tree *tree, uint64_t page, struct pl_bytes key,
+                          struct pl_store_slot *out);
+
+/*
+ * For a walk that goes `by` 1 or -1. If the leaf after that of `key` is not cached, start to read it and those that follow,
+ * `count` at most. Returns how many, without waiting.
+ */
+uint32_t pl_txn_read_leaves_ahead(struct pl_txn *txn, struct pl_bytes key, int by, uint32_t count);
+/* The same for long values: that of the node in `slot`, and those that follow in its leaf. */
+uint32_t pl_txn_read_values_ahead(struct pl_txn *txn, struct pl_store_slot slot, int by, uint32_t count);
+
+/* Where LMDB finds its lock file while it opens a store. LMDB's own descriptor of it stays open. */
+struct pl_store_lock {
+    char *path;
+    int fd; /* -1: the file is on the disk, and stays there */
+};
+
+/* 0 or an errno; after 0, release it when LMDB has opened the store or failed to. */
+int pl_store_lock_prepare(struct pl_store_lock *lock, const char *store_path);
+void pl_store_lock_release(struct pl_store_lock *lock);
+
+#endif

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_STORE_STORE_VERIFIER_H
+#define PL_STORE_STORE_VERIFIER_H
+
+#include "base/bytes.h"
+
+#include "storage/disk/disk.h"
+#include "storage/store/checkpoint.h"
+
+/**
+ * Reads a store's file without LMDB, which trusts what it reads. Every page that can be reached from a meta
+ * page is checked, and no byte in the file can crash the verifier.
+ *
+ * Each page is used once, with the right number and kind. Its nodes lie inside it and do not overlap. Keys
+ * grow, and stay between those of the branch above. All leaves are equally deep. Long values have their
+ * pages, and each value has its checksum. The free list names pages in order, once, and none that is in use.
+ * The counts in the meta page agree.
+ *
+ *     rc = pl_store_verifier_open(disk, path, NULL, &verifier, &why);
+ *     while (rc == 0 && !pl_store_verifier_done(verifier))
+ *         rc = pl_store_verifier_step(verifier, 256, &why);
+ *     pl_store_verifier_close(verifier);
+ *
+ * Branch pages come first, so that a step with a budget checks the most important pages.
+ */
+struct pl_store_verifier;
+
+struct pl_store_verifier_report {
+    uint64_t txn_id;
+    uint64_t page_count;   /* in the file, as the meta page says */
+    uint64_t branch_pages; /* of both trees, as are the next two */
+    uint64_t leaf_pages;
+    uint64_t overflow_pages;
+    uint64_t free_pages;  /* on the free list */
+    uint64_t lost_pages;  /* neither used nor free: harmless, but never used again */
+    uint64_t entry_count; /* keys, the store's own record among them */
+    uint64_t value_bytes;
+};
+
+/**
+ * Verify the file at `path` as of the checkpoint `facts`, or of its newest meta page when NULL. What is
+ * verified must not change: nobody has the file open, or the state is pinned. PL_ECORRUPT: the meta page is
+ * wrong, or the file shorter than it says.
+ */
+int pl_store_verifier_open(const struct pl_disk *disk, const char *path,
+                           const struct pl_checkpoint_facts *facts, struct pl_store_verifier **out,
+                           struct pl_reason *why);
+
+/**
+ * Verify up to `pages` more pages (a leaf's long values count with it). PL_ECORRUPT: damage; `why` says where
+ * and what. After a failure it cannot go on.
+ */
+int pl_store_verifier_step(struct pl_store_verifier *verifier, uint64_t pages, struct pl_reason *why);
+
+bool pl_store_verifier_done(const struct pl_store_verifier *verifier);
+
+/** What was seen so far; lost_pages only when done. */
+const struct pl_store_verifier_report *pl_store_verifier_report(const struct pl_store_verifier *verifier);
+
+void pl_store_verifier_close(struct pl_store_verifier *verifier);
+
+/** All of it in one call. `report` may be NULL. */
+int pl_store_verify_file(const struct pl_disk *disk, const char *path,
+                         const struct pl_checkpoint_facts *facts, struct pl_store_verifier_report *report,
+                         struct pl_reason *why);
+
+#endif

@@ -1,4 +1,0 @@
-pkg_check_modules(CURL REQUIRED libcurl)
-add_library(pl_task STATIC bind_http.c http_client.c job.c task.c url.c)
-target_link_libraries(pl_task PUBLIC pl_partition ${CMAKE_DL_LIBS})
-target_include_directories(pl_task PRIVATE ${CURL_INCLUDE_DIRS}) # loaded at the first request: see http_client.h
