@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CHECK_H
-#define PL_CHECK_H
+#ifndef PL_CLI_CHECK_H
+#define PL_CLI_CHECK_H
 
 #include "base/error.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_KEY_H
-#define PL_SHELL_KEY_H
+#ifndef PL_CLI_KEY_H
+#define PL_CLI_KEY_H
 
 #include <stdio.h>
 

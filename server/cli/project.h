@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROJECT_H
-#define PL_PROJECT_H
+#ifndef PL_CLI_PROJECT_H
+#define PL_CLI_PROJECT_H
 
 #include "base/error.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_BANNER_H
-#define PL_BANNER_H
+#ifndef PL_DAEMON_BANNER_H
+#define PL_DAEMON_BANNER_H
 
 #include "daemon/config.h"
 #include "daemon/membership/cluster.h"

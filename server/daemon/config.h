@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CONFIG_H
-#define PL_CONFIG_H
+#ifndef PL_DAEMON_CONFIG_H
+#define PL_DAEMON_CONFIG_H
 
 #include "base/settings.h"
 #include "daemon/http/http_shared.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONTEND_H
-#define PL_FRONTEND_H
+#ifndef PL_DAEMON_FRONTEND_H
+#define PL_DAEMON_FRONTEND_H
 
 #include "daemon/config.h"
 #include "daemon/keyring.h"

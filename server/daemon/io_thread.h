@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_IO_THREAD_H
-#define PL_FRONT_IO_THREAD_H
+#ifndef PL_DAEMON_IO_THREAD_H
+#define PL_DAEMON_IO_THREAD_H
 
 #include "daemon/loop/loop.h"
 

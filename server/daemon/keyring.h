@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_KEYRING_H
-#define PL_FRONT_KEYRING_H
+#ifndef PL_DAEMON_KEYRING_H
+#define PL_DAEMON_KEYRING_H
 
 #include "base/logger.h"
 #include "protocol/access/key_set.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGIONS_H
-#define PL_REGIONS_H
+#ifndef PL_DAEMON_REGIONS_H
+#define PL_DAEMON_REGIONS_H
 
 #include "daemon/config.h"
 #include "daemon/region/region_driver.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RPC_HANDLERS_H
-#define PL_FRONT_RPC_HANDLERS_H
+#ifndef PL_DAEMON_RPC_HANDLERS_H
+#define PL_DAEMON_RPC_HANDLERS_H
 
 #include "daemon/rpc/rpc_server.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SERVER_H
-#define PL_SERVER_H
+#ifndef PL_DAEMON_SERVER_H
+#define PL_DAEMON_SERVER_H
 
 #include "daemon/config.h"
 

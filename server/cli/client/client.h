@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_CLIENT_H
-#define PL_SHELL_CLIENT_H
+#ifndef PL_CLI_CLIENT_CLIENT_H
+#define PL_CLI_CLIENT_CLIENT_H
 
 #include "protocol/net/address.h"
 #include "protocol/net/tls.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_CONNECTOR_H
-#define PL_SHELL_CONNECTOR_H
+#ifndef PL_CLI_CLIENT_CONNECTOR_H
+#define PL_CLI_CLIENT_CONNECTOR_H
 
 #include "cli/client/client.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_FLAG_H
-#define PL_SHELL_FLAG_H
+#ifndef PL_CLI_CLIENT_FLAG_H
+#define PL_CLI_CLIENT_FLAG_H
 
 #include <stdbool.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_JSON_MEMBER_H
-#define PL_SHELL_JSON_MEMBER_H
+#ifndef PL_CLI_CLIENT_JSON_MEMBER_H
+#define PL_CLI_CLIENT_JSON_MEMBER_H
 
 #include "base/arena.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_SECRET_H
-#define PL_SHELL_SECRET_H
+#ifndef PL_CLI_CLIENT_SECRET_H
+#define PL_CLI_CLIENT_SECRET_H
 
 #include "base/error.h"
 

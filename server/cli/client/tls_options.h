@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_TLS_OPTIONS_H
-#define PL_SHELL_TLS_OPTIONS_H
+#ifndef PL_CLI_CLIENT_TLS_OPTIONS_H
+#define PL_CLI_CLIENT_TLS_OPTIONS_H
 
 #include "protocol/net/tls.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_ADMIN_H
-#define PL_SHELL_ADMIN_H
+#ifndef PL_CLI_CLUSTER_ADMIN_H
+#define PL_CLI_CLUSTER_ADMIN_H
 
 #include "base/error.h"
 #include "cli/client/secret.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_NODES_H
-#define PL_SHELL_NODES_H
+#ifndef PL_CLI_CLUSTER_NODES_H
+#define PL_CLI_CLUSTER_NODES_H
 
 #include "cli/client/secret.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_REGION_LIST_H
-#define PL_SHELL_REGION_LIST_H
+#ifndef PL_CLI_CLUSTER_REGION_LIST_H
+#define PL_CLI_CLUSTER_REGION_LIST_H
 
 struct cJSON;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_VERDICT_H
-#define PL_SHELL_VERDICT_H
+#ifndef PL_CLI_CLUSTER_VERDICT_H
+#define PL_CLI_CLUSTER_VERDICT_H
 
 #include <stdbool.h>
 #include <stddef.h>

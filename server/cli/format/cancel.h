@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_CANCEL_H
-#define PL_FORMAT_CANCEL_H
+#ifndef PL_CLI_FORMAT_CANCEL_H
+#define PL_CLI_FORMAT_CANCEL_H
 
 #include "base/error.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_CSV_CELL_H
-#define PL_FORMAT_CSV_CELL_H
+#ifndef PL_CLI_FORMAT_CSV_CELL_H
+#define PL_CLI_FORMAT_CSV_CELL_H
 
 #include "cli/format/format.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_CSV_COLUMNS_H
-#define PL_FORMAT_CSV_COLUMNS_H
+#ifndef PL_CLI_FORMAT_CSV_COLUMNS_H
+#define PL_CLI_FORMAT_CSV_COLUMNS_H
 
 #include "cli/format/csv_cell.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_CSV_HEADER_H
-#define PL_FORMAT_CSV_HEADER_H
+#ifndef PL_CLI_FORMAT_CSV_HEADER_H
+#define PL_CLI_FORMAT_CSV_HEADER_H
 
 #include "cli/format/csv_columns.h"
 #include "cli/format/csv_records.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_CSV_RECORDS_H
-#define PL_FORMAT_CSV_RECORDS_H
+#ifndef PL_CLI_FORMAT_CSV_RECORDS_H
+#define PL_CLI_FORMAT_CSV_RECORDS_H
 
 #include "base/arena.h"
 #include "cli/format/input.h"

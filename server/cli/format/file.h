@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_FILE_H
-#define PL_FORMAT_FILE_H
+#ifndef PL_CLI_FORMAT_FILE_H
+#define PL_CLI_FORMAT_FILE_H
 
 #include "base/folder.h"
 

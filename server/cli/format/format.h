@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_FORMAT_H
-#define PL_FORMAT_FORMAT_H
+#ifndef PL_CLI_FORMAT_FORMAT_H
+#define PL_CLI_FORMAT_FORMAT_H
 
 #include "model/table.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_FORMATS_H
-#define PL_FORMAT_FORMATS_H
+#ifndef PL_CLI_FORMAT_FORMATS_H
+#define PL_CLI_FORMAT_FORMATS_H
 
 #include "cli/format/format.h"
 #include "cli/format/input.h"

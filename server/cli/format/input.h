@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_INPUT_H
-#define PL_FORMAT_INPUT_H
+#ifndef PL_CLI_FORMAT_INPUT_H
+#define PL_CLI_FORMAT_INPUT_H
 
 #include "cli/format/file.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_JSON_EXTENDED_H
-#define PL_FORMAT_JSON_EXTENDED_H
+#ifndef PL_CLI_FORMAT_JSON_EXTENDED_H
+#define PL_CLI_FORMAT_JSON_EXTENDED_H
 
 #include "model/item.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_JSON_LAYOUT_H
-#define PL_FORMAT_JSON_LAYOUT_H
+#ifndef PL_CLI_FORMAT_JSON_LAYOUT_H
+#define PL_CLI_FORMAT_JSON_LAYOUT_H
 
 #include "cli/format/json_rows.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_JSON_LINES_H
-#define PL_FORMAT_JSON_LINES_H
+#ifndef PL_CLI_FORMAT_JSON_LINES_H
+#define PL_CLI_FORMAT_JSON_LINES_H
 
 #include "cli/format/json_rows.h"
 #include "model/json/json.h"

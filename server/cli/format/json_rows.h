@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_JSON_ROWS_H
-#define PL_FORMAT_JSON_ROWS_H
+#ifndef PL_CLI_FORMAT_JSON_ROWS_H
+#define PL_CLI_FORMAT_JSON_ROWS_H
 
 #include "cli/format/format.h"
 #include "cli/format/input.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_JSON_SCAN_H
-#define PL_FORMAT_JSON_SCAN_H
+#ifndef PL_CLI_FORMAT_JSON_SCAN_H
+#define PL_CLI_FORMAT_JSON_SCAN_H
 
 #include "base/bytes.h"
 

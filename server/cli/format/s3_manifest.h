@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FORMAT_S3_MANIFEST_H
-#define PL_FORMAT_S3_MANIFEST_H
+#ifndef PL_CLI_FORMAT_S3_MANIFEST_H
+#define PL_CLI_FORMAT_S3_MANIFEST_H
 
 #include "cli/format/file.h"
 #include "cli/format/format.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_COMPLETION_H
-#define PL_SHELL_COMPLETION_H
+#ifndef PL_CLI_SHELL_COMPLETION_H
+#define PL_CLI_SHELL_COMPLETION_H
 
 #include "cli/shell/lookup.h"
 

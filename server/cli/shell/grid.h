@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_GRID_H
-#define PL_SHELL_GRID_H
+#ifndef PL_CLI_SHELL_GRID_H
+#define PL_CLI_SHELL_GRID_H
 
 #include "base/arena.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_INTERRUPT_H
-#define PL_SHELL_INTERRUPT_H
+#ifndef PL_CLI_SHELL_INTERRUPT_H
+#define PL_CLI_SHELL_INTERRUPT_H
 
 #include <signal.h>
 #include <stdbool.h>

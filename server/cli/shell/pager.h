@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_PAGER_H
-#define PL_SHELL_PAGER_H
+#ifndef PL_CLI_SHELL_PAGER_H
+#define PL_CLI_SHELL_PAGER_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_PAGES_H
-#define PL_SHELL_PAGES_H
+#ifndef PL_CLI_SHELL_PAGES_H
+#define PL_CLI_SHELL_PAGES_H
 
 #include "protocol/line/line.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_PROMPT_H
-#define PL_SHELL_PROMPT_H
+#ifndef PL_CLI_SHELL_PROMPT_H
+#define PL_CLI_SHELL_PROMPT_H
 
 #include "cli/shell/completion.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_REPLY_H
-#define PL_SHELL_REPLY_H
+#ifndef PL_CLI_SHELL_REPLY_H
+#define PL_CLI_SHELL_REPLY_H
 
 #include "cli/client/client.h"
 #include "cli/shell/grid.h"

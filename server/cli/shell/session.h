@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_SESSION_H
-#define PL_SHELL_SESSION_H
+#ifndef PL_CLI_SHELL_SESSION_H
+#define PL_CLI_SHELL_SESSION_H
 
 #include "cli/client/connector.h"
 #include "cli/shell/lookup.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_SHELL_H
-#define PL_SHELL_SHELL_H
+#ifndef PL_CLI_SHELL_SHELL_H
+#define PL_CLI_SHELL_SHELL_H
 
 #include "cli/client/secret.h"
 

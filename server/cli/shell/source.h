@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_SOURCE_H
-#define PL_SHELL_SOURCE_H
+#ifndef PL_CLI_SHELL_SOURCE_H
+#define PL_CLI_SHELL_SOURCE_H
 
 #include "base/error.h"
 #include "cli/shell/statement.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_STATEMENT_H
-#define PL_SHELL_STATEMENT_H
+#ifndef PL_CLI_SHELL_STATEMENT_H
+#define PL_CLI_SHELL_STATEMENT_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_SYNTAX_H
-#define PL_SHELL_SYNTAX_H
+#ifndef PL_CLI_SHELL_SYNTAX_H
+#define PL_CLI_SHELL_SYNTAX_H
 
 #include "protocol/line/verbs.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHELL_TAIL_H
-#define PL_SHELL_TAIL_H
+#ifndef PL_CLI_SHELL_TAIL_H
+#define PL_CLI_SHELL_TAIL_H
 
 #include "cli/client/connector.h"
 

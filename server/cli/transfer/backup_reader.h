@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_BACKUP_READER_H
-#define PL_TRANSFER_BACKUP_READER_H
+#ifndef PL_CLI_TRANSFER_BACKUP_READER_H
+#define PL_CLI_TRANSFER_BACKUP_READER_H
 
 #include "cli/format/file.h"
 #include "cli/transfer/database.h"

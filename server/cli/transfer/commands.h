@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_COMMANDS_H
-#define PL_TRANSFER_COMMANDS_H
+#ifndef PL_CLI_TRANSFER_COMMANDS_H
+#define PL_CLI_TRANSFER_COMMANDS_H
 
 #include "cli/client/secret.h"
 

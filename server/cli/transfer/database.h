@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_DATABASE_H
-#define PL_TRANSFER_DATABASE_H
+#ifndef PL_CLI_TRANSFER_DATABASE_H
+#define PL_CLI_TRANSFER_DATABASE_H
 
 #include "cli/client/connector.h"
 #include "cli/client/secret.h"

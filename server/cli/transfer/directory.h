@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_DIRECTORY_H
-#define PL_TRANSFER_DIRECTORY_H
+#ifndef PL_CLI_TRANSFER_DIRECTORY_H
+#define PL_CLI_TRANSFER_DIRECTORY_H
 
 #include "base/error.h"
 

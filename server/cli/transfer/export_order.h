@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_EXPORT_ORDER_H
-#define PL_TRANSFER_EXPORT_ORDER_H
+#ifndef PL_CLI_TRANSFER_EXPORT_ORDER_H
+#define PL_CLI_TRANSFER_EXPORT_ORDER_H
 
 #include "cli/format/format.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_IMPORT_STATE_H
-#define PL_TRANSFER_IMPORT_STATE_H
+#ifndef PL_CLI_TRANSFER_IMPORT_STATE_H
+#define PL_CLI_TRANSFER_IMPORT_STATE_H
 
 #include "cli/format/file.h"
 #include "cli/transfer/transfer.h"

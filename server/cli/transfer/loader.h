@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_LOADER_H
-#define PL_TRANSFER_LOADER_H
+#ifndef PL_CLI_TRANSFER_LOADER_H
+#define PL_CLI_TRANSFER_LOADER_H
 
 #include "cli/format/format.h"
 #include "cli/transfer/database.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_PREVIEW_H
-#define PL_TRANSFER_PREVIEW_H
+#ifndef PL_CLI_TRANSFER_PREVIEW_H
+#define PL_CLI_TRANSFER_PREVIEW_H
 
 #include "cli/format/format.h"
 #include "cli/format/output.h"

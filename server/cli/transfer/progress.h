@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSFER_PROGRESS_H
-#define PL_TRANSFER_PROGRESS_H
+#ifndef PL_CLI_TRANSFER_PROGRESS_H
+#define PL_CLI_TRANSFER_PROGRESS_H
 
 #include "base/error.h"
 

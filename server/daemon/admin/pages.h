@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ADMIN_PAGES_H
-#define PL_ADMIN_PAGES_H
+#ifndef PL_DAEMON_ADMIN_PAGES_H
+#define PL_DAEMON_ADMIN_PAGES_H
 
 #include "daemon/loop/loop.h"
 

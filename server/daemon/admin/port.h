@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ADMIN_PORT_H
-#define PL_ADMIN_PORT_H
+#ifndef PL_DAEMON_ADMIN_PORT_H
+#define PL_DAEMON_ADMIN_PORT_H
 
 #include "daemon/admin/pages.h"
 #include "protocol/net/address.h"

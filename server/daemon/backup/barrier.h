@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_BARRIER_H
-#define PL_FRONT_BARRIER_H
+#ifndef PL_DAEMON_BACKUP_BARRIER_H
+#define PL_DAEMON_BACKUP_BARRIER_H
 
 #include "daemon/loop/client.h"
 #include "daemon/rpc/retry_queue.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_REMOTE_BACKUP_H
-#define PL_FRONT_REMOTE_BACKUP_H
+#ifndef PL_DAEMON_BACKUP_REMOTE_BACKUP_H
+#define PL_DAEMON_BACKUP_REMOTE_BACKUP_H
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/rpc_server.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RING_SNAPSHOT_H
-#define PL_FRONT_RING_SNAPSHOT_H
+#ifndef PL_DAEMON_BACKUP_RING_SNAPSHOT_H
+#define PL_DAEMON_BACKUP_RING_SNAPSHOT_H
 
 #include "daemon/loop/loop.h"
 #include "node/backup/backup.h"

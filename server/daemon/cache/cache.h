@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_CACHE_H
-#define PL_CACHE_CACHE_H
+#ifndef PL_DAEMON_CACHE_CACHE_H
+#define PL_DAEMON_CACHE_CACHE_H
 
 #include "model/scope.h"
 #include "model/table.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_ENTRY_H
-#define PL_CACHE_ENTRY_H
+#ifndef PL_DAEMON_CACHE_ENTRY_H
+#define PL_DAEMON_CACHE_ENTRY_H
 
 #include "daemon/cache/cache.h"
 

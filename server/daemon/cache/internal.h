@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_INTERNAL_H
-#define PL_CACHE_INTERNAL_H
+#ifndef PL_DAEMON_CACHE_INTERNAL_H
+#define PL_DAEMON_CACHE_INTERNAL_H
 
 #include "daemon/cache/leases.h"
 #include "daemon/cache/stripe.h"

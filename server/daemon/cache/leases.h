@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_LEASES_H
-#define PL_CACHE_LEASES_H
+#ifndef PL_DAEMON_CACHE_LEASES_H
+#define PL_DAEMON_CACHE_LEASES_H
 
 #include "model/key.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_STRIPE_H
-#define PL_CACHE_STRIPE_H
+#ifndef PL_DAEMON_CACHE_STRIPE_H
+#define PL_DAEMON_CACHE_STRIPE_H
 
 #include "daemon/cache/entry.h"
 

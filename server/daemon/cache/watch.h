@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CACHE_WATCH_H
-#define PL_CACHE_WATCH_H
+#ifndef PL_DAEMON_CACHE_WATCH_H
+#define PL_DAEMON_CACHE_WATCH_H
 
 #include "daemon/cache/cache.h"
 

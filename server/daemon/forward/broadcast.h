@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_BROADCAST_H
-#define PL_FRONT_BROADCAST_H
+#ifndef PL_DAEMON_FORWARD_BROADCAST_H
+#define PL_DAEMON_FORWARD_BROADCAST_H
 
 #include "daemon/loop/loop.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RELAYED_H
-#define PL_FRONT_RELAYED_H
+#ifndef PL_DAEMON_FORWARD_RELAYED_H
+#define PL_DAEMON_FORWARD_RELAYED_H
 
 #include "daemon/loop/loop.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_REMOTE_TAIL_H
-#define PL_FRONT_REMOTE_TAIL_H
+#ifndef PL_DAEMON_FORWARD_REMOTE_TAIL_H
+#define PL_DAEMON_FORWARD_REMOTE_TAIL_H
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/rpc_server.h"

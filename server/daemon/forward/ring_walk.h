@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RING_WALK_H
-#define PL_FRONT_RING_WALK_H
+#ifndef PL_DAEMON_FORWARD_RING_WALK_H
+#define PL_DAEMON_FORWARD_RING_WALK_H
 
 #include "daemon/loop/loop.h"
 

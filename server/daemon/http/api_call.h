@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_API_CALL_H
-#define PL_FRONT_API_CALL_H
+#ifndef PL_DAEMON_HTTP_API_CALL_H
+#define PL_DAEMON_HTTP_API_CALL_H
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"

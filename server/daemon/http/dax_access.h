@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_DAX_ACCESS_H
-#define PL_FRONT_DAX_ACCESS_H
+#ifndef PL_DAEMON_HTTP_DAX_ACCESS_H
+#define PL_DAEMON_HTTP_DAX_ACCESS_H
 
 #include "daemon/loop/client.h"
 #include "protocol/dax/dax.h"

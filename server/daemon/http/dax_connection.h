@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_DAX_CONNECTION_H
-#define PL_FRONT_DAX_CONNECTION_H
+#ifndef PL_DAEMON_HTTP_DAX_CONNECTION_H
+#define PL_DAEMON_HTTP_DAX_CONNECTION_H
 
 #include "daemon/loop/client.h"
 

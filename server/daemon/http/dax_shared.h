@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_DAX_SHARED_H
-#define PL_FRONT_DAX_SHARED_H
+#ifndef PL_DAEMON_HTTP_DAX_SHARED_H
+#define PL_DAEMON_HTTP_DAX_SHARED_H
 
 #include "protocol/dax/names.h"
 #include "protocol/net/address.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_ENDPOINT_H
-#define PL_FRONT_ENDPOINT_H
+#ifndef PL_DAEMON_HTTP_ENDPOINT_H
+#define PL_DAEMON_HTTP_ENDPOINT_H
 
 #include "daemon/http/exchange.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_EXCHANGE_H
-#define PL_FRONT_EXCHANGE_H
+#ifndef PL_DAEMON_HTTP_EXCHANGE_H
+#define PL_DAEMON_HTTP_EXCHANGE_H
 
 #include "daemon/http/api_call.h"
 #include "daemon/http/http_shared.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_HTTP_CONNECTION_H
-#define PL_FRONT_HTTP_CONNECTION_H
+#ifndef PL_DAEMON_HTTP_HTTP_CONNECTION_H
+#define PL_DAEMON_HTTP_HTTP_CONNECTION_H
 
 #include "daemon/loop/client.h"
 #include "protocol/http/http.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_HTTP_SHARED_H
-#define PL_FRONT_HTTP_SHARED_H
+#ifndef PL_DAEMON_HTTP_HTTP_SHARED_H
+#define PL_DAEMON_HTTP_HTTP_SHARED_H
 
 #include "base/clock.h"
 #include "base/settings.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_AUTH_H
-#define PL_FRONT_AUTH_H
+#ifndef PL_DAEMON_LINE_AUTH_H
+#define PL_DAEMON_LINE_AUTH_H
 
 #include "protocol/access/key_set.h"
 #include "protocol/line/line.h"

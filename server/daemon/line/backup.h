@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_BACKUP_H
-#define PL_FRONT_BACKUP_H
+#ifndef PL_DAEMON_LINE_BACKUP_H
+#define PL_DAEMON_LINE_BACKUP_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_CONNECTION_H
-#define PL_FRONT_CONNECTION_H
+#ifndef PL_DAEMON_LINE_CONNECTION_H
+#define PL_DAEMON_LINE_CONNECTION_H
 
 #include "daemon/line/auth.h"
 #include "daemon/line/backup.h"

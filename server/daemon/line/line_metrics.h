@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_LINE_METRICS_H
-#define PL_FRONT_LINE_METRICS_H
+#ifndef PL_DAEMON_LINE_LINE_METRICS_H
+#define PL_DAEMON_LINE_LINE_METRICS_H
 
 #include "daemon/line/request.h"
 

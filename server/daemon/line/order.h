@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_ORDER_H
-#define PL_FRONT_ORDER_H
+#ifndef PL_DAEMON_LINE_ORDER_H
+#define PL_DAEMON_LINE_ORDER_H
 
 #include "daemon/line/request.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_REQUEST_H
-#define PL_FRONT_REQUEST_H
+#ifndef PL_DAEMON_LINE_REQUEST_H
+#define PL_DAEMON_LINE_REQUEST_H
 
 #include "daemon/loop/loop.h"
 #include "daemon/rpc/port.h"

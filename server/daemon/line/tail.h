@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_TAIL_H
-#define PL_FRONT_TAIL_H
+#ifndef PL_DAEMON_LINE_TAIL_H
+#define PL_DAEMON_LINE_TAIL_H
 
 #include "daemon/forward/remote_tail.h"
 #include "daemon/loop/client.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_WATCH_H
-#define PL_FRONT_WATCH_H
+#ifndef PL_DAEMON_LINE_WATCH_H
+#define PL_DAEMON_LINE_WATCH_H
 
 #include "daemon/line/request.h"
 

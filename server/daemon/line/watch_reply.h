@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_WATCH_REPLY_H
-#define PL_ROUTE_WATCH_REPLY_H
+#ifndef PL_DAEMON_LINE_WATCH_REPLY_H
+#define PL_DAEMON_LINE_WATCH_REPLY_H
 
 #include "engine/execute/invalidations.h"
 #include "engine/records/ownership.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_AUDIT_H
-#define PL_FRONT_AUDIT_H
+#ifndef PL_DAEMON_LOOP_AUDIT_H
+#define PL_DAEMON_LOOP_AUDIT_H
 
 #include "protocol/access/permission.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_AUTH_DELAY_H
-#define PL_FRONT_AUTH_DELAY_H
+#ifndef PL_DAEMON_LOOP_AUTH_DELAY_H
+#define PL_DAEMON_LOOP_AUTH_DELAY_H
 
 #include <stdint.h>
 

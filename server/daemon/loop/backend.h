@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_BACKEND_H
-#define PL_FRONT_BACKEND_H
+#ifndef PL_DAEMON_LOOP_BACKEND_H
+#define PL_DAEMON_LOOP_BACKEND_H
 
 #include "base/error.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_BALANCE_H
-#define PL_FRONT_BALANCE_H
+#ifndef PL_DAEMON_LOOP_BALANCE_H
+#define PL_DAEMON_LOOP_BALANCE_H
 
 #include "daemon/loop/loop.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_CLIENT_H
-#define PL_FRONT_CLIENT_H
+#ifndef PL_DAEMON_LOOP_CLIENT_H
+#define PL_DAEMON_LOOP_CLIENT_H
 
 #include "daemon/loop/loop.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_CLIENT_TLS_H
-#define PL_FRONT_CLIENT_TLS_H
+#ifndef PL_DAEMON_LOOP_CLIENT_TLS_H
+#define PL_DAEMON_LOOP_CLIENT_TLS_H
 
 #include "base/logger.h"
 #include "protocol/net/tls.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_LISTENER_H
-#define PL_FRONT_LISTENER_H
+#ifndef PL_DAEMON_LOOP_LISTENER_H
+#define PL_DAEMON_LOOP_LISTENER_H
 
 #include "daemon/loop/client.h"
 #include "protocol/net/address.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_LOOP_H
-#define PL_FRONT_LOOP_H
+#ifndef PL_DAEMON_LOOP_LOOP_H
+#define PL_DAEMON_LOOP_LOOP_H
 
 #include "base/clock.h"
 #include "base/logger.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_REQUEST_METRICS_H
-#define PL_FRONT_REQUEST_METRICS_H
+#ifndef PL_DAEMON_LOOP_REQUEST_METRICS_H
+#define PL_DAEMON_LOOP_REQUEST_METRICS_H
 
 #include "base/error.h"
 #include "base/logger.h"

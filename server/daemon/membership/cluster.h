@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_CLUSTER_H
-#define PL_CLUSTER_CLUSTER_H
+#ifndef PL_DAEMON_MEMBERSHIP_CLUSTER_H
+#define PL_DAEMON_MEMBERSHIP_CLUSTER_H
 
 #include "base/settings.h"
 #include "node/node.h"

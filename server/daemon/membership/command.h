@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_COMMAND_H
-#define PL_CLUSTER_COMMAND_H
+#ifndef PL_DAEMON_MEMBERSHIP_COMMAND_H
+#define PL_DAEMON_MEMBERSHIP_COMMAND_H
 
 #include "daemon/membership/neighbours.h"
 

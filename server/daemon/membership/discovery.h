@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_DISCOVERY_H
-#define PL_CLUSTER_DISCOVERY_H
+#ifndef PL_DAEMON_MEMBERSHIP_DISCOVERY_H
+#define PL_DAEMON_MEMBERSHIP_DISCOVERY_H
 
 #include "daemon/peers/peers.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_GOSSIP_H
-#define PL_CLUSTER_GOSSIP_H
+#ifndef PL_DAEMON_MEMBERSHIP_GOSSIP_H
+#define PL_DAEMON_MEMBERSHIP_GOSSIP_H
 
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/roster.h"

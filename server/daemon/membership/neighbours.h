@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_NEIGHBOURS_H
-#define PL_CLUSTER_NEIGHBOURS_H
+#ifndef PL_DAEMON_MEMBERSHIP_NEIGHBOURS_H
+#define PL_DAEMON_MEMBERSHIP_NEIGHBOURS_H
 
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/cluster.h"

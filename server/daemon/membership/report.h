@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_REPORT_H
-#define PL_CLUSTER_REPORT_H
+#ifndef PL_DAEMON_MEMBERSHIP_REPORT_H
+#define PL_DAEMON_MEMBERSHIP_REPORT_H
 
 #include "daemon/membership/roster.h"
 

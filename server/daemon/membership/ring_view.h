@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_RING_VIEW_H
-#define PL_CLUSTER_RING_VIEW_H
+#ifndef PL_DAEMON_MEMBERSHIP_RING_VIEW_H
+#define PL_DAEMON_MEMBERSHIP_RING_VIEW_H
 
 #include "daemon/membership/roster.h"
 

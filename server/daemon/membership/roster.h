@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_ROSTER_H
-#define PL_CLUSTER_ROSTER_H
+#ifndef PL_DAEMON_MEMBERSHIP_ROSTER_H
+#define PL_DAEMON_MEMBERSHIP_ROSTER_H
 
 #include "daemon/membership/status.h"
 #include "daemon/peers/peers.h"

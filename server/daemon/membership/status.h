@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_STATUS_H
-#define PL_CLUSTER_STATUS_H
+#ifndef PL_DAEMON_MEMBERSHIP_STATUS_H
+#define PL_DAEMON_MEMBERSHIP_STATUS_H
 
 #include "node/node.h"
 #include "protocol/peer/hello.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLUSTER_WAITING_H
-#define PL_CLUSTER_WAITING_H
+#ifndef PL_DAEMON_MEMBERSHIP_WAITING_H
+#define PL_DAEMON_MEMBERSHIP_WAITING_H
 
 #include "base/error.h"
 

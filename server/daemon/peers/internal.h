@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PEERS_INTERNAL_H
-#define PL_PEERS_INTERNAL_H
+#ifndef PL_DAEMON_PEERS_INTERNAL_H
+#define PL_DAEMON_PEERS_INTERNAL_H
 
 #include "daemon/peers/lookup.h"
 #include "daemon/peers/peers.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PEERS_LOOKUP_H
-#define PL_PEERS_LOOKUP_H
+#ifndef PL_DAEMON_PEERS_LOOKUP_H
+#define PL_DAEMON_PEERS_LOOKUP_H
 
 #include "protocol/net/address.h"
 

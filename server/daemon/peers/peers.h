@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PEERS_PEERS_H
-#define PL_PEERS_PEERS_H
+#ifndef PL_DAEMON_PEERS_PEERS_H
+#define PL_DAEMON_PEERS_PEERS_H
 
 #include "base/clock.h"
 #include "base/logger.h"

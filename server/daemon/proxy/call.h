@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_CALL_H
-#define PL_PROXY_CALL_H
+#ifndef PL_DAEMON_PROXY_CALL_H
+#define PL_DAEMON_PROXY_CALL_H
 
 #include "daemon/http/api_call.h"
 

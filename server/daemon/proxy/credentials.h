@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_CREDENTIALS_H
-#define PL_PROXY_CREDENTIALS_H
+#ifndef PL_DAEMON_PROXY_CREDENTIALS_H
+#define PL_DAEMON_PROXY_CREDENTIALS_H
 
 #include "daemon/proxy/proxy.h"
 #include "protocol/http/sigv4.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_LINE_ORIGIN_H
-#define PL_PROXY_LINE_ORIGIN_H
+#ifndef PL_DAEMON_PROXY_LINE_ORIGIN_H
+#define PL_DAEMON_PROXY_LINE_ORIGIN_H
 
 #include "daemon/line/connection.h"
 #include "daemon/proxy/proxy.h"

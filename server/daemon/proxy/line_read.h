@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_LINE_READ_H
-#define PL_PROXY_LINE_READ_H
+#ifndef PL_DAEMON_PROXY_LINE_READ_H
+#define PL_DAEMON_PROXY_LINE_READ_H
 
 #include "daemon/line/request.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_LINE_REQUEST_H
-#define PL_PROXY_LINE_REQUEST_H
+#ifndef PL_DAEMON_PROXY_LINE_REQUEST_H
+#define PL_DAEMON_PROXY_LINE_REQUEST_H
 
 #include "daemon/proxy/line_origin.h"
 

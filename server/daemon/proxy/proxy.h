@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_PROXY_H
-#define PL_PROXY_PROXY_H
+#ifndef PL_DAEMON_PROXY_PROXY_H
+#define PL_DAEMON_PROXY_PROXY_H
 
 #include "daemon/cache/cache.h"
 #include "daemon/loop/loop.h"

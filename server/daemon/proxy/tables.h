@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_TABLES_H
-#define PL_PROXY_TABLES_H
+#ifndef PL_DAEMON_PROXY_TABLES_H
+#define PL_DAEMON_PROXY_TABLES_H
 
 #include "daemon/proxy/proxy.h"
 

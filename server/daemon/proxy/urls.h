@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_URLS_H
-#define PL_PROXY_URLS_H
+#ifndef PL_DAEMON_PROXY_URLS_H
+#define PL_DAEMON_PROXY_URLS_H
 
 #include "protocol/net/address.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROXY_WRITES_H
-#define PL_PROXY_WRITES_H
+#ifndef PL_DAEMON_PROXY_WRITES_H
+#define PL_DAEMON_PROXY_WRITES_H
 
 #include "daemon/proxy/proxy.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_LINK_POOL_H
-#define PL_FRONT_LINK_POOL_H
+#ifndef PL_DAEMON_RPC_LINK_POOL_H
+#define PL_DAEMON_RPC_LINK_POOL_H
 
 #include "node/replica/role.h"
 #include "protocol/peer/peer_link.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_LONG_POLL_H
-#define PL_FRONT_LONG_POLL_H
+#ifndef PL_DAEMON_RPC_LONG_POLL_H
+#define PL_DAEMON_RPC_LONG_POLL_H
 
 #include "daemon/loop/loop.h"
 

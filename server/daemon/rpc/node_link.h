@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_NODE_LINK_H
-#define PL_FRONT_NODE_LINK_H
+#ifndef PL_DAEMON_RPC_NODE_LINK_H
+#define PL_DAEMON_RPC_NODE_LINK_H
 
 #include "daemon/rpc/link_pool.h"
 #include "daemon/rpc/retry_queue.h"

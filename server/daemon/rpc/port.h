@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_PORT_H
-#define PL_FRONT_PORT_H
+#ifndef PL_DAEMON_RPC_PORT_H
+#define PL_DAEMON_RPC_PORT_H
 
 #include "daemon/rpc/rpc_client.h"
 #include "node/node.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RETRY_QUEUE_H
-#define PL_FRONT_RETRY_QUEUE_H
+#ifndef PL_DAEMON_RPC_RETRY_QUEUE_H
+#define PL_DAEMON_RPC_RETRY_QUEUE_H
 
 #include "protocol/net/link.h"
 #include "protocol/peer/rpc_frames.h"

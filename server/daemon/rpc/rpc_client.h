@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RPC_CLIENT_H
-#define PL_FRONT_RPC_CLIENT_H
+#ifndef PL_DAEMON_RPC_RPC_CLIENT_H
+#define PL_DAEMON_RPC_RPC_CLIENT_H
 
 #include "daemon/rpc/node_link.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_FRONT_RPC_SERVER_H
-#define PL_FRONT_RPC_SERVER_H
+#ifndef PL_DAEMON_RPC_RPC_SERVER_H
+#define PL_DAEMON_RPC_RPC_SERVER_H
 
 #include "protocol/peer/peer_link.h"
 #include "protocol/peer/rpc_frames.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CATALOG_CATALOG_H
-#define PL_CATALOG_CATALOG_H
+#ifndef PL_ENGINE_CATALOG_CATALOG_H
+#define PL_ENGINE_CATALOG_CATALOG_H
 
 #include "base/feature.h"
 #include "model/limiters.h"

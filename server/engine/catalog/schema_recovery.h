@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CATALOG_SCHEMA_RECOVERY_H
-#define PL_CATALOG_SCHEMA_RECOVERY_H
+#ifndef PL_ENGINE_CATALOG_SCHEMA_RECOVERY_H
+#define PL_ENGINE_CATALOG_SCHEMA_RECOVERY_H
 
 #include "engine/catalog/catalog.h"
 #include "engine/execute/writer.h"

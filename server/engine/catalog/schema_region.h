@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CATALOG_SCHEMA_REGION_H
-#define PL_CATALOG_SCHEMA_REGION_H
+#ifndef PL_ENGINE_CATALOG_SCHEMA_REGION_H
+#define PL_ENGINE_CATALOG_SCHEMA_REGION_H
 
 #include "engine/catalog/catalog.h"
 #include "model/operation.h"

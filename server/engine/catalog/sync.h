@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CATALOG_SYNC_H
-#define PL_CATALOG_SYNC_H
+#ifndef PL_ENGINE_CATALOG_SYNC_H
+#define PL_ENGINE_CATALOG_SYNC_H
 
 #include "engine/catalog/catalog.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_ADMISSION_H
-#define PL_PARTITION_ADMISSION_H
+#ifndef PL_ENGINE_EXECUTE_ADMISSION_H
+#define PL_ENGINE_EXECUTE_ADMISSION_H
 
 #include "base/clock.h"
 #include "model/operation.h"

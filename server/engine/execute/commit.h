@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_COMMIT_H
-#define PL_PARTITION_COMMIT_H
+#ifndef PL_ENGINE_EXECUTE_COMMIT_H
+#define PL_ENGINE_EXECUTE_COMMIT_H
 
 #include "engine/execute/lock.h"
 #include "engine/execute/read_set.h"

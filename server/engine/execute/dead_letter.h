@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_DEAD_LETTER_H
-#define PL_PARTITION_DEAD_LETTER_H
+#ifndef PL_ENGINE_EXECUTE_DEAD_LETTER_H
+#define PL_ENGINE_EXECUTE_DEAD_LETTER_H
 
 #include "engine/execute/read.h"
 #include "engine/records/stream.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_EVALUATE_H
-#define PL_PARTITION_EVALUATE_H
+#ifndef PL_ENGINE_EXECUTE_EVALUATE_H
+#define PL_ENGINE_EXECUTE_EVALUATE_H
 
 #include "base/clock.h"
 #include "engine/execute/lock.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_EXPIRY_H
-#define PL_PARTITION_EXPIRY_H
+#ifndef PL_ENGINE_EXECUTE_EXPIRY_H
+#define PL_ENGINE_EXECUTE_EXPIRY_H
 
 #include "engine/execute/index.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_INDEX_H
-#define PL_PARTITION_INDEX_H
+#ifndef PL_ENGINE_EXECUTE_INDEX_H
+#define PL_ENGINE_EXECUTE_INDEX_H
 
 #include "engine/records/outbox.h"
 #include "engine/script/script.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_INVALIDATIONS_H
-#define PL_PARTITION_INVALIDATIONS_H
+#ifndef PL_ENGINE_EXECUTE_INVALIDATIONS_H
+#define PL_ENGINE_EXECUTE_INVALIDATIONS_H
 
 #include "base/clock.h"
 #include "model/scope.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_LEADER_TURN_H
-#define PL_PARTITION_LEADER_TURN_H
+#ifndef PL_ENGINE_EXECUTE_LEADER_TURN_H
+#define PL_ENGINE_EXECUTE_LEADER_TURN_H
 
 #include "engine/execute/writer.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_LOCK_H
-#define PL_PARTITION_LOCK_H
+#ifndef PL_ENGINE_EXECUTE_LOCK_H
+#define PL_ENGINE_EXECUTE_LOCK_H
 
 #include "engine/records/item_field.h"
 #include "model/operation.h"

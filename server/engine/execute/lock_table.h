@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_LOCK_TABLE_H
-#define PL_PARTITION_LOCK_TABLE_H
+#ifndef PL_ENGINE_EXECUTE_LOCK_TABLE_H
+#define PL_ENGINE_EXECUTE_LOCK_TABLE_H
 
 #include "engine/execute/lock.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_PREPARE_INTERNAL_H
-#define PL_PARTITION_PREPARE_INTERNAL_H
+#ifndef PL_ENGINE_EXECUTE_PREPARE_INTERNAL_H
+#define PL_ENGINE_EXECUTE_PREPARE_INTERNAL_H
 
 #include "engine/execute/prepare.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_PREPARE_TRANSACTION_H
-#define PL_PARTITION_PREPARE_TRANSACTION_H
+#ifndef PL_ENGINE_EXECUTE_PREPARE_TRANSACTION_H
+#define PL_ENGINE_EXECUTE_PREPARE_TRANSACTION_H
 
 #include "model/operation.h"
 #include "model/tables.h"

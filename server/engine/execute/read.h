@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_READ_H
-#define PL_PARTITION_READ_H
+#ifndef PL_ENGINE_EXECUTE_READ_H
+#define PL_ENGINE_EXECUTE_READ_H
 
 #include "base/clock.h"
 #include "model/operation.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_READ_SET_H
-#define PL_PARTITION_READ_SET_H
+#ifndef PL_ENGINE_EXECUTE_READ_SET_H
+#define PL_ENGINE_EXECUTE_READ_SET_H
 
 #include "engine/records/write_view.h"
 #include "model/operation.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_REGION_PLAN_H
-#define PL_PARTITION_REGION_PLAN_H
+#ifndef PL_ENGINE_EXECUTE_REGION_PLAN_H
+#define PL_ENGINE_EXECUTE_REGION_PLAN_H
 
 #include "model/region_request.h"
 #include "model/tables.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_REGION_READ_H
-#define PL_PARTITION_REGION_READ_H
+#ifndef PL_ENGINE_EXECUTE_REGION_READ_H
+#define PL_ENGINE_EXECUTE_REGION_READ_H
 
 #include "engine/execute/region_plan.h"
 #include "engine/records/counters.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_TRANSACT_H
-#define PL_PARTITION_TRANSACT_H
+#ifndef PL_ENGINE_EXECUTE_TRANSACT_H
+#define PL_ENGINE_EXECUTE_TRANSACT_H
 
 #include "engine/execute/evaluate.h"
 #include "model/tables.h"

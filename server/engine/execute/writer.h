@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_WRITER_H
-#define PL_PARTITION_WRITER_H
+#ifndef PL_ENGINE_EXECUTE_WRITER_H
+#define PL_ENGINE_EXECUTE_WRITER_H
 
 #include "engine/execute/evaluate.h"
 #include "storage/journal/journal.h"

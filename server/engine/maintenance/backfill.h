@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_BACKFILL_H
-#define PL_MAINTENANCE_BACKFILL_H
+#ifndef PL_ENGINE_MAINTENANCE_BACKFILL_H
+#define PL_ENGINE_MAINTENANCE_BACKFILL_H
 
 #include "base/logger.h"
 #include "engine/execute/writer.h"

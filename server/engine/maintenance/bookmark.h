@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_BOOKMARK_H
-#define PL_MAINTENANCE_BOOKMARK_H
+#ifndef PL_ENGINE_MAINTENANCE_BOOKMARK_H
+#define PL_ENGINE_MAINTENANCE_BOOKMARK_H
 
 #include "engine/maintenance/walk.h"
 #include "engine/records/write_view.h"

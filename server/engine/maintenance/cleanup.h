@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_CLEANUP_H
-#define PL_MAINTENANCE_CLEANUP_H
+#ifndef PL_ENGINE_MAINTENANCE_CLEANUP_H
+#define PL_ENGINE_MAINTENANCE_CLEANUP_H
 
 #include "engine/execute/writer.h"
 #include "engine/maintenance/finished.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_EXPIRY_H
-#define PL_MAINTENANCE_EXPIRY_H
+#ifndef PL_ENGINE_MAINTENANCE_EXPIRY_H
+#define PL_ENGINE_MAINTENANCE_EXPIRY_H
 
 #include "engine/execute/writer.h"
 #include "engine/maintenance/expiry_cursors.h"

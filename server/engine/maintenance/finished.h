@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_FINISHED_H
-#define PL_MAINTENANCE_FINISHED_H
+#ifndef PL_ENGINE_MAINTENANCE_FINISHED_H
+#define PL_ENGINE_MAINTENANCE_FINISHED_H
 
 #include "engine/catalog/catalog.h"
 

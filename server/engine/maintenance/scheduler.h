@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_SCHEDULER_H
-#define PL_MAINTENANCE_SCHEDULER_H
+#ifndef PL_ENGINE_MAINTENANCE_SCHEDULER_H
+#define PL_ENGINE_MAINTENANCE_SCHEDULER_H
 
 #include "engine/maintenance/backfill.h"
 

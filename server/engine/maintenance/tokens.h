@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_TOKENS_H
-#define PL_MAINTENANCE_TOKENS_H
+#ifndef PL_ENGINE_MAINTENANCE_TOKENS_H
+#define PL_ENGINE_MAINTENANCE_TOKENS_H
 
 #include "engine/execute/writer.h"
 

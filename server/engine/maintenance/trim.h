@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_TRIM_H
-#define PL_MAINTENANCE_TRIM_H
+#ifndef PL_ENGINE_MAINTENANCE_TRIM_H
+#define PL_ENGINE_MAINTENANCE_TRIM_H
 
 #include "engine/execute/writer.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_WALK_H
-#define PL_MAINTENANCE_WALK_H
+#ifndef PL_ENGINE_MAINTENANCE_WALK_H
+#define PL_ENGINE_MAINTENANCE_WALK_H
 
 #include "model/key.h"
 #include "storage/store/state.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REBALANCE_INTERNAL_H
-#define PL_REBALANCE_INTERNAL_H
+#ifndef PL_ENGINE_MOVE_INTERNAL_H
+#define PL_ENGINE_MOVE_INTERNAL_H
 
 #include "engine/move/mover.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REBALANCE_MOVE_H
-#define PL_REBALANCE_MOVE_H
+#ifndef PL_ENGINE_MOVE_MOVE_H
+#define PL_ENGINE_MOVE_MOVE_H
 
 #include "model/key.h"
 #include "storage/ring/board.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REBALANCE_MOVER_H
-#define PL_REBALANCE_MOVER_H
+#ifndef PL_ENGINE_MOVE_MOVER_H
+#define PL_ENGINE_MOVE_MOVER_H
 
 #include "base/logger.h"
 #include "engine/execute/writer.h"

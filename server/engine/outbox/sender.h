@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_OUTBOX_SENDER_H
-#define PL_OUTBOX_SENDER_H
+#ifndef PL_ENGINE_OUTBOX_SENDER_H
+#define PL_ENGINE_OUTBOX_SENDER_H
 
 #include "engine/execute/leader_turn.h"
 #include "storage/ring/rpc.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_CHANGE_H
-#define PL_PARTITION_CHANGE_H
+#ifndef PL_ENGINE_RECORDS_CHANGE_H
+#define PL_ENGINE_RECORDS_CHANGE_H
 
 #include "base/bytes.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_COLLECTION_H
-#define PL_PARTITION_COLLECTION_H
+#ifndef PL_ENGINE_RECORDS_COLLECTION_H
+#define PL_ENGINE_RECORDS_COLLECTION_H
 
 #include "engine/records/place.h"
 #include "model/table.h"

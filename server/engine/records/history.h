@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_HISTORY_H
-#define PL_PARTITION_HISTORY_H
+#ifndef PL_ENGINE_RECORDS_HISTORY_H
+#define PL_ENGINE_RECORDS_HISTORY_H
 
 #include "engine/records/history_clock.h"
 #include "model/tables.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_HISTORY_CLOCK_H
-#define PL_PARTITION_HISTORY_CLOCK_H
+#ifndef PL_ENGINE_RECORDS_HISTORY_CLOCK_H
+#define PL_ENGINE_RECORDS_HISTORY_CLOCK_H
 
 #include "base/clock.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_INFLIGHT_H
-#define PL_PARTITION_INFLIGHT_H
+#ifndef PL_ENGINE_RECORDS_INFLIGHT_H
+#define PL_ENGINE_RECORDS_INFLIGHT_H
 
 #include "base/bytes.h"
 #include "base/error.h"

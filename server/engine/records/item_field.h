@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_ITEM_FIELD_H
-#define PL_PARTITION_ITEM_FIELD_H
+#ifndef PL_ENGINE_RECORDS_ITEM_FIELD_H
+#define PL_ENGINE_RECORDS_ITEM_FIELD_H
 
 #include "base/fields.h"
 #include "model/item.h"

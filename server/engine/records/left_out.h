@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_LEFT_OUT_H
-#define PL_PARTITION_LEFT_OUT_H
+#ifndef PL_ENGINE_RECORDS_LEFT_OUT_H
+#define PL_ENGINE_RECORDS_LEFT_OUT_H
 
 #include "base/error.h"
 

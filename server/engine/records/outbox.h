@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_OUTBOX_H
-#define PL_PARTITION_OUTBOX_H
+#ifndef PL_ENGINE_RECORDS_OUTBOX_H
+#define PL_ENGINE_RECORDS_OUTBOX_H
 
 #include "engine/records/item_field.h"
 #include "engine/records/place.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_OWNERSHIP_H
-#define PL_PARTITION_OWNERSHIP_H
+#ifndef PL_ENGINE_RECORDS_OWNERSHIP_H
+#define PL_ENGINE_RECORDS_OWNERSHIP_H
 
 #include "engine/records/counters.h"
 #include "storage/store/state.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_PROGRESS_H
-#define PL_PARTITION_PROGRESS_H
+#ifndef PL_ENGINE_RECORDS_PROGRESS_H
+#define PL_ENGINE_RECORDS_PROGRESS_H
 
 #include "engine/records/write_view.h"
 #include "model/operation.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_REGION_RECORD_H
-#define PL_PARTITION_REGION_RECORD_H
+#ifndef PL_ENGINE_RECORDS_REGION_RECORD_H
+#define PL_ENGINE_RECORDS_REGION_RECORD_H
 
 #include "engine/records/write_view.h"
 #include "model/region_request.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_STREAM_H
-#define PL_PARTITION_STREAM_H
+#ifndef PL_ENGINE_RECORDS_STREAM_H
+#define PL_ENGINE_RECORDS_STREAM_H
 
 #include "engine/records/sequence.h"
 #include "model/operation.h"

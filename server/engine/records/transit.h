@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_TRANSIT_H
-#define PL_PARTITION_TRANSIT_H
+#ifndef PL_ENGINE_RECORDS_TRANSIT_H
+#define PL_ENGINE_RECORDS_TRANSIT_H
 
 #include "engine/records/ownership.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_VERSION_H
-#define PL_PARTITION_VERSION_H
+#ifndef PL_ENGINE_RECORDS_VERSION_H
+#define PL_ENGINE_RECORDS_VERSION_H
 
 #include "engine/records/place.h"
 #include "engine/records/stream.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PARTITION_WRITE_VIEW_H
-#define PL_PARTITION_WRITE_VIEW_H
+#ifndef PL_ENGINE_RECORDS_WRITE_VIEW_H
+#define PL_ENGINE_RECORDS_WRITE_VIEW_H
 
 #include "engine/records/inflight.h"
 #include "storage/store/state.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_CALL_H
-#define PL_REGION_CALL_H
+#ifndef PL_ENGINE_REGION_CALL_H
+#define PL_ENGINE_REGION_CALL_H
 
 #include "engine/region/internal.h"
 #include "engine/region/message.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_CHANNEL_H
-#define PL_REGION_CHANNEL_H
+#ifndef PL_ENGINE_REGION_CHANNEL_H
+#define PL_ENGINE_REGION_CHANNEL_H
 
 #include "engine/region/flow.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_INTERNAL_H
-#define PL_REGION_INTERNAL_H
+#ifndef PL_ENGINE_REGION_INTERNAL_H
+#define PL_ENGINE_REGION_INTERNAL_H
 
 #include "engine/region/regions.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_MESSAGE_H
-#define PL_REGION_MESSAGE_H
+#ifndef PL_ENGINE_REGION_MESSAGE_H
+#define PL_ENGINE_REGION_MESSAGE_H
 
 #include "model/item.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_REGIONS_H
-#define PL_REGION_REGIONS_H
+#ifndef PL_ENGINE_REGION_REGIONS_H
+#define PL_ENGINE_REGION_REGIONS_H
 
 #include "base/clock.h"
 #include "base/logger.h"

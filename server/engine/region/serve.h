@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_SERVE_H
-#define PL_REGION_SERVE_H
+#ifndef PL_ENGINE_REGION_SERVE_H
+#define PL_ENGINE_REGION_SERVE_H
 
 #include "engine/region/call.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_SETTINGS_H
-#define PL_REGION_SETTINGS_H
+#ifndef PL_ENGINE_REGION_SETTINGS_H
+#define PL_ENGINE_REGION_SETTINGS_H
 
 #include "engine/region/view.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_VERIFY_H
-#define PL_REGION_VERIFY_H
+#ifndef PL_ENGINE_REGION_VERIFY_H
+#define PL_ENGINE_REGION_VERIFY_H
 
 #include "engine/region/flow.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REGION_WAIT_H
-#define PL_REGION_WAIT_H
+#ifndef PL_ENGINE_REGION_WAIT_H
+#define PL_ENGINE_REGION_WAIT_H
 
 #include "engine/region/view.h"
 

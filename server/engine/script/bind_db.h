@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_BIND_DB_H
-#define PL_SCRIPT_BIND_DB_H
+#ifndef PL_ENGINE_SCRIPT_BIND_DB_H
+#define PL_ENGINE_SCRIPT_BIND_DB_H
 
 #include "engine/script/loan.h"
 #include "model/operation.h"

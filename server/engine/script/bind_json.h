@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_BIND_JSON_H
-#define PL_SCRIPT_BIND_JSON_H
+#ifndef PL_ENGINE_SCRIPT_BIND_JSON_H
+#define PL_ENGINE_SCRIPT_BIND_JSON_H
 
 #include "base/bytes.h"
 

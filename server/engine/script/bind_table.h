@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_BIND_TABLE_H
-#define PL_SCRIPT_BIND_TABLE_H
+#ifndef PL_ENGINE_SCRIPT_BIND_TABLE_H
+#define PL_ENGINE_SCRIPT_BIND_TABLE_H
 
 #include <lua.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_CALL_H
-#define PL_SCRIPT_CALL_H
+#ifndef PL_ENGINE_SCRIPT_CALL_H
+#define PL_ENGINE_SCRIPT_CALL_H
 
 #include "model/operation.h"
 #include "model/rows.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_CALL_KEYS_H
-#define PL_SCRIPT_CALL_KEYS_H
+#ifndef PL_ENGINE_SCRIPT_CALL_KEYS_H
+#define PL_ENGINE_SCRIPT_CALL_KEYS_H
 
 #include "engine/script/call.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_CLOSURE_HASH_H
-#define PL_SCRIPT_CLOSURE_HASH_H
+#ifndef PL_ENGINE_SCRIPT_CLOSURE_HASH_H
+#define PL_ENGINE_SCRIPT_CLOSURE_HASH_H
 
 #include <lua.h>
 #include <stdbool.h>

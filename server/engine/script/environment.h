@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_ENVIRONMENT_H
-#define PL_SCRIPT_ENVIRONMENT_H
+#ifndef PL_ENGINE_SCRIPT_ENVIRONMENT_H
+#define PL_ENGINE_SCRIPT_ENVIRONMENT_H
 
 #include "engine/script/bind_log.h"
 #include "engine/script/files.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_FILES_H
-#define PL_SCRIPT_FILES_H
+#ifndef PL_ENGINE_SCRIPT_FILES_H
+#define PL_ENGINE_SCRIPT_FILES_H
 
 #include "base/arena.h"
 #include "base/error.h"

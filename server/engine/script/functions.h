@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_FUNCTIONS_H
-#define PL_SCRIPT_FUNCTIONS_H
+#ifndef PL_ENGINE_SCRIPT_FUNCTIONS_H
+#define PL_ENGINE_SCRIPT_FUNCTIONS_H
 
 #include "base/error.h"
 #include "engine/script/bind_db.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_IMPORTS_H
-#define PL_SCRIPT_IMPORTS_H
+#ifndef PL_ENGINE_SCRIPT_IMPORTS_H
+#define PL_ENGINE_SCRIPT_IMPORTS_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_LIMITS_H
-#define PL_SCRIPT_LIMITS_H
+#ifndef PL_ENGINE_SCRIPT_LIMITS_H
+#define PL_ENGINE_SCRIPT_LIMITS_H
 
 #include <stddef.h>
 #include <stdint.h>

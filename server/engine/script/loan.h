@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_LOAN_H
-#define PL_SCRIPT_LOAN_H
+#ifndef PL_ENGINE_SCRIPT_LOAN_H
+#define PL_ENGINE_SCRIPT_LOAN_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_PACK_H
-#define PL_SCRIPT_PACK_H
+#ifndef PL_ENGINE_SCRIPT_PACK_H
+#define PL_ENGINE_SCRIPT_PACK_H
 
 #include "engine/script/script.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_PATTERN_H
-#define PL_SCRIPT_PATTERN_H
+#ifndef PL_ENGINE_SCRIPT_PATTERN_H
+#define PL_ENGINE_SCRIPT_PATTERN_H
 
 #include <lua.h>
 

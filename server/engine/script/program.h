@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_PROGRAM_H
-#define PL_SCRIPT_PROGRAM_H
+#ifndef PL_ENGINE_SCRIPT_PROGRAM_H
+#define PL_ENGINE_SCRIPT_PROGRAM_H
 
 #include "engine/script/bind_db.h"
 #include "engine/script/module.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_REQUIRE_H
-#define PL_SCRIPT_REQUIRE_H
+#ifndef PL_ENGINE_SCRIPT_REQUIRE_H
+#define PL_ENGINE_SCRIPT_REQUIRE_H
 
 #include "engine/script/files.h"
 

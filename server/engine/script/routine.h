@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_ROUTINE_H
-#define PL_SCRIPT_ROUTINE_H
+#ifndef PL_ENGINE_SCRIPT_ROUTINE_H
+#define PL_ENGINE_SCRIPT_ROUTINE_H
 
 #include "model/cron.h"
 #include "model/global.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_SCRIPT_H
-#define PL_SCRIPT_SCRIPT_H
+#ifndef PL_ENGINE_SCRIPT_SCRIPT_H
+#define PL_ENGINE_SCRIPT_SCRIPT_H
 
 #include "base/clock.h"
 #include "engine/script/files.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SCRIPT_SENTENCE_H
-#define PL_SCRIPT_SENTENCE_H
+#ifndef PL_ENGINE_SCRIPT_SENTENCE_H
+#define PL_ENGINE_SCRIPT_SENTENCE_H
 
 #include "base/error.h"
 

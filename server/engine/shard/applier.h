@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_APPLIER_H
-#define PL_SHARD_APPLIER_H
+#ifndef PL_ENGINE_SHARD_APPLIER_H
+#define PL_ENGINE_SHARD_APPLIER_H
 
 #include "engine/shard/shard.h"
 

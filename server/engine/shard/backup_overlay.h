@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_BACKUP_OVERLAY_H
-#define PL_SHARD_BACKUP_OVERLAY_H
+#ifndef PL_ENGINE_SHARD_BACKUP_OVERLAY_H
+#define PL_ENGINE_SHARD_BACKUP_OVERLAY_H
 
 #include "engine/records/inflight.h"
 #include "engine/records/ownership.h"

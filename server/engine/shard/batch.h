@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_BATCH_H
-#define PL_SHARD_BATCH_H
+#ifndef PL_ENGINE_SHARD_BATCH_H
+#define PL_ENGINE_SHARD_BATCH_H
 
 #include "model/operation.h"
 #include "model/tables.h"

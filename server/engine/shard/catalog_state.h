@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_CATALOG_STATE_H
-#define PL_SHARD_CATALOG_STATE_H
+#ifndef PL_ENGINE_SHARD_CATALOG_STATE_H
+#define PL_ENGINE_SHARD_CATALOG_STATE_H
 
 #include "engine/catalog/catalog.h"
 #include "engine/shard/shard.h"

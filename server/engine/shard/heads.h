@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_HEADS_H
-#define PL_SHARD_HEADS_H
+#ifndef PL_ENGINE_SHARD_HEADS_H
+#define PL_ENGINE_SHARD_HEADS_H
 
 #include "engine/records/counters.h"
 #include "engine/records/sequence.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_LEADERSHIP_H
-#define PL_SHARD_LEADERSHIP_H
+#ifndef PL_ENGINE_SHARD_LEADERSHIP_H
+#define PL_ENGINE_SHARD_LEADERSHIP_H
 
 #include "engine/shard/shard.h"
 

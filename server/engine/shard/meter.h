@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_METER_H
-#define PL_SHARD_METER_H
+#ifndef PL_ENGINE_SHARD_METER_H
+#define PL_ENGINE_SHARD_METER_H
 
 #include "engine/move/mover.h"
 #include "engine/shard/shard.h"

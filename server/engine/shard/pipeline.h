@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_PIPELINE_H
-#define PL_SHARD_PIPELINE_H
+#ifndef PL_ENGINE_SHARD_PIPELINE_H
+#define PL_ENGINE_SHARD_PIPELINE_H
 
 #include "engine/shard/batch.h"
 #include "engine/shard/shard.h"

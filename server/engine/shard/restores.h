@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_RESTORES_H
-#define PL_SHARD_RESTORES_H
+#ifndef PL_ENGINE_SHARD_RESTORES_H
+#define PL_ENGINE_SHARD_RESTORES_H
 
 #include "engine/catalog/catalog.h"
 

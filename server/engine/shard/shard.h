@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_SHARD_SHARD_H
-#define PL_SHARD_SHARD_H
+#ifndef PL_ENGINE_SHARD_SHARD_H
+#define PL_ENGINE_SHARD_SHARD_H
 
 #include "base/clock.h"
 #include "base/logger.h"

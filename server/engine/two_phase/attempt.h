@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSACTION_ATTEMPT_H
-#define PL_TRANSACTION_ATTEMPT_H
+#ifndef PL_ENGINE_TWO_PHASE_ATTEMPT_H
+#define PL_ENGINE_TWO_PHASE_ATTEMPT_H
 
 #include "engine/execute/leader_turn.h"
 #include "engine/two_phase/messages.h"

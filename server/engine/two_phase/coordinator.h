@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSACTION_COORDINATOR_H
-#define PL_TRANSACTION_COORDINATOR_H
+#ifndef PL_ENGINE_TWO_PHASE_COORDINATOR_H
+#define PL_ENGINE_TWO_PHASE_COORDINATOR_H
 
 #include "engine/execute/leader_turn.h"
 #include "storage/ring/rpc.h"

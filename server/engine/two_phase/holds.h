@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSACTION_HOLDS_H
-#define PL_TRANSACTION_HOLDS_H
+#ifndef PL_ENGINE_TWO_PHASE_HOLDS_H
+#define PL_ENGINE_TWO_PHASE_HOLDS_H
 
 #include "engine/execute/lock_table.h"
 #include "engine/execute/transact.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSACTION_MESSAGES_H
-#define PL_TRANSACTION_MESSAGES_H
+#ifndef PL_ENGINE_TWO_PHASE_MESSAGES_H
+#define PL_ENGINE_TWO_PHASE_MESSAGES_H
 
 #include "engine/execute/commit.h"
 #include "model/tables.h"

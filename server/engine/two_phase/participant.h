@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TRANSACTION_PARTICIPANT_H
-#define PL_TRANSACTION_PARTICIPANT_H
+#ifndef PL_ENGINE_TWO_PHASE_PARTICIPANT_H
+#define PL_ENGINE_TWO_PHASE_PARTICIPANT_H
 
 #include "engine/execute/lock_table.h"
 #include "engine/execute/transact.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MAINTENANCE_VERIFY_H
-#define PL_MAINTENANCE_VERIFY_H
+#ifndef PL_ENGINE_VERIFY_VERIFY_H
+#define PL_ENGINE_VERIFY_VERIFY_H
 
 #include "engine/records/transit.h"
 #include "engine/records/write_view.h"

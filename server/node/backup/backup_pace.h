@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_BACKUP_PACE_H
-#define PL_NODE_BACKUP_PACE_H
+#ifndef PL_NODE_BACKUP_BACKUP_PACE_H
+#define PL_NODE_BACKUP_BACKUP_PACE_H
 
 #include "node/replica/replica.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_OFFLINE_BACKUP_H
-#define PL_NODE_OFFLINE_BACKUP_H
+#ifndef PL_NODE_BACKUP_OFFLINE_BACKUP_H
+#define PL_NODE_BACKUP_OFFLINE_BACKUP_H
 
 #include "node/node.h"
 

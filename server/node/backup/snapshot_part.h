@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_SNAPSHOT_PART_H
-#define PL_NODE_SNAPSHOT_PART_H
+#ifndef PL_NODE_BACKUP_SNAPSHOT_PART_H
+#define PL_NODE_BACKUP_SNAPSHOT_PART_H
 
 #include "node/backup/backup.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_VERIFICATION_H
-#define PL_NODE_VERIFICATION_H
+#ifndef PL_NODE_BACKUP_VERIFICATION_H
+#define PL_NODE_BACKUP_VERIFICATION_H
 
 #include "engine/verify/verify.h"
 #include "node/replica/replica.h"

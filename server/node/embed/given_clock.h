@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_EMBED_GIVEN_CLOCK_H
-#define PL_EMBED_GIVEN_CLOCK_H
+#ifndef PL_NODE_EMBED_GIVEN_CLOCK_H
+#define PL_NODE_EMBED_GIVEN_CLOCK_H
 
 #include "base/clock.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_EMBED_PERILUNE_H
-#define PL_EMBED_PERILUNE_H
+#ifndef PL_NODE_EMBED_PERILUNE_H
+#define PL_NODE_EMBED_PERILUNE_H
 
 #include "engine/records/stream.h"
 #include "model/rows.h"

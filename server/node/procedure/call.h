@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_CALL_H
-#define PL_PROCEDURE_CALL_H
+#ifndef PL_NODE_PROCEDURE_CALL_H
+#define PL_NODE_PROCEDURE_CALL_H
 
 #include "engine/script/script.h"
 #include "node/procedure/runner.h"

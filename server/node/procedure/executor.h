@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_EXECUTOR_H
-#define PL_PROCEDURE_EXECUTOR_H
+#ifndef PL_NODE_PROCEDURE_EXECUTOR_H
+#define PL_NODE_PROCEDURE_EXECUTOR_H
 
 #include "base/clock.h"
 #include "model/operation.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_FETCH_H
-#define PL_PROCEDURE_FETCH_H
+#ifndef PL_NODE_PROCEDURE_FETCH_H
+#define PL_NODE_PROCEDURE_FETCH_H
 
 #include "node/procedure/executor.h"
 

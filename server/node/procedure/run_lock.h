@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_RUN_LOCK_H
-#define PL_PROCEDURE_RUN_LOCK_H
+#ifndef PL_NODE_PROCEDURE_RUN_LOCK_H
+#define PL_NODE_PROCEDURE_RUN_LOCK_H
 
 #include <pthread.h>
 #include <stdbool.h>

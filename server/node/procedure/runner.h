@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_RUNNER_H
-#define PL_PROCEDURE_RUNNER_H
+#ifndef PL_NODE_PROCEDURE_RUNNER_H
+#define PL_NODE_PROCEDURE_RUNNER_H
 
 #include "engine/execute/commit.h"
 #include "engine/script/bind_db.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_PROCEDURE_WRITE_BUFFER_H
-#define PL_PROCEDURE_WRITE_BUFFER_H
+#ifndef PL_NODE_PROCEDURE_WRITE_BUFFER_H
+#define PL_NODE_PROCEDURE_WRITE_BUFFER_H
 
 #include "model/transaction.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_ATTACHMENT_H
-#define PL_NODE_ATTACHMENT_H
+#ifndef PL_NODE_REPLICA_ATTACHMENT_H
+#define PL_NODE_REPLICA_ATTACHMENT_H
 
 #include "node/replica/replica_set.h"
 #include "node/replica/watch.h"

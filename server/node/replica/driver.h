@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_DRIVER_H
-#define PL_MULTIRAFT_DRIVER_H
+#ifndef PL_NODE_REPLICA_DRIVER_H
+#define PL_NODE_REPLICA_DRIVER_H
 
 #include "engine/shard/shard.h"
 

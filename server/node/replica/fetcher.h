@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_FETCHER_H
-#define PL_MULTIRAFT_FETCHER_H
+#ifndef PL_NODE_REPLICA_FETCHER_H
+#define PL_NODE_REPLICA_FETCHER_H
 
 #include "model/operation.h"
 #include "storage/store/store.h"

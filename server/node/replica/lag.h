@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_LAG_H
-#define PL_MULTIRAFT_LAG_H
+#ifndef PL_NODE_REPLICA_LAG_H
+#define PL_NODE_REPLICA_LAG_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_MEMBERSHIP_CHANGE_H
-#define PL_MULTIRAFT_MEMBERSHIP_CHANGE_H
+#ifndef PL_NODE_REPLICA_MEMBERSHIP_CHANGE_H
+#define PL_NODE_REPLICA_MEMBERSHIP_CHANGE_H
 
 #include "node/replica/replica.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_REPLICA_H
-#define PL_MULTIRAFT_REPLICA_H
+#ifndef PL_NODE_REPLICA_REPLICA_H
+#define PL_NODE_REPLICA_REPLICA_H
 
 #include "node/replica/driver.h"
 #include "node/replica/fetcher.h"

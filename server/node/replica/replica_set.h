@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_REPLICA_SET_H
-#define PL_MULTIRAFT_REPLICA_SET_H
+#ifndef PL_NODE_REPLICA_REPLICA_SET_H
+#define PL_NODE_REPLICA_REPLICA_SET_H
 
 #include "node/replica/replica.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_ROLE_H
-#define PL_MULTIRAFT_ROLE_H
+#ifndef PL_NODE_REPLICA_ROLE_H
+#define PL_NODE_REPLICA_ROLE_H
 
 #include "engine/shard/shard.h"
 #include "node/replica/watch.h"

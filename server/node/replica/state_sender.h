@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_STATE_SENDER_H
-#define PL_MULTIRAFT_STATE_SENDER_H
+#ifndef PL_NODE_REPLICA_STATE_SENDER_H
+#define PL_NODE_REPLICA_STATE_SENDER_H
 
 #include "node/replica/driver.h"
 #include "node/replica/transport.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_TRANSPORT_H
-#define PL_MULTIRAFT_TRANSPORT_H
+#ifndef PL_NODE_REPLICA_TRANSPORT_H
+#define PL_NODE_REPLICA_TRANSPORT_H
 
 #include "storage/raft/group.h"
 

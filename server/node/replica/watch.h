@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_MULTIRAFT_WATCH_H
-#define PL_MULTIRAFT_WATCH_H
+#ifndef PL_NODE_REPLICA_WATCH_H
+#define PL_NODE_REPLICA_WATCH_H
 
 #include <pthread.h>
 #include <stdatomic.h>

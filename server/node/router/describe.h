@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_DESCRIBE_H
-#define PL_ROUTE_DESCRIBE_H
+#ifndef PL_NODE_ROUTER_DESCRIBE_H
+#define PL_NODE_ROUTER_DESCRIBE_H
 
 #include "model/operation.h"
 #include "model/tables.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_GATHER_H
-#define PL_ROUTE_GATHER_H
+#ifndef PL_NODE_ROUTER_GATHER_H
+#define PL_NODE_ROUTER_GATHER_H
 
 #include "model/operation.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_HOT_KEYS_H
-#define PL_ROUTE_HOT_KEYS_H
+#ifndef PL_NODE_ROUTER_HOT_KEYS_H
+#define PL_NODE_ROUTER_HOT_KEYS_H
 
 #include "base/clock.h"
 #include "model/operation.h"

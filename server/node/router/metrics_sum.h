@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_METRICS_SUM_H
-#define PL_ROUTE_METRICS_SUM_H
+#ifndef PL_NODE_ROUTER_METRICS_SUM_H
+#define PL_NODE_ROUTER_METRICS_SUM_H
 
 #include "base/bytes.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_PARKING_H
-#define PL_ROUTE_PARKING_H
+#ifndef PL_NODE_ROUTER_PARKING_H
+#define PL_NODE_ROUTER_PARKING_H
 
 #include "model/operation.h"
 #include "storage/store/state.h"

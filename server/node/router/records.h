@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_RECORDS_H
-#define PL_ROUTE_RECORDS_H
+#ifndef PL_NODE_ROUTER_RECORDS_H
+#define PL_NODE_ROUTER_RECORDS_H
 
 #include "engine/records/stream.h"
 #include "model/operation.h"

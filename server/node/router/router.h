@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_ROUTER_H
-#define PL_ROUTE_ROUTER_H
+#ifndef PL_NODE_ROUTER_ROUTER_H
+#define PL_NODE_ROUTER_ROUTER_H
 
 #include "base/clock.h"
 #include "engine/execute/lock_table.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_SKETCH_H
-#define PL_ROUTE_SKETCH_H
+#ifndef PL_NODE_ROUTER_SKETCH_H
+#define PL_NODE_ROUTER_SKETCH_H
 
 #include "base/bytes.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_ROUTE_TABLE_STATS_H
-#define PL_ROUTE_TABLE_STATS_H
+#ifndef PL_NODE_ROUTER_TABLE_STATS_H
+#define PL_NODE_ROUTER_TABLE_STATS_H
 
 #include "engine/execute/read.h"
 #include "engine/records/counters.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_DEAD_LETTERS_H
-#define PL_STREAM_DEAD_LETTERS_H
+#ifndef PL_NODE_STREAM_DEAD_LETTERS_H
+#define PL_NODE_STREAM_DEAD_LETTERS_H
 
 #include "node/stream/trigger.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_FEED_H
-#define PL_STREAM_FEED_H
+#ifndef PL_NODE_STREAM_FEED_H
+#define PL_NODE_STREAM_FEED_H
 
 #include "engine/records/stream.h"
 #include "node/stream/position.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_LAG_H
-#define PL_STREAM_LAG_H
+#ifndef PL_NODE_STREAM_LAG_H
+#define PL_NODE_STREAM_LAG_H
 
 #include "engine/records/progress.h"
 #include "node/stream/trigger.h"

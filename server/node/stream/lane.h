@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_LANE_H
-#define PL_STREAM_LANE_H
+#ifndef PL_NODE_STREAM_LANE_H
+#define PL_NODE_STREAM_LANE_H
 
 #include "base/clock.h"
 #include "engine/records/stream.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_POSITION_H
-#define PL_STREAM_POSITION_H
+#ifndef PL_NODE_STREAM_POSITION_H
+#define PL_NODE_STREAM_POSITION_H
 
 #include "base/bytes.h"
 

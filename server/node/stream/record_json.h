@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_RECORD_JSON_H
-#define PL_STREAM_RECORD_JSON_H
+#ifndef PL_NODE_STREAM_RECORD_JSON_H
+#define PL_NODE_STREAM_RECORD_JSON_H
 
 #include "engine/records/stream.h"
 

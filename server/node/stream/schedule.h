@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_SCHEDULE_H
-#define PL_STREAM_SCHEDULE_H
+#ifndef PL_NODE_STREAM_SCHEDULE_H
+#define PL_NODE_STREAM_SCHEDULE_H
 
 #include "engine/records/ownership.h"
 #include "model/tables.h"

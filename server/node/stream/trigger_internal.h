@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STREAM_TRIGGER_INTERNAL_H
-#define PL_STREAM_TRIGGER_INTERNAL_H
+#ifndef PL_NODE_STREAM_TRIGGER_INTERNAL_H
+#define PL_NODE_STREAM_TRIGGER_INTERNAL_H
 
 #include "node/stream/trigger.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TASK_BIND_HTTP_H
-#define PL_TASK_BIND_HTTP_H
+#ifndef PL_NODE_TASK_BIND_HTTP_H
+#define PL_NODE_TASK_BIND_HTTP_H
 
 #include "engine/script/loan.h"
 

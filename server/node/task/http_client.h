@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TASK_HTTP_CLIENT_H
-#define PL_TASK_HTTP_CLIENT_H
+#ifndef PL_NODE_TASK_HTTP_CLIENT_H
+#define PL_NODE_TASK_HTTP_CLIENT_H
 
 #include "base/error.h"
 

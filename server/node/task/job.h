@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TASK_JOB_H
-#define PL_TASK_JOB_H
+#ifndef PL_NODE_TASK_JOB_H
+#define PL_NODE_TASK_JOB_H
 
 #include "engine/records/job_record.h"
 #include "node/task/task.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TASK_TASK_H
-#define PL_TASK_TASK_H
+#ifndef PL_NODE_TASK_TASK_H
+#define PL_NODE_TASK_TASK_H
 
 #include "base/settings.h"
 #include "engine/script/script.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_TASK_URL_H
-#define PL_TASK_URL_H
+#ifndef PL_NODE_TASK_URL_H
+#define PL_NODE_TASK_URL_H
 
 #include "base/error.h"
 

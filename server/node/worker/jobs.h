@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_JOBS_H
-#define PL_NODE_JOBS_H
+#ifndef PL_NODE_WORKER_JOBS_H
+#define PL_NODE_WORKER_JOBS_H
 
 #include "node/worker/task_pool.h"
 

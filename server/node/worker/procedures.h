@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_PROCEDURES_H
-#define PL_NODE_PROCEDURES_H
+#ifndef PL_NODE_WORKER_PROCEDURES_H
+#define PL_NODE_WORKER_PROCEDURES_H
 
 #include "node/worker/worker.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_RELAY_H
-#define PL_NODE_RELAY_H
+#ifndef PL_NODE_WORKER_RELAY_H
+#define PL_NODE_WORKER_RELAY_H
 
 #include "model/operation.h"
 

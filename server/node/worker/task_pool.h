@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_TASK_POOL_H
-#define PL_NODE_TASK_POOL_H
+#ifndef PL_NODE_WORKER_TASK_POOL_H
+#define PL_NODE_WORKER_TASK_POOL_H
 
 #include "node/stream/trigger.h"
 #include "node/worker/worker.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_TASKS_H
-#define PL_NODE_TASKS_H
+#ifndef PL_NODE_WORKER_TASKS_H
+#define PL_NODE_WORKER_TASKS_H
 
 #include "node/worker/triggers.h"
 

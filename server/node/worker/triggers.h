@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_TRIGGERS_H
-#define PL_NODE_TRIGGERS_H
+#ifndef PL_NODE_WORKER_TRIGGERS_H
+#define PL_NODE_WORKER_TRIGGERS_H
 
 #include "engine/records/counters.h"
 #include "node/stream/lag.h"

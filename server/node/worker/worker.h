@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NODE_WORKER_H
-#define PL_NODE_WORKER_H
+#ifndef PL_NODE_WORKER_WORKER_H
+#define PL_NODE_WORKER_WORKER_H
 
 #include "base/settings.h"
 #include "engine/script/script.h"

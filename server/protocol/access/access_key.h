@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_ACCESS_KEY_H
-#define PL_CODEC_ACCESS_KEY_H
+#ifndef PL_PROTOCOL_ACCESS_ACCESS_KEY_H
+#define PL_PROTOCOL_ACCESS_ACCESS_KEY_H
 
 #include "base/error.h"
 

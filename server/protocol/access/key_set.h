@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_KEY_SET_H
-#define PL_CODEC_KEY_SET_H
+#ifndef PL_PROTOCOL_ACCESS_KEY_SET_H
+#define PL_PROTOCOL_ACCESS_KEY_SET_H
 
 #include "protocol/access/permission.h"
 

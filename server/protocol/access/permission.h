@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_PERMISSION_H
-#define PL_CODEC_PERMISSION_H
+#ifndef PL_PROTOCOL_ACCESS_PERMISSION_H
+#define PL_PROTOCOL_ACCESS_PERMISSION_H
 
 #include "protocol/access/access_key.h"
 

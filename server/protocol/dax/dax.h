@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DAX_H
-#define PL_CODEC_DAX_H
+#ifndef PL_PROTOCOL_DAX_DAX_H
+#define PL_PROTOCOL_DAX_DAX_H
 
 #include "model/tables.h"
 #include "protocol/access/access_key.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DAX_EXPRESSION_H
-#define PL_CODEC_DAX_EXPRESSION_H
+#ifndef PL_PROTOCOL_DAX_EXPRESSION_H
+#define PL_PROTOCOL_DAX_EXPRESSION_H
 
 #include "protocol/dax/translation.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DAX_FRAME_H
-#define PL_CODEC_DAX_FRAME_H
+#ifndef PL_PROTOCOL_DAX_FRAME_H
+#define PL_PROTOCOL_DAX_FRAME_H
 
 #include "base/error.h"
 

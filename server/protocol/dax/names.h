@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DAX_NAMES_H
-#define PL_CODEC_DAX_NAMES_H
+#ifndef PL_PROTOCOL_DAX_NAMES_H
+#define PL_PROTOCOL_DAX_NAMES_H
 
 #include "base/arena.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DAX_TRANSLATION_H
-#define PL_CODEC_DAX_TRANSLATION_H
+#ifndef PL_PROTOCOL_DAX_TRANSLATION_H
+#define PL_PROTOCOL_DAX_TRANSLATION_H
 
 #include "protocol/dax/dax.h"
 #include "protocol/dax/token.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_AUTHORIZE_H
-#define PL_CODEC_DYNAMO_AUTHORIZE_H
+#ifndef PL_PROTOCOL_DYNAMO_AUTHORIZE_H
+#define PL_PROTOCOL_DYNAMO_AUTHORIZE_H
 
 #include "protocol/dynamo/dynamo.h"
 

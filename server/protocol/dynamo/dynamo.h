@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_H
-#define PL_CODEC_DYNAMO_H
+#ifndef PL_PROTOCOL_DYNAMO_DYNAMO_H
+#define PL_PROTOCOL_DYNAMO_DYNAMO_H
 
 #include "model/operation.h"
 #include "model/tables.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_INDEX_INPUT_H
-#define PL_CODEC_DYNAMO_INDEX_INPUT_H
+#ifndef PL_PROTOCOL_DYNAMO_INDEX_INPUT_H
+#define PL_PROTOCOL_DYNAMO_INDEX_INPUT_H
 
 #include "protocol/dynamo/key_schema.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_INDEX_UPDATES_H
-#define PL_CODEC_DYNAMO_INDEX_UPDATES_H
+#ifndef PL_PROTOCOL_DYNAMO_INDEX_UPDATES_H
+#define PL_PROTOCOL_DYNAMO_INDEX_UPDATES_H
 
 #include "protocol/dynamo/index_input.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_INPUT_H
-#define PL_CODEC_DYNAMO_INPUT_H
+#ifndef PL_PROTOCOL_DYNAMO_INPUT_H
+#define PL_PROTOCOL_DYNAMO_INPUT_H
 
 #include "base/arena.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_LISTING_H
-#define PL_CODEC_DYNAMO_LISTING_H
+#ifndef PL_PROTOCOL_DYNAMO_LISTING_H
+#define PL_PROTOCOL_DYNAMO_LISTING_H
 
 #include "protocol/access/key_set.h"
 #include "protocol/dynamo/dynamo.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_RULES_H
-#define PL_CODEC_DYNAMO_RULES_H
+#ifndef PL_PROTOCOL_DYNAMO_RULES_H
+#define PL_PROTOCOL_DYNAMO_RULES_H
 
 #include "protocol/dynamo/call.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_SHAPE_H
-#define PL_CODEC_DYNAMO_SHAPE_H
+#ifndef PL_PROTOCOL_DYNAMO_SHAPE_H
+#define PL_PROTOCOL_DYNAMO_SHAPE_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_STATEMENT_H
-#define PL_CODEC_DYNAMO_STATEMENT_H
+#ifndef PL_PROTOCOL_DYNAMO_STATEMENT_H
+#define PL_PROTOCOL_DYNAMO_STATEMENT_H
 
 #include "model/partiql/partiql.h"
 #include "protocol/dynamo/call.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_STREAM_NAMES_H
-#define PL_CODEC_DYNAMO_STREAM_NAMES_H
+#ifndef PL_PROTOCOL_DYNAMO_STREAM_NAMES_H
+#define PL_PROTOCOL_DYNAMO_STREAM_NAMES_H
 
 #include "protocol/dynamo/dynamo.h"
 

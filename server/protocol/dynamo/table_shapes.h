@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_TABLE_SHAPES_H
-#define PL_CODEC_DYNAMO_TABLE_SHAPES_H
+#ifndef PL_PROTOCOL_DYNAMO_TABLE_SHAPES_H
+#define PL_PROTOCOL_DYNAMO_TABLE_SHAPES_H
 
 #include "protocol/dynamo/shape.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_DYNAMO_WRONG_VALUE_H
-#define PL_CODEC_DYNAMO_WRONG_VALUE_H
+#ifndef PL_PROTOCOL_DYNAMO_WRONG_VALUE_H
+#define PL_PROTOCOL_DYNAMO_WRONG_VALUE_H
 
 #include "protocol/dynamo/call.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_ENCODING_H
-#define PL_CODEC_ENCODING_H
+#ifndef PL_PROTOCOL_HTTP_ENCODING_H
+#define PL_PROTOCOL_HTTP_ENCODING_H
 
 #include "base/bytes.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_HTTP_INTERNAL_H
-#define PL_CODEC_HTTP_INTERNAL_H
+#ifndef PL_PROTOCOL_HTTP_HTTP_INTERNAL_H
+#define PL_PROTOCOL_HTTP_HTTP_INTERNAL_H
 
 #include "protocol/http/http.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_HTTP_RESPONSE_H
-#define PL_CODEC_HTTP_RESPONSE_H
+#ifndef PL_PROTOCOL_HTTP_HTTP_RESPONSE_H
+#define PL_PROTOCOL_HTTP_HTTP_RESPONSE_H
 
 #include "base/error.h"
 

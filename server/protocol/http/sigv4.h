@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_SIGV4_H
-#define PL_CODEC_SIGV4_H
+#ifndef PL_PROTOCOL_HTTP_SIGV4_H
+#define PL_PROTOCOL_HTTP_SIGV4_H
 
 #include "protocol/access/access_key.h"
 #include "protocol/http/http.h"

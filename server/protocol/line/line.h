@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_LINE_H
-#define PL_CODEC_LINE_H
+#ifndef PL_PROTOCOL_LINE_LINE_H
+#define PL_PROTOCOL_LINE_LINE_H
 
 #include "model/tables.h"
 #include "protocol/line/verbs.h"

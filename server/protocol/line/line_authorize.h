@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_LINE_AUTHORIZE_H
-#define PL_CODEC_LINE_AUTHORIZE_H
+#ifndef PL_PROTOCOL_LINE_LINE_AUTHORIZE_H
+#define PL_PROTOCOL_LINE_LINE_AUTHORIZE_H
 
 #include "protocol/access/permission.h"
 #include "protocol/line/line.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_LINE_CLIENT_H
-#define PL_NET_LINE_CLIENT_H
+#ifndef PL_PROTOCOL_LINE_LINE_CLIENT_H
+#define PL_PROTOCOL_LINE_LINE_CLIENT_H
 
 #include "protocol/net/address.h"
 #include "protocol/net/link.h"

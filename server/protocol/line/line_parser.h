@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_LINE_PARSER_H
-#define PL_CODEC_LINE_PARSER_H
+#ifndef PL_PROTOCOL_LINE_LINE_PARSER_H
+#define PL_PROTOCOL_LINE_LINE_PARSER_H
 
 #include "model/json/json.h"
 #include "protocol/line/line.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_VERBS_H
-#define PL_CODEC_VERBS_H
+#ifndef PL_PROTOCOL_LINE_VERBS_H
+#define PL_PROTOCOL_LINE_VERBS_H
 
 #include "model/operation.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_ADDRESS_H
-#define PL_NET_ADDRESS_H
+#ifndef PL_PROTOCOL_NET_ADDRESS_H
+#define PL_PROTOCOL_NET_ADDRESS_H
 
 #include "base/error.h"
 

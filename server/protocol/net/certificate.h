@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_CERTIFICATE_H
-#define PL_NET_CERTIFICATE_H
+#ifndef PL_PROTOCOL_NET_CERTIFICATE_H
+#define PL_PROTOCOL_NET_CERTIFICATE_H
 
 #include "protocol/net/openssl.h"
 

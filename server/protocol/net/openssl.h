@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_OPENSSL_H
-#define PL_NET_OPENSSL_H
+#ifndef PL_PROTOCOL_NET_OPENSSL_H
+#define PL_PROTOCOL_NET_OPENSSL_H
 
 #include "base/error.h"
 

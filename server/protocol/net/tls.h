@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_TLS_H
-#define PL_NET_TLS_H
+#ifndef PL_PROTOCOL_NET_TLS_H
+#define PL_PROTOCOL_NET_TLS_H
 
 #include "protocol/net/secret.h"
 

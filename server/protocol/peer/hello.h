@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_HELLO_H
-#define PL_NET_HELLO_H
+#ifndef PL_PROTOCOL_PEER_HELLO_H
+#define PL_PROTOCOL_PEER_HELLO_H
 
 #include "base/error.h"
 

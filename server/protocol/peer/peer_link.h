@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_NET_PEER_LINK_H
-#define PL_NET_PEER_LINK_H
+#ifndef PL_PROTOCOL_PEER_PEER_LINK_H
+#define PL_PROTOCOL_PEER_PEER_LINK_H
 
 #include "protocol/net/link.h"
 #include "protocol/net/tls.h"

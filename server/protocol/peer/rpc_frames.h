@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CODEC_RPC_FRAMES_H
-#define PL_CODEC_RPC_FRAMES_H
+#ifndef PL_PROTOCOL_PEER_RPC_FRAMES_H
+#define PL_PROTOCOL_PEER_RPC_FRAMES_H
 
 #include "model/operation.h"
 

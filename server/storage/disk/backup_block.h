@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_BACKUP_BLOCK_H
-#define PL_STORE_BACKUP_BLOCK_H
+#ifndef PL_STORAGE_DISK_BACKUP_BLOCK_H
+#define PL_STORAGE_DISK_BACKUP_BLOCK_H
 
 #include "base/bytes.h"
 

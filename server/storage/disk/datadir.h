@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_DATADIR_H
-#define PL_STORE_DATADIR_H
+#ifndef PL_STORAGE_DISK_DATADIR_H
+#define PL_STORAGE_DISK_DATADIR_H
 
 #include "base/clock.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_DISK_H
-#define PL_STORE_DISK_H
+#ifndef PL_STORAGE_DISK_DISK_H
+#define PL_STORAGE_DISK_DISK_H
 
 #include "base/error.h"
 

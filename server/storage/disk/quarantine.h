@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_QUARANTINE_H
-#define PL_STORE_QUARANTINE_H
+#ifndef PL_STORAGE_DISK_QUARANTINE_H
+#define PL_STORAGE_DISK_QUARANTINE_H
 
 #include "storage/disk/datadir.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_XXH3_H
-#define PL_STORE_XXH3_H
+#ifndef PL_STORAGE_DISK_XXH3_H
+#define PL_STORAGE_DISK_XXH3_H
 
 #include <stdint.h>
 

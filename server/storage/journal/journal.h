@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_JOURNAL_H
-#define PL_STORE_JOURNAL_H
+#ifndef PL_STORAGE_JOURNAL_JOURNAL_H
+#define PL_STORAGE_JOURNAL_JOURNAL_H
 
 #include "base/clock.h"
 #include "storage/disk/disk.h"

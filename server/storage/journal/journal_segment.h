@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_JOURNAL_SEGMENT_H
-#define PL_STORE_JOURNAL_SEGMENT_H
+#ifndef PL_STORAGE_JOURNAL_JOURNAL_SEGMENT_H
+#define PL_STORAGE_JOURNAL_JOURNAL_SEGMENT_H
 
 #include "storage/journal/journal_record.h"
 

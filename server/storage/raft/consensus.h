@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_CONSENSUS_H
-#define PL_REPLICA_CONSENSUS_H
+#ifndef PL_STORAGE_RAFT_CONSENSUS_H
+#define PL_STORAGE_RAFT_CONSENSUS_H
 
 #include "base/clock.h"
 #include "base/error.h"

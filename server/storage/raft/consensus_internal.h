@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_CONSENSUS_INTERNAL_H
-#define PL_REPLICA_CONSENSUS_INTERNAL_H
+#ifndef PL_STORAGE_RAFT_CONSENSUS_INTERNAL_H
+#define PL_STORAGE_RAFT_CONSENSUS_INTERNAL_H
 
 #include "storage/raft/consensus.h"
 #include "storage/raft/outline.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_ENTRIES_H
-#define PL_REPLICA_ENTRIES_H
+#ifndef PL_STORAGE_RAFT_ENTRIES_H
+#define PL_STORAGE_RAFT_ENTRIES_H
 
 #include "storage/raft/entry.h"
 

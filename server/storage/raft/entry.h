@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_ENTRY_H
-#define PL_REPLICA_ENTRY_H
+#ifndef PL_STORAGE_RAFT_ENTRY_H
+#define PL_STORAGE_RAFT_ENTRY_H
 
 #include "storage/journal/journal.h"
 #include "storage/raft/consensus.h"

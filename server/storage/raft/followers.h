@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_FOLLOWERS_H
-#define PL_REPLICA_FOLLOWERS_H
+#ifndef PL_STORAGE_RAFT_FOLLOWERS_H
+#define PL_STORAGE_RAFT_FOLLOWERS_H
 
 #include "storage/raft/consensus.h"
 

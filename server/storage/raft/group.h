@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_GROUP_H
-#define PL_REPLICA_GROUP_H
+#ifndef PL_STORAGE_RAFT_GROUP_H
+#define PL_STORAGE_RAFT_GROUP_H
 
 #include "storage/raft/entry.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_LEADER_CLOCK_H
-#define PL_REPLICA_LEADER_CLOCK_H
+#ifndef PL_STORAGE_RAFT_LEADER_CLOCK_H
+#define PL_STORAGE_RAFT_LEADER_CLOCK_H
 
 #include <stdint.h>
 

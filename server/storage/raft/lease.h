@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_LEASE_H
-#define PL_REPLICA_LEASE_H
+#ifndef PL_STORAGE_RAFT_LEASE_H
+#define PL_STORAGE_RAFT_LEASE_H
 
 #include "base/clock.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_MEMBERS_H
-#define PL_REPLICA_MEMBERS_H
+#ifndef PL_STORAGE_RAFT_MEMBERS_H
+#define PL_STORAGE_RAFT_MEMBERS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_MESSAGE_H
-#define PL_REPLICA_MESSAGE_H
+#ifndef PL_STORAGE_RAFT_MESSAGE_H
+#define PL_STORAGE_RAFT_MESSAGE_H
 
 #include "storage/raft/group.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_OUTLINE_H
-#define PL_REPLICA_OUTLINE_H
+#ifndef PL_STORAGE_RAFT_OUTLINE_H
+#define PL_STORAGE_RAFT_OUTLINE_H
 
 #include "storage/raft/consensus.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_REPLICA_STATE_TRANSFER_H
-#define PL_REPLICA_STATE_TRANSFER_H
+#ifndef PL_STORAGE_RAFT_STATE_TRANSFER_H
+#define PL_STORAGE_RAFT_STATE_TRANSFER_H
 
 #include "storage/raft/consensus.h"
 #include "storage/store/state.h"

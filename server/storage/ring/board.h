@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_BOARD_H
-#define PL_RING_BOARD_H
+#ifndef PL_STORAGE_RING_BOARD_H
+#define PL_STORAGE_RING_BOARD_H
 
 #include "storage/ring/usage.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_LOCAL_H
-#define PL_RING_LOCAL_H
+#ifndef PL_STORAGE_RING_LOCAL_H
+#define PL_STORAGE_RING_LOCAL_H
 
 #include "storage/disk/datadir.h"
 #include "storage/ring/metadata.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_METADATA_H
-#define PL_RING_METADATA_H
+#ifndef PL_STORAGE_RING_METADATA_H
+#define PL_STORAGE_RING_METADATA_H
 
 #include "base/error.h"
 #include "storage/raft/members.h"

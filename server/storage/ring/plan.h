@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_PLAN_H
-#define PL_RING_PLAN_H
+#ifndef PL_STORAGE_RING_PLAN_H
+#define PL_STORAGE_RING_PLAN_H
 
 #include "storage/ring/planner.h"
 

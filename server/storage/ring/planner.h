@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_PLANNER_H
-#define PL_RING_PLANNER_H
+#ifndef PL_STORAGE_RING_PLANNER_H
+#define PL_STORAGE_RING_PLANNER_H
 
 #include "storage/ring/board.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_ROUTING_TABLE_H
-#define PL_RING_ROUTING_TABLE_H
+#ifndef PL_STORAGE_RING_ROUTING_TABLE_H
+#define PL_STORAGE_RING_ROUTING_TABLE_H
 
 #include "storage/ring/metadata.h"
 

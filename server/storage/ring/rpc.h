@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_RPC_H
-#define PL_RING_RPC_H
+#ifndef PL_STORAGE_RING_RPC_H
+#define PL_STORAGE_RING_RPC_H
 
 #include "base/fields.h"
 #include "storage/ring/routing_table.h"

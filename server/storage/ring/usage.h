@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_RING_USAGE_H
-#define PL_RING_USAGE_H
+#ifndef PL_STORAGE_RING_USAGE_H
+#define PL_STORAGE_RING_USAGE_H
 
 #include "base/fields.h"
 #include "storage/ring/metadata.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_MEMTABLE_H
-#define PL_STORE_MEMTABLE_H
+#ifndef PL_STORAGE_STORE_MEMTABLE_H
+#define PL_STORAGE_STORE_MEMTABLE_H
 
 #include "base/bytes.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_RECOVERY_H
-#define PL_STORE_RECOVERY_H
+#ifndef PL_STORAGE_STORE_RECOVERY_H
+#define PL_STORAGE_STORE_RECOVERY_H
 
 #include "storage/disk/datadir.h"
 #include "storage/journal/journal.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_STATE_H
-#define PL_STORE_STATE_H
+#ifndef PL_STORAGE_STORE_STATE_H
+#define PL_STORAGE_STORE_STATE_H
 
 #include "storage/store/memtable.h"
 #include "storage/store/store.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_STORE_WRITE_BEHIND_H
-#define PL_STORE_WRITE_BEHIND_H
+#ifndef PL_STORAGE_STORE_WRITE_BEHIND_H
+#define PL_STORAGE_STORE_WRITE_BEHIND_H
 
 #include "storage/store/store.h"
 
