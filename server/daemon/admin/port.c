@@ -87,7 +87,7 @@ static void ended(struct pl_link *link, int rc)
 
 static void answer(struct connection *c, unsigned status, struct pl_bytes body, bool has_body)
 {
-    char date[PL_HTTP_DATE_LEN];
+    char date[PL_HTTP_DATE_LEN] = { 0 };
     struct pl_http_reply reply = { .status = status,
                                    .date = pl_bytes(date, sizeof date),
                                    .content_type = pl_str("text/plain; version=0.0.4; charset=utf-8"),
