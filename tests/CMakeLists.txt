@@ -32,7 +32,7 @@ foreach(checker bash clang-format clang-tidy eslint lua-language-server luacheck
   set_tests_properties(lint/${checker} PROPERTIES COST 1000)
 endforeach()
 
-file(GLOB specs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lua/*_spec.lua)
+file(GLOB specs CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} lua/*/*_spec.lua)
 foreach(spec ${specs})
   string(REPLACE ".lua" "" name ${spec})
   pl_script_test(${name} lua/run tests/${spec})

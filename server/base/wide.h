@@ -8,7 +8,7 @@
 /**
  * Sixteen bytes at a time. The compiler has comparisons and arithmetic on them for every processor. Only finding
  * the marked bytes is written by hand, for x86-64 (SSE2) and 64-bit Arm (NEON). Elsewhere PL_WIDE is 0, and plain code does
- * the same. `tests/unit/wide_test.c` compares both.
+ * the same. `tests/unit/base/wide_test.c` compares both.
  */
 #if defined(__SSE2__)
 #define PL_WIDE 1

@@ -1,6 +1,6 @@
 # Three real nodes, killed and cut off under their clients' hands. tests/cluster/run starts these.
 add_library(trio STATIC cables.c caller.c fault.c trio.c world.c)
-target_include_directories(trio PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(trio PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(trio PUBLIC served Threads::Threads)
 
 add_executable(kills_test kills_test.c load.c)

@@ -1,6 +1,6 @@
 # What clients were told, held against one order of all they did.
 add_library(consistency STATIC falsify.c history.c judge.c perfect.c plan.c search.c)
-target_include_directories(consistency PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(consistency PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)
 # Searching is all they do: worth the optimiser beside the sanitizers.
 target_compile_options(consistency PRIVATE -O2)
 
@@ -16,7 +16,7 @@ add_library(recorded STATIC recorder.c wire.c)
 target_link_libraries(recorded PUBLIC consistency served Threads::Threads)
 
 add_library(bank STATIC bank.c)
-target_include_directories(bank PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(bank PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(bank PUBLIC served)
 
 add_executable(linearizable_test linearizable_test.c lives.c)
@@ -28,7 +28,7 @@ endforeach()
 
 foreach(test bank_test whole_test replay_test)
   add_executable(${test} ${test}.c)
-  target_include_directories(${test} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+  target_include_directories(${test} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
   target_link_libraries(${test} PRIVATE served Threads::Threads)
   add_test(NAME consistency/${test} COMMAND ${test} $<TARGET_FILE:perilune>)
 endforeach()

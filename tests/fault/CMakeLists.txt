@@ -1,6 +1,6 @@
 # What fails underneath: memory, disk calls, the bytes on the disk, and the process itself.
 add_library(fault_rig STATIC rig.c)
-target_include_directories(fault_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(fault_rig PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(fault_rig PUBLIC pl_node_backup pl_protocol_line pl_protocol_dax)
 
 # Lua modules: what allocation_test takes the memory of, and the table with a trigger of damage_test.
@@ -42,12 +42,12 @@ add_library(ledger STATIC ledger.c)
 target_include_directories(ledger PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_executable(kill_test kill_test.c)
-target_include_directories(kill_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(kill_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(kill_test PRIVATE ledger served Threads::Threads)
 add_test(NAME fault/kill_test COMMAND kill_test $<TARGET_FILE:perilune>)
 
 add_executable(crowd_test crowd_test.c)
-target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(crowd_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(crowd_test PRIVATE pl_base served Threads::Threads)
 add_test(NAME fault/crowd_test COMMAND crowd_test $<TARGET_FILE:perilune>)
 

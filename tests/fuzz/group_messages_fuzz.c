@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Any bytes as the messages between two groups, during a transaction and a delivery. The transaction is answered once. */
-#include "../unit/cross_group_rig.h"
+#include "../unit/support/cross_group_rig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "../unit/http_readers.h"
+#include "../unit/support/http_readers.h"
 
 #include <stdlib.h>
 

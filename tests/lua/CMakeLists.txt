@@ -1,9 +1,9 @@
 # The specs' interpreter; ./run hands it to busted. Its own symbols must be visible to the C modules it loads.
-add_executable(interpreter interpreter.c)
+add_executable(interpreter support/interpreter.c)
 target_link_libraries(interpreter PRIVATE PkgConfig::LUA)
 set_target_properties(interpreter PROPERTIES ENABLE_EXPORTS ON)
 
 # Sockets for specs, found where perilune.so is.
-add_library(wire MODULE wire.c)
+add_library(wire MODULE support/wire.c)
 target_include_directories(wire PRIVATE ${LUA_INCLUDE_DIRS})
 set_target_properties(wire PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

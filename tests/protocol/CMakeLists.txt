@@ -1,13 +1,13 @@
 # Bytes in, bytes out: the protocols over sockets, with a stand-in for the node behind it.
 function(pl_protocol_test name)
   add_executable(${name} ${name}.c standin.c)
-  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
   target_link_libraries(${name} PRIVATE pl_daemon)
   add_test(NAME protocol/${name} COMMAND ${name})
 endfunction()
 
 add_executable(line_client_test line_client_test.c)
-target_include_directories(line_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit)
+target_include_directories(line_client_test PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/support)
 target_link_libraries(line_client_test PRIVATE pl_protocol_line)
 add_test(NAME protocol/line_client_test COMMAND line_client_test)
 

@@ -4,7 +4,7 @@
 
 #include "cluster.h"
 
-#include "unit/test.h"
+#include "unit/support/test.h"
 
 /**
  * What the files of the simulated cluster share:

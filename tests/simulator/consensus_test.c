@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cluster.h"
 
-#include "unit/test.h"
+#include "unit/support/test.h"
 
 #include <malloc.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lossy_disk.h"
 
-#include "unit/test.h"
+#include "unit/support/test.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

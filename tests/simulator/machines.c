@@ -8,8 +8,8 @@
 #include "model/key.h"
 #include "storage/raft/group_internal.h"
 #include "storage/store/state.h"
-#include "unit/scratch_tree.h"
-#include "unit/test.h"
+#include "unit/support/scratch_tree.h"
+#include "unit/support/test.h"
 
 #include <xxhash.h>
 

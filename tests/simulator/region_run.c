@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
-#include "unit/scratch_tree.h"
-#include "unit/test.h"
+#include "unit/support/scratch_tree.h"
+#include "unit/support/test.h"
 
 enum { RUN_MS = 2500, SETTLE_MS = 60000, IDLE_MS = 600, PURGE_MS = 40 };
 enum kind { PUT, DELETE, TRANSACTION, EXPIRING, KINDS };

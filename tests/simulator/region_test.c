@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
-#include "unit/scratch_tree.h"
-#include "unit/test.h"
+#include "unit/support/scratch_tree.h"
+#include "unit/support/test.h"
 
 #include <malloc.h>
 

@@ -2,8 +2,8 @@
 #include "shards.h"
 
 #include "base/clock.h"
-#include "unit/scratch_tree.h"
-#include "unit/test.h"
+#include "unit/support/scratch_tree.h"
+#include "unit/support/test.h"
 
 #include <stddef.h>
 

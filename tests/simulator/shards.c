@@ -9,7 +9,7 @@
 #include "engine/shard/internal.h"
 #include "model/json/json.h"
 #include "storage/raft/group_internal.h"
-#include "unit/scratch_tree.h"
+#include "unit/support/scratch_tree.h"
 
 enum {
     MACHINES = 4,

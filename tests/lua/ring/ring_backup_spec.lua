@@ -62,7 +62,7 @@ end
 ---@param at string
 local function start_writer(at)
   assert(io.open(folder .. "/counting", "w")):close()
-  writer = assert(io.popen(('exec "$PL_LUA" tests/lua/ring_counter_writer.lua %s %s/counting %d')
+  writer = assert(io.popen(('exec "$PL_LUA" tests/lua/support/ring_counter_writer.lua %s %s/counting %d')
     :format(nodes[at].address, folder, ITEMS)))
 end
 

@@ -134,7 +134,7 @@ function ring.start_writers(...)
   assert(io.open(folder .. "/writing", "w")):close()
   for _, at in ipairs { ... } do
     local name = ("%s.%d"):format(at, #written + #writers)
-    local pipe = assert(io.popen(('echo $$; exec "$PL_LUA" tests/lua/%s.lua %s %s %s/writing >%s/%s.said 2>&1')
+    local pipe = assert(io.popen(('echo $$; exec "$PL_LUA" tests/lua/support/%s.lua %s %s %s/writing >%s/%s.said 2>&1')
       :format(ring.writer, nodes[at].address, name, folder, folder, name)))
     writers[#writers + 1] = { name = name, pipe = pipe, pid = pipe:read "l" }
     cluster.wait_until(name .. " writes", function()

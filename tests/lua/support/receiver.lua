@@ -16,7 +16,7 @@ function receiver.start(scheme)
       -subj /CN=receiver -addext subjectAltName=IP:127.0.0.1 -keyout %s/key.pem -out %s]]):format(self.folder, self.ca))
     assert(code == 0, said)
   end
-  self.pipe = io.popen(("exec python3 tests/lua/receiver.py %s %s"):format(self.folder, scheme))
+  self.pipe = io.popen(("exec python3 tests/lua/support/receiver.py %s %s"):format(self.folder, scheme))
   self.pid, self.port = self.pipe:read("n", "n")
   self.host = "127.0.0.1:" .. self.port
   self.url = scheme .. "://" .. self.host

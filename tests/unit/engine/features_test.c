@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The feature gate of a shard. lua/upgrade_spec.lua tests it against the previous release. */
+/* The feature gate of a shard. lua/cluster/upgrade_spec.lua tests it against the previous release. */
 #include "copy_rig.h"
 
 #include "fault_disk.h"

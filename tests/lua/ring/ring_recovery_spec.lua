@@ -13,7 +13,7 @@ local folder, nodes, writer
 
 local function start_transfers()
   assert(io.open(folder .. "/paying", "w")):close()
-  writer = assert(io.popen(('exec "$PL_LUA" tests/lua/ring_transfer_writer.lua %s %s/paying %d 2>/dev/null')
+  writer = assert(io.popen(('exec "$PL_LUA" tests/lua/support/ring_transfer_writer.lua %s %s/paying %d 2>/dev/null')
     :format(nodes.n1.address, folder, ACCOUNTS)))
 end
 

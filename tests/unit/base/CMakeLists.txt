@@ -1,0 +1,11 @@
+pl_unit_test(bytes_test pl_base)
+pl_unit_test(prometheus_test pl_base)
+pl_unit_test(deadline_test pl_base Threads::Threads)
+pl_unit_test(descriptors_test pl_base)
+pl_unit_test(logger_test pl_base)
+pl_unit_test(machine_test pl_base)
+pl_unit_test(sleeper_test pl_base Threads::Threads)
+pl_unit_test(text_test pl_base)
+pl_unit_test(wide_test pl_model)
+
+pl_also_with_thread_sanitizer(sleeper_test)

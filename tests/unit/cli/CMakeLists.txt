@@ -1,0 +1,3 @@
+pl_unit_test(completion_test pl_cli_shell)
+pl_unit_test(statement_test pl_cli_shell)
+pl_unit_test(restore_test pl_cli_transfer)
