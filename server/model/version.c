@@ -3,12 +3,6 @@
 
 enum { EXPIRED = 1, DELETED = 2, HEAD_BYTES = 4 + 8 + 8 };
 
-void pl_seen_put(struct pl_buf *seen, struct pl_timestamp entry)
-{
-    pl_fields_put(seen, entry.incarnation, 8);
-    pl_fields_put(seen, entry.time_us, 8);
-}
-
 bool pl_seen_take(struct pl_bytes *seen, struct pl_timestamp *out)
 {
     if (seen->len < PL_SEEN_ENTRY_BYTES)

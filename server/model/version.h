@@ -23,9 +23,6 @@ struct pl_version {
     struct pl_bytes seen;
 };
 
-/** Append an entry to a `seen` that is being built. */
-void pl_seen_put(struct pl_buf *seen, struct pl_timestamp entry);
-
 /** Take the first entry off `*seen`. False at the end. */
 bool pl_seen_take(struct pl_bytes *seen, struct pl_timestamp *out);
 

@@ -59,19 +59,19 @@ struct pl_value pl_wire_check_value(struct pl_wire_reader *r, struct pl_value va
  */
 struct pl_wire_field {
     uint16_t offset, size;
-    uint32_t operations; /* the set of those that have it; 0: all */
+    uint64_t operations; /* the set of those that have it; 0: all */
     uint64_t max;
     void (*put)(struct pl_buf *out, const void *field);
     void (*take)(struct pl_wire_reader *r, void *field);
 };
 
-#define PL_WIRE_OPERATION(name) (UINT32_C(1) << PL_OP_##name)
+#define PL_WIRE_OPERATION(name) (UINT64_C(1) << PL_OP_##name)
 #define PL_WIRE_DEAD_LETTERS                                                                                 \
     (PL_WIRE_OPERATION(DEAD_LETTERS) | PL_WIRE_OPERATION(REPLAY_DEAD_LETTERS) |                              \
      PL_WIRE_OPERATION(PURGE_DEAD_LETTERS))
 #define PL_WIRE_REGIONS                                                                                      \
     (PL_WIRE_OPERATION(REGION_READ) | PL_WIRE_OPERATION(REGION_WRITE) | PL_WIRE_OPERATION(REGION_ALTER))
-_Static_assert(PL_OP_COUNT <= 32, "a set of operations is a uint32_t");
+_Static_assert(PL_OP_COUNT <= 64, "a set of operations is a uint64_t");
 
 /* Parts of a field's initializer. */
 #define PL_WIRE_MEMBERS(type, first, last)                                                                   \

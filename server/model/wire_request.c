@@ -238,7 +238,7 @@ enum { BATCH_GET_MAX = 100, BATCH_WRITE_MAX = 25 };
 /* A kind's position is its number on the wire. */
 static const struct kind {
     enum pl_operation_name name;
-    uint32_t children; /* the set of operations that they may be */
+    uint64_t children; /* the set of operations that they may be */
     uint32_t children_max;
 } kinds[] = {
     { PL_OP_PUT },
@@ -310,7 +310,7 @@ void pl_wire_write_request(const struct pl_operation *op, struct pl_buf *out)
 }
 
 /* `allowed` is a set of operations. */
-static const struct kind *take_operation(struct pl_wire_reader *r, uint32_t allowed, struct pl_operation *op,
+static const struct kind *take_operation(struct pl_wire_reader *r, uint64_t allowed, struct pl_operation *op,
                                          const struct pl_operation *previous)
 {
     const struct kind *kind = &kinds[pl_wire_take_number(r, KIND_COUNT - 1)];

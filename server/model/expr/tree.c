@@ -78,16 +78,6 @@ struct pl_expr_node *pl_tree_call(struct pl_arena *arena, enum pl_expr_function 
     return node;
 }
 
-struct pl_expr_node *pl_tree_call2(struct pl_arena *arena, enum pl_expr_function function,
-                                   struct pl_expr_node *first, struct pl_expr_node *second)
-{
-    struct pl_expr_node *node = pl_tree_pair(arena, PL_EXPR_NODE_CALL, first, second);
-
-    if (node != NULL)
-        node->function = function;
-    return node;
-}
-
 /* ---- the paths of a tree ---------------------------------------------------------------------------- */
 
 static uint32_t count_paths(const struct pl_expr_node *node)

@@ -18,11 +18,9 @@ struct pl_expr_node *pl_tree_value(struct pl_arena *arena, struct pl_value value
 struct pl_expr_node *pl_tree_pair(struct pl_arena *arena, enum pl_expr_node_kind kind,
                                   struct pl_expr_node *left, struct pl_expr_node *right);
 struct pl_expr_node *pl_tree_not(struct pl_arena *arena, struct pl_expr_node *inside);
-/** `function(first)`, `function(first, second)`. */
+/** `function(first)`. */
 struct pl_expr_node *pl_tree_call(struct pl_arena *arena, enum pl_expr_function function,
                                   struct pl_expr_node *first);
-struct pl_expr_node *pl_tree_call2(struct pl_arena *arena, enum pl_expr_function function,
-                                   struct pl_expr_node *first, struct pl_expr_node *second);
 
 /**
  * The same checks as for an expression's text, with the same sentences. The first is of an operator, whose
