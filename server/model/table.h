@@ -210,6 +210,44 @@ enum {
 int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl_table **out,
                        struct pl_reason *why);
 
+/**
+ * The fields of that form, in the order in which an error message lists them.
+ *
+ * X(name, what it means between regions, when `perilune restore` of one table sets it)
+ */
+#define PL_TABLE_FIELDS(X)                                                                                   \
+    X("table", FIXED, SET_AFTER_RESTORE)                                                                     \
+    X("partition_key", FIXED, SET_BEFORE_RESTORE)                                                            \
+    X("sort_key", FIXED, SET_BEFORE_RESTORE)                                                                 \
+    X("ttl", SHARED, SET_AFTER_RESTORE)                                                                      \
+    X("stream", SHARED, SET_AFTER_RESTORE)                                                                   \
+    X("throughput", SHARED, SET_AFTER_RESTORE)                                                               \
+    X("deletion_protection", OF_ONE_REGION, SET_AFTER_RESTORE)                                               \
+    X("indexes", SHARED, SET_BEFORE_RESTORE)                                                                 \
+    X("before_write", LUA_CODE, NOT_RESTORED)                                                                \
+    X("conditions", LUA_CODE, NOT_RESTORED)                                                                  \
+    X("triggers", LUA_CODE, NOT_RESTORED)                                                                    \
+    X("dynamodb", SHARED, SET_AFTER_RESTORE)                                                                 \
+    X("regions", OF_ONE_REGION, NOT_RESTORED) /* old items must not reach other regions by accident */       \
+    X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)
+
+enum pl_table_field_trait {
+    PL_TABLE_FIELD_FIXED = 1 << 0,         /* sent to a new region, and never changed */
+    PL_TABLE_FIELD_SHARED = 1 << 1,        /* sent to all regions, where its last change wins */
+    PL_TABLE_FIELD_OF_ONE_REGION = 1 << 2, /* neither sent nor compared */
+    PL_TABLE_FIELD_LUA_CODE = 1 << 3,      /* only a module can define it; compared, but not sent */
+
+    PL_TABLE_FIELD_SET_BEFORE_RESTORE = 1 << 4, /* by CREATE, before the items are put */
+    PL_TABLE_FIELD_SET_AFTER_RESTORE = 1 << 5,  /* by ALTER, once they are there */
+    PL_TABLE_FIELD_NOT_RESTORED = 1 << 6,
+};
+
+/** Does the field of that name have one of the `traits`? False if there is no such field. */
+bool pl_table_field_has(const char *name, unsigned traits);
+
+/** Delete the fields that have one of the `traits` from a definition, which may be NULL. */
+void pl_table_delete_fields(struct cJSON *definition, unsigned traits);
+
 /** 0 when `text`, a definition or a patch of one, is JSON (else PL_ESYNTAX) without zero characters (PL_EINVALID). */
 int pl_table_check_text(struct pl_bytes text, struct pl_reason *why);
 

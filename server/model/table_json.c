@@ -4,6 +4,28 @@
 
 #include <stdlib.h>
 
+#define NAME(name, regions, restore)   name,
+#define TRAITS(name, regions, restore) PL_TABLE_FIELD_##regions | PL_TABLE_FIELD_##restore,
+static const char *const field_names[] = { PL_TABLE_FIELDS(NAME) NULL };
+static const unsigned field_traits[] = { PL_TABLE_FIELDS(TRAITS) };
+#undef NAME
+#undef TRAITS
+
+bool pl_table_field_has(const char *name, unsigned traits)
+{
+    for (size_t i = 0; field_names[i] != NULL; i++)
+        if (strcmp(field_names[i], name) == 0)
+            return (field_traits[i] & traits) != 0;
+    return false;
+}
+
+void pl_table_delete_fields(cJSON *definition, unsigned traits)
+{
+    for (size_t i = 0; field_names[i] != NULL; i++)
+        if ((field_traits[i] & traits) != 0)
+            cJSON_DeleteItemFromObjectCaseSensitive(definition, field_names[i]);
+}
+
 static int take_conditions(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "conditions" };
@@ -141,16 +163,11 @@ static int take_name(const struct pl_definition_reader *l, const cJSON *json)
 
 static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 {
-    static const char *const known[] = {
-        "table",   "partition_key", "sort_key",   "ttl",      "stream",   "throughput", "deletion_protection",
-        "indexes", "before_write",  "conditions", "triggers", "dynamodb", "regions",    "recovery_days",
-        NULL
-    };
     struct pl_definition_place protection = { .name = "deletion_protection" };
     struct pl_table *table = l->table;
     int rc;
 
-    rc = pl_definition_check_fields(l, NULL, json, known);
+    rc = pl_definition_check_fields(l, NULL, json, field_names);
     if (rc == 0)
         rc = take_name(l, pl_definition_field(json, "table"));
     if (rc == 0)

@@ -47,19 +47,19 @@ static int find_table(struct restore *restore)
 
 static void leave_out(cJSON *parent, cJSON *member, const char *kind)
 {
-    if (member == NULL)
-        return;
     pl_progress_note("left out, because only a Lua module can define it: %s%s", kind, member->string);
     cJSON_Delete(cJSON_DetachItemViaPointer(parent, member));
 }
 
 static void remove_functions(cJSON *definition)
 {
-    static const char *const members[] = { "before_write", "conditions", "triggers" };
     cJSON *indexes = cJSON_GetObjectItem(definition, "indexes");
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        leave_out(definition, cJSON_GetObjectItem(definition, members[i]), "");
+    for (cJSON *field = cJSON_GetArrayItem(definition, 0), *next; field != NULL; field = next) {
+        next = field->next;
+        if (pl_table_field_has(field->string, PL_TABLE_FIELD_LUA_CODE))
+            leave_out(definition, field, "");
+    }
     for (cJSON *index = cJSON_GetArrayItem(indexes, 0), *next; index != NULL; index = next) {
         next = index->next;
         if (cJSON_IsObject(cJSON_GetObjectItem(index, "project")))
@@ -69,13 +69,9 @@ static void remove_functions(cJSON *definition)
 
 static void remove_settings(cJSON *definition)
 {
-    static const char *const members[] = {
-        "table", "ttl", "stream", "throughput", "deletion_protection", "recovery_days", "dynamodb"
-    };
     cJSON *indexes = cJSON_GetObjectItem(definition, "indexes");
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        cJSON_DeleteItemFromObject(definition, members[i]);
+    pl_table_delete_fields(definition, PL_TABLE_FIELD_SET_AFTER_RESTORE);
     for (cJSON *index = cJSON_GetArrayItem(indexes, 0); index != NULL; index = index->next)
         cJSON_DeleteItemFromObject(index, "throughput");
 }
@@ -242,9 +238,8 @@ static int restore_table(struct restore *restore)
     int rc;
 
     cJSON_DeleteItemFromObject(definition, "table");
-    cJSON_DeleteItemFromObject(definition,
-                               "regions"); /* old items must not reach other regions by accident */
     remove_functions(definition);
+    pl_table_delete_fields(definition, PL_TABLE_FIELD_NOT_RESTORED);
     if (cJSON_AddStringToObject(definition, "table", restore->transfer->new_name) != NULL)
         complete = cJSON_PrintUnformatted(definition);
     remove_settings(definition);

@@ -13,12 +13,6 @@ static cJSON *member(const cJSON *object, const char *name)
     return cJSON_GetObjectItemCaseSensitive(object, name);
 }
 
-static void delete_members(cJSON *object, const char *const *names)
-{
-    for (; *names != NULL; names++)
-        cJSON_DeleteItemFromObjectCaseSensitive(object, *names);
-}
-
 static void delete_indexes(cJSON *json, enum extent extent)
 {
     cJSON *indexes = member(json, "indexes");
@@ -38,16 +32,17 @@ static cJSON *part_of(const struct pl_table *table, enum extent extent)
 {
     cJSON *json = pl_table_to_json(table);
 
-    delete_members(json, (const char *const[]){ "regions", "deletion_protection", "recovery_days", NULL });
+    pl_table_delete_fields(json, PL_TABLE_FIELD_OF_ONE_REGION);
     if (extent == OF_MODULE) {
         cJSON_DeleteItemFromObjectCaseSensitive(json, "dynamodb");
         return json;
     }
-    delete_members(json, (const char *const[]){ "before_write", "conditions", "triggers", NULL });
-    delete_members(member(json, "dynamodb"), (const char *const[]){ "tags", "stream_ms", NULL });
+    pl_table_delete_fields(json, PL_TABLE_FIELD_LUA_CODE);
+    cJSON_DeleteItemFromObjectCaseSensitive(member(json, "dynamodb"), "tags");
+    cJSON_DeleteItemFromObjectCaseSensitive(member(json, "dynamodb"), "stream_ms");
     delete_indexes(json, extent);
     if (extent == SHARED)
-        delete_members(json, (const char *const[]){ "table", "partition_key", "sort_key", NULL });
+        pl_table_delete_fields(json, PL_TABLE_FIELD_FIXED);
     return json;
 }
 
@@ -167,8 +162,10 @@ static int make_patch(struct pl_flow *flow, struct pl_bytes settings, struct pl_
     int rc = from == NULL ? PL_ENOMEM : cJSON_IsObject(to) ? 0 : PL_EINVALID;
     char *text;
 
-    delete_members(rc == 0 ? to : NULL,
-                   (const char *const[]){ "table", "regions", "deletion_protection", "recovery_days", NULL });
+    if (rc == 0) {
+        cJSON_DeleteItemFromObjectCaseSensitive(to, "table");
+        pl_table_delete_fields(to, PL_TABLE_FIELD_OF_ONE_REGION);
+    }
     if (rc == 0 && !(keep_objects(to, from) && add_removals(to, from)))
         rc = PL_ENOMEM;
     cJSON_Delete(from);
