@@ -4,7 +4,7 @@
 enum pl_operation_kind pl_operation_kind(enum pl_operation_name name)
 {
     static const enum pl_operation_kind kinds[] = {
-#define PL_OPERATION_KIND(op, verb, kind) [PL_OP_##op] = PL_OPERATION_##kind,
+#define PL_OPERATION_KIND(op, kind) [PL_OP_##op] = PL_OPERATION_##kind,
         PL_OPERATION_MAP(PL_OPERATION_KIND)
 #undef PL_OPERATION_KIND
     };

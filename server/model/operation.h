@@ -11,46 +11,45 @@
 #include "model/table.h"
 
 /**
- * Every request for the data, whichever protocol it came by. One list: the codecs, HELP and the statistics
- * follow it.
+ * Every request for the data, whichever protocol it came by.
  *
- * X(name, verb of the line protocol, kind)
+ * X(name, kind)
  */
 #define PL_OPERATION_MAP(X)                                                                                  \
-    X(PUT, "PUT", WRITE)                                                                                     \
-    X(GET, "GET", READ)                                                                                      \
-    X(UPDATE, "UPDATE", WRITE)                                                                               \
-    X(DELETE, "DEL", WRITE)                                                                                  \
-    X(QUERY, "QUERY", READ)                                                                                  \
-    X(SCAN, "SCAN", READ)                                                                                    \
-    X(BATCH_GET, "BATCH", READ)                                                                              \
-    X(BATCH_WRITE, "BATCH", WRITE)                                                                           \
-    X(TRANSACT_GET, "TRANSACT", READ)                                                                        \
-    X(TRANSACT_WRITE, "TRANSACT", WRITE)                                                                     \
-    X(CONDITION_CHECK, "TRANSACT", WRITE)    /* of a TRANSACT_WRITE: changes nothing */                      \
-    X(UPDATE_PROGRESS, "DEADLETTERS", WRITE) /* by the server itself: see engine/records/progress.h */       \
-    X(CALL, "CALL", WRITE)   /* of a procedure. Once that has run, the shard treats it as a COMMIT */        \
-    X(COMMIT, "CALL", WRITE) /* by the server itself: see engine/execute/commit.h */                         \
-    X(DRY_RUN, "CALL", READ) /* by the server itself: see engine/execute/commit.h */                         \
-    X(DEAD_LETTERS, "DEADLETTERS", READ)                                                                     \
-    X(REPLAY_DEAD_LETTERS, "DEADLETTERS", WRITE)                                                             \
-    X(PURGE_DEAD_LETTERS, "DEADLETTERS", WRITE)                                                              \
-    X(RUN_JOB, "JOB", WRITE)                                                                                 \
-    X(UPDATE_JOB, "JOB", WRITE) /* by the server itself: see engine/records/job_record.h */                  \
-    X(RECORDS, "TAIL", READ)    /* of one partition of a table's stream */                                   \
-    X(TABLES, "TABLES", READ)                                                                                \
-    X(DESCRIBE, "DESCRIBE", READ)                                                                            \
-    X(CREATE, "CREATE", SCHEMA)                                                                              \
-    X(ALTER, "ALTER", SCHEMA)                                                                                \
-    X(DROP, "DROP", SCHEMA)                                                                                  \
-    X(REGION_READ, "REGION", READ) /* these three by the server itself: see region_request.h */              \
-    X(REGION_WRITE, "REGION", WRITE)                                                                         \
-    X(REGION_ALTER, "REGION", SCHEMA)                                                                        \
-    X(BACKUPS, "RECOVERY", READ) /* these two: see recovery.h */                                             \
-    X(RECOVER, "RECOVERY", SCHEMA)
+    X(PUT, WRITE)                                                                                            \
+    X(GET, READ)                                                                                             \
+    X(UPDATE, WRITE)                                                                                         \
+    X(DELETE, WRITE)                                                                                         \
+    X(QUERY, READ)                                                                                           \
+    X(SCAN, READ)                                                                                            \
+    X(BATCH_GET, READ)                                                                                       \
+    X(BATCH_WRITE, WRITE)                                                                                    \
+    X(TRANSACT_GET, READ)                                                                                    \
+    X(TRANSACT_WRITE, WRITE)                                                                                 \
+    X(CONDITION_CHECK, WRITE) /* of a TRANSACT_WRITE: changes nothing */                                     \
+    X(UPDATE_PROGRESS, WRITE) /* by the server itself: see engine/records/progress.h */                      \
+    X(CALL, WRITE)            /* of a procedure. Once that has run, the shard treats it as a COMMIT */       \
+    X(COMMIT, WRITE)          /* by the server itself: see engine/execute/commit.h */                        \
+    X(DRY_RUN, READ)          /* by the server itself: see engine/execute/commit.h */                        \
+    X(DEAD_LETTERS, READ)                                                                                    \
+    X(REPLAY_DEAD_LETTERS, WRITE)                                                                            \
+    X(PURGE_DEAD_LETTERS, WRITE)                                                                             \
+    X(RUN_JOB, WRITE)                                                                                        \
+    X(UPDATE_JOB, WRITE) /* by the server itself: see engine/records/job_record.h */                         \
+    X(RECORDS, READ)     /* of one partition of a table's stream */                                          \
+    X(TABLES, READ)                                                                                          \
+    X(DESCRIBE, READ)                                                                                        \
+    X(CREATE, SCHEMA)                                                                                        \
+    X(ALTER, SCHEMA)                                                                                         \
+    X(DROP, SCHEMA)                                                                                          \
+    X(REGION_READ, READ) /* these three by the server itself: see region_request.h */                        \
+    X(REGION_WRITE, WRITE)                                                                                   \
+    X(REGION_ALTER, SCHEMA)                                                                                  \
+    X(BACKUPS, READ) /* these two: see recovery.h */                                                         \
+    X(RECOVER, SCHEMA)
 
 enum pl_operation_name {
-#define PL_OPERATION_NAME(name, verb, kind) PL_OP_##name,
+#define PL_OPERATION_NAME(name, kind) PL_OP_##name,
     PL_OPERATION_MAP(PL_OPERATION_NAME)
 #undef PL_OPERATION_NAME
         PL_OP_COUNT
@@ -374,6 +373,48 @@ struct pl_operation {
     struct pl_buf bytes;     /* encoded items of the request and of the reply */
     struct pl_buf key_bytes; /* the encoded key */
 };
+
+/** Operations in their order, linked by `next`. Zeroes are an empty queue. Its owner does the locking. */
+struct pl_operation_queue {
+    struct pl_operation *first, *last;
+};
+
+/** Add the operations from `first` to `last`, which are linked already. `last->next` must be NULL. */
+static inline void pl_operation_queue_append(struct pl_operation_queue *queue, struct pl_operation *first,
+                                             struct pl_operation *last)
+{
+    if (queue->last == NULL)
+        queue->first = first;
+    else
+        queue->last->next = first;
+    queue->last = last;
+}
+
+static inline void pl_operation_queue_push(struct pl_operation_queue *queue, struct pl_operation *op)
+{
+    op->next = NULL;
+    pl_operation_queue_append(queue, op, op);
+}
+
+/** Take the first operation. The queue must not be empty. */
+static inline struct pl_operation *pl_operation_queue_pop(struct pl_operation_queue *queue)
+{
+    struct pl_operation *op = queue->first;
+
+    queue->first = op->next;
+    if (queue->first == NULL)
+        queue->last = NULL;
+    return op;
+}
+
+/** Empty the queue. Returns its first operation, to which the others stay linked, or NULL. */
+static inline struct pl_operation *pl_operation_queue_take_all(struct pl_operation_queue *queue)
+{
+    struct pl_operation *first = queue->first;
+
+    *queue = (struct pl_operation_queue){ 0 };
+    return first;
+}
 
 /** An operation without memory of its own yet, whatever `op` held before. */
 void pl_operation_init(struct pl_operation *op, enum pl_operation_name name);

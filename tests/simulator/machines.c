@@ -789,7 +789,7 @@ void machine_find_entry(const struct machine *machine, const struct pl_operation
 {
     for (const struct pl_batch *batch = pl_shard_oldest_durable(machine->meta.shard); batch != NULL;
          batch = batch->next)
-        for (const struct pl_operation *at = batch->first; at != NULL; at = at->next)
+        for (const struct pl_operation *at = batch->operations.first; at != NULL; at = at->next)
             if (at == op && op->reply.rc == 0 && batch->entry != 0)
                 *out = (struct machine_entry){ batch->entry, batch->term };
 }

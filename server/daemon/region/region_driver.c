@@ -34,7 +34,7 @@ struct pl_region_driver {
     uv_timer_t timer;
     struct pl_region_links links;
     struct pl_link client; /* has no socket. Once it is `closing`, no operation waits for a leader */
-    struct pl_operation *queued, **queued_end;
+    struct pl_operation_queue queued;
     struct pl_region_call *unsent; /* that have failed at once */
     uint32_t pending;              /* operations and calls that are not back */
 };
@@ -158,9 +158,7 @@ static void run(void *state, struct pl_operation *op)
     struct pl_region_driver *driver = state;
 
     driver->pending++;
-    op->next = NULL;
-    *driver->queued_end = op;
-    driver->queued_end = &op->next;
+    pl_operation_queue_push(&driver->queued, op);
     wake(driver);
 }
 
@@ -176,10 +174,8 @@ static void operation_done(void *state, struct pl_operation *op)
 
 static void route_queued(struct pl_region_driver *driver)
 {
-    struct pl_operation *op = driver->queued, *next;
+    struct pl_operation *op = pl_operation_queue_take_all(&driver->queued), *next;
 
-    driver->queued = NULL;
-    driver->queued_end = &driver->queued;
     for (; op != NULL; op = next) {
         next = op->next;
         pl_region_route(driver->loop, op, &driver->client, operation_done, driver);
@@ -403,7 +399,6 @@ int pl_region_driver_new(const struct pl_region_driver_options *options, struct 
         return PL_ENOMEM;
     }
     driver->inbox_end = &driver->inbox;
-    driver->queued_end = &driver->queued;
     pthread_mutex_init(&driver->machine_lock, NULL);
     pthread_mutex_init(&driver->inbox_lock, NULL);
     pl_node_show_regions(options->node, add_stats, driver);

@@ -255,7 +255,7 @@ static bool may_conclude(const struct pl_shard *shard, const struct pl_batch *ba
 {
     if (batch->after > shard->applier->applied.entry)
         return false;
-    return batch->first == NULL || pl_shard_may_answer(shard) ||
+    return batch->operations.first == NULL || pl_shard_may_answer(shard) ||
            pl_group_applicable(shard->group) > batch->after;
 }
 

@@ -59,12 +59,7 @@ void pl_batch_add_change(struct pl_batch *batch, struct pl_bytes copy, uint16_t 
 
 void pl_batch_add_operation(struct pl_batch *batch, struct pl_operation *op)
 {
-    op->next = NULL;
-    if (batch->last == NULL)
-        batch->first = op;
-    else
-        batch->last->next = op;
-    batch->last = op;
+    pl_operation_queue_push(&batch->operations, op);
     batch->operation_count++;
 }
 
@@ -75,7 +70,7 @@ bool pl_batch_is_empty(const struct pl_batch *batch)
 
 void pl_batch_fail_after_lost_lead(struct pl_batch *batch, int rc)
 {
-    for (struct pl_operation *op = batch->first; op != NULL; op = op->next) {
+    for (struct pl_operation *op = batch->operations.first; op != NULL; op = op->next) {
         bool only_validates = (op->name == PL_OP_CALL || op->name == PL_OP_COMMIT) && op->child_count == 0;
         bool changed =
             op->reply.rc == 0 && pl_operation_kind(op->name) != PL_OPERATION_READ && !only_validates;

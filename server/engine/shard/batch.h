@@ -25,7 +25,7 @@ struct pl_batch {
     struct pl_batch_change *changes;
     size_t change_count, change_capacity;
     size_t size_bytes; /* of the changes */
-    struct pl_operation *first, *last;
+    struct pl_operation_queue operations;
     size_t operation_count;
     struct pl_tables *tables; /* the set to be published when applied; NULL: as before. One reference */
     bool must_sync;           /* sync it in every sync mode: it holds a checkpoint's record */

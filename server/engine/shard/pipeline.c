@@ -31,7 +31,7 @@ struct pl_pipeline {
     struct pl_batch *spare;
     uint64_t batch_number; /* the last one given out */
     uint64_t applied_batch;
-    struct pl_operation *finished_first, *finished_last;
+    struct pl_operation_queue finished;
     uint64_t synced_ns; /* when the journal was last completely durable */
     uint64_t active_ns; /* when a tick last found the shard at work */
 
@@ -115,12 +115,7 @@ void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op)
         op->holds--;
         return;
     }
-    op->next = NULL;
-    if (pipeline->finished_last == NULL)
-        pipeline->finished_first = op;
-    else
-        pipeline->finished_last->next = op;
-    pipeline->finished_last = op;
+    pl_operation_queue_push(&pipeline->finished, op);
 }
 
 /* Is there anything that a write just evaluated may have read, and that is not yet applied? */
@@ -433,7 +428,7 @@ int pl_shard_prepare_error(const struct pl_shard *shard)
 
 static void finish_all(struct pl_shard *shard, struct pl_batch *batch)
 {
-    struct pl_operation *op = batch->first;
+    struct pl_operation *op = batch->operations.first;
     const struct pl_tables *tables = batch->tables != NULL ? batch->tables : pl_shard_catalog(shard)->tables;
 
     while (op != NULL) {
@@ -445,7 +440,7 @@ static void finish_all(struct pl_shard *shard, struct pl_batch *batch)
             pl_shard_finish(shard, op);
         op = next;
     }
-    batch->first = batch->last = NULL;
+    batch->operations = (struct pl_operation_queue){ 0 };
 }
 
 void pl_shard_retire_oldest(struct pl_shard *shard)
@@ -465,11 +460,7 @@ void pl_shard_retire_oldest(struct pl_shard *shard)
 
 struct pl_operation *pl_shard_take(struct pl_shard *shard)
 {
-    struct pl_pipeline *pipeline = shard->pipeline;
-    struct pl_operation *first = pipeline->finished_first;
-
-    pipeline->finished_first = pipeline->finished_last = NULL;
-    return first;
+    return pl_operation_queue_take_all(&shard->pipeline->finished);
 }
 
 static void drop_gathering(struct pl_shard *shard)
@@ -513,7 +504,7 @@ void pl_shard_lose_batches(struct pl_shard *shard)
  */
 static void fail_batch(struct pl_shard *shard, struct pl_batch *batch, int rc)
 {
-    for (struct pl_operation *op = batch->first; op != NULL; op = op->next) {
+    for (struct pl_operation *op = batch->operations.first; op != NULL; op = op->next) {
         bool refused = op->reply.rc == PL_ECONDITION || op->reply.rc == PL_ECANCELLED;
 
         if (op->reply.rc != 0 && !refused)
@@ -556,17 +547,18 @@ bool pl_shard_pipeline_is_empty(const struct pl_shard *shard)
     const struct pl_pipeline *pipeline = shard->pipeline;
 
     return pl_batch_is_empty(pipeline->gathering) && pipeline->in_flight == NULL &&
-           pipeline->durable == NULL && pipeline->finished_first == NULL;
+           pipeline->durable == NULL && pipeline->finished.first == NULL;
 }
 
 bool pl_shard_pipeline_has_waiting(const struct pl_shard *shard)
 {
     const struct pl_pipeline *pipeline = shard->pipeline;
 
-    if (pipeline->gathering->first != NULL || pipeline->in_flight != NULL || pipeline->finished_first != NULL)
+    if (pipeline->gathering->operations.first != NULL || pipeline->in_flight != NULL ||
+        pipeline->finished.first != NULL)
         return true;
     for (const struct pl_batch *batch = pipeline->durable; batch != NULL; batch = batch->next)
-        if (batch->first != NULL)
+        if (batch->operations.first != NULL)
             return true;
     return false;
 }

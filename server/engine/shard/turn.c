@@ -20,7 +20,7 @@
 enum { MEMBER_TURN_MS = 5 };
 
 struct pl_turn_queue {
-    struct pl_operation *first, *last;
+    struct pl_operation_queue operations;
     size_t length;
     uint32_t looked_ahead; /* the items of this many operations were prefetched */
 };
@@ -48,12 +48,7 @@ void pl_shard_submit(struct pl_shard *shard, struct pl_operation *first)
         struct pl_operation *op = first;
 
         first = op->next;
-        op->next = NULL;
-        if (queue->last == NULL)
-            queue->first = op;
-        else
-            queue->last->next = op;
-        queue->last = op;
+        pl_operation_queue_push(&queue->operations, op);
         queue->length++;
     }
 }
@@ -61,7 +56,7 @@ void pl_shard_submit(struct pl_shard *shard, struct pl_operation *first)
 /* Operations that will be refused need no room, so they do not have to wait for it. */
 static bool takes_up(struct pl_shard *shard)
 {
-    if (shard->queue->first == NULL)
+    if (shard->queue->operations.first == NULL)
         return false;
     if (pl_shard_check_writable(shard) != 0)
         return true;
@@ -74,14 +69,8 @@ static bool takes_up(struct pl_shard *shard)
 
 static struct pl_operation *pop(struct pl_shard *shard)
 {
-    struct pl_turn_queue *queue = shard->queue;
-    struct pl_operation *op = queue->first;
-
-    queue->first = op->next;
-    if (queue->first == NULL)
-        queue->last = NULL;
-    queue->length--;
-    return op;
+    shard->queue->length--;
+    return pl_operation_queue_pop(&shard->queue->operations);
 }
 
 static void take_up(struct pl_shard *shard, struct pl_operation *op)
@@ -118,7 +107,7 @@ static void look_ahead(struct pl_shard *shard)
     size_t count = 0;
 
     queue->looked_ahead = 0;
-    for (struct pl_operation *op = queue->first;
+    for (struct pl_operation *op = queue->operations.first;
          op != NULL && count < PL_STORE_PREFETCH_MAX && queue->looked_ahead < PL_STORE_PREFETCH_MAX;
          op = op->next, queue->looked_ahead++)
         count = add_keys(op, keys, count);
@@ -150,7 +139,7 @@ bool pl_shard_turn(struct pl_shard *shard)
         queue->looked_ahead--;
         take_up(shard, pop(shard));
     }
-    more = pl_shard_maintain(shard, queue->first != NULL);
+    more = pl_shard_maintain(shard, queue->operations.first != NULL);
     pl_shard_seal(shard);
     if (pl_shard_is_idle(shard))
         pl_shard_drop_view(shard);
@@ -181,11 +170,12 @@ void pl_shard_tick(struct pl_shard *shard)
 
 bool pl_shard_is_idle(const struct pl_shard *shard)
 {
-    return shard->queue->first == NULL && pl_shard_pipeline_is_empty(shard);
+    return shard->queue->operations.first == NULL && pl_shard_pipeline_is_empty(shard);
 }
 
 bool pl_shard_has_waiting(const struct pl_shard *shard)
 {
-    return shard->queue->first != NULL || pl_shard_pipeline_has_waiting(shard) || pl_shard_has_hooks(shard) ||
+    return shard->queue->operations.first != NULL || pl_shard_pipeline_has_waiting(shard) ||
+           pl_shard_has_hooks(shard) ||
            (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }

@@ -6,11 +6,6 @@
 #include <sched.h>
 #include <stdlib.h>
 
-/* Operations of this turn, linked by `next`. */
-struct outgoing {
-    struct pl_operation *first, *last;
-};
-
 struct pl_attachment {
     const struct pl_attachment_source *source;
     struct pl_replica *replica; /* a reference, unless it is the source's */
@@ -18,10 +13,10 @@ struct pl_attachment {
     struct pl_router *router;
     void (*wake)(void *state);
     void *wake_state;
-    struct outgoing to_shard, to_fetcher;
+    struct pl_operation_queue to_shard, to_fetcher;
 
     pthread_mutex_t lock; /* of what comes back */
-    struct pl_operation *returned_first, *returned_last;
+    struct pl_operation_queue returned;
     struct pl_message *messages;
     atomic_uint jobs;   /* reloads and checks under way: there must be none at the end */
     atomic_uint wakers; /* threads that have put something here and are about to tell */
@@ -34,15 +29,11 @@ struct pl_attachment {
 
 /* ---- attachments ------------------------------------------------------------------------------------ */
 
-static void send_later(struct pl_attachment *attachment, struct outgoing *outgoing, struct pl_operation *op)
+static void send_later(struct pl_attachment *attachment, struct pl_operation_queue *outgoing,
+                       struct pl_operation *op)
 {
     op->origin = attachment;
-    op->next = NULL;
-    if (outgoing->last == NULL)
-        outgoing->first = op;
-    else
-        outgoing->last->next = op;
-    outgoing->last = op;
+    pl_operation_queue_push(outgoing, op);
 }
 
 static void router_submit(void *state, uint32_t shard, struct pl_operation *op)
@@ -221,7 +212,7 @@ void pl_attachment_close(struct pl_attachment *attachment)
 {
     if (attachment == NULL)
         return;
-    PL_ASSERT(attachment->returned_first == NULL && attachment->to_shard.first == NULL &&
+    PL_ASSERT(attachment->returned.first == NULL && attachment->to_shard.first == NULL &&
               attachment->to_fetcher.first == NULL);
     PL_ASSERT(atomic_load(&attachment->jobs) == 0 && attachment->watcher.watches == NULL);
     while (atomic_load(&attachment->wakers) > 0)
@@ -251,12 +242,12 @@ struct pl_replica *pl_attachment_replica(struct pl_attachment *attachment)
 
 void pl_attachment_flush(struct pl_attachment *attachment)
 {
-    struct outgoing to_shard, to_fetcher;
+    struct pl_operation_queue to_shard, to_fetcher;
 
     pl_router_flush(attachment->router);
     to_shard = attachment->to_shard;
     to_fetcher = attachment->to_fetcher;
-    attachment->to_shard = attachment->to_fetcher = (struct outgoing){ 0 };
+    attachment->to_shard = attachment->to_fetcher = (struct pl_operation_queue){ 0 };
     if (to_shard.first != NULL)
         pl_driver_submit(attachment->replica->driver, to_shard.first, to_shard.last);
     if (to_fetcher.first != NULL)
@@ -265,7 +256,7 @@ void pl_attachment_flush(struct pl_attachment *attachment)
         return;
     do
         pl_attachment_deliver(attachment);
-    while (attachment->returned_first != NULL); /* a CALL that ran again after a conflict */
+    while (attachment->returned.first != NULL); /* a CALL that ran again after a conflict */
 }
 
 void pl_attachment_tick(struct pl_attachment *attachment)
@@ -281,8 +272,7 @@ void pl_attachment_deliver(struct pl_attachment *attachment)
     struct pl_message *message;
 
     pthread_mutex_lock(&attachment->lock);
-    op = attachment->returned_first;
-    attachment->returned_first = attachment->returned_last = NULL;
+    op = pl_operation_queue_take_all(&attachment->returned);
     message = attachment->messages;
     attachment->messages = NULL;
     pthread_mutex_unlock(&attachment->lock);
@@ -325,12 +315,8 @@ void pl_attachment_return(struct pl_operation *first, struct pl_operation *last)
 
     last->next = NULL;
     pthread_mutex_lock(&attachment->lock);
-    was_empty = attachment->returned_first == NULL && attachment->messages == NULL;
-    if (attachment->returned_last == NULL)
-        attachment->returned_first = first;
-    else
-        attachment->returned_last->next = first;
-    attachment->returned_last = last;
+    was_empty = attachment->returned.first == NULL && attachment->messages == NULL;
+    pl_operation_queue_append(&attachment->returned, first, last);
     if (was_empty)
         unlock_and_wake(attachment);
     else

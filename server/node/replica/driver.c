@@ -55,7 +55,7 @@ struct pl_driver {
 
     pthread_mutex_t lock;      /* of everything below */
     struct pl_sleeper sleeper; /* the shard's thread */
-    struct pl_operation *inbox_first, *inbox_last;
+    struct pl_operation_queue inbox;
     struct pl_driver_job *jobs_first, *jobs_last;
     struct pl_group_message *messages, **messages_end; /* of other members */
     struct commit commit;
@@ -262,7 +262,7 @@ static bool has_busy_worker(const struct pl_driver *driver)
 /* Under the lock. */
 static bool work_waits(const struct pl_driver *driver)
 {
-    return driver->inbox_first != NULL || driver->jobs_first != NULL || driver->sync.done ||
+    return driver->inbox.first != NULL || driver->jobs_first != NULL || driver->sync.done ||
            driver->checkpointer.done || driver->preparer.done;
 }
 
@@ -317,8 +317,7 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
         timed_out = !pl_sleeper_sleep(&driver->sleeper, &driver->lock, &until);
     if (driver->stop)
         pl_shard_stop_background_work(driver->shard);
-    pl_shard_submit(driver->shard, driver->inbox_first);
-    driver->inbox_first = driver->inbox_last = NULL;
+    pl_shard_submit(driver->shard, pl_operation_queue_take_all(&driver->inbox));
     *out = (struct inbox){ .jobs = driver->jobs_first,
                            .messages = driver->messages,
                            .commit = driver->commit,
@@ -664,11 +663,7 @@ void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, stru
         return;
     }
     pthread_mutex_lock(&driver->lock);
-    if (driver->inbox_last == NULL)
-        driver->inbox_first = first;
-    else
-        driver->inbox_last->next = first;
-    driver->inbox_last = last;
+    pl_operation_queue_append(&driver->inbox, first, last);
     pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 

@@ -16,7 +16,7 @@ struct pl_fetcher {
 
     pthread_mutex_t lock; /* of everything below */
     struct pl_sleeper sleeper;
-    struct pl_operation *first, *last;
+    struct pl_operation_queue queue;
     bool stops;
 };
 
@@ -48,10 +48,9 @@ static struct pl_operation *take_all(struct pl_fetcher *fetcher)
     struct pl_operation *first;
 
     pthread_mutex_lock(&fetcher->lock);
-    while (fetcher->first == NULL && !fetcher->stops)
+    while (fetcher->queue.first == NULL && !fetcher->stops)
         pl_sleeper_sleep(&fetcher->sleeper, &fetcher->lock, NULL);
-    first = fetcher->first;
-    fetcher->first = fetcher->last = NULL;
+    first = pl_operation_queue_take_all(&fetcher->queue);
     pthread_mutex_unlock(&fetcher->lock);
     return first;
 }
@@ -111,11 +110,7 @@ void pl_fetcher_stop(struct pl_fetcher *fetcher)
 void pl_fetcher_submit(struct pl_fetcher *fetcher, struct pl_operation *first, struct pl_operation *last)
 {
     pthread_mutex_lock(&fetcher->lock);
-    if (fetcher->last == NULL)
-        fetcher->first = first;
-    else
-        fetcher->last->next = first;
-    fetcher->last = last;
+    pl_operation_queue_append(&fetcher->queue, first, last);
     pl_sleeper_unlock_and_wake(&fetcher->sleeper, &fetcher->lock);
 }
 

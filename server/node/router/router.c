@@ -22,7 +22,7 @@ struct pl_router {
     struct pl_ownership ownership; /* as the snapshot had it at the last look, if `has_ownership` */
     bool has_ownership;
     struct pl_hot_keys *hot_keys;
-    struct pl_operation *deferred_first, *deferred_last; /* GETs, prepared */
+    struct pl_operation_queue deferred; /* GETs, prepared */
     struct pl_parking parking;
     uint32_t generation; /* counts the changes of `replica` */
 };
@@ -49,7 +49,7 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
 {
     int rc;
 
-    PL_ASSERT(router->deferred_first == NULL);
+    PL_ASSERT(router->deferred.first == NULL);
     pl_router_release_snapshot(router);
     pl_snapshot_close(router->read_context.snapshot);
     router->read_context.snapshot = NULL;
@@ -364,12 +364,7 @@ static int describe(struct pl_router *router, struct pl_operation *op)
 
 static bool put_off(struct pl_router *router, struct pl_operation *op)
 {
-    op->next = NULL;
-    if (router->deferred_last == NULL)
-        router->deferred_first = op;
-    else
-        router->deferred_last->next = op;
-    router->deferred_last = op;
+    pl_operation_queue_push(&router->deferred, op);
     return false;
 }
 
@@ -378,12 +373,8 @@ static size_t take_deferred(struct pl_router *router, struct pl_operation *gets[
 {
     size_t count = 0;
 
-    while (router->deferred_first != NULL && count < PL_STORE_PREFETCH_MAX) {
-        gets[count] = router->deferred_first;
-        router->deferred_first = gets[count++]->next;
-    }
-    if (router->deferred_first == NULL)
-        router->deferred_last = NULL;
+    while (router->deferred.first != NULL && count < PL_STORE_PREFETCH_MAX)
+        gets[count++] = pl_operation_queue_pop(&router->deferred);
     return count;
 }
 

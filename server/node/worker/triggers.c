@@ -46,7 +46,7 @@ struct pl_triggers {
     struct pl_snapshot *snapshot; /* for what the group owns; NULL on a single server */
     struct pl_tables *known;      /* the tables that the schedule has learned; NULL: none yet */
     uint64_t term;                /* of the lease then */
-    struct pl_operation *requests_first, *requests_last;
+    struct pl_operation_queue requests;
     bool request_runs; /* only one worker at a time handles dead letters */
 };
 
@@ -250,20 +250,15 @@ static bool learn(struct pl_triggers *triggers)
 /* Under the lock. */
 static bool request_waits(const struct pl_triggers *triggers)
 {
-    return triggers->requests_first != NULL && !triggers->request_runs;
+    return triggers->requests.first != NULL && !triggers->request_runs;
 }
 
 static struct pl_operation *take_request(struct pl_triggers *triggers)
 {
-    struct pl_operation *op = triggers->requests_first;
-
     if (!request_waits(triggers))
         return NULL;
-    triggers->requests_first = op->next;
-    if (triggers->requests_first == NULL)
-        triggers->requests_last = NULL;
     triggers->request_runs = true;
-    return op;
+    return pl_operation_queue_pop(&triggers->requests);
 }
 
 static struct pl_schedule_entry *hold(struct pl_triggers *triggers, uint32_t trigger_id,
@@ -493,15 +488,6 @@ uint64_t pl_triggers_turn(struct pl_triggers *triggers, uint32_t time_ms)
 
 /* ---- the interface ---------------------------------------------------------------------------------- */
 
-static void append_request(struct pl_triggers *triggers, struct pl_operation *op)
-{
-    if (triggers->requests_last == NULL)
-        triggers->requests_first = op;
-    else
-        triggers->requests_last->next = op;
-    triggers->requests_last = op;
-}
-
 /* In a cluster another node can do it. */
 static void refuse_request(const struct pl_triggers *triggers, struct pl_operation *op)
 {
@@ -515,11 +501,10 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
     uint64_t due_ns;
     bool ending;
 
-    op->next = NULL;
     pthread_mutex_lock(&triggers->lock);
     ending = atomic_load(&triggers->pool.stopping);
     if (!ending)
-        append_request(triggers, op);
+        pl_operation_queue_push(&triggers->requests, op);
     wake_at_once(triggers);
     pthread_mutex_unlock(&triggers->lock);
     if (ending)
@@ -579,8 +564,7 @@ static void refuse_requests(struct pl_triggers *triggers)
     struct pl_operation *op;
 
     pthread_mutex_lock(&triggers->lock);
-    op = triggers->requests_first;
-    triggers->requests_first = triggers->requests_last = NULL;
+    op = pl_operation_queue_take_all(&triggers->requests);
     pthread_mutex_unlock(&triggers->lock);
     while (op != NULL) {
         struct pl_operation *next = op->next;
