@@ -39,7 +39,7 @@ if(PL_SANITIZE)
 endif()
 
 set(stories birth alone together schema threads triggers)
-set(image_counts 2000 3000 2500 2500 1000 1000)
+set(image_counts 700 1000 800 800 400 400) # `./dev campaign power-loss` tries more, with fresh seeds
 foreach(story images IN ZIP_LISTS stories image_counts)
   add_test(NAME crash/story_${story} COMMAND engine_powerloss_test $<TARGET_FILE:recorder> ${story} ${images})
   set_tests_properties(crash/story_${story} PROPERTIES LABELS crashes)

@@ -228,9 +228,12 @@ static bool run(const char *self, const char *recorder, const struct story_telli
     struct check check = { .telling = telling, .recorder = recorder, .self = self };
     char root[80], trace[80], image_dir[80];
     char *argv[] = { (char *)self, "work", root, (char *)telling->name, NULL };
-    struct powerloss_options options = {
-        .trace = trace, .root = root, .image_dir = image_dir, .seed = 20261123, .images = images, .only = only
-    };
+    struct powerloss_options options = { .trace = trace,
+                                         .root = root,
+                                         .image_dir = image_dir,
+                                         .seed = test_seed(),
+                                         .images = images,
+                                         .only = only };
     struct powerloss_report report;
     double begun = seconds();
 
