@@ -3,13 +3,13 @@
 
 #include "cli/transfer/backup_reader.h"
 #include "daemon/membership/roster.h"
+#include "model/json/tree.h"
 #include "node/node.h"
 #include "storage/disk/datadir.h"
 #include "storage/journal/journal.h"
 #include "storage/ring/local.h"
 #include "storage/store/store_verifier.h"
 
-#include <cjson/cJSON.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -34,19 +34,14 @@ struct check {
     int contents_rc; /* of the last step */
 };
 
-static void add_number(cJSON *json, const char *name, uint64_t number)
-{
-    cJSON_AddNumberToObject(json, name, (double)number);
-}
-
 static void add_format(cJSON *json, uint64_t format, uint32_t features)
 {
     cJSON *list;
 
-    add_number(json, "format", format);
-    list = features == 0 ? NULL : cJSON_AddArrayToObject(json, "features");
+    pl_json_add_number(json, "format", format);
+    list = features == 0 ? NULL : pl_json_add_array(json, "features");
     for (; list != NULL && features != 0; features &= features - 1)
-        cJSON_AddItemToArray(list, cJSON_CreateString(pl_feature_word(features)));
+        pl_json_add_text(list, NULL, pl_feature_word(features));
 }
 
 /* Damage is counted as a fault. Any other failure ends the check. */
@@ -55,7 +50,7 @@ static int found(struct check *check, cJSON *part, int rc)
     if (rc != PL_ECORRUPT)
         return rc;
     check->faulty = true;
-    cJSON_AddStringToObject(part, "fault", pl_reason_text(check->why, rc));
+    pl_json_add_text(part, "fault", pl_reason_text(check->why, rc));
     return 0;
 }
 
@@ -82,7 +77,7 @@ static int visit(void *arg, const struct pl_journal_record *record)
 
 static int check_journal(struct check *check, const char *dir, cJSON *shard, struct last_checkpoint *last)
 {
-    cJSON *part = cJSON_AddObjectToObject(shard, "journal");
+    cJSON *part = pl_json_add_object(shard, "journal");
     struct pl_journal_extent extent;
     int rc = pl_journal_verify(&check->disk, dir, visit, last, &extent, check->why);
 
@@ -90,10 +85,10 @@ static int check_journal(struct check *check, const char *dir, cJSON *shard, str
         return 0; /* the making of the shard was interrupted: recovery makes it again */
     if (rc != 0)
         return found(check, part, rc);
-    add_number(part, "start", extent.start);
-    add_number(part, "end", extent.end);
-    add_number(part, "records", extent.records);
-    add_number(part, "torn_bytes", extent.torn_bytes);
+    pl_json_add_number(part, "start", extent.start);
+    pl_json_add_number(part, "end", extent.end);
+    pl_json_add_number(part, "records", extent.records);
+    pl_json_add_number(part, "torn_bytes", extent.torn_bytes);
     return 0;
 }
 
@@ -108,36 +103,32 @@ static int check_pages(struct check *check, const char *path, cJSON *shard,
 
     if (!last->is_there)
         return 0;
-    part = cJSON_AddObjectToObject(shard, "store");
+    part = pl_json_add_object(shard, "store");
     rc = pl_store_verify_file(&check->disk, path, &last->facts, &report, check->why);
     if (rc == PL_ENOTFOUND)
         rc =
             pl_reason_set(check->why, PL_ECORRUPT, "the store %s is missing, but its journal is there", path);
     if (rc != 0)
         return found(check, part, rc);
-    add_number(part, "pages", report.page_count);
-    add_number(part, "branch_pages", report.branch_pages);
-    add_number(part, "leaf_pages", report.leaf_pages);
-    add_number(part, "overflow_pages", report.overflow_pages);
-    add_number(part, "free_pages", report.free_pages);
-    add_number(part, "lost_pages", report.lost_pages);
-    add_number(part, "entries", report.entry_count);
-    add_number(part, "value_bytes", report.value_bytes);
+    pl_json_add_number(part, "pages", report.page_count);
+    pl_json_add_number(part, "branch_pages", report.branch_pages);
+    pl_json_add_number(part, "leaf_pages", report.leaf_pages);
+    pl_json_add_number(part, "overflow_pages", report.overflow_pages);
+    pl_json_add_number(part, "free_pages", report.free_pages);
+    pl_json_add_number(part, "lost_pages", report.lost_pages);
+    pl_json_add_number(part, "entries", report.entry_count);
+    pl_json_add_number(part, "value_bytes", report.value_bytes);
     return 0;
 }
 
 static int check_shard(struct check *check, const struct pl_datadir *dir, uint32_t number, cJSON *shards)
 {
     struct last_checkpoint last = { .why = check->why };
-    cJSON *shard = cJSON_CreateObject();
+    cJSON *shard = pl_json_add_object(shards, NULL);
     int rc;
 
-    if (!cJSON_AddItemToArray(shards, shard)) {
-        cJSON_Delete(shard);
-        return PL_ENOMEM;
-    }
     if (check->has_groups)
-        add_number(shard, "group", number);
+        pl_json_add_number(shard, "group", number);
     rc = check_journal(check, pl_datadir_journal_path(dir, number), shard, &last);
     if (rc == 0 && !check->faulty)
         rc = check_pages(check, pl_datadir_store_path(dir, number), shard, &last);
@@ -203,8 +194,8 @@ static int check_files(struct check *check)
         return found(check, check->json, rc);
     check->member = pl_datadir_facts(dir)->node != 0;
     add_format(check->json, pl_datadir_facts(dir)->format, pl_datadir_features(dir));
-    add_number(check->json, "partitions", pl_datadir_facts(dir)->partition_count);
-    shards = cJSON_AddArrayToObject(check->json, "shards");
+    pl_json_add_number(check->json, "partitions", pl_datadir_facts(dir)->partition_count);
+    shards = pl_json_add_array(check->json, "shards");
     rc = shards == NULL ? PL_ENOMEM : found(check, check->json, list_shards(dir, &list, check->why));
     check->has_groups = list.has_groups;
     for (uint32_t i = 0; rc == 0 && i < list.count && !check->faulty; i++)
@@ -223,16 +214,15 @@ static void take_report(void *state, int rc, struct pl_bytes report)
     check->contents_rc = rc;
     if (rc != 0)
         return;
-    contents = cJSON_ParseWithLength(report.data, report.len);
-    if (contents == NULL || !cJSON_AddItemToObject(check->json, "contents", contents)) {
-        cJSON_Delete(contents);
+    contents = pl_json_add(check->json, "contents", cJSON_ParseWithLength(report.data, report.len));
+    if (contents == NULL) {
         check->contents_rc = PL_ENOMEM;
         return;
     }
-    if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(contents, "ok")))
+    if (cJSON_IsTrue(pl_json_get(contents, "ok")))
         return;
     check->faulty = true;
-    contents = cJSON_GetArrayItem(cJSON_GetObjectItemCaseSensitive(contents, "faults"), 0);
+    contents = cJSON_GetArrayItem(pl_json_get(contents, "faults"), 0);
     pl_reason_set(check->why, PL_ECORRUPT, "%s",
                   cJSON_IsString(contents) ? contents->valuestring : "what is stored does not agree");
 }
@@ -253,12 +243,12 @@ static int look_inside(struct check *check, struct pl_node *node)
 static int look_at_member(struct check *check, struct pl_node *node)
 {
     struct pl_node_standing standing = pl_node_standing(node);
-    cJSON *part = cJSON_AddObjectToObject(check->json, "member");
+    cJSON *part = pl_json_add_object(check->json, "member");
     int rc;
 
-    cJSON_AddStringToObject(part, "node", pl_node_facts(node)->name);
-    cJSON_AddBoolToObject(part, "whole", standing.whole);
-    add_number(part, "applied", standing.applied_entry);
+    pl_json_add_text(part, "node", pl_node_facts(node)->name);
+    pl_json_add_bool(part, "whole", standing.whole);
+    pl_json_add_number(part, "applied", standing.applied_entry);
     rc = standing.whole || check->has_groups ? look_inside(check, node) : 0;
     return rc == PL_ENOTLEADER ? 0 : rc;
 }
@@ -287,7 +277,7 @@ static int check_contents(struct check *check)
 
 static int check_backup(struct check *check)
 {
-    cJSON *part = cJSON_AddObjectToObject(check->json, "backup");
+    cJSON *part = pl_json_add_object(check->json, "backup");
     struct pl_backup_reader reader;
     int rc = pl_backup_reader_open(&reader, check->path, check->why);
 
@@ -295,31 +285,16 @@ static int check_backup(struct check *check)
         rc = pl_backup_reader_verify(&reader, check->why);
     if (rc == 0) {
         add_format(part, reader.manifest.format, reader.manifest.features);
-        add_number(part, "at_ms", reader.manifest.at_ms);
-        add_number(part, "tables", reader.manifest.table_count);
-        add_number(part, "items", reader.item_count);
-        cJSON_AddBoolToObject(part, "modules", reader.modules.len > 1); /* an empty set has one byte */
+        pl_json_add_number(part, "at_ms", reader.manifest.at_ms);
+        pl_json_add_number(part, "tables", reader.manifest.table_count);
+        pl_json_add_number(part, "items", reader.item_count);
+        pl_json_add_bool(part, "modules", reader.modules.len > 1); /* an empty set has one byte */
     }
     pl_backup_reader_close(&reader);
     return found(check, part, rc == PL_ENOTFOUND ? PL_ECORRUPT : rc); /* a missing file is damage too */
 }
 
 /* ---- the whole check -------------------------------------------------------------------------------- */
-
-static int write_report(struct check *check, struct pl_buf *report)
-{
-    char *text = NULL;
-    int rc = PL_ENOMEM;
-
-    if (cJSON_AddBoolToObject(check->json, "ok", !check->faulty) != NULL)
-        text = cJSON_PrintUnformatted(check->json);
-    if (text != NULL) {
-        pl_buf_append_bytes(report, pl_str(text));
-        rc = pl_buf_status(report);
-    }
-    cJSON_free(text);
-    return rc;
-}
 
 /*
  * True for a directory that cannot be written to: a backup or a snapshot on a read-only mount, or files
@@ -328,6 +303,12 @@ static int write_report(struct check *check, struct pl_buf *report)
 static bool takes_no_writes(const char *path)
 {
     return access(path, W_OK) != 0 && (errno == EROFS || errno == EACCES);
+}
+
+static int write_report(struct check *check, struct pl_buf *report)
+{
+    pl_json_add_bool(check->json, "ok", !check->faulty);
+    return pl_json_print(check->json, report);
 }
 
 int pl_check_directory(const char *data_path, struct pl_buf *report, struct pl_reason *why)

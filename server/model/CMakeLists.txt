@@ -49,6 +49,7 @@ add_library(pl_model STATIC
   json/json.c
   json/plain.c
   json/read.c
+  json/tree.c
   json/typed.c
   json/write.c
   partiql/condition.c

@@ -58,11 +58,6 @@ int pl_definition_expected(const struct pl_definition_reader *l, const struct pl
                                                        : "null");
 }
 
-const cJSON *pl_definition_field(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 bool pl_definition_is_object(const cJSON *json)
 {
     return cJSON_IsObject(json) || (cJSON_IsArray(json) && json->child == NULL);
@@ -126,7 +121,7 @@ int pl_definition_take_integer(const struct pl_definition_reader *l, const struc
                                const cJSON *object, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     struct pl_definition_place at = { .outer = outer, .name = name };
-    const cJSON *json = pl_definition_field(object, name);
+    const cJSON *json = pl_json_get(object, name);
     char what[80];
 
     if (json == NULL)

@@ -107,11 +107,11 @@ int pl_definition_take_keys(const struct pl_definition_reader *l, const struct p
 {
     struct pl_definition_place partition = { .outer = outer, .name = "partition_key" };
     struct pl_definition_place sort_key = { .outer = outer, .name = "sort_key" };
-    const cJSON *json = pl_definition_field(object, "sort_key");
+    const cJSON *json = pl_json_get(object, "sort_key");
     int rc = 0;
 
     if (keys->partition_count == 0)
-        rc = take_key_attributes(l, &partition, pl_definition_field(object, "partition_key"), count_max,
+        rc = take_key_attributes(l, &partition, pl_json_get(object, "partition_key"), count_max,
                                  keys->partition, &keys->partition_count);
     if (rc == 0 && json != NULL)
         rc = take_key_attributes(l, &sort_key, json, count_max, keys->sort, &keys->sort_count);
@@ -128,7 +128,7 @@ int pl_definition_take_throughput(const struct pl_definition_reader *l,
 {
     static const char *const known[] = { "read", "write", NULL };
     struct pl_definition_place at = { .outer = outer, .name = "throughput" };
-    const cJSON *json = pl_definition_field(object, "throughput");
+    const cJSON *json = pl_json_get(object, "throughput");
     int64_t read_units = 0, write_units = 0;
     int rc;
 
@@ -185,7 +185,7 @@ static int take_projection(const struct pl_definition_reader *l, const struct pl
                            const cJSON *object, struct pl_index *index)
 {
     struct pl_definition_place at = { .outer = outer, .name = "project" };
-    const cJSON *json = pl_definition_field(object, "project");
+    const cJSON *json = pl_json_get(object, "project");
 
     if (json == NULL || (cJSON_IsString(json) && strcmp(json->valuestring, "all") == 0)) {
         index->projection = PL_PROJECT_ALL;
@@ -224,7 +224,7 @@ static int take_local_keys(const struct pl_definition_reader *l, const struct pl
     struct pl_definition_place sort_key = { .outer = at, .name = "sort_key" };
     struct pl_definition_place throughput = { .outer = at, .name = "throughput" };
 
-    if (pl_definition_field(json, "sort_key") == NULL)
+    if (pl_json_get(json, "sort_key") == NULL)
         return pl_definition_wrong(
             l, &sort_key,
             "expected a sort key, because an index without partition_key is local; a global "
@@ -233,7 +233,7 @@ static int take_local_keys(const struct pl_definition_reader *l, const struct pl
         return pl_definition_wrong(
             l, at,
             "a local index needs a table with a sort key; with its own partition_key it would be global");
-    if (pl_definition_field(json, "throughput") != NULL)
+    if (pl_json_get(json, "throughput") != NULL)
         return pl_definition_wrong(l, &throughput, "a local index shares the throughput of its table");
     index->keys = l->table->keys;
     index->keys.sort_count = 0;
@@ -277,8 +277,8 @@ static int take_index(const struct pl_definition_reader *l, const struct pl_defi
     if (rc != 0)
         return rc;
     index->state = PL_INDEX_ACTIVE;
-    rc = pl_definition_field(json, "partition_key") != NULL ? take_global_keys(l, at, json, index)
-                                                            : take_local_keys(l, at, json, index);
+    rc = pl_json_get(json, "partition_key") != NULL ? take_global_keys(l, at, json, index)
+                                                    : take_local_keys(l, at, json, index);
     if (rc == 0)
         rc = take_projection(l, at, json, index);
     return rc != 0 ? rc : take_version(l, at, json, index);

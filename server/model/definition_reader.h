@@ -2,9 +2,8 @@
 #ifndef PL_MODEL_DEFINITION_READER_H
 #define PL_MODEL_DEFINITION_READER_H
 
+#include "model/json/tree.h"
 #include "model/table.h"
-
-#include <cjson/cJSON.h>
 
 /**
  * What the files share that read a table's definition from JSON. engine/script/routine.c reads a job's fields with it.
@@ -36,9 +35,6 @@ int pl_definition_wrong(const struct pl_definition_reader *l, const struct pl_de
 /** PL_EINVALID: "expected `what`, found" and a short form of `found`, which may be NULL. */
 int pl_definition_expected(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                            const char *what, const cJSON *found);
-
-/** The member `name` of `object`, or NULL. */
-const cJSON *pl_definition_field(const cJSON *object, const char *name);
 
 /** An empty list is also an object: an empty Lua table may mean either. */
 bool pl_definition_is_object(const cJSON *json);

@@ -49,12 +49,12 @@ static int take_events(const struct pl_definition_reader *l, const struct pl_def
 static int take_max_age(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                         const cJSON *json, struct pl_trigger *trigger)
 {
-    const char *name = pl_definition_field(json, "max_age") != NULL ? "max_age" : "max_age_s";
+    const char *name = pl_json_get(json, "max_age") != NULL ? "max_age" : "max_age_s";
     struct pl_definition_place here = { .outer = at, .name = name };
     int64_t max_age_s = -1;
     int rc;
 
-    if (pl_definition_field(json, "max_age") != NULL && pl_definition_field(json, "max_age_s") != NULL)
+    if (pl_json_get(json, "max_age") != NULL && pl_json_get(json, "max_age_s") != NULL)
         return pl_definition_wrong(l, &here, "this is max_age_s under another name: give one of them");
     rc = pl_definition_take_integer(l, at, json, name, -1, 604800, &max_age_s);
     if (rc != 0)
@@ -94,24 +94,24 @@ static int take_trigger_settings(const struct pl_definition_reader *l, const str
 static int take_function(const struct pl_definition_reader *l, const struct pl_definition_place *at,
                          const cJSON *json, struct pl_trigger *trigger)
 {
-    bool deliver = pl_definition_field(json, "deliver") != NULL;
+    bool deliver = pl_json_get(json, "deliver") != NULL;
     struct pl_definition_place function = { .outer = at, .name = deliver ? "deliver" : "run" },
                                atomic = { .outer = at, .name = "atomic" };
-    int rc = pl_definition_take_bool(l, &atomic, pl_definition_field(json, "atomic"), &trigger->atomic);
+    int rc = pl_definition_take_bool(l, &atomic, pl_json_get(json, "atomic"), &trigger->atomic);
 
     if (rc != 0)
         return rc;
-    if (deliver && pl_definition_field(json, "run") != NULL)
+    if (deliver && pl_json_get(json, "run") != NULL)
         return pl_definition_wrong(l, &function, "a trigger has either run or deliver, not both");
     if (deliver && trigger->atomic)
         return pl_definition_wrong(l, &atomic, "only run can be atomic; deliver runs at least once");
-    if (deliver && (pl_definition_field(json, "batch") != NULL || trigger->batch_window_ms != 0))
+    if (deliver && (pl_json_get(json, "batch") != NULL || trigger->batch_window_ms != 0))
         return pl_definition_wrong(l, &function,
                                    "it gets one record at a time: remove batch and batch_window_ms");
     if (deliver)
         trigger->batch = 1;
     trigger->deliver = deliver;
-    return pl_definition_check_function(l, &function, pl_definition_field(json, function.name));
+    return pl_definition_check_function(l, &function, pl_json_get(json, function.name));
 }
 
 /* Whose writes it gets, and where it runs. */
@@ -120,7 +120,7 @@ static int take_regions(const struct pl_definition_reader *l, const struct pl_de
 {
     struct pl_definition_place from_at = { .outer = at, .name = "from" },
                                region_at = { .outer = at, .name = "region" };
-    const cJSON *from = pl_definition_field(json, "from"), *region = pl_definition_field(json, "region");
+    const cJSON *from = pl_json_get(json, "from"), *region = pl_json_get(json, "region");
     bool is_listed = l->table->region_count == 0;
     int rc;
 
@@ -160,18 +160,18 @@ static int take_trigger(const struct pl_definition_reader *l, const struct pl_de
     if (rc == 0)
         rc = pl_definition_take_text(l, at, json->string, PL_TABLE_NAME_MAX, &trigger->name);
     if (rc == 0)
-        rc = take_events(l, at, pl_definition_field(json, "on"), trigger);
+        rc = take_events(l, at, pl_json_get(json, "on"), trigger);
     if (rc == 0)
         rc = take_trigger_settings(l, at, json, trigger);
     if (rc == 0)
-        rc = pl_definition_take_bool(l, &paused, pl_definition_field(json, "paused"), &trigger->paused);
+        rc = pl_definition_take_bool(l, &paused, pl_json_get(json, "paused"), &trigger->paused);
     if (rc == 0)
         rc = take_regions(l, at, json, trigger);
     if (rc == 0)
         rc = take_function(l, at, json, trigger);
-    if (rc == 0 && pl_definition_field(json, "filter") != NULL) {
+    if (rc == 0 && pl_json_get(json, "filter") != NULL) {
         trigger->has_filter = true;
-        rc = pl_definition_check_function(l, &filter, pl_definition_field(json, "filter"));
+        rc = pl_definition_check_function(l, &filter, pl_json_get(json, "filter"));
     }
     return rc;
 }

@@ -1,34 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/enforcement.h"
 
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 static const char rate[] = "throughput", notes[] = "dynamodb", enforced[] = "enforced";
-
-static cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
 
 static bool is_marked(const cJSON *noted)
 {
-    const cJSON *mark = member(noted, rate);
+    const cJSON *mark = pl_json_get(noted, rate);
 
     return cJSON_IsString(mark) && strcmp(mark->valuestring, enforced) == 0;
-}
-
-static const cJSON *noted_of_index(const cJSON *noted, struct pl_bytes name)
-{
-    const cJSON *at;
-
-    cJSON_ArrayForEach(at, member(noted, "indexes"))
-    {
-        if (pl_bytes_equal(pl_str(at->string), name))
-            return at;
-    }
-    return NULL;
 }
 
 int pl_enforcement_read(struct pl_table *table)
@@ -45,7 +28,8 @@ int pl_enforcement_read(struct pl_table *table)
         return PL_ENOMEM; /* it is sound JSON, so only memory can be missing */
     table->throughput.described = !is_marked(noted);
     for (uint32_t i = 0; i < table->index_count; i++)
-        table->indexes[i].throughput.described = !is_marked(noted_of_index(noted, table->indexes[i].name));
+        table->indexes[i].throughput.described =
+            !is_marked(pl_json_find(pl_json_get(noted, "indexes"), table->indexes[i].name));
     cJSON_Delete(noted);
     return 0;
 }
@@ -54,7 +38,7 @@ int pl_enforcement_read(struct pl_table *table)
 
 static cJSON *object_in(cJSON *object, const char *name)
 {
-    cJSON *inner = member(object, name);
+    cJSON *inner = pl_json_get(object, name);
 
     return inner != NULL ? inner : cJSON_AddObjectToObject(object, name);
 }
@@ -71,11 +55,11 @@ static int mark_all(cJSON *definition, const cJSON *rates)
     const cJSON *index;
     int rc = 0;
 
-    if (cJSON_IsObject(member(rates, rate)))
+    if (cJSON_IsObject(pl_json_get(rates, rate)))
         rc = mark(object_in(definition, notes));
-    cJSON_ArrayForEach(index, member(rates, "indexes"))
+    cJSON_ArrayForEach(index, pl_json_get(rates, "indexes"))
     {
-        if (rc == 0 && cJSON_IsObject(member(index, rate)))
+        if (rc == 0 && cJSON_IsObject(pl_json_get(index, rate)))
             rc = mark(object_in(object_in(object_in(definition, notes), "indexes"), index->string));
     }
     return rc;
@@ -83,7 +67,7 @@ static int mark_all(cJSON *definition, const cJSON *rates)
 
 int pl_enforcement_patch(cJSON *definition, const cJSON *patch)
 {
-    bool is_noted = member(definition, notes) != NULL, notes_come = member(patch, notes) != NULL;
+    bool is_noted = pl_json_get(definition, notes) != NULL, notes_come = pl_json_get(patch, notes) != NULL;
 
     if (is_noted == notes_come)
         return 0;
@@ -92,17 +76,17 @@ int pl_enforcement_patch(cJSON *definition, const cJSON *patch)
 
 static void forget_without(const cJSON *rated, cJSON *noted)
 {
-    if (member(rated, rate) == NULL)
+    if (pl_json_get(rated, rate) == NULL)
         cJSON_DeleteItemFromObjectCaseSensitive(noted, rate);
 }
 
 void pl_enforcement_forget(cJSON *definition)
 {
-    cJSON *noted = member(definition, notes), *index;
+    cJSON *noted = pl_json_get(definition, notes), *index;
 
     forget_without(definition, noted);
-    cJSON_ArrayForEach(index, member(noted, "indexes"))
+    cJSON_ArrayForEach(index, pl_json_get(noted, "indexes"))
     {
-        forget_without(member(member(definition, "indexes"), index->string), index);
+        forget_without(pl_json_get(pl_json_get(definition, "indexes"), index->string), index);
     }
 }

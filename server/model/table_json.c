@@ -84,7 +84,7 @@ static int take_ttl(const struct pl_definition_reader *l, const cJSON *json)
 
 static int take_recovery_days(const struct pl_definition_reader *l, const cJSON *definition)
 {
-    bool is_off = cJSON_IsFalse(pl_definition_field(definition, "recovery_days"));
+    bool is_off = cJSON_IsFalse(pl_json_get(definition, "recovery_days"));
     int64_t days = 0;
     int rc = 0;
 
@@ -169,32 +169,32 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
 
     rc = pl_definition_check_fields(l, NULL, json, field_names);
     if (rc == 0)
-        rc = take_name(l, pl_definition_field(json, "table"));
+        rc = take_name(l, pl_json_get(json, "table"));
     if (rc == 0)
         rc = pl_definition_take_keys(l, NULL, json, 1, &table->keys);
     if (rc == 0)
-        rc = take_ttl(l, pl_definition_field(json, "ttl"));
+        rc = take_ttl(l, pl_json_get(json, "ttl"));
     if (rc == 0)
-        rc = take_stream(l, pl_definition_field(json, "stream"));
+        rc = take_stream(l, pl_json_get(json, "stream"));
     if (rc == 0)
         rc = pl_definition_take_throughput(l, NULL, json, &table->throughput);
     if (rc == 0)
-        rc = pl_definition_take_bool(l, &protection, pl_definition_field(json, "deletion_protection"),
+        rc = pl_definition_take_bool(l, &protection, pl_json_get(json, "deletion_protection"),
                                      &table->deletion_protection);
     if (rc == 0)
         rc = take_recovery_days(l, json);
     if (rc == 0)
-        rc = pl_definition_take_indexes(l, pl_definition_field(json, "indexes"));
+        rc = pl_definition_take_indexes(l, pl_json_get(json, "indexes"));
     if (rc == 0)
-        rc = take_before_write(l, pl_definition_field(json, "before_write"));
+        rc = take_before_write(l, pl_json_get(json, "before_write"));
     if (rc == 0)
-        rc = take_conditions(l, pl_definition_field(json, "conditions"));
+        rc = take_conditions(l, pl_json_get(json, "conditions"));
     if (rc == 0)
-        rc = take_regions(l, pl_definition_field(json, "regions"));
+        rc = take_regions(l, pl_json_get(json, "regions"));
     if (rc == 0)
-        rc = pl_definition_take_triggers(l, pl_definition_field(json, "triggers"));
+        rc = pl_definition_take_triggers(l, pl_json_get(json, "triggers"));
     if (rc == 0)
-        rc = take_dynamodb(l, pl_definition_field(json, "dynamodb"));
+        rc = take_dynamodb(l, pl_json_get(json, "dynamodb"));
     return rc;
 }
 

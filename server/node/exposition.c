@@ -3,12 +3,12 @@
 
 #include "base/prometheus.h"
 #include "engine/records/ownership.h"
+#include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 
-#include <cjson/cJSON.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -78,16 +78,11 @@ static void add_values(struct exposition *e, struct pl_metric_values values)
         add_sample(e, i, values.of[i]);
 }
 
-static const cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 /* STATS leaves out a flag that is false. */
 static void add_object(struct exposition *e, enum pl_metric_scope scope, const cJSON *object)
 {
     for (int i = 0; object != NULL && i < PL_METRIC_TOTAL; i++) {
-        const cJSON *value = pl_metrics[i].scope == scope ? member(object, pl_metrics[i].field) : NULL;
+        const cJSON *value = pl_metrics[i].scope == scope ? pl_json_get(object, pl_metrics[i].field) : NULL;
 
         if (pl_metrics[i].scope == scope && pl_metrics[i].kind == PL_METRIC_FLAG)
             add_sample(e, i, cJSON_IsTrue(value));
@@ -176,8 +171,8 @@ static void add_contents(struct exposition *e, const struct owned *owned, struct
     if (sum_spans(owned, table, &sum) != 0)
         e->has_failed = true;
     add_object(e, PL_METRIC_OF_TABLE, sum.json);
-    add_each(e, PL_METRIC_OF_INDEX, "index", member(sum.json, "indexes"));
-    add_each(e, PL_METRIC_OF_TRIGGER, "trigger", member(sum.json, "triggers"));
+    add_each(e, PL_METRIC_OF_INDEX, "index", pl_json_get(sum.json, "indexes"));
+    add_each(e, PL_METRIC_OF_TRIGGER, "trigger", pl_json_get(sum.json, "triggers"));
     pl_metrics_sum_deinit(&sum);
 }
 
@@ -187,12 +182,12 @@ static void add_throughput(struct exposition *e, const struct owned *owned, stru
     const cJSON *index;
 
     e->has_failed = e->has_failed || json == NULL;
-    add_each(e, PL_METRIC_OF_THROUGHPUT, "access", member(json, "throughput"));
-    cJSON_ArrayForEach(index, member(json, "indexes"))
+    add_each(e, PL_METRIC_OF_THROUGHPUT, "access", pl_json_get(json, "throughput"));
+    cJSON_ArrayForEach(index, pl_json_get(json, "indexes"))
     {
         size_t before = add_label(e, "index", pl_str(index->string));
 
-        add_each(e, PL_METRIC_OF_THROUGHPUT, "access", member(index, "throughput"));
+        add_each(e, PL_METRIC_OF_THROUGHPUT, "access", pl_json_get(index, "throughput"));
         e->labels.len = before;
     }
     cJSON_Delete(json);
@@ -209,7 +204,7 @@ static void add_regions(struct exposition *e, const struct owned *owned, struct 
     if (json == NULL || e->node->add_regions(e->node->regions_state, table, json) != 0)
         e->has_failed = true;
     add_each(e, PL_METRIC_OF_REGION, "from",
-             member(json, "regions")); /* `region` is often a label of the target */
+             pl_json_get(json, "regions")); /* `region` is often a label of the target */
     cJSON_Delete(json);
 }
 
@@ -264,7 +259,8 @@ static void add_jobs(struct exposition *e, struct pl_host *meta)
 
     if (json == NULL || pl_tasks_stats(meta->tasks, json) != 0)
         e->has_failed = true;
-    add_each(e, PL_METRIC_OF_JOB, "name", member(json, "jobs")); /* the label `job` is Prometheus's own */
+    add_each(e, PL_METRIC_OF_JOB, "name",
+             pl_json_get(json, "jobs")); /* the label `job` is Prometheus's own */
     cJSON_Delete(json);
 }
 
@@ -274,7 +270,7 @@ static void add_procedures(struct exposition *e)
 
     if (json == NULL || pl_procedures_stats(&e->node->procedure_counts, json) != 0)
         e->has_failed = true;
-    add_object(e, PL_METRIC_OF_PROCEDURE, member(json, "procedures"));
+    add_object(e, PL_METRIC_OF_PROCEDURE, pl_json_get(json, "procedures"));
     cJSON_Delete(json);
 }
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stats.h"
 
+#include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 #include "node/stream/feed.h"
 
-#include <cjson/cJSON.h>
 #include <math.h>
 
 /* ---- the node ----------------------------------------------------------------------------------------- */
@@ -30,11 +30,11 @@ static void add_metric(cJSON *json, const struct pl_metric *metric, double value
     if (isnan(value))
         return;
     if (pl_metric_words(metric) != NULL)
-        cJSON_AddStringToObject(json, metric->field, pl_metric_words(metric)[(int)value]);
+        pl_json_add_text(json, metric->field, pl_metric_words(metric)[(int)value]);
     else if (metric->kind == PL_METRIC_FLAG)
-        cJSON_AddBoolToObject(json, metric->field, value != 0);
+        pl_json_add_bool(json, metric->field, value != 0);
     else
-        cJSON_AddNumberToObject(json, metric->field, isinf(value) ? -1 : value);
+        pl_json_add_number(json, metric->field, isinf(value) ? -1 : value);
 }
 
 static void add_metrics(cJSON *json, struct pl_node *node)
@@ -69,38 +69,17 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
 
 /* ---- a table ------------------------------------------------------------------------------------------ */
 
-/* A list of JSON objects. Without memory, later ones are left out. */
-struct list {
-    cJSON *json;
-    bool whole;
-};
-
+/* Add one of the last errors of the table's functions since the start. Without any, there is no list. */
 static void show_failure(void *state, const struct pl_script_failure *failure)
 {
-    struct list *list = state;
-    cJSON *at = cJSON_CreateObject();
+    cJSON *list = pl_json_get(state, "errors");
+    cJSON *at = pl_json_add_object(list != NULL ? list : pl_json_add_array(state, "errors"), NULL);
 
-    list->whole = list->whole && at != NULL && cJSON_AddItemToArray(list->json, at) &&
-                  cJSON_AddStringToObject(at, "function", failure->function) != NULL &&
-                  cJSON_AddStringToObject(at, "event", failure->event) != NULL &&
-                  cJSON_AddNumberToObject(at, "times", (double)failure->count) != NULL &&
-                  cJSON_AddNumberToObject(at, "last_at", (double)failure->last_ms / 1000) != NULL &&
-                  cJSON_AddStringToObject(at, "error", failure->sentence) != NULL;
-}
-
-/* Add the last errors of the table's functions since the start. Nothing is added when there were none. */
-static int add_errors(cJSON *json, struct pl_node *node, struct pl_bytes table)
-{
-    struct list list = { .json = cJSON_CreateArray(), .whole = true };
-
-    if (list.json == NULL)
-        return PL_ENOMEM;
-    pl_script_log_failures(node->script_log, table, show_failure, &list);
-    if (cJSON_GetArraySize(list.json) > 0)
-        cJSON_AddItemToObject(json, "errors", list.json);
-    else
-        cJSON_Delete(list.json);
-    return list.whole ? 0 : PL_ENOMEM;
+    pl_json_add_text(at, "function", failure->function);
+    pl_json_add_text(at, "event", failure->event);
+    pl_json_add_number(at, "times", failure->count);
+    pl_json_add_number(at, "last_at", (double)failure->last_ms / 1000);
+    pl_json_add_text(at, "error", failure->sentence);
 }
 
 /* NULL: there is no memory for a snapshot, and the lag is left out. */
@@ -135,26 +114,13 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
         if (rc == 0 && table->global != NULL && node->add_regions != NULL)
             rc = node->add_regions(node->regions_state, table, json);
         if (rc == 0)
-            rc = add_errors(json, node, name);
+            pl_script_log_failures(node->script_log, name, show_failure, json);
     }
     pl_tables_unref(tables);
     return rc;
 }
 
 /* ---- the reply ---------------------------------------------------------------------------------------- */
-
-/* Frees `json`. */
-static void print(cJSON *json, int rc, struct pl_buf *out)
-{
-    char *text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
-
-    if (text != NULL)
-        pl_buf_append_bytes(out, pl_str(text));
-    else
-        out->failed = true;
-    cJSON_free(text);
-    cJSON_Delete(json);
-}
 
 void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struct pl_buf *out)
 {
@@ -168,7 +134,9 @@ void pl_node_stats(struct pl_attachment *attachment, struct pl_bytes name, struc
         rc = add_table_stats(
             json, attachment, replica->owner, name,
             (struct pl_span){ 0, (uint16_t)(pl_attachment_node(attachment)->partition_count - 1) });
-    print(json, rc, out);
+    if (rc != 0)
+        pl_json_fail(json);
+    pl_json_print_and_delete(json, out);
 }
 
 int pl_node_metrics_part(struct pl_attachment *attachment, struct pl_bytes name, struct pl_span span,

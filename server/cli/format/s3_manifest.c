@@ -3,14 +3,14 @@
 
 #include "base/timestamp.h"
 #include "cli/format/cancel.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <nettle/base64.h>
 #include <nettle/md5.h>
 
 bool pl_manifest_count(const cJSON *object, const char *name, uint64_t *out)
 {
-    const cJSON *number = cJSON_GetObjectItemCaseSensitive(object, name);
+    const cJSON *number = pl_json_get(object, name);
 
     if (!cJSON_IsNumber(number) || number->valuedouble < 0 || number->valuedouble > 0x1p53)
         return false;
@@ -18,24 +18,17 @@ bool pl_manifest_count(const cJSON *object, const char *name, uint64_t *out)
     return (double)*out == number->valuedouble;
 }
 
-static const char *text_or(const cJSON *object, const char *name, const char *fallback)
-{
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-
-    return text != NULL ? text : fallback;
-}
-
 int pl_s3_summary_parse(struct pl_bytes text, struct pl_s3_summary *out, struct pl_reason *why)
 {
     cJSON *json = cJSON_ParseWithLength(text.data, text.len);
-    const char *format = text_or(json, "outputFormat", ""),
-               *type = text_or(json, "exportType", "FULL_EXPORT");
+    const char *format = pl_json_get_text(json, "outputFormat", ""),
+               *type = pl_json_get_text(json, "exportType", "FULL_EXPORT");
     int rc = 0;
 
     out->period.is_incremental = strcmp(type, "INCREMENTAL_EXPORT") == 0;
-    out->period.from_ms = pl_timestamp_parse(text_or(json, "exportFromTime", ""));
-    out->period.to_ms =
-        pl_timestamp_parse(text_or(json, out->period.is_incremental ? "exportToTime" : "exportTime", ""));
+    out->period.from_ms = pl_timestamp_parse(pl_json_get_text(json, "exportFromTime", ""));
+    out->period.to_ms = pl_timestamp_parse(
+        pl_json_get_text(json, out->period.is_incremental ? "exportToTime" : "exportTime", ""));
     if (strcmp(format, "ION") == 0)
         rc = pl_reason_set(
             why, PL_EINVALID,
@@ -53,7 +46,8 @@ int pl_s3_summary_parse(struct pl_bytes text, struct pl_s3_summary *out, struct 
 int pl_s3_part_parse(struct pl_bytes line, struct pl_s3_part *out, struct pl_reason *why)
 {
     cJSON *json = cJSON_ParseWithLength(line.data, line.len);
-    const char *key = text_or(json, "dataFileS3Key", ""), *md5 = text_or(json, "md5Checksum", "");
+    const char *key = pl_json_get_text(json, "dataFileS3Key", ""),
+               *md5 = pl_json_get_text(json, "md5Checksum", "");
     const char *slash = strrchr(key, '/'), *name = slash != NULL ? slash + 1 : key;
     bool valid = name[0] != '\0' && strlen(name) < sizeof out->name && strlen(md5) == sizeof out->md5 - 1 &&
                  pl_manifest_count(json, "itemCount", &out->item_count);

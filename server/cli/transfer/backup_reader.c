@@ -7,11 +7,11 @@
 #include "cli/transfer/progress.h"
 #include "engine/shard/backup.h"
 #include "model/base64.h"
+#include "model/json/tree.h"
 #include "storage/disk/backup_block.h"
 #include "storage/disk/datadir.h"
 #include "storage/raft/state_transfer.h"
 
-#include <cjson/cJSON.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -30,14 +30,14 @@ static int parse_tables(const cJSON *list, struct pl_backup_manifest *manifest)
         return PL_ENOMEM;
     for (const cJSON *json = list->child; json != NULL; json = json->next) {
         struct pl_backup_table *table = &manifest->tables[manifest->table_count++];
-        const cJSON *definition = cJSON_GetObjectItemCaseSensitive(json, "definition");
+        const cJSON *definition = pl_json_get(json, "definition");
         int rc =
             definition == NULL ? PL_ECORRUPT : pl_table_from_json(definition, true, &table->definition, NULL);
 
         if (rc != 0 || !pl_manifest_count(json, "id", &table->id) ||
             !pl_manifest_count(json, "items", &table->item_count))
             return rc == PL_ENOMEM ? rc : PL_ECORRUPT;
-        manifest->needs_modules |= cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "has_module"));
+        manifest->needs_modules |= cJSON_IsTrue(pl_json_get(json, "has_module"));
         manifest->item_count += table->item_count;
     }
     return 0;
@@ -67,7 +67,7 @@ static int parse_format(const cJSON *json, struct pl_backup_manifest *out, struc
     if (out->format == PL_BACKUP_FORMAT)
         return 0;
     if (out->format == PL_BACKUP_FORMAT_FEATURES)
-        return parse_features(cJSON_GetObjectItemCaseSensitive(json, "features"), &out->features, why);
+        return parse_features(pl_json_get(json, "features"), &out->features, why);
     return pl_reason_set(why, PL_EFORMAT,
                          "the backup has format %" PRIu64
                          ", and this version reads format %d or %d: use a newer Perilune",
@@ -80,9 +80,9 @@ static int parse_contents(const cJSON *json, struct pl_backup_manifest *out)
         !pl_manifest_count(json, "partitions", &out->partition_count) ||
         __builtin_popcountll(out->partition_count) != 1 || out->partition_count > PL_DATADIR_PARTITIONS_MAX)
         return PL_ECORRUPT;
-    out->rebuilds_indexes = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "rebuilds_indexes"));
-    out->is_mixed = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "mixed"));
-    return parse_tables(cJSON_GetObjectItemCaseSensitive(json, "tables"), out);
+    out->rebuilds_indexes = cJSON_IsTrue(pl_json_get(json, "rebuilds_indexes"));
+    out->is_mixed = cJSON_IsTrue(pl_json_get(json, "mixed"));
+    return parse_tables(pl_json_get(json, "tables"), out);
 }
 
 int pl_backup_manifest_parse(struct pl_bytes text, struct pl_backup_manifest *out, struct pl_reason *why)

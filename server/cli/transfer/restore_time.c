@@ -2,8 +2,8 @@
 #include "base/timestamp.h"
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -110,20 +110,6 @@ struct target {
     uint64_t item_count;
 };
 
-static bool has_text(const cJSON *object, const char *member, const char *text)
-{
-    const char *found = cJSON_GetStringValue(cJSON_GetObjectItem(object, member));
-
-    return found != NULL && strcmp(found, text) == 0;
-}
-
-static int64_t number_in(const cJSON *object, const char *member)
-{
-    const cJSON *number = cJSON_GetObjectItem(object, member);
-
-    return cJSON_IsNumber(number) ? (int64_t)number->valuedouble : 0;
-}
-
 static int describe(const struct pl_transfer *transfer, struct pl_database *db, struct target *out,
                     struct pl_reason *why)
 {
@@ -137,13 +123,13 @@ static int describe(const struct pl_transfer *transfer, struct pl_database *db, 
     description = cJSON_ParseWithLength(reply.text.data, reply.text.len);
     if (description == NULL)
         return PL_ENOMEM;
-    origin = cJSON_GetObjectItem(description, "restored_from");
-    out->at_ms = number_in(origin, "at_ms");
-    out->is_of_source = has_text(origin, "table", transfer->table);
+    origin = pl_json_get(description, "restored_from");
+    out->at_ms = (int64_t)pl_json_get_number(origin, "at_ms", 0);
+    out->is_of_source = strcmp(pl_json_get_text(origin, "table", ""), transfer->table) == 0;
     out->is_requested =
         out->is_of_source && (transfer->at_ms == PL_TRANSFER_LATEST || transfer->at_ms == out->at_ms);
-    out->is_restoring = has_text(description, "state", "restoring");
-    out->item_count = (uint64_t)number_in(description, "items");
+    out->is_restoring = strcmp(pl_json_get_text(description, "state", ""), "restoring") == 0;
+    out->item_count = (uint64_t)pl_json_get_number(description, "items", 0);
     cJSON_Delete(description);
     return 0;
 }

@@ -3,8 +3,8 @@
 
 #include "daemon/cache/internal.h"
 #include "model/json/json.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -152,18 +152,13 @@ static bool read_integer(const cJSON *json, uint64_t max, uint64_t *out)
     return true;
 }
 
-static const cJSON *member(const cJSON *json, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(json, name);
-}
-
 /* An alteration may rebuild a local index, whose entries bring no invalidations. So another version counts as another table. */
 static bool confirm(struct watched *watched, const cJSON *table)
 {
-    const cJSON *ids = member(table, "ids");
+    const cJSON *ids = pl_json_get(table, "ids");
     uint64_t version, id;
 
-    if (!cJSON_IsArray(ids) || !read_integer(member(table, "version"), 1ULL << 53, &version))
+    if (!cJSON_IsArray(ids) || !read_integer(pl_json_get(table, "version"), 1ULL << 53, &version))
         return false;
     if (watched->version == 0)
         watched->version = 1 + version;
@@ -179,7 +174,7 @@ static void check_tables(struct pl_cache_watch *watch, const cJSON *tables, uint
     pthread_mutex_lock(&watch->lock);
     for (struct watched *watched = watch->watched; watched != NULL; watched = watched->next) {
         if (watched->serial > serial || watched->refuted_ns != 0 ||
-            confirm(watched, member(tables, watched->name)))
+            confirm(watched, pl_json_get(tables, watched->name)))
             continue;
         watched->refuted_ns = now_ns;
         pl_leases_set_serial(watch->leases, watched->id, PL_LEASES_REFUTED);
@@ -334,18 +329,18 @@ static bool read_hex(const cJSON *json, size_t len_max, const char **out)
 
 static bool read_reply(struct pl_cache_watch *watch, const cJSON *json, struct reply *out)
 {
-    const char *scopes = cJSON_GetStringValue(member(json, "invalidations"));
+    const char *scopes = cJSON_GetStringValue(pl_json_get(json, "invalidations"));
 
-    *out = (struct reply){ .leads = member(json, "leads"),
-                           .tables = member(json, "tables"),
-                           .has_more = !cJSON_IsFalse(member(json, "more")),
-                           .has_gap = !cJSON_IsFalse(member(json, "gap")) };
+    *out = (struct reply){ .leads = pl_json_get(json, "leads"),
+                           .tables = pl_json_get(json, "tables"),
+                           .has_more = !cJSON_IsFalse(pl_json_get(json, "more")),
+                           .has_gap = !cJSON_IsFalse(pl_json_get(json, "gap")) };
     pl_buf_clear(&watch->scopes);
-    return read_hex(member(json, "database"), DATABASE_ID_MAX, &out->database) &&
-           read_hex(member(json, "position"), PL_WATCH_POSITION_MAX, &out->position) &&
-           read_hex(member(json, "catalog"), PL_WATCH_CATALOG_MAX, &out->catalog) &&
-           read_integer(member(json, "term"), 1ULL << 53, &out->term) &&
-           read_integer(member(json, "partitions"), PL_LEASES_PARTITIONS_MAX, &out->partition_count) &&
+    return read_hex(pl_json_get(json, "database"), DATABASE_ID_MAX, &out->database) &&
+           read_hex(pl_json_get(json, "position"), PL_WATCH_POSITION_MAX, &out->position) &&
+           read_hex(pl_json_get(json, "catalog"), PL_WATCH_CATALOG_MAX, &out->catalog) &&
+           read_integer(pl_json_get(json, "term"), 1ULL << 53, &out->term) &&
+           read_integer(pl_json_get(json, "partitions"), PL_LEASES_PARTITIONS_MAX, &out->partition_count) &&
            __builtin_popcountll(out->partition_count) == 1 && cJSON_IsArray(out->leads) && scopes != NULL &&
            pl_base64_read(pl_str(scopes), &watch->scopes) && watch->scopes.len % sizeof(struct pl_scope) == 0;
 }

@@ -2,6 +2,7 @@
 #include "engine/script/routine.h"
 
 #include "model/definition_reader.h"
+#include "model/json/tree.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,7 @@ const char *pl_routine_field(enum pl_routine_kind kind)
 
 static bool is_function(const cJSON *value)
 {
-    return cJSON_GetObjectItemCaseSensitive(value, "$function") != NULL;
+    return pl_json_get(value, "$function") != NULL;
 }
 
 /* Such a name needs no quotes in Lua, in the line protocol or in PartiQL. */
@@ -41,14 +42,14 @@ static int read_job_options(const cJSON *job, struct pl_routine *out, struct pl_
     if (rc == 0)
         rc = pl_definition_take_integer(&reader, &at, job, "retries", 0, JOB_RETRIES_MAX, &retries);
     if (rc == 0)
-        rc = pl_definition_take_bool(&reader, &paused, pl_definition_field(job, "paused"), &out->paused);
+        rc = pl_definition_take_bool(&reader, &paused, pl_json_get(job, "paused"), &out->paused);
     out->retries = (uint32_t)retries;
     return rc;
 }
 
 static int read_job_region(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
-    const cJSON *region = cJSON_GetObjectItemCaseSensitive(job, "region");
+    const cJSON *region = pl_json_get(job, "region");
 
     if (region == NULL)
         return 0;
@@ -61,14 +62,14 @@ static int read_job_region(const cJSON *job, struct pl_routine *out, struct pl_r
 
 static int read_job(const cJSON *job, struct pl_routine *out, struct pl_reason *why)
 {
-    const cJSON *cron = cJSON_GetObjectItemCaseSensitive(job, "cron");
+    const cJSON *cron = pl_json_get(job, "cron");
     struct pl_reason problem;
 
     if (!cJSON_IsObject(job) || is_function(job))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s: expected a table with cron and run", job->string);
     if (read_job_options(job, out, why) != 0 || read_job_region(job, out, why) != 0)
         return PL_EINVALID;
-    if (!is_function(cJSON_GetObjectItemCaseSensitive(job, "run")))
+    if (!is_function(pl_json_get(job, "run")))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s.run: expected a function", job->string);
     if (cron == NULL || !cJSON_IsString(cron))
         return pl_reason_set(why, PL_EINVALID, "jobs.%s.cron: expected a schedule such as \"0 3 * * *\"",
@@ -100,7 +101,7 @@ static int take_kind(cJSON *definition, enum pl_routine_kind kind, struct pl_rou
                      struct pl_reason *why)
 {
     const char *field = pl_routine_field(kind);
-    const cJSON *named = cJSON_GetObjectItemCaseSensitive(definition, field);
+    const cJSON *named = pl_json_get(definition, field);
     struct pl_routine *all;
     int rc = 0;
 

@@ -2,16 +2,10 @@
 #include "node/backup/snapshot_sum.h"
 
 #include "model/base64.h"
+#include "model/json/tree.h"
 #include "storage/disk/backup_block.h"
 
-#include <cjson/cJSON.h>
-
 enum { FAULTS_MAX = 100 };
-
-static cJSON *member(const cJSON *json, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(json, name);
-}
 
 static cJSON *parse(struct pl_bytes text)
 {
@@ -21,15 +15,10 @@ static cJSON *parse(struct pl_bytes text)
 /* Unless `rc` is a failure, `json` replaces `sum`. Frees both trees. */
 static int conclude(int rc, cJSON *json, cJSON *part, struct pl_buf *sum)
 {
-    char *text = rc == 0 ? cJSON_PrintUnformatted(json) : NULL;
-
-    if (text != NULL) {
+    if (rc == 0) {
         pl_buf_clear(sum);
-        pl_buf_append_bytes(sum, pl_str(text));
+        rc = pl_json_print(json, sum);
     }
-    if (rc == 0)
-        rc = text == NULL ? PL_ENOMEM : pl_buf_status(sum);
-    cJSON_free(text);
     cJSON_Delete(json);
     cJSON_Delete(part);
     return rc;
@@ -37,7 +26,7 @@ static int conclude(int rc, cJSON *json, cJSON *part, struct pl_buf *sum)
 
 static int add_number(cJSON *sum, const cJSON *part, const char *name)
 {
-    cJSON *to = member(sum, name), *from = member(part, name);
+    cJSON *to = pl_json_get(sum, name), *from = pl_json_get(part, name);
 
     if (!cJSON_IsNumber(to) || !cJSON_IsNumber(from))
         return PL_EIO;
@@ -56,8 +45,9 @@ static int add_tables(const cJSON *sum, const cJSON *part)
         return PL_EIO;
     for (cJSON *to = sum->child, *from = part->child; to != NULL && from != NULL && rc == 0;
          to = to->next, from = from->next)
-        rc = cJSON_Compare(member(to, "id"), member(from, "id"), true) ? add_number(to, from, "items")
-                                                                       : PL_EIO;
+        rc = cJSON_Compare(pl_json_get(to, "id"), pl_json_get(from, "id"), true)
+                 ? add_number(to, from, "items")
+                 : PL_EIO;
     return rc;
 }
 
@@ -71,7 +61,7 @@ int pl_snapshot_sum_manifest(struct pl_buf *sum, struct pl_bytes manifest)
     }
     json = parse(pl_buf_view(sum));
     part = parse(manifest);
-    return conclude(add_tables(member(json, "tables"), member(part, "tables")), json, part, sum);
+    return conclude(add_tables(pl_json_get(json, "tables"), pl_json_get(part, "tables")), json, part, sum);
 }
 
 /* ---- reports ------------------------------------------------------------------------------------------ */
@@ -111,7 +101,7 @@ static bool is_u32(const cJSON *json)
 /* Equal catalogs list their indexes in the same order. */
 static int add_index_sums(cJSON *sum, cJSON *part)
 {
-    cJSON *to = member(sum, "index_sums"), *from = member(part, "index_sums");
+    cJSON *to = pl_json_get(sum, "index_sums"), *from = pl_json_get(part, "index_sums");
 
     if (to == NULL || from == NULL)
         return to != NULL ? PL_EIO : from == NULL ? 0 : move_member(sum, part, "index_sums");
@@ -127,20 +117,21 @@ static int add_index_sums(cJSON *sum, cJSON *part)
 /* Each group counts all tables, so that number is not summed. */
 static int add_report(cJSON *sum, uint16_t group, cJSON *part)
 {
-    cJSON *ok = member(sum, "ok"), *tables = member(sum, "tables");
-    int rc = ok == NULL || tables == NULL ? PL_EIO
-                                          : add_faults(member(sum, "faults"), group, member(part, "faults"));
+    cJSON *ok = pl_json_get(sum, "ok"), *tables = pl_json_get(sum, "tables");
+    int rc = ok == NULL || tables == NULL
+                 ? PL_EIO
+                 : add_faults(pl_json_get(sum, "faults"), group, pl_json_get(part, "faults"));
 
     if (rc != 0)
         return rc;
-    if (!cJSON_IsTrue(member(part, "ok")))
+    if (!cJSON_IsTrue(pl_json_get(part, "ok")))
         ok->type = cJSON_False;
-    if (cJSON_GetNumberValue(member(part, "tables")) > tables->valuedouble)
-        cJSON_SetNumberHelper(tables, cJSON_GetNumberValue(member(part, "tables")));
+    if (cJSON_GetNumberValue(pl_json_get(part, "tables")) > tables->valuedouble)
+        cJSON_SetNumberHelper(tables, cJSON_GetNumberValue(pl_json_get(part, "tables")));
     for (const cJSON *each = sum->child; each != NULL && rc == 0; each = each->next)
         if (cJSON_IsNumber(each) && each != tables)
             rc = add_number(sum, part, each->string);
-    if (rc == 0 && member(part, "skipped") != NULL && member(sum, "skipped") == NULL)
+    if (rc == 0 && pl_json_get(part, "skipped") != NULL && pl_json_get(sum, "skipped") == NULL)
         rc = move_member(sum, part, "skipped");
     return rc != 0 ? rc : add_index_sums(sum, part);
 }
@@ -157,10 +148,10 @@ int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes r
 
 static int add_difference(cJSON *report, const char *index, uint32_t partition)
 {
-    cJSON *count = member(report, "fault_count"), *faults = member(report, "faults");
+    cJSON *count = pl_json_get(report, "fault_count"), *faults = pl_json_get(report, "faults");
     struct pl_reason fault;
 
-    member(report, "ok")->type = cJSON_False;
+    pl_json_get(report, "ok")->type = cJSON_False;
     cJSON_SetNumberHelper(count, count->valuedouble + 1);
     pl_reason_set(&fault, 0, "%s: the entries in partition %u differ from their items", index, partition);
     if (cJSON_GetArraySize(faults) >= FAULTS_MAX)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/router/metrics_sum.h"
 
+#include "model/json/tree.h"
 #include "node/router/table_stats.h"
-
-#include <cjson/cJSON.h>
 
 enum scope { OF_RUN = 1, OF_GROUP = 2, OF_NODE = 4 };
 enum merge { SUM, LARGEST, SMALLEST };
@@ -42,11 +41,6 @@ static struct rule rule_of(const char *name)
     return (struct rule){ .scope = OF_RUN };
 }
 
-static cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 /* ---- parts -------------------------------------------------------------------------------------------- */
 
 /* An item's key travels as a string of JSON, because a parser would round its numbers. */
@@ -59,21 +53,10 @@ static void retype_keys(cJSON *json, int from, int to)
             retype_keys(child, from, to);
 }
 
-static int print(const cJSON *json, struct pl_buf *out)
-{
-    char *text = cJSON_PrintUnformatted(json);
-
-    if (text == NULL)
-        return PL_ENOMEM;
-    pl_buf_append_bytes(out, pl_str(text));
-    cJSON_free(text);
-    return pl_buf_status(out);
-}
-
 int pl_metrics_write_part(cJSON *json, uint16_t node, struct pl_buf *out)
 {
     retype_keys(json, cJSON_Raw, cJSON_String);
-    return cJSON_AddNumberToObject(json, "node", node) == NULL ? PL_ENOMEM : print(json, out);
+    return cJSON_AddNumberToObject(json, "node", node) == NULL ? PL_ENOMEM : pl_json_print(json, out);
 }
 
 /* ---- merging: what the sum lacks is moved there from the part ------------------------------------------ */
@@ -83,7 +66,8 @@ static void merge_objects(cJSON *to, cJSON *from, unsigned scopes);
 /* An error's text begins with its file and line, as in "orders.lua:12:". The rest may differ each time. */
 static bool has_same_text(const cJSON *a, const cJSON *b, const char *name)
 {
-    const char *x = cJSON_GetStringValue(member(a, name)), *y = cJSON_GetStringValue(member(b, name));
+    const char *x = cJSON_GetStringValue(pl_json_get(a, name)),
+               *y = cJSON_GetStringValue(pl_json_get(b, name));
     const char *line = x != NULL && strcmp(name, "error") == 0 ? strstr(x, ".lua:") : NULL;
 
     if (x == NULL || y == NULL)
@@ -142,7 +126,7 @@ static void merge_objects(cJSON *to, cJSON *from, unsigned scopes)
 
     for (cJSON *value = from->child, *next; value != NULL; value = next) {
         struct rule rule = rule_of(has_rules ? value->string : "");
-        cJSON *same = member(to, value->string);
+        cJSON *same = pl_json_get(to, value->string);
 
         next = value->next;
         if ((scopes & rule.scope) == 0)
@@ -203,7 +187,7 @@ static void shorten(cJSON *list, int count)
 /* The weight of a hot key has the name of its list. */
 static double weight_of(const cJSON *list, const cJSON *entry)
 {
-    return cJSON_GetNumberValue(member(entry, list->string));
+    return cJSON_GetNumberValue(pl_json_get(entry, list->string));
 }
 
 /* Move the heaviest of those that are not sorted yet to the end, until all have been moved. */
@@ -222,9 +206,9 @@ static void sort_hot_keys(cJSON *list)
 
 static void shorten_lists(cJSON *keyspace)
 {
-    sort_hot_keys(member(member(keyspace, "hot_keys"), "requests"));
-    sort_hot_keys(member(member(keyspace, "hot_keys"), "capacity"));
-    shorten(member(member(keyspace, "left_out"), "first"), PL_LEFT_OUT_SHOWN);
+    sort_hot_keys(pl_json_get(pl_json_get(keyspace, "hot_keys"), "requests"));
+    sort_hot_keys(pl_json_get(pl_json_get(keyspace, "hot_keys"), "capacity"));
+    shorten(pl_json_get(pl_json_get(keyspace, "left_out"), "first"), PL_LEFT_OUT_SHOWN);
 }
 
 int pl_metrics_sum_write(struct pl_metrics_sum *sum, bool is_incomplete, struct pl_buf *out)
@@ -236,9 +220,9 @@ int pl_metrics_sum_write(struct pl_metrics_sum *sum, bool is_incomplete, struct 
     if (sum->json == NULL || (is_incomplete && cJSON_AddTrueToObject(sum->json, "counts_incomplete") == NULL))
         return PL_ENOMEM;
     shorten_lists(sum->json);
-    cJSON_ArrayForEach(index, member(sum->json, "indexes")) shorten_lists(index);
+    cJSON_ArrayForEach(index, pl_json_get(sum->json, "indexes")) shorten_lists(index);
     retype_keys(sum->json, cJSON_String, cJSON_Raw);
-    return print(sum->json, out);
+    return pl_json_print(sum->json, out);
 }
 
 void pl_metrics_sum_deinit(struct pl_metrics_sum *sum)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/jobs.h"
 
+#include "model/json/tree.h"
 #include "node/task/job.h"
 
-#include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -293,34 +293,30 @@ static void run_work(struct pl_task_work *work, struct pl_trigger_context *conte
 
 /* ---- metrics ---------------------------------------------------------------------------------------- */
 
-static bool add_number(cJSON *json, const char *name, int64_t value)
-{
-    return cJSON_AddNumberToObject(json, name, (double)value) != NULL;
-}
-
-static bool add_stats(const struct pl_job_entry *entry, uint64_t term, cJSON *json)
+static void add_stats(const struct pl_job_entry *entry, uint64_t term, cJSON *json)
 {
     bool has_next =
         entry->planned && entry->planned_term == term && !entry->busy && entry->next_ms != INT64_MAX;
 
-    return json != NULL && add_number(json, "runs", (int64_t)entry->runs) &&
-           add_number(json, "failures", (int64_t)entry->failures) &&
-           cJSON_AddBoolToObject(json, "running", entry->busy) != NULL &&
-           (!has_next || add_number(json, "next_at", entry->next_ms / MS_PER_S)) &&
-           (entry->runs == 0 || add_number(json, "last_due", entry->last_due_s)) &&
-           (entry->last_error.text[0] == '\0' ||
-            cJSON_AddStringToObject(json, "last_error", entry->last_error.text) != NULL);
+    pl_json_add_number(json, "runs", entry->runs);
+    pl_json_add_number(json, "failures", entry->failures);
+    pl_json_add_bool(json, "running", entry->busy);
+    if (has_next)
+        pl_json_add_number(json, "next_at", (double)(entry->next_ms / MS_PER_S));
+    if (entry->runs > 0)
+        pl_json_add_number(json, "last_due", entry->last_due_s);
+    if (entry->last_error.text[0] != '\0')
+        pl_json_add_text(json, "last_error", entry->last_error.text);
 }
 
 int pl_jobs_stats(struct pl_jobs *jobs, uint64_t term, cJSON *json)
 {
-    bool complete = true;
     cJSON *all;
 
     pthread_mutex_lock(&jobs->lock);
-    all = jobs->first == NULL ? NULL : cJSON_AddObjectToObject(json, "jobs");
-    for (const struct pl_job_entry *entry = jobs->first; entry != NULL && complete; entry = entry->next)
-        complete = all != NULL && add_stats(entry, term, cJSON_AddObjectToObject(all, entry->name));
+    all = jobs->first == NULL ? NULL : pl_json_add_object(json, "jobs");
+    for (const struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next)
+        add_stats(entry, term, pl_json_add_object(all, entry->name));
     pthread_mutex_unlock(&jobs->lock);
-    return complete ? 0 : PL_ENOMEM;
+    return pl_json_status(json);
 }

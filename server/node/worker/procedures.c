@@ -2,9 +2,9 @@
 #include "node/worker/procedures.h"
 
 #include "base/deadline.h"
+#include "model/json/tree.h"
 #include "node/procedure/call.h"
 
-#include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -258,13 +258,13 @@ bool pl_procedures_call(struct pl_procedures *procedures, struct pl_operation *o
 int pl_procedures_stats(const struct pl_procedure_counts *counts, cJSON *json)
 {
     uint64_t calls = atomic_load(&counts->calls);
+    cJSON *at;
 
     if (calls == 0)
         return 0;
-    json = cJSON_AddObjectToObject(json, "procedures");
-    if (cJSON_AddNumberToObject(json, "calls", (double)calls) == NULL ||
-        cJSON_AddNumberToObject(json, "conflicts", (double)atomic_load(&counts->conflicts)) == NULL ||
-        cJSON_AddNumberToObject(json, "failures", (double)atomic_load(&counts->failures)) == NULL)
-        return PL_ENOMEM;
-    return 0;
+    at = pl_json_add_object(json, "procedures");
+    pl_json_add_number(at, "calls", calls);
+    pl_json_add_number(at, "conflicts", atomic_load(&counts->conflicts));
+    pl_json_add_number(at, "failures", atomic_load(&counts->failures));
+    return pl_json_status(at);
 }

@@ -2,10 +2,10 @@
 #include "node/worker/triggers.h"
 
 #include "base/deadline.h"
+#include "model/json/tree.h"
 #include "node/stream/dead_letters.h"
 #include "node/stream/feed.h"
 
-#include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -638,25 +638,20 @@ static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
     return rc;
 }
 
-static bool add(cJSON *json, const char *name, uint64_t value)
-{
-    return cJSON_AddNumberToObject(json, name, (double)value) != NULL;
-}
-
-static bool add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source, struct pl_span span,
+static void add_lag(struct pl_triggers *triggers, const struct pl_trigger_source *source, struct pl_span span,
                     struct pl_snapshot *snapshot, cJSON *json)
 {
     struct pl_lag lag = { .records_max = LAG_RECORDS_MAX };
     int64_t now_ms = pl_clock_wall_ms(&triggers->pool.options.clock);
 
     if (snapshot == NULL || find_lag(triggers, snapshot, source, span, &lag) != 0)
-        return true; /* the figures that are known are added */
-    return add(json, "lag_records", lag.records) &&
-           add(json, "lag_ms",
-               lag.oldest_ms == 0 || lag.oldest_ms > now_ms ? 0 : (uint64_t)(now_ms - lag.oldest_ms));
+        return; /* the figures that are known are added */
+    pl_json_add_number(json, "lag_records", lag.records);
+    pl_json_add_number(json, "lag_ms",
+                       lag.oldest_ms == 0 || lag.oldest_ms > now_ms ? 0 : (uint64_t)(now_ms - lag.oldest_ms));
 }
 
-static bool add_work(struct pl_triggers *triggers, const struct pl_trigger_source *source,
+static void add_work(struct pl_triggers *triggers, const struct pl_trigger_source *source,
                      struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
 {
     struct pl_schedule_report report = { 0 }; /* of a trigger that was declared a moment ago */
@@ -664,34 +659,32 @@ static bool add_work(struct pl_triggers *triggers, const struct pl_trigger_sourc
     pthread_mutex_lock(&triggers->lock);
     (void)pl_schedule_report(triggers->schedule, source->trigger.id, &report);
     pthread_mutex_unlock(&triggers->lock);
-    return add(json, "runs", report.runs) && add(json, "records", report.records) &&
-           add(json, "failures", report.failures) && add(json, "waiting", report.waiting) &&
-           add(json, "trimmed", report.trimmed) && add(json, "conflicts", report.conflicts) &&
-           add(json, "autocommit_runs", report.autocommit_runs) &&
-           add_lag(triggers, source, span, snapshot, json);
+    pl_json_add_number(json, "runs", report.runs);
+    pl_json_add_number(json, "records", report.records);
+    pl_json_add_number(json, "failures", report.failures);
+    pl_json_add_number(json, "waiting", report.waiting);
+    pl_json_add_number(json, "trimmed", report.trimmed);
+    pl_json_add_number(json, "conflicts", report.conflicts);
+    pl_json_add_number(json, "autocommit_runs", report.autocommit_runs);
+    add_lag(triggers, source, span, snapshot, json);
 }
 
 int pl_triggers_stats(struct pl_triggers *triggers, struct pl_table *table, struct pl_counters *counters,
                       struct pl_span span, struct pl_snapshot *snapshot, cJSON *json)
 {
-    cJSON *all = table->trigger_count == 0 ? NULL : cJSON_AddObjectToObject(json, "triggers");
+    cJSON *all = table->trigger_count == 0 ? NULL : pl_json_add_object(json, "triggers");
 
-    if (all == NULL)
-        return table->trigger_count == 0 ? 0 : PL_ENOMEM;
     for (uint32_t i = 0; i < table->trigger_count; i++) {
         struct pl_trigger_source source = { .table = table, .trigger = table->triggers[i] };
-        char name[PL_TABLE_NAME_MAX + 1];
-        cJSON *at;
+        cJSON *at = pl_json_add_named_object(all, source.trigger.name);
 
         if (triggers != NULL)
             source = pl_trigger_source_of(table, &table->triggers[i], triggers->pool.options.settings);
-        snprintf(name, sizeof name, "%.*s", (int)source.trigger.name.len, source.trigger.name.data);
-        at = cJSON_AddObjectToObject(all, name);
-        if (at == NULL || (source.trigger.paused && cJSON_AddTrueToObject(at, "paused") == NULL) ||
-            !add(at, "dead_letters",
-                 (uint64_t)pl_counters_sum(counters, source.trigger.id, span.first, span.last).items) ||
-            (triggers != NULL && !add_work(triggers, &source, span, snapshot, at)))
-            return PL_ENOMEM;
+        pl_json_add_if_true(at, "paused", source.trigger.paused);
+        pl_json_add_number(at, "dead_letters",
+                           pl_counters_sum(counters, source.trigger.id, span.first, span.last).items);
+        if (triggers != NULL)
+            add_work(triggers, &source, span, snapshot, at);
     }
-    return 0;
+    return pl_json_status(json);
 }

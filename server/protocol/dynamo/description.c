@@ -2,11 +2,11 @@
 #include "protocol/dynamo/description.h"
 
 #include "model/json/json.h"
+#include "model/json/tree.h"
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/replicas.h"
 #include "protocol/dynamo/stream_names.h"
 
-#include <cjson/cJSON.h>
 #include <time.h>
 
 /* What is written about, while it is written. */
@@ -102,14 +102,7 @@ static void write_table_arn(const struct description *d, const char *member, str
 
 static const cJSON *note(const struct description *d, const char *name)
 {
-    return cJSON_GetObjectItemCaseSensitive(d->metadata, name);
-}
-
-static int64_t number_in(const cJSON *object, const char *name, int64_t otherwise)
-{
-    const cJSON *number = cJSON_GetObjectItemCaseSensitive(object, name);
-
-    return cJSON_IsNumber(number) ? (int64_t)number->valuedouble : otherwise;
+    return pl_json_get(d->metadata, name);
 }
 
 /* ---- keys ------------------------------------------------------------------------------------------- */
@@ -177,7 +170,7 @@ static void write_attribute_definitions(const struct description *d)
 static void write_change_time(struct pl_buf *out, const cJSON *metadata, const char *noted,
                               const char *member)
 {
-    int64_t ms = number_in(metadata, noted, 0);
+    int64_t ms = (int64_t)pl_json_get_number(metadata, noted, 0);
 
     if (ms == 0)
         return;
@@ -189,7 +182,7 @@ static void write_change_time(struct pl_buf *out, const cJSON *metadata, const c
 static void write_throughput(struct pl_buf *out, const cJSON *metadata, struct pl_throughput throughput)
 {
     if (throughput.provisioned)
-        throughput.read_units = (uint64_t)number_in(metadata, "read", (int64_t)throughput.read_units);
+        throughput.read_units = (uint64_t)pl_json_get_number(metadata, "read", (double)throughput.read_units);
     pl_buf_append_bytes(out, pl_str(",\"ProvisionedThroughput\":{"));
     write_change_time(out, metadata, "increase_ms", "LastIncreaseDateTime");
     write_change_time(out, metadata, "decrease_ms", "LastDecreaseDateTime");
@@ -210,8 +203,9 @@ static void write_warm(struct pl_buf *out, const cJSON *metadata, struct pl_thro
 
 static void write_on_demand(struct pl_buf *out, const cJSON *metadata)
 {
-    const cJSON *on_demand = cJSON_GetObjectItemCaseSensitive(metadata, "on_demand");
-    int64_t reads = number_in(on_demand, "read", 0), writes = number_in(on_demand, "write", 0);
+    const cJSON *on_demand = pl_json_get(metadata, "on_demand");
+    int64_t reads = (int64_t)pl_json_get_number(on_demand, "read", 0),
+            writes = (int64_t)pl_json_get_number(on_demand, "write", 0);
 
     if (reads == 0 && writes == 0)
         return;
@@ -225,7 +219,7 @@ static void write_on_demand(struct pl_buf *out, const cJSON *metadata)
 
 static void write_billing(const struct description *d)
 {
-    int64_t ms = number_in(d->metadata, "on_demand_ms", 0);
+    int64_t ms = (int64_t)pl_json_get_number(d->metadata, "on_demand_ms", 0);
 
     if (ms == 0 && !d->table->throughput.provisioned)
         ms = d->table->created_ms;
@@ -325,7 +319,7 @@ static void write_stream_view(const struct description *d, const char *member)
 static void write_stream(const struct description *d)
 {
     bool on = d->table->stream != PL_STREAM_OFF;
-    int64_t ms = on ? d->table->stream_created_ms : number_in(d->metadata, "stream_ms", 0);
+    int64_t ms = on ? d->table->stream_created_ms : (int64_t)pl_json_get_number(d->metadata, "stream_ms", 0);
 
     if (on)
         write_stream_view(d, "StreamSpecification");
@@ -342,7 +336,7 @@ static void write_stream(const struct description *d)
 
 static void write_sse(const struct description *d)
 {
-    const cJSON *sse = note(d, "sse"), *key = cJSON_GetObjectItemCaseSensitive(sse, "key");
+    const cJSON *sse = note(d, "sse"), *key = pl_json_get(sse, "key");
 
     if (sse == NULL)
         return;
@@ -362,7 +356,7 @@ static void write_sse(const struct description *d)
 
 static void write_class(struct pl_buf *out, const cJSON *metadata, const char *member)
 {
-    const cJSON *table_class = cJSON_GetObjectItemCaseSensitive(metadata, "table_class");
+    const cJSON *table_class = pl_json_get(metadata, "table_class");
 
     if (!cJSON_IsString(table_class))
         return;
@@ -376,8 +370,8 @@ static void write_class(struct pl_buf *out, const cJSON *metadata, const char *m
 static void write_read_override(const struct description *d, const cJSON *overrides)
 {
     bool is_provisioned = d->table->throughput.provisioned;
-    int64_t units = number_in(
-        is_provisioned ? overrides : cJSON_GetObjectItemCaseSensitive(overrides, "on_demand"), "read", 0);
+    int64_t units = (int64_t)pl_json_get_number(
+        is_provisioned ? overrides : pl_json_get(overrides, "on_demand"), "read", 0);
 
     if (units > 0)
         pl_buf_append_format(d->out, ",\"%s\":{\"%s\":%lld}",
@@ -406,8 +400,7 @@ static void write_replica_indexes(const struct description *d, const cJSON *over
 static void write_replica(const struct description *d, const struct pl_incarnation *replica)
 {
     const cJSON *overrides = pl_dynamo_metadata_replica(d->metadata, replica->region);
-    const cJSON *key =
-        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(overrides, "sse"), "key");
+    const cJSON *key = pl_json_get(pl_json_get(overrides, "sse"), "key");
 
     write_text(d->out, "{\"RegionName\":", replica->region);
     pl_buf_append_format(d->out, ",\"ReplicaStatus\":\"%s\"",

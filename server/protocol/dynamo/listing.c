@@ -2,9 +2,9 @@
 #include "protocol/dynamo/listing.h"
 
 #include "model/json/json.h"
+#include "model/json/tree.h"
 #include "protocol/dynamo/call.h"
 
-#include <cjson/cJSON.h>
 #include <stdlib.h>
 
 enum { LIMIT_MAX = 100 };
@@ -81,7 +81,7 @@ void pl_dynamo_listing_free(struct pl_dynamo_listing *listing)
 
 static const char *text_of(const cJSON *json, const char *member)
 {
-    const char *text = cJSON_GetStringValue(member == NULL ? json : cJSON_GetObjectItem(json, member));
+    const char *text = cJSON_GetStringValue(member == NULL ? json : pl_json_get(json, member));
 
     return text != NULL ? text : "";
 }
@@ -89,7 +89,7 @@ static const char *text_of(const cJSON *json, const char *member)
 /* 1: the client's page is full, and a visible entry follows it. */
 static int take_visible(struct pl_dynamo_listing *listing, const cJSON *page)
 {
-    const cJSON *entries = cJSON_GetObjectItem(page, listing->form->list), *entry;
+    const cJSON *entries = pl_json_get(page, listing->form->list), *entry;
 
     cJSON_ArrayForEach(entry, entries)
     {
@@ -107,15 +107,10 @@ static int write_answer(struct pl_dynamo_listing *listing, bool has_more, struct
 {
     const char *last =
         text_of(cJSON_GetArrayItem(listing->entries, listing->limit - 1), listing->form->position);
-    char *text = NULL;
 
-    if (!has_more || cJSON_AddStringToObject(listing->answer, listing->form->last, last) != NULL)
-        text = cJSON_PrintUnformatted(listing->answer);
-    if (text == NULL)
-        return PL_ENOMEM;
-    pl_buf_append_bytes(body, pl_str(text));
-    cJSON_free(text);
-    return pl_buf_status(body);
+    if (has_more)
+        pl_json_add_text(listing->answer, listing->form->last, last);
+    return pl_json_print(listing->answer, body);
 }
 
 static int write_next(struct pl_dynamo_listing *listing, const char *start)

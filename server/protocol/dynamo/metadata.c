@@ -2,8 +2,7 @@
 #include "protocol/dynamo/metadata.h"
 
 #include "model/json/json.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 cJSON *pl_dynamo_metadata_read(const struct pl_table *table)
 {
@@ -12,32 +11,20 @@ cJSON *pl_dynamo_metadata_read(const struct pl_table *table)
     return cJSON_ParseWithLength(table->dynamodb.data, table->dynamodb.len);
 }
 
-static const cJSON *find_in(const cJSON *metadata, const char *object, struct pl_bytes name)
-{
-    const cJSON *at;
-
-    cJSON_ArrayForEach(at, cJSON_GetObjectItemCaseSensitive(metadata, object))
-    {
-        if (at->string != NULL && pl_bytes_equal(pl_str(at->string), name))
-            return at;
-    }
-    return NULL;
-}
-
 const cJSON *pl_dynamo_metadata_index(const cJSON *metadata, struct pl_bytes index)
 {
-    return find_in(metadata, "indexes", index);
+    return pl_json_find(pl_json_get(metadata, "indexes"), index);
 }
 
 const cJSON *pl_dynamo_metadata_replica(const cJSON *metadata, struct pl_bytes region)
 {
-    return find_in(metadata, "replicas", region);
+    return pl_json_find(pl_json_get(metadata, "replicas"), region);
 }
 
 static bool overlay(cJSON *base, const cJSON *overrides)
 {
     for (const cJSON *at = overrides->child; at != NULL; at = at->next) {
-        cJSON *old = cJSON_GetObjectItemCaseSensitive(base, at->string), *copy;
+        cJSON *old = pl_json_get(base, at->string), *copy;
 
         if (cJSON_IsObject(old) && cJSON_IsObject(at)) {
             if (!overlay(old, at))
@@ -71,14 +58,14 @@ bool pl_dynamo_metadata_override(cJSON *metadata, struct pl_bytes region)
 
 static uint64_t larger_of(const cJSON *pair, const char *name, uint64_t least)
 {
-    const cJSON *units = cJSON_GetObjectItemCaseSensitive(pair, name);
+    const cJSON *units = pl_json_get(pair, name);
 
     return cJSON_IsNumber(units) && units->valuedouble > (double)least ? (uint64_t)units->valuedouble : least;
 }
 
 struct pl_throughput pl_dynamo_metadata_warm(const cJSON *metadata, struct pl_throughput throughput)
 {
-    const cJSON *warm = cJSON_GetObjectItemCaseSensitive(metadata, "warm");
+    const cJSON *warm = pl_json_get(metadata, "warm");
     bool provisioned = throughput.provisioned;
 
     throughput.read_units =

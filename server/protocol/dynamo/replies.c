@@ -2,8 +2,7 @@
 #include "protocol/dynamo/replies.h"
 
 #include "model/json/json.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 /* --- objects, member by member --- */
 
@@ -214,22 +213,10 @@ int pl_dynamo_reply_page(struct pl_bytes body, struct pl_arena *arena, struct pl
 
 /* --- tables: both forms become a definition, as in model/table.h --- */
 
-static const cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
-static const char *text_of(const cJSON *object, const char *name)
-{
-    const cJSON *json = member(object, name);
-
-    return cJSON_IsString(json) ? json->valuestring : "";
-}
-
 /* 0: there is none, or it is out of range. */
 static double number_of(const cJSON *object, const char *name, double most)
 {
-    const cJSON *json = member(object, name);
+    const cJSON *json = pl_json_get(object, name);
 
     return cJSON_IsNumber(json) && json->valuedouble > 0 && json->valuedouble <= most ? json->valuedouble : 0;
 }
@@ -252,11 +239,12 @@ static cJSON *new_key(const cJSON *table, const char *name)
     const cJSON *attribute;
     cJSON *key = NULL;
 
-    cJSON_ArrayForEach(
-        attribute,
-        member(table, "AttributeDefinitions")) if (text.len == 0 &&
-                                                   strcmp(text_of(attribute, "AttributeName"), name) == 0)
-        pl_buf_append_format(&text, "%s:%s%c", name, text_of(attribute, "AttributeType"), '\0');
+    cJSON_ArrayForEach(attribute, pl_json_get(table, "AttributeDefinitions"))
+    {
+        if (text.len == 0 && strcmp(pl_json_get_text(attribute, "AttributeName", ""), name) == 0)
+            pl_buf_append_format(&text, "%s:%s%c", name, pl_json_get_text(attribute, "AttributeType", ""),
+                                 '\0');
+    }
     if (text.len > 0 && pl_buf_status(&text) == 0)
         key = cJSON_CreateString(text.data);
     pl_buf_deinit(&text);
@@ -270,9 +258,11 @@ static bool add_keys(cJSON *to, const char *field, const cJSON *table, const cJS
     const cJSON *key;
     bool ok = list != NULL;
 
-    cJSON_ArrayForEach(key,
-                       member(from, "KeySchema")) if (ok && strcmp(text_of(key, "KeyType"), key_type) == 0)
-        ok = cJSON_AddItemToArray(list, new_key(table, text_of(key, "AttributeName")));
+    cJSON_ArrayForEach(key, pl_json_get(from, "KeySchema"))
+    {
+        if (ok && strcmp(pl_json_get_text(key, "KeyType", ""), key_type) == 0)
+            ok = cJSON_AddItemToArray(list, new_key(table, pl_json_get_text(key, "AttributeName", "")));
+    }
     ok = ok && copy(to, field, cJSON_GetArraySize(list) > 1 ? list : list->child);
     cJSON_Delete(list);
     return ok;
@@ -284,9 +274,9 @@ static bool add_indexes(cJSON *to, const cJSON *table, bool global)
     const cJSON *index;
     bool ok = to != NULL;
 
-    cJSON_ArrayForEach(index, member(table, global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"))
+    cJSON_ArrayForEach(index, pl_json_get(table, global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"))
     {
-        cJSON *at = ok ? cJSON_AddObjectToObject(to, text_of(index, "IndexName")) : NULL;
+        cJSON *at = ok ? cJSON_AddObjectToObject(to, pl_json_get_text(index, "IndexName", "")) : NULL;
 
         ok = at != NULL && (!global || add_keys(at, "partition_key", table, index, "HASH")) &&
              add_keys(at, "sort_key", table, index, "RANGE") &&
@@ -316,9 +306,9 @@ int pl_dynamo_reply_table(struct pl_bytes body, struct pl_table **out)
 {
     cJSON *reply = parse(body), *definition = cJSON_CreateObject();
     cJSON *indexes = cJSON_AddObjectToObject(definition, "indexes");
-    const cJSON *table = member(reply, "Table");
+    const cJSON *table = pl_json_get(reply, "Table");
     int rc = build(definition,
-                   copy(definition, "table", member(table, "TableName")) &&
+                   copy(definition, "table", pl_json_get(table, "TableName")) &&
                        add_keys(definition, "partition_key", table, table, "HASH") &&
                        add_keys(definition, "sort_key", table, table, "RANGE") &&
                        add_indexes(indexes, table, true) && add_indexes(indexes, table, false),
@@ -340,16 +330,16 @@ int pl_dynamo_reply_native_table(struct pl_bytes body, struct pl_table **out)
     int rc;
 
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
-        ok = ok && copy(definition, fields[i], member(reply, fields[i]));
+        ok = ok && copy(definition, fields[i], pl_json_get(reply, fields[i]));
     rc = build(definition, ok, out);
     if (rc == 0)
         (*out)->id = id;
-    cJSON_ArrayForEach(
-        state, member(reply, "index_state")) for (uint32_t i = 0;
-                                                  rc == 0 && state->string != NULL && i < (*out)->index_count;
-                                                  i++) if (is((*out)->indexes[i].name, state->string))(*out)
-        ->indexes[i]
-        .id = (uint32_t)number_of(state, "id", UINT32_MAX);
+    cJSON_ArrayForEach(state, pl_json_get(reply, "index_state"))
+    {
+        for (uint32_t i = 0; rc == 0 && state->string != NULL && i < (*out)->index_count; i++)
+            if (is((*out)->indexes[i].name, state->string))
+                (*out)->indexes[i].id = (uint32_t)number_of(state, "id", UINT32_MAX);
+    }
     cJSON_Delete(reply);
     return rc;
 }

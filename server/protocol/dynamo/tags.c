@@ -2,6 +2,7 @@
 #include "protocol/dynamo/tags.h"
 
 #include "model/json/json.h"
+#include "model/json/tree.h"
 #include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/description.h"
 #include "protocol/dynamo/key_schema.h"
@@ -9,7 +10,6 @@
 #include "protocol/dynamo/params.h"
 #include "protocol/dynamo/settings.h"
 
-#include <cjson/cJSON.h>
 #include <ctype.h>
 
 #define P           PL_DYNAMO_INVALID
@@ -161,7 +161,7 @@ static int check_total(struct pl_dynamo_request *request, const struct pl_table 
                        const struct pl_dynamo_node *tags)
 {
     cJSON *metadata = pl_dynamo_metadata_read(table);
-    const cJSON *at, *present = cJSON_GetObjectItemCaseSensitive(metadata, "tags");
+    const cJSON *at, *present = pl_json_get(metadata, "tags");
     uint32_t total = tags->count;
 
     if (metadata == NULL)
@@ -248,7 +248,7 @@ static int begin_list(struct pl_dynamo_request *request)
     metadata = pl_dynamo_metadata_read(table);
     if (metadata == NULL)
         return PL_ENOMEM;
-    tags = cJSON_GetObjectItemCaseSensitive(metadata, "tags");
+    tags = pl_json_get(metadata, "tags");
     pl_buf_append_bytes(out, pl_str("{\"Tags\":["));
     cJSON_ArrayForEach(at, tags)
     {

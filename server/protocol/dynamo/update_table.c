@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
+#include "model/json/tree.h"
 #include "protocol/dynamo/arn.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/description.h"
@@ -9,7 +10,6 @@
 #include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/table_shapes.h"
 
-#include <cjson/cJSON.h>
 #include <stdio.h>
 
 #define P           PL_DYNAMO_INVALID
@@ -346,7 +346,7 @@ static int check_encryption_changes(struct pl_dynamo_request *request, const cJS
 {
     const struct pl_dynamo_node *asked = pl_dynamo_get(request->input, "SSESpecification");
     struct pl_bytes key = pl_dynamo_get_text(asked, "KMSMasterKeyId");
-    const cJSON *current = cJSON_GetObjectItemCaseSensitive(present, "key");
+    const cJSON *current = pl_json_get(present, "key");
 
     if (present == NULL && !pl_dynamo_get_bool(asked, "Enabled"))
         return pl_dynamo_invalid(request, P "Table is already encrypted by default");
@@ -370,7 +370,7 @@ static int check_metadata(struct pl_dynamo_request *request, const struct pl_tab
     if (metadata == NULL)
         return PL_ENOMEM;
     if (has(request, "SSESpecification"))
-        rc = check_encryption_changes(request, cJSON_GetObjectItemCaseSensitive(metadata, "sse"));
+        rc = check_encryption_changes(request, pl_json_get(metadata, "sse"));
     if (rc == 0)
         rc = pl_dynamo_warm_change_check(request, warm, pl_bytes(NULL, 0),
                                          pl_dynamo_metadata_warm(metadata, table->throughput));
