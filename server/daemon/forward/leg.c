@@ -84,6 +84,15 @@ static int locate_copy(struct pl_leg *leg, struct pl_span *out)
     return rc;
 }
 
+uint32_t pl_leg_next_without(const struct pl_leg *leg, uint16_t group)
+{
+    uint32_t next = leg->next;
+
+    while (next != 0 && pl_routing_table_route(leg->loop->routing, (uint16_t)next, 0).group == group)
+        next = (next + 1) % partition_count(leg->loop);
+    return next;
+}
+
 static bool may_run_anywhere(const struct pl_operation *op)
 {
     return op->name == PL_OP_CALL && op->asked.token.data == NULL;

@@ -43,6 +43,9 @@ bool pl_leg_send(struct pl_leg *leg);
 
 void pl_leg_deinit(struct pl_leg *leg);
 
+/** As `leg->next`, but past the runs of `group`. Each run of a group without a leader would wait for one. */
+uint32_t pl_leg_next_without(const struct pl_leg *leg, uint16_t group);
+
 /**
  * The hash of the partition key of a PUT, GET, UPDATE or DELETE, or one of its whole key. False: it is another operation, or
  * its table or key is not valid.

@@ -3,12 +3,6 @@
 
 #include "model/wire.h"
 
-/* A leader of an older release takes a CALL only as the client's bytes. */
-bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_operation *op)
-{
-    return pl_role_is_ring(loop->role) && op->name != PL_OP_CALL && pl_wire_carries(op);
-}
-
 int pl_remote_operation_prepare(struct pl_forward *forward, const struct pl_role *role,
                                 const struct pl_operation *op, const struct pl_tables *tables,
                                 struct pl_buf *bytes)

@@ -13,9 +13,6 @@
 /** What the log advises when either end cannot read the other. */
 #define PL_RPC_UNREADABLE_REMEDY "check that all nodes run the same build"
 
-/** True if an operation that no router has seen can be sent like this. */
-bool pl_remote_operation_takes(const struct pl_loop *loop, const struct pl_operation *op);
-
 /**
  * Fill in the request of a forward whose other fields are set. `bytes` gets the encoded operation, and is lent until the
  * forward is done. `role` is that in the group which it goes to. `tables` are those that the codec has used, or NULL. PL_ENOMEM.

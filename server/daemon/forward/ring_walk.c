@@ -90,15 +90,6 @@ static void go_on(struct walk *walk, uint32_t first)
 
 /* ---- metrics ------------------------------------------------------------------------------------------ */
 
-/* Each run of a group without a leader would wait for one. */
-static uint32_t skip_absent(const struct walk *walk, uint32_t next)
-{
-    while (next != 0 && walk->is_incomplete &&
-           pl_routing_table_route(walk->leg.loop->routing, (uint16_t)next, 0).group == walk->absent)
-        next = (next + 1) % partition_count(walk);
-    return next;
-}
-
 static void measured(struct pl_leg *leg)
 {
     struct walk *walk = leg->owner;
@@ -112,7 +103,7 @@ static void measured(struct pl_leg *leg)
     } else if (rc == 0) {
         rc = pl_metrics_sum_add(&walk->sum, walk->part.reply.text, leg->group);
     }
-    next = skip_absent(walk, leg->next);
+    next = walk->is_incomplete ? pl_leg_next_without(leg, walk->absent) : leg->next;
     if (rc != 0)
         finish(walk, rc);
     else if (next == 0)

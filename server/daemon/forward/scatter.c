@@ -2,7 +2,7 @@
 #include "daemon/forward/scatter.h"
 
 #include "daemon/forward/leg.h"
-#include "model/wire.h"
+#include "daemon/forward/ring_walk.h"
 #include "node/router/describe.h"
 #include "node/router/gather.h"
 
@@ -24,11 +24,6 @@ struct walk {
     bool is_incomplete;
     uint16_t absent; /* the last group that was left out */
 };
-
-bool pl_scatter_takes(const struct pl_loop *loop, const struct pl_operation *op)
-{
-    return loop->is_spread && (pl_wire_needs_run(op) || pl_wire_carries(op));
-}
 
 /* Clients take PL_ENOTLEADER as advice to ask another node, which would not help. */
 static void end(struct scatter *scatter)
@@ -229,28 +224,20 @@ static int describe(struct walk *walk, struct pl_operation *op, struct pl_table 
     return rc;
 }
 
-/* Each run of a group without a leader would wait for one. */
-static uint32_t skip_absent(const struct scatter *scatter, uint32_t next)
-{
-    while (next != 0 && scatter->walk->is_incomplete &&
-           pl_routing_table_route(scatter->loop->routing, (uint16_t)next, 0).group == scatter->walk->absent)
-        next = (next + 1) % pl_node_partition_count(scatter->loop->options.node);
-    return next;
-}
-
 static void describe_done(struct pl_leg *leg)
 {
     struct scatter *scatter = leg->owner;
     struct pl_operation *op = scatter->op;
     struct pl_table *table = pl_tables_find_described(leg->tables, op->asked.table_name);
     int rc = op->reply.rc;
-    uint32_t next;
+    uint32_t next = 0;
 
     if ((rc == 0 || rc == PL_ENOTLEADER) && table != NULL)
         rc = add_sizes(scatter->walk, leg, table);
     else if (rc == 0)
         rc = PL_ENOTABLE;
-    next = rc == 0 ? skip_absent(scatter, leg->next) : 0;
+    if (rc == 0)
+        next = scatter->walk->is_incomplete ? pl_leg_next_without(leg, scatter->walk->absent) : leg->next;
     if (rc == 1 || next != 0) {
         go_on(scatter, next);
         return;
@@ -285,9 +272,11 @@ bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct 
 {
     bool has_children = pl_leg_is_batch(op) && op->child_count > 0;
     uint32_t count = has_children ? op->child_count : 1;
-    struct scatter *scatter =
-        pl_arena_zalloc(&op->arena, 1, sizeof *scatter + count * sizeof scatter->legs[0]);
+    struct scatter *scatter;
 
+    if (pl_ring_walk_takes(op))
+        return pl_ring_walk_run(loop, op, client);
+    scatter = pl_arena_zalloc(&op->arena, 1, sizeof *scatter + count * sizeof scatter->legs[0]);
     if (scatter == NULL) {
         op->reply.rc = PL_ENOMEM;
         return true;

@@ -14,13 +14,10 @@
  *     a batch                   all children at once. Those of a group without a leader come back unprocessed
  *     SCAN                      runs of adjacent partitions in turn, until the page is full. It fails if any does
  *     DESCRIBE                  the same, but the sizes leave out a group without a leader, and say so
- *     dead letters              are taken too, but must be given to ring_walk.h
+ *     dead letters, metrics     see ring_walk.h
  *
  * Operations do not keep their order among each other. order.h sees to that.
  */
-
-/** True if the loop has several groups, and `op`, which no router has seen, is one of the above. */
-bool pl_scatter_takes(const struct pl_loop *loop, const struct pl_operation *op);
 
 /**
  * As pl_router_run(), but `op->row` may be called at any time before `op->done`, and also if the operation then fails. The

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/api_call.h"
 
-#include "daemon/forward/remote_operation.h"
-#include "daemon/forward/scatter.h"
+#include "daemon/forward/forward.h"
 #include "daemon/loop/audit.h"
 #include "daemon/region/region_driver.h"
+#include "protocol/dynamo/call.h"
 
 static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
 {
@@ -58,13 +58,10 @@ static bool is_for_leader(const struct pl_api_call *call)
 }
 
 /* A call that may write in several steps travels whole: its later steps could not be repeated if the tables were to differ. */
-static bool may_send(const struct pl_api_call *call)
+static bool travels_whole(const struct pl_api_call *call)
 {
-    static const char batch[] = ".BatchExecuteStatement";
-
-    return call->send != NULL && call->outcome == PL_OUTCOME_UNCHANGED &&
-           pl_remote_operation_takes(call->loop, &call->dynamo.op) &&
-           memmem(call->asked.head.data, call->asked.head.len, batch, sizeof batch - 1) == NULL;
+    return call->send == NULL || call->outcome != PL_OUTCOME_UNCHANGED ||
+           call->dynamo.call == &pl_dynamo_batch_execute_statement;
 }
 
 /* --- running --- */
@@ -151,23 +148,26 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
     struct pl_operation *op = &call->dynamo.op;
 
     for (; step != PL_DYNAMO_ANSWERED; step = advance(call)) {
+        enum pl_forward_form form;
+
         op->asked.deferrable = call->deferrable;
         if (call->asked.is_fill)
             mark_fill(op);
+        form = pl_forward_choose(call->loop, op, travels_whole(call) ? PL_FORWARD_AS_BYTES : 0);
         if (step == PL_DYNAMO_COMMAND) {
             if (!run_command(call))
                 return;
-        } else if (pl_scatter_takes(call->loop, op)) {
+        } else if (form == PL_SEND_LEGS) {
             call->was_sent =
                 call->was_sent || op->name != PL_OP_DESCRIBE || is_named_as_read(call->asked.head);
             if (!pl_scatter_run(call->loop, op, call->client, true))
                 return;
-        } else if (!pl_rpc_client_takes(call->loop->role, op)) {
+        } else if (form == PL_RUN_HERE) {
             /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
             op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
             if (!pl_router_run(call->loop->router, op))
                 return;
-        } else if (may_send(call)) {
+        } else if (form == PL_SEND_OPERATION) {
             call->was_sent = true;
             call->send(call);
             return;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/endpoint.h"
 
-#include "daemon/forward/remote_operation.h"
+#include "daemon/forward/forward.h"
 #include "daemon/loop/audit.h"
 #include "daemon/loop/client.h"
 #include "protocol/dynamo/call.h"
@@ -280,13 +280,10 @@ static void send_operation(struct pl_api_call *call)
 
     x->forward =
         (struct pl_forward){ .client = &x->client->link, .reply = &x->rpc_reply, .done = operation_returned };
-    if (pl_remote_operation_prepare(&x->forward, call->loop->role, &call->dynamo.op, tables,
-                                    &x->rpc_request) != 0) {
+    if (pl_forward_operation(call->loop, NULL, &x->forward, &call->dynamo.op, tables, &x->rpc_request) == 0)
+        x->rpc_tables = pl_tables_ref(tables);
+    else
         fail(x, PL_ENOMEM, NULL);
-        return;
-    }
-    x->rpc_tables = pl_tables_ref(tables);
-    pl_rpc_client_add(&call->loop->meta->rpc_client, NULL, &x->forward);
 }
 
 /* In a cluster or a cache any call may be sent on later, when the head is gone. */

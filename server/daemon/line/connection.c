@@ -184,12 +184,9 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
 
 static void forward(struct pl_connection *c, struct pl_request *request)
 {
-    pl_request_prepare_forward(request);
     request->op.reply.rc = 0;
-    request->forward.done = forwarded;
+    pl_request_forward(request, request->in_order ? &c->forwarded : NULL, forwarded);
     c->forwarded_bytes += weight_of(request);
-    pl_rpc_client_add(&loop_of(c)->meta->rpc_client, request->in_order ? &c->forwarded : NULL,
-                      &request->forward);
 }
 
 /* A lost lead gives requests back in any order. One without a tag is forwarded only when none is under way here any more. */

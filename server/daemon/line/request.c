@@ -2,9 +2,7 @@
 #include "daemon/line/request.h"
 
 #include "daemon/backup/ring_snapshot.h"
-#include "daemon/forward/remote_operation.h"
-#include "daemon/forward/ring_walk.h"
-#include "daemon/forward/scatter.h"
+#include "daemon/forward/forward.h"
 #include "daemon/line/connection.h"
 #include "daemon/line/watch.h"
 #include "daemon/region/region_driver.h"
@@ -243,18 +241,15 @@ static void resume(struct pl_operation *op)
     operation_done(op);
 }
 
-static bool is_for_leader(const struct pl_request *request)
+/* The pages of a COUNT are read where the data is, and it goes on as it has begun. */
+static inline enum pl_forward_form form_of(const struct pl_request *request)
 {
-    return pl_rpc_client_takes(request->loop->role, &request->op) ||
-           (request->behind_forwarded && pl_rpc_client_needs_leader(&request->op));
-}
+    unsigned rules =
+        (request->behind_forwarded ? PL_FORWARD_BEHIND : 0) | (request->kept ? 0 : PL_FORWARD_AS_BYTES);
 
-/* The pages of a COUNT are read where the data is. */
-static bool leave_to_others(struct pl_request *request)
-{
-    request->is_rpc = request->kept && !is_verb(request, PL_VERB_COUNT) &&
-                      pl_remote_operation_takes(request->loop, &request->op);
-    return end_with(request, PL_ENOTLEADER);
+    if (is_verb(request, PL_VERB_COUNT))
+        rules |= PL_FORWARD_AS_BYTES | (request->pages.scanned > 0 ? PL_FORWARD_NO_LEGS : 0);
+    return pl_forward_choose(request->loop, &request->op, rules);
 }
 
 static void own_operation(struct pl_request *request)
@@ -272,8 +267,6 @@ static void own_operation(struct pl_request *request)
 
 static bool scatter(struct pl_request *request)
 {
-    if (pl_ring_walk_takes(&request->op))
-        return pl_ring_walk_run(request->loop, &request->op, request->link);
     return pl_scatter_run(request->loop, &request->op, request->link, false) && !goes_on_counting(request);
 }
 
@@ -283,17 +276,12 @@ void pl_request_leave(struct pl_request *request)
         request->done(request);
 }
 
-/* A COUNT goes on as it has begun. */
-static bool is_for_groups(const struct pl_request *request)
-{
-    return pl_scatter_takes(request->loop, &request->op) && request->pages.scanned == 0;
-}
-
 static bool run_operation(struct pl_request *request)
 {
     struct pl_operation *op = &request->op;
+    enum pl_forward_form form = request->is_scattered ? PL_SEND_LEGS : form_of(request);
 
-    if (request->is_scattered || is_for_groups(request)) {
+    if (form == PL_SEND_LEGS) {
         bool is_held = !request->is_scattered && request->may_leave != NULL && !request->may_leave(request);
 
         request->is_scattered = true;
@@ -301,8 +289,10 @@ static bool run_operation(struct pl_request *request)
         own_operation(request);
         return !is_held && scatter(request);
     }
-    if (is_for_leader(request))
-        return leave_to_others(request);
+    if (form != PL_RUN_HERE) {
+        request->is_rpc = form == PL_SEND_OPERATION;
+        return end_with(request, PL_ENOTLEADER);
+    }
     own_operation(request);
     op->asked.deferrable = request->deferrable;
     op->resume = request->may_park && request->kept ? resume : NULL;
@@ -476,7 +466,7 @@ static bool sum_stats(struct pl_request *request)
     op->asked.wants_metrics = true;
     op->owner = request;
     op->done = stats_summed;
-    return pl_ring_walk_run(request->loop, op, request->link);
+    return pl_scatter_run(request->loop, op, request->link, false);
 }
 
 static bool refuse_table(struct pl_request *request, struct pl_bytes table)
@@ -594,7 +584,7 @@ static bool travels_unparsed(struct pl_request *request)
         !(is_verb(request, PL_VERB_PUT) || is_verb(request, PL_VERB_UPDATE) || is_verb(request, PL_VERB_DEL)))
         return false;
     request->op.name = request->line.verb->operation;
-    return is_for_leader(request) &&
+    return form_of(request) != PL_RUN_HERE &&
            (request->authenticated == NULL ||
             pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
 }
@@ -698,22 +688,23 @@ static enum pl_forward_kind kind_of(const struct pl_request *request)
     return changes_cluster(request) ? PL_FORWARD_WRITE : PL_FORWARD_READ;
 }
 
-void pl_request_prepare_forward(struct pl_request *request)
+void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
+                        void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why))
 {
-    request->forward = (struct pl_forward){
-        .request = { .protocol = PL_RPC_LINE, .head = request->line.text },
-        .kind = kind_of(request),
-        .client = request->link,
-        .reply = &request->reply,
-    };
-    if (is_verb(request, PL_VERB_RELOAD))
-        request->forward.request.body = pl_buf_view(&request->answer);
-    if (!request->is_rpc || pl_remote_operation_prepare(&request->forward, request->loop->role, &request->op,
-                                                        NULL, &request->answer) == 0)
+    struct pl_forward *forward = &request->forward;
+
+    *forward = (struct pl_forward){ .client = request->link, .reply = &request->reply, .done = done };
+    if (request->is_rpc &&
+        pl_forward_operation(request->loop, queue, forward, &request->op, NULL, &request->answer) == 0)
         return;
-    /* The line needs no more memory. */
+    /* Unlike the operation, the line needs no more memory. */
     request->is_rpc = false;
-    pl_request_prepare_forward(request);
+    forward->is_eventual = false;
+    forward->kind = kind_of(request);
+    forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
+    if (is_verb(request, PL_VERB_RELOAD))
+        forward->request.body = pl_buf_view(&request->answer);
+    pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);
 }
 
 int pl_request_complete_forward(struct pl_request *request)

@@ -102,8 +102,9 @@ bool pl_request_may_travel(const struct pl_request *request);
 /** Of one that has its reply. One that is refused has left no rows, and its line is kept. */
 enum pl_outcome pl_request_outcome(const struct pl_request *request);
 
-/** Make `forward` of one that is refused, all but its `done`. */
-void pl_request_prepare_forward(struct pl_request *request);
+/** Send one that is refused to the leader. `queue` and `done` are as in pl_rpc_client_add(). */
+void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue,
+                        void (*done)(struct pl_forward *forward, int rc, const struct pl_reason *why));
 
 /** Its forward is answered: leave the client's reply in `reply`. PL_ENOMEM, or PL_EUNSURE for a write. */
 int pl_request_complete_forward(struct pl_request *request);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/region/region_route.h"
 
-#include "daemon/forward/remote_operation.h"
-#include "daemon/forward/scatter.h"
+#include "daemon/forward/forward.h"
 #include "daemon/region/region_poll.h"
-#include "daemon/rpc/port.h"
 
 #include <stdlib.h>
 
@@ -42,30 +40,21 @@ static void answered(struct pl_forward *forward, int rc, const struct pl_reason 
     arrived(trip->op);
 }
 
-/* Also if this node leads: then one path handles every change of the leader. */
-static bool send_to_meta_group(struct trip *trip, const struct pl_link *client)
-{
-    struct pl_operation *op = trip->op;
-
-    trip->forward = (struct pl_forward){ .client = client, .reply = &trip->reply, .done = answered };
-    op->reply.rc = pl_remote_operation_prepare(&trip->forward, trip->loop->role, op, NULL, &trip->request);
-    if (op->reply.rc == 0)
-        pl_rpc_client_add(&trip->loop->meta->rpc_client, NULL, &trip->forward);
-    return op->reply.rc != 0;
-}
-
 /* True: it has its reply. */
 static bool set_out(struct trip *trip, const struct pl_link *client)
 {
     struct pl_loop *loop = trip->loop;
     struct pl_operation *op = trip->op;
+    enum pl_forward_form form = pl_forward_choose(loop, op, PL_FORWARD_FOR_REGION);
 
-    if (loop->role == NULL)
+    if (form == PL_RUN_HERE)
         return op->name == PL_OP_REGION_READ ? pl_region_poll_run(loop->meta, op) == NULL
                                              : pl_router_run(loop->router, op);
-    if (loop->is_spread && op->name != PL_OP_REGION_ALTER)
+    if (form == PL_SEND_LEGS)
         return pl_scatter_run(loop, op, client, false);
-    return send_to_meta_group(trip, client);
+    trip->forward = (struct pl_forward){ .client = client, .reply = &trip->reply, .done = answered };
+    op->reply.rc = pl_forward_operation(loop, NULL, &trip->forward, op, NULL, &trip->request);
+    return op->reply.rc != 0;
 }
 
 void pl_region_route(struct pl_loop *loop, struct pl_operation *op, const struct pl_link *client,
