@@ -2,6 +2,7 @@ add_library(pl_daemon_line STATIC
   auth.c
   backup.c
   connection.c
+  handlers.c
   line_metrics.c
   order.c
   request.c

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/connection.h"
 
+#include "daemon/line/handlers.h"
 #include "daemon/line/line_metrics.h"
-
 #include "node/stats.h"
 #include "protocol/line/line_authorize.h"
 
@@ -279,8 +279,7 @@ static bool is_write(enum pl_operation_name name)
 /* Which requests without a tag this one may run with: they keep the order in which they began. */
 static enum pl_pipeline pipeline_of(const struct pl_verb *verb, enum pl_operation_name name)
 {
-    if (verb->kind != PL_VERB_OPERATION || verb == &pl_verbs[PL_VERB_DEADLETTERS] || name == PL_OP_RUN_JOB ||
-        name == PL_OP_CALL)
+    if (verb->kind != PL_VERB_OPERATION || (verb->flags & PL_VERB_NO_PIPELINE) != 0)
         return PL_PIPELINE_NONE;
     return is_write(name) ? PL_PIPELINE_WRITES : name == PL_OP_GET ? PL_PIPELINE_GETS : PL_PIPELINE_NONE;
 }
@@ -364,102 +363,23 @@ static void run(struct pl_connection *c, const struct pl_line *line)
 
 /* --- verbs that are answered here --- */
 
-static void write_nodes(struct pl_connection *c, struct pl_bytes tag)
+static void answer_here(struct pl_connection *c, struct pl_line *line)
 {
-    struct pl_buf *words = &loop_of(c)->words;
-
-    pl_buf_clear(words);
-    pl_node_nodes(loop_of(c)->options.node, words);
-    if (pl_buf_status(words) != 0)
-        pl_line_write_error(out(c), tag, PL_ENOMEM, NULL);
-    else
-        pl_line_write_ok(out(c), tag, pl_buf_view(words));
-}
-
-static void hello(struct pl_connection *c, const struct pl_line *line)
-{
-    const struct pl_datadir_facts *facts = pl_node_facts(loop_of(c)->options.node);
-    struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
-
-    if (pl_line_write_hello(out(c), line, database) == 2)
-        c->heartbeat_ms = uv_now(&loop_of(c)->uv);
-}
-
-static void quit(struct pl_connection *c, struct pl_bytes tag)
-{
-    pl_line_write_ok(out(c), tag, pl_str(""));
-    c->client.ignores_input = true;
-    c->client.ending = true;
-}
-
-static int parse(struct pl_connection *c, struct pl_line *line, struct pl_operation *op,
-                 struct pl_reason *why)
-{
-    int rc = pl_line_parse(line, op, why);
-
-    if (rc != 0 || c->auth.key == NULL || pl_auth_authorize(c, line, op) == 0)
-        return rc;
-    return pl_reason_set(why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
-}
-
-/* A control verb fills no operation, so an empty one on the stack is enough. */
-static void control(struct pl_connection *c, struct pl_line *line)
-{
-    struct pl_operation op;
-    struct pl_reason why;
+    struct pl_line_control control;
     int rc;
 
-    pl_operation_init(&op, PL_OP_TABLES);
-    why.text[0] = '\0';
-    rc = parse(c, line, &op, &why);
-    pl_operation_deinit(&op);
-    if (rc != 0) {
-        refuse_line(c, line, rc, &why);
-        return;
-    }
-    switch ((enum pl_verb_name)(line->verb - pl_verbs)) {
-    case PL_VERB_PING:
-        pl_line_write_ok(out(c), line->tag, pl_str(""));
-        break;
-    case PL_VERB_HELLO:
-        hello(c, line);
-        break;
-    case PL_VERB_HELP:
-        pl_line_write_help(out(c), line);
-        break;
-    case PL_VERB_QUIT:
-        quit(c, line->tag);
-        break;
-    case PL_VERB_ORDER:
-        c->order.scope = line->order;
-        pl_line_write_ok(out(c), line->tag, pl_str(""));
-        break;
-    case PL_VERB_NODES:
-        write_nodes(c, line->tag);
-        break;
-    default:
-        PL_ASSERT(!"a control verb without an answer");
-    }
-}
-
-/* As for a control verb, there is no operation to fill. */
-static void follow(struct pl_connection *c, struct pl_line *line)
-{
-    struct pl_operation op;
-    struct pl_reason why = { .text = "" };
-    struct pl_bytes from;
-    int rc;
-
-    pl_operation_init(&op, PL_OP_TABLES);
-    rc = parse(c, line, &op, &why);
-    from = line->word.len > 0 ? line->word : pl_str("latest");
-    if (rc == 0 && line->verb == &pl_verbs[PL_VERB_BACKUP])
-        rc = pl_backup_sender_begin(c, line->tag, line->word);
-    else if (rc == 0)
-        rc = pl_tail_begin(c, line->tag, op.asked.table_name, from, &why);
+    control.connection = c;
+    control.line = line;
+    control.why.text[0] = '\0';
+    pl_operation_init(&control.op, PL_OP_TABLES);
+    rc = pl_line_parse(line, &control.op, &control.why);
+    if (rc == 0 && c->auth.key != NULL && pl_auth_authorize(c, line, &control.op) != 0)
+        rc = pl_reason_set(&control.why, control.op.reply.rc, "%s", pl_reply_sentence(&control.op.reply));
+    if (rc == 0)
+        rc = pl_line_handler_of(line->verb)->answer(&control);
     if (rc != 0)
-        refuse_line(c, line, rc, &why);
-    pl_operation_deinit(&op);
+        refuse_line(c, line, rc, &control.why);
+    pl_operation_deinit(&control.op);
 }
 
 /* --- reading requests --- */
@@ -511,8 +431,7 @@ static bool must_wait(struct pl_connection *c, const struct pl_line *line)
 /* These need the node, which a cache does not have. */
 static bool is_for_backend(const struct pl_connection *c, const struct pl_verb *verb)
 {
-    return is_in_cache(c) && (verb->kind == PL_VERB_LASTING || verb == &pl_verbs[PL_VERB_HELLO] ||
-                              verb == &pl_verbs[PL_VERB_NODES]);
+    return is_in_cache(c) && (verb->kind == PL_VERB_LASTING || (verb->flags & PL_VERB_NEEDS_NODE) != 0);
 }
 
 static void serve(struct pl_connection *c, struct pl_line *line)
@@ -521,10 +440,8 @@ static void serve(struct pl_connection *c, struct pl_line *line)
         refuse_line(c, line, PL_ENEEDAUTH, NULL);
     else if (pl_request_takes(line->verb) || is_for_backend(c, line->verb))
         run(c, line);
-    else if (line->verb->kind == PL_VERB_LASTING)
-        follow(c, line);
     else
-        control(c, line);
+        answer_here(c, line);
 }
 
 /* False when the line must wait, and nothing was done. */

@@ -47,8 +47,7 @@ void pl_request_meter_end_line(struct pl_request_meter *meter, const struct pl_r
                                           .error_code = error_code_of(request),
                                           .duration_ns = uv_hrtime() - request->began_ns };
 
-    if (pl_request_meter_count(meter, &metered) && metered.index != PL_VERB_REGION &&
-        metered.index != PL_VERB_WATCH) /* these are long polls */
+    if (pl_request_meter_count(meter, &metered) && (request->line.verb->flags & PL_VERB_LONG_POLL) == 0)
         pl_request_meter_log_slow(meter, &metered, name_in_request(request), request->link);
 }
 

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/request.h"
 
-#include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/forward.h"
 #include "daemon/line/connection.h"
-#include "daemon/line/watch.h"
-#include "daemon/region/region_driver.h"
-#include "engine/execute/prepare.h"
+#include "daemon/line/handlers.h"
 #include "protocol/line/line_authorize.h"
 
 #include <stdlib.h>
@@ -142,13 +139,6 @@ static bool parse(struct pl_request *request)
     if (rc != 0)
         pl_operation_fail(&request->op, rc, &why);
     return rc == 0;
-}
-
-/* For the functions that return whether the request has its reply. */
-static bool end_with(struct pl_request *request, int rc)
-{
-    request->op.reply.rc = rc;
-    return true;
 }
 
 /* --- operations --- */
@@ -291,7 +281,7 @@ static bool run_operation(struct pl_request *request)
     }
     if (form != PL_RUN_HERE) {
         request->is_rpc = form == PL_SEND_OPERATION;
-        return end_with(request, PL_ENOTLEADER);
+        return pl_request_end(request, PL_ENOTLEADER);
     }
     own_operation(request);
     op->asked.deferrable = request->deferrable;
@@ -316,260 +306,8 @@ static bool count_page(struct pl_request *request)
 
 void pl_request_count_on(struct pl_request *request)
 {
-    if (request->link->closing ? end_with(request, PL_ECLOSED) : count_page(request))
+    if (request->link->closing ? pl_request_end(request, PL_ECLOSED) : count_page(request))
         request->done(request);
-}
-
-/* --- verbs about the node --- */
-
-static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
-{
-    struct pl_request *request = state;
-
-    if (rc == 0 || rc == PL_ENOTLEADER)
-        pl_buf_append_bytes(&request->answer, answer);
-    if (pl_buf_status(&request->answer) != 0)
-        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
-    else
-        pl_operation_fail(&request->op, rc, why);
-    request->done(request);
-}
-
-static void commanded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
-{
-    struct pl_request *request = state;
-
-    pl_buf_append_bytes(&request->answer, answer);
-    pl_operation_fail(&request->op, rc, why);
-    request->done(request);
-}
-
-static void checked_groups(void *state, int rc, struct pl_bytes report)
-{
-    struct pl_request *request = state;
-
-    if (rc != 0)
-        request->op.reply.rc = pl_operation_refuse(&request->op, rc, "%.*s", (int)report.len, report.data);
-    else
-        pl_buf_append_bytes(&request->answer, report);
-    request->done(request);
-}
-
-static void checked(void *state, int rc, struct pl_bytes report)
-{
-    struct pl_request *request = state;
-
-    if (rc == PL_EMOVED && pl_ring_snapshot_check(request->loop, request->link, checked_groups, request) == 0)
-        return;
-    pl_operation_fail(&request->op, rc, NULL);
-    if (rc != 0)
-        pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
-                            (int)pl_bytes_shortened(report, 900).len, report.len > 0 ? report.data : "");
-    pl_buf_append_bytes(&request->answer, report);
-    request->done(request);
-}
-
-static bool run_command(struct pl_request *request, struct pl_node_command command)
-{
-    int rc = pl_node_run_command(request->loop->attachment, &command, commanded, request);
-
-    return rc != 0 && end_with(request, rc);
-}
-
-static bool run_node(struct pl_request *request)
-{
-    struct pl_node_command command = { .kind = PL_NODE_CHECK, .name = request->line.word };
-
-    if (command.name.len > 0)
-        command.kind = request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD;
-    return run_command(request, command);
-}
-
-static bool asks_about_ring(const struct pl_request *request)
-{
-    return is_verb(request, PL_VERB_RING) && request->line.ring.action <= PL_LINE_RING_WHERE;
-}
-
-/* The leader's tables and metadata are the newest. */
-static bool run_where(struct pl_request *request)
-{
-    struct pl_loop *loop = request->loop;
-    struct pl_node_command command = { .kind = PL_NODE_RING_WHERE };
-
-    if (pl_role_is_ring(loop->role) && pl_role_lead_term(loop->role) == 0 &&
-        pl_role_leader(loop->role).node != 0 && !pl_role_is_isolated(loop->role))
-        return end_with(request, PL_ENOTLEADER);
-    if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
-        return true;
-    command.order.partition = request->op.plan.partition;
-    return run_command(request, command);
-}
-
-static bool run_ring_question(struct pl_request *request)
-{
-    if (request->line.ring.action == PL_LINE_RING_WHERE)
-        return run_where(request);
-    if (pl_role_is_ring(request->loop->role))
-        return run_command(request, (struct pl_node_command){ .kind = PL_NODE_RING_SHOW });
-    pl_node_ring(request->loop->options.node, &request->answer);
-    return true;
-}
-
-static bool run_ring(struct pl_request *request)
-{
-    static const int orders[] = { [PL_LINE_RING_MOVE] = PL_PLANNER_MOVE,
-                                  [PL_LINE_RING_PAUSE] = PL_PLANNER_PAUSE,
-                                  [PL_LINE_RING_RESUME] = PL_PLANNER_RESUME,
-                                  [PL_LINE_RING_GROUPS] = PL_PLANNER_GROUPS };
-    const struct pl_line_ring *ring = &request->line.ring;
-    struct pl_node_command command = {
-        .kind = ring->action == PL_LINE_RING_ON ? PL_NODE_RING_ON : PL_NODE_RING_ORDER,
-        .order = { .kind = orders[ring->action],
-                   .partition = ring->partition,
-                   .group = ring->group,
-                   .count = ring->count },
-    };
-
-    return asks_about_ring(request) ? run_ring_question(request) : run_command(request, command);
-}
-
-static bool run_admin(struct pl_request *request)
-{
-    struct pl_attachment *attachment = request->loop->attachment;
-    int rc;
-
-    if (is_verb(request, PL_VERB_RELOAD) && request->line.only_checks)
-        rc = pl_node_check_reload(attachment, request->modules, reloaded, request);
-    else if (is_verb(request, PL_VERB_RELOAD))
-        rc = pl_node_reload(attachment, request->modules, reloaded, request);
-    else if (pl_ring_snapshot_is_needed(request->loop))
-        rc = pl_ring_snapshot_check(request->loop, request->link, checked_groups, request);
-    else
-        rc = pl_node_check(attachment, checked, request);
-    return rc != 0 && end_with(request, rc);
-}
-
-static void stats_summed(struct pl_operation *op)
-{
-    struct pl_request *request = op->owner;
-
-    pl_buf_append_bytes(&request->answer, op->reply.text);
-    request->done(request);
-}
-
-static bool sum_stats(struct pl_request *request)
-{
-    struct pl_operation *op = &request->op;
-
-    op->name = PL_OP_DESCRIBE;
-    op->asked.table_name = request->line.word;
-    op->asked.wants_metrics = true;
-    op->owner = request;
-    op->done = stats_summed;
-    return pl_scatter_run(request->loop, op, request->link, false);
-}
-
-static bool refuse_table(struct pl_request *request, struct pl_bytes table)
-{
-    return end_with(request, pl_operation_refuse(&request->op, PL_ENOTABLE,
-                                                 "Requested resource not found: Table: %.*s not found",
-                                                 (int)pl_bytes_shortened(table, 256).len, table.data));
-}
-
-/* A table's figures are the leader's, where its writes and triggers run. */
-static bool run_stats(struct pl_request *request)
-{
-    const struct pl_role *role = request->loop->role;
-    struct pl_bytes table = request->line.word;
-
-    /* The walk would find a backup by this name, and the permission is not that of the backup's table. */
-    if (pl_bytes_has_prefix(table, pl_str(PL_BACKUP_PREFIX)))
-        return refuse_table(request, table);
-    if (table.len > 0 && request->loop->is_spread)
-        return sum_stats(request);
-    if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
-        !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
-        return end_with(request, PL_ENOTLEADER);
-    if (table.len > 0 && pl_tables_find(pl_loop_tables(request->loop), table) == NULL)
-        return refuse_table(request, table);
-    pl_node_stats(request->loop->attachment, table, &request->answer);
-    return true;
-}
-
-/* A node that may lack a table must not answer with a shorter list. Older leaders do not take TABLES from other nodes. */
-static bool run_tables(struct pl_request *request)
-{
-    const struct pl_role *role = request->loop->role;
-
-    if (role == NULL || pl_role_knows_tables(role)) {
-        pl_line_write_tables(&request->answer, request->line.tag, pl_router_tables(request->loop->router));
-        if (request->authenticated != NULL)
-            pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->auth.key);
-        return true;
-    }
-    if (pl_role_is_ring(role))
-        return end_with(request, PL_ENOTLEADER);
-    return end_with(
-        request,
-        pl_operation_refuse(&request->op, PL_ECLOSED,
-                            "this node has not caught up with its cluster: try again, or ask another node"));
-}
-
-static void region_answered(struct pl_region_question *question)
-{
-    struct pl_request *request = question->owner;
-
-    pl_region_question_conclude(question, &request->op);
-    request->done(request);
-}
-
-/* An operator's request must find a table that was created a moment ago. LIST should also work without a leader. */
-static bool needs_newest_tables(const struct pl_request *request)
-{
-    const struct pl_line *line = &request->line;
-
-    if (line->region == PL_LINE_REGION_LIST && line->word.len > 0 && !request->is_broadcast)
-        return pl_tables_find(pl_loop_tables(request->loop), line->word) == NULL;
-    return line->region == PL_LINE_REGION_CHANGE || line->region == PL_LINE_REGION_INSPECT;
-}
-
-static bool run_region(struct pl_request *request)
-{
-    const struct pl_role *role = request->loop->role;
-    struct pl_region_question *question;
-    struct pl_reason why;
-    int rc;
-
-    if (role != NULL && pl_role_lead_term(role) == 0 && needs_newest_tables(request))
-        return end_with(request, PL_ENOTLEADER);
-    question = pl_arena_alloc(&request->op.arena, sizeof *question);
-    if (question == NULL)
-        return end_with(request, PL_ENOMEM);
-    *question = (struct pl_region_question){ .loop = request->loop,
-                                             .text = pl_bytes_trim(request->line.rest),
-                                             .is_from_node = request->is_broadcast,
-                                             .answer = &request->answer,
-                                             .done = region_answered,
-                                             .owner = request };
-    rc = pl_region_ask(question, &why);
-    return rc != 0 && end_with(request, pl_operation_fail(&request->op, rc, &why));
-}
-
-static bool run_about_node(struct pl_request *request)
-{
-    if (is_verb(request, PL_VERB_INVALIDATE)) /* so that a program runs with and without a cache */
-        return true;
-    if (is_verb(request, PL_VERB_REGION))
-        return run_region(request);
-    if (is_verb(request, PL_VERB_WATCH))
-        return pl_watch_run(request);
-    if (is_verb(request, PL_VERB_STATS))
-        return run_stats(request);
-    if (is_verb(request, PL_VERB_TABLES))
-        return run_tables(request);
-    if (is_verb(request, PL_VERB_NODE))
-        return run_node(request);
-    return is_verb(request, PL_VERB_RING) ? run_ring(request) : run_admin(request);
 }
 
 /* --- from line to reply --- */
@@ -592,9 +330,9 @@ static bool travels_unparsed(struct pl_request *request)
 static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
-        return end_with(request, PL_ENOMEM);
+        return pl_request_end(request, PL_ENOMEM);
     if (travels_unparsed(request))
-        return end_with(request, PL_ENOTLEADER);
+        return pl_request_end(request, PL_ENOTLEADER);
     if (!parse(request))
         return true;
     if (request->authenticated != NULL &&
@@ -605,7 +343,7 @@ static bool run(struct pl_request *request)
         return request->loop->options.backend->lines->run(request);
     if (request->line.verb->kind == PL_VERB_OPERATION)
         return run_operation(request);
-    return run_about_node(request);
+    return pl_line_handler_of(request->line.verb)->run(request);
 }
 
 /* A lease may end between two rows. */
@@ -657,19 +395,23 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
 
 /* --- in a cluster --- */
 
-/* CHECK is about this node's disk, unless a ring has put the data elsewhere. WATCH is about this node's buffer. */
+/* CHECK is about this node's disk, unless a ring has put the data elsewhere. */
 bool pl_request_may_travel(const struct pl_request *request)
 {
-    if (is_verb(request, PL_VERB_WATCH))
-        return false;
-    return !is_verb(request, PL_VERB_CHECK) || pl_role_is_ring(request->loop->role);
+    return (request->line.verb->flags & PL_VERB_STAYS_ON_NODE) == 0 &&
+           (!is_verb(request, PL_VERB_CHECK) || pl_role_is_ring(request->loop->role));
 }
 
+/* Three of these verbs also have forms that only ask. */
 static bool changes_cluster(const struct pl_request *request)
 {
-    return (is_verb(request, PL_VERB_RELOAD) && !request->line.only_checks) ||
-           (is_verb(request, PL_VERB_REGION) && request->line.region == PL_LINE_REGION_CHANGE) ||
-           is_verb(request, PL_VERB_NODE) || (is_verb(request, PL_VERB_RING) && !asks_about_ring(request));
+    const struct pl_line *line = &request->line;
+
+    if (is_verb(request, PL_VERB_REGION))
+        return line->region == PL_LINE_REGION_CHANGE;
+    if (is_verb(request, PL_VERB_RING))
+        return line->ring.action > PL_LINE_RING_WHERE;
+    return (line->verb->flags & PL_VERB_CHANGES) != 0 && !line->only_checks;
 }
 
 enum pl_outcome pl_request_outcome(const struct pl_request *request)

@@ -77,13 +77,18 @@ void pl_request_free_spares(struct pl_loop *loop);
 /** Is the verb one that pl_request_run() takes? The others concern the connection, which answers them. */
 static inline bool pl_request_takes(const struct pl_verb *verb)
 {
-    return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN ||
-           verb == &pl_verbs[PL_VERB_STATS] || verb == &pl_verbs[PL_VERB_TABLES] ||
-           verb == &pl_verbs[PL_VERB_RING] || verb == &pl_verbs[PL_VERB_INVALIDATE];
+    return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN;
 }
 
 /** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */
 bool pl_request_run(struct pl_request *request);
+
+/** For the functions that return whether a request has its reply: it has, and that is `rc`. */
+static inline bool pl_request_end(struct pl_request *request, int rc)
+{
+    request->op.reply.rc = rc;
+    return true;
+}
 
 /** Scatter a request that `may_leave` has held back. `done` is called exactly once: now, or later. */
 void pl_request_leave(struct pl_request *request);

@@ -292,31 +292,10 @@ static bool refuse(struct pl_request *request)
     return true;
 }
 
-/* A verb that is added later is refused until it is listed here. */
+/* With a fill, another cache would take this one for its origin. */
 static bool may_pass(const struct pl_request *request)
 {
-    switch (verb_of(request)) {
-    case PL_VERB_PUT:
-    case PL_VERB_GET:
-    case PL_VERB_UPDATE:
-    case PL_VERB_DEL:
-    case PL_VERB_QUERY:
-    case PL_VERB_SCAN:
-    case PL_VERB_COUNT:
-    case PL_VERB_BATCH:
-    case PL_VERB_TRANSACT:
-    case PL_VERB_CALL:
-    case PL_VERB_TABLES:
-    case PL_VERB_DESCRIBE:
-    case PL_VERB_CREATE:
-    case PL_VERB_ALTER:
-    case PL_VERB_DROP:
-    case PL_VERB_RECOVERY:
-    case PL_VERB_NODES:
-        return !request->op.asked.is_fill; /* another cache would take this one for its origin */
-    default:
-        return false;
-    }
+    return (request->line.verb->flags & PL_VERB_PASSES_CACHE) != 0 && !request->op.asked.is_fill;
 }
 
 static bool run(struct pl_request *request)

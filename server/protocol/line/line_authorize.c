@@ -28,43 +28,32 @@ static int authorize_region(struct pl_access *access, const struct pl_line *line
     return require_server(access);
 }
 
+static int authorize_ring(struct pl_access *access, const struct pl_line *line, const struct pl_operation *op)
+{
+    if (line->ring.is_for_cache) /* as with NODES: a cache must find the leaders without `admin` */
+        return 0;
+    return line->ring.action == PL_LINE_RING_WHERE
+               ? pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name)
+               : require_server(access);
+}
+
 static int authorize_other(struct pl_access *access, const struct pl_line *line,
                            const struct pl_operation *op)
 {
-    switch ((enum pl_verb_name)(line->verb - pl_verbs)) {
-    case PL_VERB_PING:
-    case PL_VERB_HELLO:
-    case PL_VERB_HELP:
-    case PL_VERB_QUIT:
-    case PL_VERB_ORDER:
-    case PL_VERB_NODES:  /* clients need it to find the leader */
-    case PL_VERB_TABLES: /* its reply is filtered */
-    case PL_VERB_WATCH:  /* daemon/line/watch.c reads its JSON, and requires `read` on each table */
+    const struct pl_verb *verb = line->verb;
+
+    if (verb->open || (verb->flags & PL_VERB_ANY_KEY) != 0)
         return 0;
-    case PL_VERB_INVALIDATE: /* without a word, of everything */
-        return pl_access_require(access, PL_PERMISSION_WRITE, line->word);
-    case PL_VERB_TAIL:
-        return pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name);
-    case PL_VERB_BACKUP: /* without a word, of everything */
-        return pl_access_require(access, PL_PERMISSION_READ, line->word);
-    case PL_VERB_STATS: /* those of a table show its hot keys */
-        return line->word.len > 0 ? pl_access_require(access, PL_PERMISSION_READ, line->word)
-                                  : require_server(access);
-    case PL_VERB_RING:
-        if (line->ring.is_for_cache) /* as with NODES: a cache must find the leaders without `admin` */
-            return 0;
-        return line->ring.action == PL_LINE_RING_WHERE
-                   ? pl_access_require(access, PL_PERMISSION_READ, op->asked.table_name)
-                   : require_server(access);
-    case PL_VERB_REGION:
+    if (verb == &pl_verbs[PL_VERB_RING])
+        return authorize_ring(access, line, op);
+    if (verb == &pl_verbs[PL_VERB_REGION])
         return authorize_region(access, line);
-    case PL_VERB_NODE:
-    case PL_VERB_RELOAD:
-    case PL_VERB_CHECK:
+    if (verb == &pl_verbs[PL_VERB_STATS] && line->word.len == 0)
         return require_server(access);
-    default:
-        return pl_access_require(access, PL_PERMISSION_UNKNOWN, PL_EVERYTHING);
-    }
+    if (verb->arguments[0] == PL_ARGUMENT_TABLE || verb->arguments[0] == PL_ARGUMENT_SOURCE)
+        return pl_access_require(access, verb->permission, op->asked.table_name);
+    return pl_access_require(access, verb->permission,
+                             verb->arguments[0] == PL_ARGUMENT_WORD ? line->word : PL_EVERYTHING);
 }
 
 int pl_line_authorize(struct pl_access *access, const struct pl_line *line, struct pl_operation *op)

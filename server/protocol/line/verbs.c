@@ -19,6 +19,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_PUT] = {
         .word = "PUT", .kind = PL_VERB_OPERATION, .operation = PL_OP_PUT,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_ITEM }, .clauses = GUARDED | BIT(COUNT) | BIT(RAW),
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "PUT table {item} [IF condition | IF @name [args]] [ELSE ALL_OLD] [RETURN ALL_OLD | COUNT] "
                    "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW]",
         .summary = "store an item, replacing any item with the same key",
@@ -28,7 +29,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_GET] = {
         .word = "GET", .kind = PL_VERB_OPERATION, .operation = PL_OP_GET,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY },
-        .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY),
+        .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY), .flags = PL_VERB_PASSES_CACHE,
         .grammar = "GET table {key} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY TOTAL|INDEXES]",
         .summary = "read an item by its key; a bare OK means that it does not exist",
         .example = "GET Messages {\"ChatID\":\"chat#123\",\"MsgID\":\"001\"} SELECT Text",
@@ -36,7 +37,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_UPDATE] = {
         .word = "UPDATE", .kind = PL_VERB_OPERATION, .operation = PL_OP_UPDATE,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY },
-        .clauses = BIT(SET) | BIT(REMOVE) | BIT(ADD) | BIT(DELETE) | GUARDED,
+        .clauses = BIT(SET) | BIT(REMOVE) | BIT(ADD) | BIT(DELETE) | GUARDED, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "UPDATE table {key} [SET path = value, ...] [REMOVE path, ...] [ADD path value, ...] "
                    "[DELETE path set, ...] [IF condition | IF @name [args]] [ELSE ALL_OLD] "
                    "[RETURN ALL_OLD|ALL_NEW|UPDATED_OLD|UPDATED_NEW] [NAMES {..}] [VALUES {..}] "
@@ -48,6 +49,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_DEL] = {
         .word = "DEL", .kind = PL_VERB_OPERATION, .operation = PL_OP_DELETE,
         .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_KEY }, .clauses = GUARDED | BIT(RAW),
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "DEL table {key} [IF condition | IF @name [args]] [ELSE ALL_OLD] [RETURN ALL_OLD] "
                    "[NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES] [RAW]",
         .summary = "delete an item by its key",
@@ -56,7 +58,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_QUERY] = {
         .word = "QUERY", .kind = PL_VERB_OPERATION, .operation = PL_OP_QUERY,
         .arguments = { PL_ARGUMENT_SOURCE },
-        .clauses = BIT(WHERE) | BIT(SELECT) | BIT(COUNT) | BIT(ASC) | BIT(DESC) | PAGED,
+        .clauses = BIT(WHERE) | BIT(SELECT) | BIT(COUNT) | BIT(ASC) | BIT(DESC) | PAGED, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "QUERY table[/index] WHERE key condition [FILTER condition] [SELECT path, ... | COUNT] "
                    "[LIMIT n] [ASC|DESC] [AFTER {key}] [CONSISTENT] [NAMES {..}] [VALUES {..}] "
                    "[CAPACITY TOTAL|INDEXES]",
@@ -66,7 +68,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_SCAN] = {
         .word = "SCAN", .kind = PL_VERB_OPERATION, .operation = PL_OP_SCAN,
         .arguments = { PL_ARGUMENT_SOURCE },
-        .clauses = BIT(SELECT) | BIT(COUNT) | BIT(SEGMENT) | PAGED,
+        .clauses = BIT(SELECT) | BIT(COUNT) | BIT(SEGMENT) | PAGED, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "SCAN table[/index] [FILTER condition] [SELECT path, ... | COUNT] [LIMIT n] [SEGMENT i OF n] "
                    "[AFTER {key}] [CONSISTENT] [NAMES {..}] [VALUES {..}] [CAPACITY TOTAL|INDEXES]",
         .summary = "read all items of a table or index, a page at a time",
@@ -76,6 +78,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .word = "COUNT", .kind = PL_VERB_OPERATION, .operation = PL_OP_SCAN,
         .arguments = { PL_ARGUMENT_SOURCE },
         .clauses = BIT(WHERE) | BIT(FILTER) | BIT(CONSISTENT) | BIT(NAMES) | BIT(VALUES) | BIT(CAPACITY),
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "COUNT table[/index] [WHERE key condition] [FILTER condition] [CONSISTENT] [NAMES {..}] "
                    "[VALUES {..}] [CAPACITY TOTAL|INDEXES]",
         .summary = "count the matching items across all pages",
@@ -84,7 +87,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_BATCH] = {
         .word = "BATCH", .kind = PL_VERB_OPERATION, .operation = PL_OP_BATCH_GET,
         .arguments = { PL_ARGUMENT_BATCH },
-        .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY),
+        .clauses = BIT(SELECT) | BIT(CONSISTENT) | BIT(NAMES) | BIT(CAPACITY), .flags = PL_VERB_PASSES_CACHE,
         .grammar = "BATCH GET {\"table\":[{key}, ...]} [SELECT path, ...] [CONSISTENT] [NAMES {..}] [CAPACITY TOTAL] | "
                    "BATCH WRITE {\"table\":{\"put\":[{item}, ...],\"delete\":[{key}, ...]}} [CAPACITY TOTAL|INDEXES]",
         .summary = "run up to 100 reads or 25 writes, not atomically; throttled entries are returned as "
@@ -94,7 +97,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_TRANSACT] = {
         .word = "TRANSACT", .kind = PL_VERB_OPERATION, .operation = PL_OP_TRANSACT_WRITE,
-        .arguments = { PL_ARGUMENT_TRANSACTION }, .clauses = BIT(CAPACITY),
+        .arguments = { PL_ARGUMENT_TRANSACTION }, .clauses = BIT(CAPACITY), .flags = PL_VERB_PASSES_CACHE,
         .grammar = "TRANSACT [TOKEN \"token\"] [{\"put\":\"table\",\"item\":{item}} | "
                    "{\"update\":\"table\",\"key\":{key},\"set\":\"SET path = value, ...\"} | "
                    "{\"delete\":\"table\",\"key\":{key}} | {\"check\":\"table\",\"key\":{key}}, ...] "
@@ -109,25 +112,28 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_CALL] = {
         .word = "CALL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_CALL },
+        .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
         .grammar = "CALL procedure [{arguments}] [TOKEN \"token\"]",
         .summary = "run a Lua procedure as one transaction",
         .example = "CALL checkout {\"product\":\"mug\"} TOKEN \"order-17\"",
     },
     [PL_VERB_TABLES] = {
-        .word = "TABLES", .kind = PL_VERB_CONTROL,
+        .word = "TABLES", .kind = PL_VERB_ADMIN,
+        .flags = PL_VERB_PASSES_CACHE | PL_VERB_ANY_KEY, /* its reply is filtered */
         .grammar = "TABLES",
         .summary = "list the tables with their keys, indexes and triggers",
         .example = "TABLES",
     },
     [PL_VERB_DESCRIBE] = {
         .word = "DESCRIBE", .kind = PL_VERB_OPERATION, .operation = PL_OP_DESCRIBE, .arguments = { PL_ARGUMENT_TABLE },
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "DESCRIBE table",
         .summary = "show a table's definition, its size, and the state of its indexes and time to live",
         .example = "DESCRIBE Messages",
     },
     [PL_VERB_CREATE] = {
         .word = "CREATE", .kind = PL_VERB_OPERATION, .operation = PL_OP_CREATE,
-        .arguments = { PL_ARGUMENT_DEFINITION },
+        .arguments = { PL_ARGUMENT_DEFINITION }, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "CREATE table {definition}",
         .summary = "create a table",
         .example = "CREATE Carts {\"partition_key\":\"UserID:S\",\"sort_key\":\"Product:S\","
@@ -135,20 +141,21 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_ALTER] = {
         .word = "ALTER", .kind = PL_VERB_OPERATION, .operation = PL_OP_ALTER,
-        .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_CHANGES },
+        .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_CHANGES }, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "ALTER table {changes}",
         .summary = "change fields of a table's definition; null removes a field",
         .example = "ALTER Carts {\"ttl\":\"ExpiresAt\"}",
     },
     [PL_VERB_DROP] = {
         .word = "DROP", .kind = PL_VERB_OPERATION, .operation = PL_OP_DROP, .arguments = { PL_ARGUMENT_TABLE },
+        .flags = PL_VERB_PASSES_CACHE,
         .grammar = "DROP table",
         .summary = "delete a table and all its items",
         .example = "DROP Carts",
     },
     [PL_VERB_RECOVERY] = {
         .word = "RECOVERY", .kind = PL_VERB_OPERATION, .operation = PL_OP_RECOVER,
-        .arguments = { PL_ARGUMENT_RECOVERY },
+        .arguments = { PL_ARGUMENT_RECOVERY }, .flags = PL_VERB_PASSES_CACHE,
         .grammar = "RECOVERY LIST [table] | BACKUP table name | DELETE table id | "
                    "RESTORE table AS name [BACKUP id] [AT milliseconds]",
         .summary = "manage the backups inside the database, or restore a backup or an earlier time as a new table",
@@ -156,6 +163,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_TAIL] = {
         .word = "TAIL", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_TABLE, PL_ARGUMENT_FROM },
+        .permission = PL_PERMISSION_READ,
         .grammar = "TAIL table [FROM oldest|latest|position]",
         .summary = "follow a table's stream until the client sends another line, which may be empty; "
                    "pass a reported position to FROM to resume",
@@ -168,36 +176,41 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
          */
         .word = "DEADLETTERS", .kind = PL_VERB_OPERATION, .operation = PL_OP_REPLAY_DEAD_LETTERS,
         .arguments = { PL_ARGUMENT_SOURCE, PL_ARGUMENT_DEAD_LETTERS }, .clauses = BIT(LIMIT) | BIT(AFTER),
+        .flags = PL_VERB_NO_PIPELINE,
         .grammar = "DEADLETTERS table/trigger [FROM id] [AFTER {id}] [LIMIT n] | REPLAY id|ALL | PURGE id|ALL",
         .summary = "list, replay or delete the records that a trigger failed to process",
         .example = "DEADLETTERS Messages/welcome LIMIT 10",
     },
     [PL_VERB_JOB] = {
         .word = "JOB", .kind = PL_VERB_OPERATION, .operation = PL_OP_RUN_JOB, .arguments = { PL_ARGUMENT_JOB },
+        .flags = PL_VERB_NO_PIPELINE,
         .grammar = "JOB name",
         .summary = "run a job now, and wait until it has finished",
         .example = "JOB report",
     },
     [PL_VERB_RING] = {
-        .word = "RING", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_RING },
+        .word = "RING", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RING }, .flags = PL_VERB_CHANGES,
         .grammar = "RING [LEADERS | WHERE table {key} | MOVE partition group | PAUSE | RESUME | GROUPS n|AUTO | ON]",
         .summary = "show which nodes store the partitions or one key, or change how the ring spreads them",
         .example = "RING",
     },
     [PL_VERB_NODES] = {
         .word = "NODES", .kind = PL_VERB_CONTROL,
+        .flags = PL_VERB_PASSES_CACHE | PL_VERB_ANY_KEY | PL_VERB_NEEDS_NODE, /* clients need it to find the leader */
         .grammar = "NODES",
         .summary = "show the role and state of each cluster node",
         .example = "NODES",
     },
     [PL_VERB_NODE] = {
         .word = "NODE", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_NODE },
+        .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_CHANGES,
         .grammar = "NODE LEAD name | REMOVE name | CHECK",
         .summary = "make a node the leader, remove it permanently, or check that any one node may stop",
         .example = "NODE LEAD n2",
     },
     [PL_VERB_REGION] = {
         .word = "REGION", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_REGION },
+        .flags = PL_VERB_CHANGES | PL_VERB_LONG_POLL,
         .grammar = "REGION LIST [table] | ADD table region | REMOVE table region [FORCE] [DROP] | "
                    "WAIT table [seconds] | VERIFY table [cursor] | PAUSE region | RESUME region | "
                    "REJOIN table DISCARD | KEEP table [FORCE]",
@@ -205,26 +218,28 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .example = "REGION LIST",
     },
     [PL_VERB_STATS] = {
-        .word = "STATS", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_WORD },
+        .word = "STATS", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_WORD },
+        .permission = PL_PERMISSION_READ, /* for hot keys; without a table it needs `admin` */
         .grammar = "STATS [table]",
         .summary = "show metrics for the server or for one table",
         .example = "STATS Messages",
     },
     [PL_VERB_RELOAD] = {
         .word = "RELOAD", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_RELOAD },
+        .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_CHANGES,
         .grammar = "RELOAD [CHECK]",
         .summary = "reload the Lua modules; if the new ones have an error, the old ones stay active. "
                    "CHECK only lists what would be created, rebuilt or discarded",
         .example = "RELOAD",
     },
     [PL_VERB_CHECK] = {
-        .word = "CHECK", .kind = PL_VERB_ADMIN,
+        .word = "CHECK", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN,
         .grammar = "CHECK",
         .summary = "verify the checksums, indexes and counters of all stored data",
         .example = "CHECK",
     },
     [PL_VERB_BACKUP] = {
-        .word = "BACKUP", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_WORD },
+        .word = "BACKUP", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_WORD }, .permission = PL_PERMISSION_READ,
         .grammar = "BACKUP [table]",
         .summary = "stream a snapshot of the database or of one table; used by perilune backup and export",
         .example = "BACKUP Messages",
@@ -237,6 +252,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_HELLO] = {
         .word = "HELLO", .kind = PL_VERB_CONTROL, .open = true, .arguments = { PL_ARGUMENT_WORD },
+        .flags = PL_VERB_NEEDS_NODE,
         .grammar = "HELLO [protocol]",
         .summary = "show the server's version, or check that it supports a protocol version",
         .example = "HELLO 1",
@@ -256,7 +272,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .example = "HELP PUT",
     },
     [PL_VERB_ORDER] = {
-        .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER },
+        .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER }, .flags = PL_VERB_ANY_KEY,
         .grammar = "ORDER ALL | KEY | ITEM",
         .summary = "in a ring, keep all requests of this connection in order, or those for one partition key or item",
         .example = "ORDER KEY",
@@ -269,12 +285,14 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_WATCH] = {
         .word = "WATCH", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_WATCH },
+        .flags = PL_VERB_ANY_KEY | PL_VERB_STAYS_ON_NODE | PL_VERB_LONG_POLL, /* its handler requires `read` on each table */
         .grammar = "WATCH {\"group\":n,\"after\":\"position\",\"tables\":[\"table\", ...],\"wait\":false}",
         .summary = "wait for changes that make cached entries invalid; used by perilune cache",
         .example = "WATCH {\"group\":0,\"tables\":[],\"wait\":false}",
     },
     [PL_VERB_INVALIDATE] = {
-        .word = "INVALIDATE", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_WORD },
+        .word = "INVALIDATE", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_WORD },
+        .permission = PL_PERMISSION_WRITE,
         .grammar = "INVALIDATE [table]",
         .summary = "make a cache forget the entries of one table, or all; a server has none, and answers OK",
         .example = "INVALIDATE Messages",

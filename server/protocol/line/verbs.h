@@ -3,10 +3,11 @@
 #define PL_PROTOCOL_LINE_VERBS_H
 
 #include "model/operation.h"
+#include "protocol/access/permission.h"
 
 /**
  * The line protocol's verbs and clauses, as data. Parsing, HELP and the shell's completion all read these
- * tables, so the help always agrees with the parser.
+ * tables, so the help always agrees with the parser. Permissions, forwarding and the cache ask a verb's row too.
  */
 enum pl_verb_name {
     PL_VERB_PUT,
@@ -134,11 +135,24 @@ struct pl_clause {
     const char *grammar;
 };
 
+/** All but operations have a handler in daemon/line/handlers.c. */
 enum pl_verb_kind {
     PL_VERB_OPERATION, /* goes to the router as `operation` */
-    PL_VERB_ADMIN,     /* about the node; may take a while */
+    PL_VERB_ADMIN,     /* about the node; may take a while, and may be forwarded */
     PL_VERB_CONTROL,   /* about the connection; answered at once */
     PL_VERB_LASTING,   /* sends rows for long, and has the connection to itself */
+};
+
+enum pl_verb_flag {
+    PL_VERB_ANY_KEY = 1 << 0, /* every access key may use it */
+    PL_VERB_NO_PIPELINE =
+        1 << 1,               /* an operation that runs alone among its connection's requests without a tag */
+    PL_VERB_CHANGES = 1 << 2, /* PL_VERB_ADMIN: it changes something, so a lost link does not repeat it */
+    PL_VERB_STAYS_ON_NODE = 1 << 3, /* it is never forwarded to the leader */
+    PL_VERB_NEEDS_NODE = 1 << 4,    /* PL_VERB_CONTROL: a cache cannot use its handler */
+    PL_VERB_PASSES_CACHE =
+        1 << 5, /* a cache sends it to the origin. It refuses others, unless it has its own answer */
+    PL_VERB_LONG_POLL = 1 << 6, /* it waits on purpose, so it is not logged as slow */
 };
 
 struct pl_verb {
@@ -148,6 +162,12 @@ struct pl_verb {
     enum pl_argument arguments[PL_VERB_ARGUMENTS_MAX];
     uint32_t clauses; /* bit n: clause n may follow */
     bool open;        /* clients need not authenticate for it */
+    /*
+     * What it needs on the table that its first argument names, or else on `*`. Without one, limited keys are denied.
+     * Operations need none here: see pl_access_require_operation().
+     */
+    enum pl_permission permission;
+    unsigned flags; /* enum pl_verb_flag */
     const char *grammar;
     const char *summary;
     const char *example;
