@@ -21,23 +21,12 @@ static struct pl_dynamo_context context_of(const struct pl_api_call *call, struc
 
 /* --- in a cluster --- */
 
-static bool is_named_as_read(struct pl_bytes target)
-{
-    static const char *const names[] = { ".Get",         ".Query",    ".Scan", ".BatchGet",
-                                         ".TransactGet", ".Describe", ".List" };
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (memmem(target.data, target.len, names[i], strlen(names[i])) != NULL)
-            return true;
-    return false;
-}
-
 /* Of PartiQL and transactions only the operation tells. A call that changes a table may describe it first. */
 enum pl_forward_kind pl_api_call_kind(const struct pl_api_call *call)
 {
     if (call->dynamo.step > 0 && call->dynamo.op.name != PL_OP_DESCRIBE)
         return pl_forward_kind_of(&call->dynamo.op);
-    return is_named_as_read(call->asked.head) ? PL_FORWARD_READ : PL_FORWARD_WRITE;
+    return pl_dynamo_only_reads(&call->dynamo) ? PL_FORWARD_READ : PL_FORWARD_WRITE;
 }
 
 /* The codec goes by this node's tables, and the leader's may be newer. So a follower keeps only answers to reads that it has done. */
@@ -159,7 +148,7 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
                 return;
         } else if (form == PL_SEND_LEGS) {
             call->was_sent =
-                call->was_sent || op->name != PL_OP_DESCRIBE || is_named_as_read(call->asked.head);
+                call->was_sent || op->name != PL_OP_DESCRIBE || pl_dynamo_only_reads(&call->dynamo);
             if (!pl_scatter_run(call->loop, op, call->client, true))
                 return;
         } else if (form == PL_RUN_HERE) {

@@ -17,65 +17,17 @@
  *
  * A call lives until it is answered, even if its client has left. So the fill of a page can be part of it.
  */
-enum kind {
-    ITEMS,
-    PAGE,
-    WRITE,
-    UNREAD_WRITE, /* the codec has found a mistake in it, so its keys are not known */
-    STATEMENTS,
-    TABLE_CHANGE,
-    OWN,        /* the cache answers it */
-    OTHER_READ, /* these two concern no entry */
-    OTHER_WRITE,
-};
-
 struct run {
     struct pl_api_call *call;
     struct pl_proxy_thread *thread;
-    enum kind kind;
+    enum pl_dynamo_effect effect;
+    bool has_mistake; /* the codec has found one, so the keys of a write are not known */
     struct pl_proxy_task task;
     struct pl_origin_call sent;
     struct pl_cache_waiter waiter;
     struct pl_cache_fill *fill;
     struct pl_bytes capacity; /* what the origin has reported for this call's fill */
 };
-
-static enum kind kind_of(const struct pl_dynamo_call *call)
-{
-    static const struct {
-        const struct pl_dynamo_call *call;
-        enum kind kind;
-    } kinds[] = {
-        { &pl_dynamo_get_item, ITEMS },
-        { &pl_dynamo_query, PAGE },
-        { &pl_dynamo_batch_get_item, ITEMS },
-        { &pl_dynamo_scan, PAGE },
-        { &pl_dynamo_put_item, WRITE },
-        { &pl_dynamo_update_item, WRITE },
-        { &pl_dynamo_delete_item, WRITE },
-        { &pl_dynamo_batch_write_item, WRITE },
-        { &pl_dynamo_transact_write_items, WRITE },
-        { &pl_dynamo_transact_get_items, OTHER_READ },
-        { &pl_dynamo_execute_statement, STATEMENTS },
-        { &pl_dynamo_batch_execute_statement, STATEMENTS },
-        { &pl_dynamo_execute_transaction, STATEMENTS },
-        { &pl_dynamo_create_table, TABLE_CHANGE },
-        { &pl_dynamo_update_table, TABLE_CHANGE },
-        { &pl_dynamo_delete_table, TABLE_CHANGE },
-        { &pl_dynamo_restore_table_from_backup, TABLE_CHANGE },
-        { &pl_dynamo_restore_table_to_point_in_time, TABLE_CHANGE },
-        { &pl_dynamo_describe_endpoints, OWN }, /* the origin's answer would lead clients past the cache */
-    };
-    static const char *const reads[] = { "Describe", "List", "Get" };
-
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-        if (kinds[i].call == call)
-            return kinds[i].kind;
-    for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++)
-        if (pl_bytes_has_prefix(pl_str(call->name), pl_str(reads[i])))
-            return OTHER_READ;
-    return OTHER_WRITE;
-}
 
 static struct pl_dynamo_context context_of(const struct pl_api_call *call)
 {
@@ -195,16 +147,16 @@ static bool invalidate(struct run *run, enum pl_write_outcome outcome)
     struct pl_bytes table;
 
     run->task.run = answer_after_task;
-    switch (run->kind) {
-    case WRITE:
-        return pl_proxy_wrote(run->thread, &request->op, outcome, &run->task);
-    case UNREAD_WRITE:
+    switch (run->effect) {
+    case PL_DYNAMO_ITEM_WRITE:
+        if (!run->has_mistake)
+            return pl_proxy_wrote(run->thread, &request->op, outcome, &run->task);
         if (outcome != PL_WRITE_REFUSED)
             pl_proxy_invalidate_table(run->thread, pl_str(""));
         return true;
-    case STATEMENTS:
+    case PL_DYNAMO_STATEMENTS:
         return wrote_statements(run, outcome);
-    case TABLE_CHANGE:
+    case PL_DYNAMO_TABLE_CHANGE:
         table = pl_dynamo_get_text(request->input, pl_dynamo_has(request->input, "TargetTableName")
                                                        ? "TargetTableName"
                                                        : "TableName");
@@ -230,7 +182,7 @@ static void passed(struct pl_origin_call *sent, const struct pl_origin_answer *r
     bool may_answer = !sent->is_write || reply->rc == PL_ECLOSED || invalidate(run, outcome_of(reply));
     struct pl_cache_value failure = pl_origin_failure(reply);
 
-    if (run->kind == ITEMS && reply->status == 200)
+    if (run->effect == PL_DYNAMO_ITEM_READ && reply->status == 200)
         pl_proxy_read_past(run->thread, &request_of(run)->op);
     if (reply->rc == 0)
         set_body(request_of(run), reply->status, reply->text, sent->is_write ? PL_EUNSURE : PL_ENOMEM);
@@ -250,7 +202,7 @@ static void pass(struct run *run, bool is_write)
     run->sent = (struct pl_origin_call){ .call = request_of(run)->call,
                                          .body = run->call->asked.body,
                                          .is_write = is_write,
-                                         .is_fill = !is_write && run->kind != OTHER_READ,
+                                         .is_fill = !is_write && run->effect != PL_DYNAMO_OTHER_READ,
                                          .done = passed };
     rc = pl_origin_send(run->thread->origin, &run->sent);
     if (rc == 0)
@@ -406,7 +358,7 @@ static void read_cached(struct run *run, struct pl_proxy_task *task)
 
     if (step == PL_READ_PASS)
         pass(run, false);
-    else if (step == PL_READ_DONE && run->kind == ITEMS)
+    else if (step == PL_READ_DONE && run->effect == PL_DYNAMO_ITEM_READ)
         read_items(run);
     else if (step == PL_READ_DONE)
         read_page(run);
@@ -424,15 +376,17 @@ static void tables_loaded(struct pl_proxy_task *task)
 static void begin_operation(struct run *run, const struct pl_dynamo_context *context)
 {
     struct pl_dynamo_request *request = request_of(run);
-    bool is_valid = pl_dynamo_begin(request, context) == PL_DYNAMO_RUN, is_write = run->kind == WRITE;
+    bool is_valid = pl_dynamo_begin(request, context) == PL_DYNAMO_RUN,
+         is_write = run->effect == PL_DYNAMO_ITEM_WRITE;
 
     run->task.run = tables_loaded;
-    if (run->kind == OWN || request->error_type != NULL) {
+    if (run->effect == PL_DYNAMO_ENDPOINT_READ || request->error_type != NULL) {
         answer(run);
     } else if (is_valid && !is_write) {
         read_cached(run, &run->task);
     } else {
-        run->kind = is_valid ? WRITE : is_write ? UNREAD_WRITE : OTHER_READ;
+        run->has_mistake = !is_valid;
+        run->effect = is_write ? PL_DYNAMO_ITEM_WRITE : PL_DYNAMO_OTHER_READ;
         pass(run, is_write);
     }
 }
@@ -441,18 +395,18 @@ static void begin(struct run *run, const struct pl_dynamo_context *context)
 {
     struct pl_dynamo_request *request = request_of(run);
 
-    switch (run->kind) {
-    case ITEMS:
-    case PAGE:
-    case WRITE:
-    case OWN:
+    switch (run->effect) {
+    case PL_DYNAMO_ITEM_READ:
+    case PL_DYNAMO_PAGE_READ:
+    case PL_DYNAMO_ITEM_WRITE:
+    case PL_DYNAMO_ENDPOINT_READ:
         begin_operation(run, context);
         break;
-    case STATEMENTS:
+    case PL_DYNAMO_STATEMENTS:
         pass(run, !only_selects(request));
         break;
     default:
-        pass(run, run->kind != OTHER_READ);
+        pass(run, run->effect != PL_DYNAMO_OTHER_READ);
     }
 }
 
@@ -474,6 +428,6 @@ void pl_proxy_run_call(struct pl_api_call *call)
     }
     run->call = call;
     run->thread = pl_proxy_thread_of(call->loop);
-    run->kind = kind_of(request->call);
+    run->effect = pl_dynamo_effect_of(request);
     begin(run, &context);
 }

@@ -207,79 +207,24 @@ static int statement_transaction(struct pl_dynamo_request *request, enum pl_perm
 
 /* --- the rules --- */
 
-/* Frequent calls come first. Without a permission, the function knows which ones the call needs. */
+/* The functions of such rows ignore the permission. */
+#define PL_PERMISSION_NONE PL_PERMISSION_UNKNOWN
+#define PL_PERMISSION_EACH PL_PERMISSION_UNKNOWN
+
 static const struct rule {
-    const struct pl_dynamo_call *call;
     int (*require)(struct pl_dynamo_request *request, enum pl_permission permission);
     enum pl_permission permission;
 } rules[] = {
-    { &pl_dynamo_get_item, table_name, PL_PERMISSION_READ },
-    { &pl_dynamo_put_item, written_item, PL_PERMISSION_WRITE },
-    { &pl_dynamo_update_item, written_item, PL_PERMISSION_WRITE },
-    { &pl_dynamo_delete_item, written_item, PL_PERMISSION_WRITE },
-    { &pl_dynamo_query, table_name, PL_PERMISSION_READ },
-    { &pl_dynamo_scan, table_name, PL_PERMISSION_READ },
-    { &pl_dynamo_batch_get_item, batch, PL_PERMISSION_READ },
-    { &pl_dynamo_batch_write_item, batch, PL_PERMISSION_WRITE },
-    { &pl_dynamo_transact_get_items, transaction },
-    { &pl_dynamo_transact_write_items, transaction },
-    { &pl_dynamo_execute_statement, statement },
-    { &pl_dynamo_batch_execute_statement, statement_batch },
-    { &pl_dynamo_execute_transaction, statement_transaction },
-
-    { &pl_dynamo_get_records, shard_iterator, PL_PERMISSION_READ },
-    { &pl_dynamo_get_shard_iterator, stream_arn, PL_PERMISSION_READ },
-    { &pl_dynamo_describe_stream, stream_arn, PL_PERMISSION_READ },
-    { &pl_dynamo_list_streams, listed_tables, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_list_tables, listed_tables, PL_PERMISSION_DESCRIBE },
-
-    { &pl_dynamo_describe_table, table_name, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_describe_time_to_live, table_name, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_describe_continuous_backups, table_name, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_describe_contributor_insights, table_name, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_describe_kinesis_streaming_destination, table_name, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_list_contributor_insights, optional_table, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_list_tags_of_resource, resource_arn, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_get_resource_policy, resource_arn, PL_PERMISSION_DESCRIBE },
-
-    { &pl_dynamo_create_table, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_update_table, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_delete_table, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_update_time_to_live, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_update_continuous_backups, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_tag_resource, resource_arn, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_untag_resource, resource_arn, PL_PERMISSION_ADMIN },
-
-    { &pl_dynamo_create_backup, table_name, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_delete_backup, backup_arn, PL_PERMISSION_ADMIN },
-    { &pl_dynamo_describe_backup, backup_arn, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_list_backups, listed_tables, PL_PERMISSION_DESCRIBE },
-    { &pl_dynamo_restore_table_from_backup, restored_table, PL_PERMISSION_READ },
-    { &pl_dynamo_restore_table_to_point_in_time, restored_table, PL_PERMISSION_READ },
-
-    /* Their answers do not depend on the database. */
-    { &pl_dynamo_describe_endpoints, no_table },
-    { &pl_dynamo_describe_limits, no_table },
-    { &pl_dynamo_list_exports, no_table },
-    { &pl_dynamo_list_imports, no_table },
-    { &pl_dynamo_list_global_tables, no_table },
-    { &pl_dynamo_create_global_table, no_table },
-    { &pl_dynamo_describe_global_table, no_table },
-    { &pl_dynamo_describe_global_table_settings, no_table },
-    { &pl_dynamo_update_global_table, no_table },
-    { &pl_dynamo_update_global_table_settings, no_table },
-
-    { NULL, all_tables, PL_PERMISSION_UNKNOWN },
+#define RULE(call, tables, permission, effect) { tables, PL_PERMISSION_##permission },
+    PL_DYNAMO_CALLS(RULE)
+#undef RULE
 };
 
 int pl_dynamo_authorize(struct pl_dynamo_request *request)
 {
-    const struct rule *rule = rules;
-    int rc;
+    const struct rule *rule = &rules[request->call_index];
+    int rc = rule->require(request, rule->permission);
 
-    while (rule->call != request->call && rule->call != NULL)
-        rule++;
-    rc = rule->require(request, rule->permission);
     request->verdict = rc == 0            ? PL_DYNAMO_ALLOWED
                        : rc == PL_EDENIED ? PL_DYNAMO_DENIED
                                           : PL_DYNAMO_UNDECIDED;

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 const struct pl_dynamo_call *const pl_dynamo_calls[PL_DYNAMO_CALL_TOTAL] = {
-#define PL_DYNAMO_ADDRESS(call) &pl_dynamo_##call,
+#define PL_DYNAMO_ADDRESS(call, ...) &pl_dynamo_##call,
     PL_DYNAMO_CALLS(PL_DYNAMO_ADDRESS)
 #undef PL_DYNAMO_ADDRESS
 };
@@ -42,11 +42,18 @@ uint32_t pl_dynamo_call_index(struct pl_bytes target)
     return PL_DYNAMO_CALL_TOTAL;
 }
 
-const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target)
+enum pl_dynamo_effect pl_dynamo_effect_of(const struct pl_dynamo_request *request)
 {
-    uint32_t index = pl_dynamo_call_index(target);
+#define PL_DYNAMO_EFFECT(call, tables, permission, effect) PL_DYNAMO_##effect,
+    static const enum pl_dynamo_effect effects[] = { PL_DYNAMO_CALLS(PL_DYNAMO_EFFECT) };
+#undef PL_DYNAMO_EFFECT
 
-    return index < PL_DYNAMO_CALL_TOTAL ? pl_dynamo_calls[index] : NULL;
+    return effects[request->call_index];
+}
+
+bool pl_dynamo_only_reads(const struct pl_dynamo_request *request)
+{
+    return pl_dynamo_effect_of(request) <= PL_DYNAMO_OTHER_READ;
 }
 
 int pl_dynamo_check_each(struct pl_dynamo_request *request, const pl_dynamo_check_fn *checks)

@@ -33,67 +33,80 @@ int pl_dynamo_check_each(struct pl_dynamo_request *request, const pl_dynamo_chec
 /** Refuse a request with one of `members` (ended by NULL), which ask for something that only AWS has. */
 int pl_dynamo_check_absent(struct pl_dynamo_request *request, const char *const *members);
 
-/** NULL: there is none. `target` is the header's value, prefix and all. */
-const struct pl_dynamo_call *pl_dynamo_call_find(struct pl_bytes target);
-
 /** For a target that DynamoDB has and this server lacks, a message that names the alternative. Otherwise NULL. */
 const char *pl_dynamo_unsupported_message(struct pl_bytes target);
 
+/** What a call does to the data. It tells whether the call may be repeated, and what a cache does with it. */
+enum pl_dynamo_effect {
+    PL_DYNAMO_ITEM_READ, /* by their keys */
+    PL_DYNAMO_PAGE_READ, /* Query and Scan */
+    PL_DYNAMO_ENDPOINT_READ, /* a cache answers it, because the origin's answer would lead clients past the cache */
+    PL_DYNAMO_OTHER_READ, /* a cache stores nothing of it. This is the last effect that only reads */
+    PL_DYNAMO_STATEMENTS, /* PartiQL: only the statements tell */
+    PL_DYNAMO_ITEM_WRITE,
+    PL_DYNAMO_TABLE_CHANGE,
+    PL_DYNAMO_OTHER_WRITE, /* it changes nothing that a cache stores */
+};
+
 /**
  * All calls, as they are searched: the frequent ones first. Each is defined in the file for its subject, as pl_dynamo_<name>.
+ *
+ * X(name, the function of authorize.c that finds its tables, the permission that it needs on them, effect)
+ *
+ * With the permission EACH, the function decides it for each action or statement.
  */
 #define PL_DYNAMO_CALLS(X)                                                                                   \
-    X(get_item)                                                                                              \
-    X(put_item)                                                                                              \
-    X(update_item)                                                                                           \
-    X(delete_item)                                                                                           \
-    X(query)                                                                                                 \
-    X(batch_get_item)                                                                                        \
-    X(batch_write_item)                                                                                      \
-    X(transact_get_items)                                                                                    \
-    X(transact_write_items)                                                                                  \
-    X(scan)                                                                                                  \
-    X(batch_execute_statement)                                                                               \
-    X(create_backup)                                                                                         \
-    X(create_global_table)                                                                                   \
-    X(create_table)                                                                                          \
-    X(delete_backup)                                                                                         \
-    X(delete_table)                                                                                          \
-    X(describe_backup)                                                                                       \
-    X(describe_continuous_backups)                                                                           \
-    X(describe_contributor_insights)                                                                         \
-    X(describe_endpoints)                                                                                    \
-    X(describe_global_table)                                                                                 \
-    X(describe_global_table_settings)                                                                        \
-    X(describe_kinesis_streaming_destination)                                                                \
-    X(describe_limits)                                                                                       \
-    X(describe_stream)                                                                                       \
-    X(describe_table)                                                                                        \
-    X(describe_time_to_live)                                                                                 \
-    X(execute_statement)                                                                                     \
-    X(execute_transaction)                                                                                   \
-    X(get_records)                                                                                           \
-    X(get_resource_policy)                                                                                   \
-    X(get_shard_iterator)                                                                                    \
-    X(list_backups)                                                                                          \
-    X(list_contributor_insights)                                                                             \
-    X(list_exports)                                                                                          \
-    X(list_global_tables)                                                                                    \
-    X(list_imports)                                                                                          \
-    X(list_streams)                                                                                          \
-    X(list_tables)                                                                                           \
-    X(list_tags_of_resource)                                                                                 \
-    X(restore_table_from_backup)                                                                             \
-    X(restore_table_to_point_in_time)                                                                        \
-    X(tag_resource)                                                                                          \
-    X(untag_resource)                                                                                        \
-    X(update_continuous_backups)                                                                             \
-    X(update_global_table)                                                                                   \
-    X(update_global_table_settings)                                                                          \
-    X(update_table)                                                                                          \
-    X(update_time_to_live)
+    X(get_item, table_name, READ, ITEM_READ)                                                                 \
+    X(put_item, written_item, WRITE, ITEM_WRITE)                                                             \
+    X(update_item, written_item, WRITE, ITEM_WRITE)                                                          \
+    X(delete_item, written_item, WRITE, ITEM_WRITE)                                                          \
+    X(query, table_name, READ, PAGE_READ)                                                                    \
+    X(batch_get_item, batch, READ, ITEM_READ)                                                                \
+    X(batch_write_item, batch, WRITE, ITEM_WRITE)                                                            \
+    X(transact_get_items, transaction, EACH, OTHER_READ)                                                     \
+    X(transact_write_items, transaction, EACH, ITEM_WRITE)                                                   \
+    X(scan, table_name, READ, PAGE_READ)                                                                     \
+    X(batch_execute_statement, statement_batch, EACH, STATEMENTS)                                            \
+    X(create_backup, table_name, ADMIN, OTHER_WRITE)                                                         \
+    X(create_global_table, no_table, NONE, OTHER_WRITE)                                                      \
+    X(create_table, table_name, ADMIN, TABLE_CHANGE)                                                         \
+    X(delete_backup, backup_arn, ADMIN, OTHER_WRITE)                                                         \
+    X(delete_table, table_name, ADMIN, TABLE_CHANGE)                                                         \
+    X(describe_backup, backup_arn, DESCRIBE, OTHER_READ)                                                     \
+    X(describe_continuous_backups, table_name, DESCRIBE, OTHER_READ)                                         \
+    X(describe_contributor_insights, table_name, DESCRIBE, OTHER_READ)                                       \
+    X(describe_endpoints, no_table, NONE, ENDPOINT_READ)                                                     \
+    X(describe_global_table, no_table, NONE, OTHER_READ)                                                     \
+    X(describe_global_table_settings, no_table, NONE, OTHER_READ)                                            \
+    X(describe_kinesis_streaming_destination, table_name, DESCRIBE, OTHER_READ)                              \
+    X(describe_limits, no_table, NONE, OTHER_READ)                                                           \
+    X(describe_stream, stream_arn, READ, OTHER_READ)                                                         \
+    X(describe_table, table_name, DESCRIBE, OTHER_READ)                                                      \
+    X(describe_time_to_live, table_name, DESCRIBE, OTHER_READ)                                               \
+    X(execute_statement, statement, EACH, STATEMENTS)                                                        \
+    X(execute_transaction, statement_transaction, EACH, STATEMENTS)                                          \
+    X(get_records, shard_iterator, READ, OTHER_READ)                                                         \
+    X(get_resource_policy, resource_arn, DESCRIBE, OTHER_READ)                                               \
+    X(get_shard_iterator, stream_arn, READ, OTHER_READ)                                                      \
+    X(list_backups, listed_tables, DESCRIBE, OTHER_READ)                                                     \
+    X(list_contributor_insights, optional_table, DESCRIBE, OTHER_READ)                                       \
+    X(list_exports, no_table, NONE, OTHER_READ)                                                              \
+    X(list_global_tables, no_table, NONE, OTHER_READ)                                                        \
+    X(list_imports, no_table, NONE, OTHER_READ)                                                              \
+    X(list_streams, listed_tables, DESCRIBE, OTHER_READ)                                                     \
+    X(list_tables, listed_tables, DESCRIBE, OTHER_READ)                                                      \
+    X(list_tags_of_resource, resource_arn, DESCRIBE, OTHER_READ)                                             \
+    X(restore_table_from_backup, restored_table, READ, TABLE_CHANGE)                                         \
+    X(restore_table_to_point_in_time, restored_table, READ, TABLE_CHANGE)                                    \
+    X(tag_resource, resource_arn, ADMIN, OTHER_WRITE)                                                        \
+    X(untag_resource, resource_arn, ADMIN, OTHER_WRITE)                                                      \
+    X(update_continuous_backups, table_name, ADMIN, OTHER_WRITE)                                             \
+    X(update_global_table, no_table, NONE, OTHER_WRITE)                                                      \
+    X(update_global_table_settings, no_table, NONE, OTHER_WRITE)                                             \
+    X(update_table, table_name, ADMIN, TABLE_CHANGE)                                                         \
+    X(update_time_to_live, table_name, ADMIN, OTHER_WRITE)
 
-#define PL_DYNAMO_DECLARE(call) extern const struct pl_dynamo_call pl_dynamo_##call;
+#define PL_DYNAMO_DECLARE(call, ...) extern const struct pl_dynamo_call pl_dynamo_##call;
 PL_DYNAMO_CALLS(PL_DYNAMO_DECLARE)
 #undef PL_DYNAMO_DECLARE
 
@@ -103,8 +116,12 @@ enum { PL_DYNAMO_CALL_TOTAL = PL_DYNAMO_CALLS(PL_DYNAMO_ONE) };
 
 extern const struct pl_dynamo_call *const pl_dynamo_calls[PL_DYNAMO_CALL_TOTAL];
 
-/** The place there of what pl_dynamo_call_find() finds, or PL_DYNAMO_CALL_TOTAL. */
+/** A call's place there, or PL_DYNAMO_CALL_TOTAL. `target` is the header's value, prefix and all. */
 uint32_t pl_dynamo_call_index(struct pl_bytes target);
+
+/** These two are for a request whose call was found. */
+enum pl_dynamo_effect pl_dynamo_effect_of(const struct pl_dynamo_request *request);
+bool pl_dynamo_only_reads(const struct pl_dynamo_request *request);
 
 /** A ValidationException. Returns PL_EINVALID. */
 int pl_dynamo_invalid(struct pl_dynamo_request *request, const char *format, ...)

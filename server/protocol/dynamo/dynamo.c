@@ -97,7 +97,8 @@ static int check_call(struct pl_dynamo_request *request, struct pl_bytes target,
     struct pl_reason why;
     int rc;
 
-    request->call = pl_dynamo_call_find(target);
+    request->call_index = pl_dynamo_call_index(target);
+    request->call = request->call_index < PL_DYNAMO_CALL_TOTAL ? pl_dynamo_calls[request->call_index] : NULL;
     if (request->call == NULL) {
         request->untold = true;
         return body.len > 0 && !pl_dynamo_input_is_json(body) ? PL_ESYNTAX : refuse_target(request, target);
@@ -173,7 +174,7 @@ void pl_dynamo_refuse(struct pl_dynamo_request *request, struct pl_bytes target,
 {
     bool is_json = body.len == 0 || pl_dynamo_input_is_json(body);
 
-    if (!is_json || pl_dynamo_call_find(target) == NULL) {
+    if (!is_json || pl_dynamo_call_index(target) == PL_DYNAMO_CALL_TOTAL) {
         request->untold = true;
         pl_dynamo_failure_write(request, is_json ? refuse_target(request, target) : PL_ESYNTAX);
         return;

@@ -68,6 +68,7 @@ struct pl_dynamo_request {
     bool untold;          /* the error has no sentence */
     uint32_t step;        /* how many operations were run */
     uint32_t row_count;
+    uint32_t call_index;                   /* of `call`, in PL_DYNAMO_CALLS */
     struct pl_bytes region;                /* of the context, for rows that name it */
     void *state;                           /* the call's own data, in `arena` */
     const struct pl_dynamo_parsed *parsed; /* statements that were parsed ahead, and are not yet read */

@@ -223,7 +223,7 @@ const CALLS = [
 
 it("has a case for every call of the API", () => {
   const header = readFileSync(new URL("../../../server/protocol/dynamo/call.h", import.meta.url), "utf8");
-  const calls = [...header.matchAll(/^ {4}X\((\w+)\)/gm)].map(([, name]) => name.replace(/(?:^|_)(.)/g, (_, c) => c.toUpperCase()));
+  const calls = [...header.matchAll(/^ {4}X\((\w+),/gm)].map(([, name]) => name.replace(/(?:^|_)(.)/g, (_, c) => c.toUpperCase()));
   assert.deepEqual(new Set(CALLS.map(([name]) => name)), new Set(calls));
 });
 

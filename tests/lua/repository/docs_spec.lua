@@ -483,7 +483,7 @@ describe("the program and its pages agree about", function()
       for name in row[2]:gmatch("%u%w+") do shown[#shown + 1] = name end
     end
     local map = markdown.read("server/protocol/dynamo/call.h"):match("#define PL_DYNAMO_CALLS(.-)\n\n")
-    for name in map:gmatch("X%((%l[%l_]+)%)") do
+    for name in map:gmatch("X%((%l[%l_]+),") do
       calls[#calls + 1] = ("_" .. name):gsub("_(%l)", string.upper)
     end
     assert(#calls > 30, "hardly any call")
