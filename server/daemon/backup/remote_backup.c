@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/backup/remote_backup.h"
 
+#include "daemon/backup/remote_rows.h"
 #include "daemon/rpc/port.h"
 
 #include <stdlib.h>
 
-enum {
-    HEAD_BYTES = 16,
-    IDLE_S = 600, /* a node that asks for no row for so long is taken to hang, and its snapshot is released */
-};
+enum { HEAD_BYTES = 16 };
 
 #define CANCEL UINT64_MAX
 
@@ -114,78 +112,19 @@ void pl_remote_backup_close(struct pl_remote_backup *backup)
 
 /* --- at the leader --- */
 
-struct source {
-    struct pl_rpc_session session;
-    struct pl_rpc_server *server;
-    struct pl_node_backup *backup;
-    uint64_t next_row;
-    uint32_t number; /* of the RPC whose row is being read; 0: none is */
-    uint32_t idle_s;
-};
-
-static void close_source(struct source *source)
-{
-    pl_node_backup_close(source->backup);
-    pl_rpc_server_remove(source->server, &source->session);
-    free(source);
-}
-
-static void look(struct pl_rpc_session *session, bool must_end)
-{
-    struct source *source = pl_container_of(session, struct source, session);
-
-    if (source->number == 0 && (must_end || ++source->idle_s > IDLE_S))
-        close_source(source);
-}
-
-static void reply_with(struct pl_rpc_server *server, uint32_t number, bool last, struct pl_bytes json)
-{
-    size_t begun = pl_rpc_server_begin_reply(server);
-
-    pl_buf_append_byte(pl_rpc_server_out(server), last);
-    pl_buf_append_bytes(pl_rpc_server_out(server), json);
-    pl_rpc_server_end_reply(server, begun, number, (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED });
-}
-
-static void send_row(void *state, const struct pl_node_backup_row *row)
-{
-    struct source *source = state;
-
-    if (row->rc != 0)
-        pl_rpc_server_fail(source->server, source->number, row->rc, &row->why);
-    else
-        reply_with(source->server, source->number, row->last, pl_buf_view(&row->json));
-    source->number = 0;
-    if (row->rc != 0 || row->last)
-        close_source(source);
-}
-
-static int open_source(struct pl_rpc_server *server, uint64_t id, struct pl_bytes table, struct source **out)
-{
-    struct source *source = malloc(sizeof *source);
-    int rc = source == NULL ? PL_ENOMEM : 0;
-
-    if (rc == 0) {
-        *source = (struct source){ .session = { .id = id, .look = look }, .server = server };
-        rc = pl_rpc_server_add(server, &source->session);
-    }
-    if (rc != 0) {
-        free(source);
-        return rc;
-    }
-    *out = source;
-    return pl_node_backup_open(pl_rpc_server_loop(server)->attachment, table, send_row, source,
-                               &source->backup);
-}
-
 static int begin_row(struct pl_rpc_server *server, uint32_t number, const struct pl_rpc_request *asked,
                      struct pl_reason *why)
 {
     uint64_t id = pl_get_le64(asked->head.data), row = pl_get_le64(asked->head.data + 8);
-    struct pl_rpc_session *session = pl_rpc_server_find(server, id);
-    struct source *source = session == NULL ? NULL : pl_container_of(session, struct source, session);
-    int rc = source == NULL && row == 0 ? open_source(server, id, asked->body, &source) : 0;
+    struct pl_row_source *source = pl_row_source_find(server, id);
+    int rc = 0;
 
+    if (source == NULL && row == 0) {
+        rc = pl_row_source_open(server, id, &source);
+        if (rc == 0)
+            rc = pl_node_backup_open(pl_rpc_server_loop(server)->attachment, asked->body, pl_row_source_send,
+                                     source, &source->backup);
+    }
     if (rc == 0 && (source == NULL || source->number != 0 || row != source->next_row)) {
         rc = PL_ECLOSED;
         pl_reason_set(why, rc, "the leader has changed, or the link to it was lost: start the backup again");
@@ -197,7 +136,7 @@ static int begin_row(struct pl_rpc_server *server, uint32_t number, const struct
         source->next_row++;
         source->idle_s = 0;
     } else if (source != NULL && source->number == 0) {
-        close_source(source);
+        pl_row_source_close(source);
     }
     return rc;
 }

@@ -2,16 +2,12 @@
 #include "daemon/backup/remote_part.h"
 
 #include "base/fields.h"
+#include "daemon/backup/remote_rows.h"
 #include "daemon/rpc/port.h"
 
 #include <stdlib.h>
 
-enum {
-    HEAD_BYTES = 5,
-    SESSION_ID = 1,
-    IDLE_S =
-        600, /* a node that asks for nothing for so long is taken to hang, and its snapshot is released */
-};
+enum { HEAD_BYTES = 5, SESSION_ID = 1 };
 
 /* --- at the node that has the client --- */
 
@@ -108,82 +104,18 @@ void pl_remote_part_close(struct pl_remote_part *part)
 
 /* --- at the node that has the replica --- */
 
-struct source {
-    struct pl_rpc_session session;
-    struct pl_rpc_server *server;
-    struct pl_snapshot_part *part;
-    uint32_t number; /* of the RPC whose step is running; 0: none is */
-    uint32_t idle_s;
-};
-
-static void close_source(struct source *source)
-{
-    pl_snapshot_part_close(source->part);
-    pl_rpc_server_remove(source->server, &source->session);
-    free(source);
-}
-
-static void look(struct pl_rpc_session *session, bool must_end)
-{
-    struct source *source = pl_container_of(session, struct source, session);
-
-    if (source->number == 0 && (must_end || ++source->idle_s > IDLE_S))
-        close_source(source);
-}
-
-/* Unlike pl_rpc_server_fail() it never refuses, because the request would come back to this node. */
-static void reply(struct pl_rpc_server *server, uint32_t number, const struct pl_node_backup_row *row)
-{
-    size_t begun = pl_rpc_server_begin_reply(server);
-    struct pl_buf *out = pl_rpc_server_out(server);
-
-    if (row->rc != 0) {
-        pl_rpc_write_failure(out, row->rc, &row->why);
-    } else {
-        pl_buf_append_byte(out, row->last);
-        pl_buf_append_bytes(out, pl_buf_view(&row->json));
-    }
-    pl_rpc_server_end_reply(server, begun, number,
-                            (struct pl_rpc_reply){ .outcome = PL_OUTCOME_UNCHANGED,
-                                                   .status = row->rc != 0 ? PL_RPC_FAILED : PL_RPC_DONE });
-}
-
-static void send_row(void *state, const struct pl_node_backup_row *row)
-{
-    struct source *source = state;
-
-    reply(source->server, source->number, row);
-    source->number = 0;
-    if (row->rc != 0 || row->last)
-        close_source(source);
-}
-
-static int open_source(struct pl_rpc_server *server, const struct pl_part_options *options,
-                       struct source **out)
-{
-    struct source *source = malloc(sizeof *source);
-    int rc = source == NULL ? PL_ENOMEM : 0;
-
-    if (rc == 0) {
-        *source = (struct source){ .session = { .id = SESSION_ID, .look = look }, .server = server };
-        rc = pl_rpc_server_add(server, &source->session);
-    }
-    if (rc != 0) {
-        free(source);
-        return rc;
-    }
-    *out = source;
-    return pl_snapshot_part_open(pl_rpc_server_loop(server)->attachment, options, send_row, source,
-                                 &source->part);
-}
-
 static int begin_step(struct pl_rpc_server *server, uint32_t number, enum pl_part_step step, bool has_lag,
                       const struct pl_part_options *options, struct pl_reason *why)
 {
-    struct pl_rpc_session *session = pl_rpc_server_find(server, SESSION_ID);
-    struct source *source = session == NULL ? NULL : pl_container_of(session, struct source, session);
-    int rc = source == NULL && step == PL_PART_PROBE ? open_source(server, options, &source) : 0;
+    struct pl_row_source *source = pl_row_source_find(server, SESSION_ID);
+    int rc = 0;
 
+    if (source == NULL && step == PL_PART_PROBE) {
+        rc = pl_row_source_open(server, SESSION_ID, &source);
+        if (rc == 0)
+            rc = pl_snapshot_part_open(pl_rpc_server_loop(server)->attachment, options, pl_row_source_send,
+                                       source, &source->part);
+    }
     if (source == NULL || source->number != 0)
         return rc != 0 ? rc : pl_reason_set(why, PL_ECLOSED, "the link to its node was lost");
     if (rc == 0)
@@ -191,7 +123,7 @@ static int begin_step(struct pl_rpc_server *server, uint32_t number, enum pl_par
     source->number = number;
     source->idle_s = 0;
     if (rc != 0)
-        close_source(source);
+        pl_row_source_close(source);
     return rc;
 }
 
@@ -211,5 +143,5 @@ void pl_remote_part_serve(struct pl_rpc_server *server, uint32_t number, const s
                             "its node cannot read the request: check that all nodes run the same build")
             : begin_step(server, number, step, has_lag, &options, &failure.why);
     if (failure.rc != 0)
-        reply(server, number, &failure);
+        pl_remote_row_reply(server, number, &failure);
 }
