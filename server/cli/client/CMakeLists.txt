@@ -5,4 +5,4 @@ add_library(pl_cli_client STATIC
   json_member.c
   secret.c
   tls_options.c)
-target_link_libraries(pl_cli_client PUBLIC pl_protocol_net pl_protocol_access)
+target_link_libraries(pl_cli_client PUBLIC pl_protocol_line)

@@ -123,22 +123,18 @@ static bool send_some(struct pl_shell_client *client)
     return true;
 }
 
-static bool is_error(struct pl_bytes line, int error)
-{
-    return pl_bytes_has_prefix(line, pl_str("ERR ")) &&
-           pl_bytes_has_prefix(pl_bytes(line.data + 4, line.len - 4), pl_str(pl_error_code(error)));
-}
-
 /* A server that cannot take a connection says so in plain text, because a handshake would need a connection. */
 static int tls_failed(struct pl_shell_client *client, int rc, struct pl_bytes wire,
                       const struct pl_reason *failure, struct pl_reason *why)
 {
+    struct pl_reply_line line = pl_reply_line_read(wire);
     char text[PL_ADDRESS_TEXT_MAX];
     int len = 0;
 
     send_encrypted(client); /* the alert, for the server's log */
     pl_address_format(&client->address, text);
-    if (rc == PL_EINVALID && (is_error(wire, PL_ELIMIT) || is_error(wire, PL_ECLOSED))) {
+    if (rc == PL_EINVALID &&
+        (pl_reply_line_has_code(&line, PL_ELIMIT) || pl_reply_line_has_code(&line, PL_ECLOSED))) {
         while ((size_t)len < wire.len && wire.data[len] >= ' ' && wire.data[len] <= '~')
             len++;
         return pl_reason_set(why, PL_ECLOSED, "%.*s", len, wire.data);
@@ -355,20 +351,8 @@ static int receive_line(struct pl_shell_client *client, struct pl_bytes *out, st
     return 0;
 }
 
-/* The request's tag comes back before the word. */
-static struct pl_bytes without_tag(struct pl_bytes line)
-{
-    const char *space = line.len > 0 && line.data[0] == '#' ? memchr(line.data, ' ', line.len) : NULL;
-    size_t len = space == NULL ? 0 : (size_t)(space - line.data) + 1;
-
-    return pl_bytes(line.data + len, line.len - len);
-}
-
 int pl_shell_client_receive(struct pl_shell_client *client, struct pl_reply_line *out, struct pl_reason *why)
 {
-    static const char *const words[] = {
-        [PL_REPLY_OK] = "OK", [PL_REPLY_ERR] = "ERR", [PL_REPLY_ROW] = "ROW", [PL_REPLY_END] = "END"
-    };
     struct pl_bytes line;
     int rc;
 
@@ -377,17 +361,9 @@ int pl_shell_client_receive(struct pl_shell_client *client, struct pl_reply_line
     } while (rc == 0 && line.len == 0); /* a heartbeat */
     if (rc != 0)
         return rc;
-    line = without_tag(line);
-    for (int i = PL_REPLY_OK; i <= PL_REPLY_END; i++) {
-        size_t len = strlen(words[i]);
-
-        if (line.len < len || memcmp(line.data, words[i], len) != 0 ||
-            (line.len > len && line.data[len] != ' '))
-            continue;
-        len += line.len > len;
-        *out = (struct pl_reply_line){ (enum pl_reply_kind)i, pl_bytes(line.data + len, line.len - len) };
+    *out = pl_reply_line_read(line);
+    if (out->kind != PL_REPLY_MALFORMED)
         return 0;
-    }
     pl_shell_client_close(client);
     return pl_reason_set(why, PL_EINVALID, "the server does not speak Perilune's line protocol");
 }
@@ -418,7 +394,7 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
     client->timeout_ms = PL_SHELL_SILENCE_MS;
     if (line.kind == PL_REPLY_OK) {
         note_database(client, line.text);
-    } else if (pl_bytes_has_prefix(line.text, pl_str("ValidationException "))) {
+    } else if (pl_reply_line_has_code(&line, PL_EINVALID)) {
         client->needs_pings = true; /* it knows only version 1 */
     } else {
         rc = pl_reason_set(why, PL_ECLOSED, "ERR %.*s", (int)line.text.len, line.text.data);
@@ -488,7 +464,7 @@ int pl_shell_client_authenticate(struct pl_shell_client *client, struct pl_bytes
 
     if (rc == 0 && line.kind == PL_REPLY_OK)
         rc = answer_nonce(client, id, secret, &line, why);
-    else if (rc == 0 && !pl_bytes_has_prefix(line.text, pl_str("ValidationException ")))
+    else if (rc == 0 && !pl_reply_line_has_code(&line, PL_EINVALID))
         rc = refused(&line, why); /* that one is a server that asks for no key */
     if (rc != 0)
         pl_shell_client_close(client);

@@ -2,6 +2,7 @@
 #ifndef PL_CLI_CLIENT_CLIENT_H
 #define PL_CLI_CLIENT_CLIENT_H
 
+#include "protocol/line/line_reply.h"
 #include "protocol/net/address.h"
 #include "protocol/net/tls.h"
 
@@ -35,14 +36,6 @@ struct pl_shell_client {
     uint32_t stalled_ms; /* time spent waiting without progress while gives_up() was true */
     bool needs_pings;
     bool timed_out; /* why it was closed; kept until it connects again */
-};
-
-enum pl_reply_kind { PL_REPLY_OK, PL_REPLY_ERR, PL_REPLY_ROW, PL_REPLY_END };
-
-/** One line of a reply: its kind, and the text after the first word. */
-struct pl_reply_line {
-    enum pl_reply_kind kind;
-    struct pl_bytes text; /* good until the next call */
 };
 
 /**
@@ -85,7 +78,7 @@ int pl_shell_client_send(struct pl_shell_client *client, struct pl_bytes line, s
 /** True when the next line of a reply is there already. */
 bool pl_shell_client_has_line(const struct pl_shell_client *client);
 
-/** Wait for the reply's next line. A reply ends with any line that is no ROW. */
+/** Wait for the reply's next line, which is good until the next call, and is never malformed. */
 int pl_shell_client_receive(struct pl_shell_client *client, struct pl_reply_line *out, struct pl_reason *why);
 
 #endif

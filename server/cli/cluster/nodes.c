@@ -6,6 +6,7 @@
 #include "cli/cluster/admin.h"
 #include "cli/cluster/verdict.h"
 #include "cli/shell/shell.h"
+#include "protocol/line/line_reply.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>
@@ -381,7 +382,7 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
     snprintf(statement, sizeof statement, "NODE REMOVE %.200s", nodes->name);
     for (;;) {
         int rc = pl_admin_ask(&nodes->admin, statement, NULL, why);
-        const char *progress = rc == 0 ? NULL : strstr(why->text, "still draining ");
+        const char *progress = rc == 0 ? NULL : strstr(why->text, PL_REPLY_DRAINING);
 
         if (rc == 0 || (was_listed && pl_admin_has_code(why, PL_ENOTFOUND)))
             return 0;

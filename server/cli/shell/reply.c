@@ -84,6 +84,7 @@ static void take_for_person(struct pl_shell_reply *reply, const struct pl_reply_
             print_line(line->text, reply->out);
         break;
     case PL_REPLY_END:
+    case PL_REPLY_MALFORMED:
         show_page(reply);
         break;
     }
@@ -113,6 +114,7 @@ static void take_for_program(const struct pl_shell_reply *reply, const struct pl
         print_line(line->text, stdout);
         break;
     case PL_REPLY_END:
+    case PL_REPLY_MALFORMED:
         break;
     }
 }

@@ -182,18 +182,15 @@ static uint64_t now_ms(void)
 /* True when the statement is to be sent again, to another node: this one has done nothing. */
 static bool is_sent_on(struct pl_session *session, const struct pl_reply_line *line)
 {
-    static const char refusal[] = "NotLeaderException ";
     uint64_t now = now_ms();
 
-    if (!has_several_nodes(session) || session->begun || line->kind != PL_REPLY_ERR ||
-        !pl_bytes_has_prefix(line->text, pl_str(refusal)))
+    if (!has_several_nodes(session) || session->begun || !pl_reply_line_has_code(line, PL_ENOTLEADER))
         return false;
     if (session->refused_ms == 0)
         session->refused_ms = now;
     if (now - session->refused_ms >= LEADERLESS_MS_MAX)
         return false;
-    pl_reason_set(&session->refusal, 0, "%.*s", (int)(line->text.len - strlen(refusal)),
-                  line->text.data + strlen(refusal));
+    pl_reason_set(&session->refusal, 0, "%.*s", (int)line->message.len, line->message.data);
     session->moves = true;
     return true;
 }

@@ -44,24 +44,22 @@ static bool says(struct pl_bytes sentence, const char *words)
 }
 
 /* Several failures share a code. These stand for theirs. */
-static int error_of(struct pl_bytes code, struct pl_bytes sentence)
+static int error_of(const struct pl_reply_line *line)
 {
     static const int known[] = { PL_EINVALID,  PL_ESYNTAX,   PL_EREJECTED, PL_ESCRIPT,    PL_ECOLLECTION,
                                  PL_ENOTABLE,  PL_EINUSE,    PL_ENEEDAUTH, PL_ENOTLEADER, PL_ETHROUGHPUT,
                                  PL_EOVERLOAD, PL_ECONFLICT, PL_ECLOSED,   PL_EEXISTS };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (pl_bytes_equal(code, pl_str(pl_error_code(known[i]))))
+        if (pl_reply_line_has_code(line, known[i]))
             return known[i];
-    return says(sentence, "may or may not") ? PL_EUNSURE : PL_EIO;
+    return pl_reply_line_is_unsure(line) ? PL_EUNSURE : PL_EIO;
 }
 
-static int read_error(struct pl_bytes text, struct pl_reason *why)
+static int read_error(const struct pl_reply_line *line, struct pl_reason *why)
 {
-    const char *space = memchr(text.data, ' ', text.len);
-    size_t code_len = space == NULL ? text.len : (size_t)(space - text.data);
-    struct pl_bytes sentence = pl_bytes_trim(pl_bytes(text.data + code_len, text.len - code_len));
-    int rc = error_of(pl_bytes(text.data, code_len), sentence);
+    struct pl_bytes sentence = pl_bytes_trim(line->message);
+    int rc = error_of(line);
 
     if (rc == PL_ESCRIPT && says(sentence, "module with") && says(sentence, "is not loaded"))
         return pl_reason_set(why, PL_ECONFIG, "%.*s: --scripts must name its folder", (int)sentence.len,
@@ -88,7 +86,7 @@ int pl_database_receive(struct pl_database *db, struct pl_reply_line *out, struc
     if (rc != 0)
         return rc == PL_ECLOSED ? rc : PL_EIO;
     if (out->kind == PL_REPLY_ERR)
-        return read_error(out->text, why);
+        return read_error(out, why);
     db->failing_since_ms = 0;
     return 0;
 }

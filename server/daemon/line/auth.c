@@ -4,6 +4,7 @@
 #include "daemon/line/connection.h"
 #include "daemon/loop/audit.h"
 #include "protocol/line/line_authorize.h"
+#include "protocol/line/line_reply.h"
 
 static const struct pl_client_settings *settings(const struct pl_loop *loop)
 {
@@ -127,9 +128,8 @@ static int parse(struct pl_line *line, struct pl_reason *why)
 
 bool pl_auth_answer(struct pl_connection *c, struct pl_line *line)
 {
-    static const struct pl_reason not_needed = {
-        .text = "AUTH is not needed: every connection to this port may do everything"
-    };
+    static const struct pl_reason not_needed = { .text = PL_REPLY_NO_AUTH
+                                                 ": every connection to this port may do everything" };
     struct pl_reason why = { .text = "" };
     int rc;
 

@@ -2,6 +2,7 @@
 #include "daemon/proxy/line_origin.h"
 
 #include "daemon/cache/cache.h"
+#include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
 
@@ -104,35 +105,12 @@ static int pass_order_on(struct lane *lane, enum pl_line_order order, uint32_t t
 
 /* --- replies --- */
 
-static int error_of_code(struct pl_bytes code)
-{
-    static const int errors[] = {
-#define PL_ERROR_ENTRY(name, number, code, sentence) PL_##name,
-        PL_ERROR_MAP(PL_ERROR_ENTRY)
-#undef PL_ERROR_ENTRY
-    };
-
-    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
-        if (pl_bytes_equal(code, pl_str(pl_error_code(errors[i]))))
-            return errors[i];
-    return PL_EIO;
-}
-
 static struct pl_origin_reply read_reply(struct pl_bytes lines)
 {
-    struct pl_origin_reply reply = { .lines = lines };
-    const char *end = lines.data + lines.len - 1, *before = memrchr(lines.data, '\n', lines.len - 1);
-    const char *code = before == NULL ? lines.data : before + 1, *space;
+    struct pl_reply_line last = pl_reply_line_read_last(lines);
 
-    if (!pl_bytes_has_prefix(pl_bytes(code, (size_t)(end - code)), pl_str("ERR ")))
-        return reply;
-    code += strlen("ERR ");
-    space = memchr(code, ' ', (size_t)(end - code));
-    reply.rc = error_of_code(pl_bytes(code, (size_t)((space == NULL ? end : space) - code)));
-    reply.sentence = space == NULL ? pl_str("") : pl_bytes(space + 1, (size_t)(end - space - 1));
-    if (memmem(reply.sentence.data, reply.sentence.len, "may or may not", strlen("may or may not")) != NULL)
-        reply.rc = PL_EUNSURE;
-    return reply;
+    return (
+        struct pl_origin_reply){ .lines = lines, .rc = pl_reply_line_error(&last), .sentence = last.message };
 }
 
 static void fail(struct pl_origin_request *request, int rc, const char *what, const char *cause)

@@ -4,6 +4,7 @@
 #include "daemon/cache/watch.h"
 #include "daemon/proxy/health.h"
 #include "daemon/proxy/tables.h"
+#include "protocol/line/line_reply.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -73,11 +74,11 @@ static struct pl_bytes text_of(int rc, const struct pl_reason *why, struct pl_by
 /* False: it is a failure. */
 static bool take_ok(int rc, struct pl_bytes *text)
 {
-    struct pl_bytes ok = pl_str("OK ");
+    struct pl_reply_line line = pl_reply_line_read(*text);
 
-    if (rc != 0 || !pl_bytes_has_prefix(*text, ok))
+    if (rc != 0 || line.kind != PL_REPLY_OK)
         return false;
-    *text = pl_bytes(text->data + ok.len, text->len - ok.len);
+    *text = line.text;
     return true;
 }
 

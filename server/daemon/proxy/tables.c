@@ -3,6 +3,7 @@
 
 #include "daemon/proxy/origin.h"
 #include "protocol/dynamo/replies.h"
+#include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
 
@@ -221,15 +222,16 @@ static void described_by_call(struct pl_origin_call *call, const struct pl_origi
 
 static void described_by_line(void *question, int rc, const struct pl_reason *why, struct pl_bytes reply)
 {
+    struct pl_reply_line line = pl_reply_line_read(reply);
     struct pl_table *table = NULL;
 
     (void)why;
-    if (rc == 0 && pl_bytes_has_prefix(reply, pl_str("OK ")))
-        rc = pl_dynamo_reply_native_table(pl_bytes(reply.data + 3, reply.len - 3), &table);
-    else if (rc == 0 && pl_bytes_has_prefix(reply, pl_str("ERR ResourceNotFoundException")))
+    if (rc == 0 && line.kind == PL_REPLY_OK)
+        rc = pl_dynamo_reply_native_table(line.text, &table);
+    else if (rc == 0 && pl_reply_line_has_code(&line, PL_ENOTABLE))
         rc = PL_ENOTABLE;
     else if (rc == 0)
-        rc = pl_bytes_has_prefix(reply, pl_str("ERR AccessDeniedException")) ? PL_EDENIED : PL_ECLOSED;
+        rc = pl_reply_line_has_code(&line, PL_EDENIED) ? PL_EDENIED : PL_ECLOSED;
     conclude(question, rc, table);
 }
 

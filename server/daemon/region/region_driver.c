@@ -5,6 +5,7 @@
 #include "daemon/region/region_links.h"
 #include "daemon/region/region_route.h"
 #include "engine/region/regions.h"
+#include "protocol/line/line_reply.h"
 
 #include <cjson/cJSON.h>
 #include <stdlib.h>
@@ -248,9 +249,10 @@ static void others_answered(void *state, struct pl_bytes lines)
 
     while (lines.len > 0 && (end = memchr(lines.data, '\n', lines.len)) != NULL) {
         size_t len = (size_t)(end + 1 - lines.data);
+        struct pl_reply_line line = pl_reply_line_read(pl_bytes(lines.data, len));
 
-        if (pl_bytes_has_prefix(lines, pl_str("OK ")))
-            pl_buf_append(&round->replies, lines.data + 3, len - 3);
+        if (line.kind == PL_REPLY_OK && line.text.len > 0)
+            pl_buf_append(&round->replies, line.text.data, line.text.len + 1); /* with its line feed */
         lines = pl_bytes(end + 1, lines.len - len);
     }
     if (pl_buf_status(&round->replies) != 0)

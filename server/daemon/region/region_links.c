@@ -2,6 +2,7 @@
 #include "daemon/region/region_links.h"
 
 #include "protocol/line/line_client.h"
+#include "protocol/line/line_reply.h"
 
 #include <stdlib.h>
 
@@ -91,30 +92,19 @@ static void judge_address(struct pl_region_connection *link, bool is_error)
     }
 }
 
-static bool take_prefix(struct pl_bytes *text, const char *prefix)
-{
-    size_t len = strlen(prefix);
-    bool has_it = pl_bytes_has_prefix(*text, pl_bytes(prefix, len));
-
-    if (has_it)
-        *text = pl_bytes(text->data + len, text->len - len);
-    return has_it;
-}
-
 /* Leaves the JSON or the message. */
 static int read_reply(struct pl_bytes *text)
 {
-    const char *space;
+    struct pl_reply_line line = pl_reply_line_read(*text);
 
-    text->len--; /* the line feed */
-    if (take_prefix(text, "OK "))
-        return 0;
-    if (take_prefix(text, "ERR ValidationException "))
-        return PL_EINVALID;
-    space = take_prefix(text, "ERR ") ? memchr(text->data, ' ', text->len) : NULL;
-    *text = space == NULL ? pl_str("its reply cannot be read")
-                          : pl_bytes(space + 1, text->len - (size_t)(space + 1 - text->data));
-    return PL_ECLOSED;
+    *text = line.kind == PL_REPLY_OK ? line.text : line.message;
+    if (text->len == 0) {
+        *text = pl_str("its reply cannot be read");
+        return PL_ECLOSED;
+    }
+    return line.kind == PL_REPLY_OK                     ? 0
+           : pl_reply_line_has_code(&line, PL_EINVALID) ? PL_EINVALID
+                                                        : PL_ECLOSED;
 }
 
 static void done(void *state, int rc, const struct pl_reason *why, struct pl_bytes reply)

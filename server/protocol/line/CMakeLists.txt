@@ -5,6 +5,7 @@ add_library(pl_protocol_line STATIC
   line_client.c
   line_parse.c
   line_recovery.c
+  line_reply.c
   line_transact.c
   line_write.c
   verbs.c)

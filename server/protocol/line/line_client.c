@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/line/line_client.h"
 
+#include "protocol/line/line_reply.h"
 #include "protocol/net/tls.h"
 
 #include <errno.h>
@@ -340,26 +341,23 @@ static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
     return pl_reason_set(why, PL_ECLOSED, "%s: %s", what, text);
 }
 
-static bool begins_with(struct pl_bytes line, const char *prefix)
-{
-    return pl_bytes_has_prefix(line, pl_str(prefix));
-}
-
 static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_reason *why)
 {
-    static const char head[] = "OK {\"nonce\":\"";
+    static const char head[] = "{\"nonce\":\"";
+    struct pl_reply_line reply = pl_reply_line_read(line);
     struct pl_buf *out = pl_link_out(&c->link);
     const char *nonce, *end;
     int rc;
 
-    if (begins_with(line, "ERR ValidationException AUTH is not needed")) {
+    if (pl_reply_line_has_code(&reply, PL_EINVALID) &&
+        pl_bytes_has_prefix(reply.message, pl_str(PL_REPLY_NO_AUTH))) {
         greet(c);
         return 0;
     }
-    if (!begins_with(line, head))
+    if (reply.kind != PL_REPLY_OK || !pl_bytes_has_prefix(reply.text, pl_str(head)))
         return quote(line, "it answers AUTH with", why);
-    nonce = line.data + sizeof head - 1;
-    end = memchr(nonce, '"', line.len - (sizeof head - 1));
+    nonce = reply.text.data + sizeof head - 1;
+    end = memchr(nonce, '"', reply.text.len - (sizeof head - 1));
     if (end == NULL)
         return quote(line, "it answers AUTH with", why);
     c->phase = PROVING;
@@ -406,7 +404,7 @@ static int hear_reply(struct pl_line_client *c, struct pl_bytes line, struct pl_
     c->reply_bytes += line.len;
     if (tag == NO_TAG)
         c->advanced_ms = now_ms(c);
-    if (!begins_with(line, "ROW "))
+    if (pl_reply_line_read(line).kind != PL_REPLY_ROW)
         finish(c, at, 0, NULL);
     return 0;
 }
@@ -418,12 +416,12 @@ static int hear_line(struct pl_line_client *c, struct pl_bytes line, struct pl_r
     case ASKING_NONCE:
         return hear_nonce(c, line, why);
     case PROVING:
-        if (!begins_with(line, "OK"))
+        if (pl_reply_line_read(line).kind != PL_REPLY_OK)
             return pl_reason_set(why, PL_EAUTH, "it refuses the access key %s", c->options.user);
         greet(c);
         return 0;
     case GREETING:
-        if (!begins_with(line, "OK"))
+        if (pl_reply_line_read(line).kind != PL_REPLY_OK)
             return quote(line, "it answers", why);
         become_ready(c);
         return 0;

@@ -62,7 +62,7 @@ local FOLDERS = {
   { "protocol/dax", "protocol/access" },
 
   { "daemon/peers", "storage/raft", "protocol/net", "protocol/peer" },
-  { "daemon/membership", "storage/raft", "node", "protocol/net", "protocol/peer", "daemon/peers" },
+  { "daemon/membership", "storage/raft", "node", "protocol/net", "protocol/peer", "protocol/line", "daemon/peers" },
   { "daemon/loop", "node", "protocol/net", "protocol/peer", "protocol/access", "protocol/line",
     "protocol/dynamo" },
   { "daemon/rpc", "node/replica", "node", "protocol/net", "protocol/peer", "daemon/loop" },
@@ -83,7 +83,7 @@ local FOLDERS = {
     "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin" },
 
   { "cli/format" },
-  { "cli/client", "protocol/net", "protocol/access" },
+  { "cli/client", "protocol/net", "protocol/access", "protocol/line" },
   { "cli/shell", "protocol/line", "cli/client" },
   { "cli/cluster", "cli/client", "cli/shell" },
   { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
