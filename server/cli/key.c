@@ -2,6 +2,7 @@
 #include "cli/key.h"
 
 #include "base/folder.h"
+#include "cli/client/flag.h"
 #include "protocol/access/key_set.h"
 
 #include <errno.h>
@@ -17,21 +18,23 @@ struct new_key {
     struct pl_buf permissions; /* each with a space before it */
 };
 
+static const struct pl_flag flags[] = {
+    { "--keys-file", "FILE", "also append the key to this file, which is created if needed", 0 },
+    { 0 },
+};
+
 void pl_key_print_flags(FILE *out)
 {
-    fprintf(out, "  %-36s %s\n", "--keys-file FILE",
-            "also append the key to this file, which is created if needed");
+    pl_flag_print(flags, 0, 36, out);
 }
 
 static int read_arguments(struct new_key *key, int count, char **args, struct pl_reason *why)
 {
-    static const char flag[] = "--keys-file";
+    struct pl_flag_reader reader = { .flags = flags, .count = count, .args = args };
 
     for (int i = 1; i < count; i++) {
-        if (strcmp(args[i], flag) == 0 && i + 1 < count)
-            key->path = args[++i];
-        else if (strncmp(args[i], flag, sizeof flag - 1) == 0 && args[i][sizeof flag - 1] == '=')
-            key->path = args[i] + sizeof flag;
+        if (pl_flag_read(&reader, &i, NULL) == 0)
+            key->path = reader.value;
         else if (args[i][0] == '-')
             return pl_reason_set(why, PL_EINVALID, "the only flag is --keys-file FILE");
         else if (key->id[0] == '\0')

@@ -3,6 +3,5 @@ add_library(pl_cli_client STATIC
   connector.c
   flag.c
   json_member.c
-  secret.c
-  tls_options.c)
+  secret.c)
 target_link_libraries(pl_cli_client PUBLIC pl_protocol_line)

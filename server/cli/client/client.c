@@ -403,14 +403,6 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
     return rc;
 }
 
-int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
-                          struct pl_tls_keys *tls, struct pl_reason *why)
-{
-    int rc = pl_shell_client_connect(client, address, tls, why);
-
-    return rc != 0 ? rc : pl_shell_client_greet(client, PL_SHELL_PROBE_MS, why);
-}
-
 /* --- access keys --- */
 
 /* Send `AUTH id [proof]` and wait for the answer, which is a single line. */

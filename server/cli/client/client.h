@@ -52,10 +52,6 @@ void pl_shell_client_close(struct pl_shell_client *client);
  */
 int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, struct pl_reason *why);
 
-/** Connect, and greet within PL_SHELL_PROBE_MS. */
-int pl_shell_client_probe(struct pl_shell_client *client, const struct pl_address *address,
-                          struct pl_tls_keys *tls, struct pl_reason *why);
-
 /** True when the server has closed the connection and there is nothing left to read. Does not wait. */
 bool pl_shell_client_is_lost(struct pl_shell_client *client);
 

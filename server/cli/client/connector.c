@@ -6,6 +6,17 @@
 
 /* --- connecting --- */
 
+int pl_connector_load(struct pl_connector *connector, const struct pl_connect_options *options,
+                      pl_shell_secret_fn configured, struct pl_reason *why)
+{
+    int rc = options->uses_tls ? pl_tls_keys_new_client(options->authorities_path, &connector->tls, why) : 0;
+
+    connector->user = options->user;
+    if (rc == 0 && options->user != NULL)
+        rc = pl_shell_secret_find(pl_str(options->user), configured, &connector->secret, why);
+    return rc;
+}
+
 static int check_database(const struct pl_connector *connector, const struct pl_shell_client *client,
                           struct pl_reason *why)
 {
@@ -19,8 +30,8 @@ static int check_database(const struct pl_connector *connector, const struct pl_
                          text, client->database, connector->database);
 }
 
-static int connect_to(const struct pl_connector *connector, const struct pl_address *address,
-                      uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
+int pl_connector_connect_to(struct pl_connector *connector, const struct pl_address *address,
+                            uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
 {
     int rc = pl_shell_client_connect(client, address, connector->tls, why);
 
@@ -52,7 +63,7 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
 
         if (has_failed[node])
             continue;
-        rc = connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
+        rc = pl_connector_connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
         if (rc == 0) {
             connector->current = node;
             if (connector->database[0] == '\0')
@@ -131,7 +142,7 @@ void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_clien
     /* The message begins with the leader's address, or with "-". */
     snprintf(text, sizeof text, "%.*s", (int)strcspn(message, " "), message);
     if (pl_address_parse(text, &address, NULL) == 0 &&
-        connect_to(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
+        pl_connector_connect_to(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
         (connector->database[0] == '\0' || leader.database[0] == '\0') && !know_each_other(client, &leader))
         pl_shell_client_close(&leader);
     pl_shell_client_close(client);

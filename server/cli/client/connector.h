@@ -3,6 +3,8 @@
 #define PL_CLI_CLIENT_CONNECTOR_H
 
 #include "cli/client/client.h"
+#include "cli/client/flag.h"
+#include "cli/client/secret.h"
 
 /**
  * Makes the connections of one command, to a server or to the nodes of a cluster. It remembers the identity of the
@@ -10,7 +12,7 @@
  * far side of a tunnel.
  */
 struct pl_connector {
-    struct pl_address_list nodes; /* at least one */
+    struct pl_address_list nodes; /* for pl_connector_connect(), which needs at least one */
     const char *user;             /* the ID of an access key; NULL: none */
     struct pl_buf secret;         /* of that key */
     struct pl_tls_keys *tls;      /* owned; NULL: plain text */
@@ -20,6 +22,14 @@ struct pl_connector {
     uint32_t current; /* the node to try first */
     char database[PL_SHELL_DATABASE_ID_MAX];
 };
+
+/** Set `user`, and load its secret and the authorities for TLS. Call pl_connector_deinit() after a failure too. */
+int pl_connector_load(struct pl_connector *connector, const struct pl_connect_options *options,
+                      pl_shell_secret_fn configured, struct pl_reason *why);
+
+/** Connect the closed `client` to one address, which must answer within `timeout_ms`, and authenticate. A failure leaves it closed. */
+int pl_connector_connect_to(struct pl_connector *connector, const struct pl_address *address,
+                            uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why);
 
 /**
  * Connect the closed `client` to the first node that answers, and authenticate. If `client` has timed out, its node

@@ -2,7 +2,6 @@
 #include "cli/cluster/admin.h"
 
 #include "base/clock.h"
-#include "cli/client/client.h"
 
 #include <cjson/cJSON.h>
 #include <signal.h>
@@ -17,33 +16,24 @@ enum {
 
 int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why)
 {
-    int rc = pl_tls_options_load(&admin->tls_options, &admin->tls, why);
-
-    admin->current = admin->addresses;
-    if (rc == 0 && admin->user != NULL)
-        rc = pl_shell_secret_find(pl_str(admin->user), configured, &admin->secret, why);
-    return rc;
+    admin->current = admin->options.addresses;
+    return pl_connector_load(&admin->connector, &admin->options, configured, why);
 }
 
 void pl_admin_close(struct pl_admin *admin)
 {
-    if (admin->secret.data != NULL)
-        explicit_bzero(admin->secret.data, admin->secret.capacity);
-    pl_buf_deinit(&admin->secret);
-    pl_tls_keys_free(admin->tls);
+    pl_connector_deinit(&admin->connector);
 }
 
 /* Send one request. The caller closes `client`, which holds the reply. */
-static int exchange(const struct pl_admin *admin, const char *address, const char *request,
+static int exchange(struct pl_admin *admin, const char *address, const char *request,
                     struct pl_shell_client *client, struct pl_reply_line *reply, struct pl_reason *why)
 {
     struct pl_address at;
     int rc = pl_address_parse(address, &at, why);
 
     if (rc == 0)
-        rc = pl_shell_client_probe(client, &at, admin->tls, why);
-    if (rc == 0 && admin->user != NULL)
-        rc = pl_shell_client_authenticate(client, pl_str(admin->user), pl_buf_view(&admin->secret), why);
+        rc = pl_connector_connect_to(&admin->connector, &at, PL_SHELL_PROBE_MS, client, why);
     if (rc == 0)
         rc = pl_shell_client_send(client, pl_str(request), why);
     if (rc == 0)
@@ -76,7 +66,7 @@ int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf
         pl_shell_client_close(&client);
         free(address);
         if (rc != 0)
-            admin->current = admin->current[len] == ',' ? admin->current + len + 1 : admin->addresses;
+            admin->current = admin->current[len] == ',' ? admin->current + len + 1 : admin->options.addresses;
     } while (rc != 0 && admin->current != first);
     return rc != 0 ? rc : pl_buf_status(text);
 }
@@ -90,15 +80,6 @@ int pl_admin_ask(struct pl_admin *admin, const char *request, cJSON **json, stru
         *json = cJSON_ParseWithLength(text.data, text.len);
     pl_buf_deinit(&text);
     return rc;
-}
-
-void pl_admin_print_flags(FILE *out)
-{
-    fprintf(out, "  %-24s %s\n", "--connect HOST:PORT,...",
-            "line protocol address of any node [" PL_ADMIN_ADDRESS "]");
-    fprintf(out, "  %-24s %s\n", "--user ID", "authenticate with this access key");
-    fprintf(out, "  %-24s %s\n", "--tls", PL_TLS_HELP);
-    fprintf(out, "  %-24s %s\n", "--tls-ca FILE", PL_TLS_CA_HELP);
 }
 
 /* ---- replies ------------------------------------------------------------------------------------------ */
@@ -146,12 +127,14 @@ uint64_t pl_admin_now_ms(void)
     return pl_clock_monotonic_ns(&clock) / 1000000;
 }
 
-bool pl_admin_read_seconds(const char *text, unsigned long *out)
+int pl_admin_read_seconds(const char *text, unsigned long *out, struct pl_reason *why)
 {
     char *end;
 
     *out = strtoul(text, &end, 10);
-    return end != text && *end == '\0' && *out <= TIMEOUT_S_MAX;
+    if (end != text && *end == '\0' && *out <= TIMEOUT_S_MAX)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "expected a number of seconds after --timeout, found %s", text);
 }
 
 /* A signal handler has no other place for its state, and cannot format a message. */

@@ -2,24 +2,19 @@
 #ifndef PL_CLI_CLUSTER_ADMIN_H
 #define PL_CLI_CLUSTER_ADMIN_H
 
-#include "base/error.h"
-#include "cli/client/secret.h"
-#include "cli/client/tls_options.h"
-
-#include <stdio.h>
+#include "cli/client/connector.h"
 
 struct cJSON;
 
 /** How `perilune node`, `ring` and `region` reach a cluster. */
 struct pl_admin {
-    const char *addresses, *user; /* --connect and --user; `user` may be NULL */
-    const char *volatile current; /* in `addresses`: the one being asked, or the last that replied OK */
-    struct pl_buf secret;
-    struct pl_tls_options tls_options;
-    struct pl_tls_keys *tls; /* NULL: plain text */
+    struct pl_connect_options options;
+    const char
+        *volatile current; /* in `options.addresses`: the one being asked, or the last that replied OK */
+    struct pl_connector connector;
 };
 
-#define PL_ADMIN_ADDRESS "127.0.0.1:7890"
+#define PL_ADMIN_FLAGS PL_CONNECT_FLAGS("line protocol address of any node", "")
 
 /** Call this once the flags are set. Loads the authorities and the user's secret. Close `admin` after a failure too. */
 int pl_admin_open(struct pl_admin *admin, pl_shell_secret_fn configured, struct pl_reason *why);
@@ -35,9 +30,6 @@ int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **jso
 int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf *text,
                       struct pl_reason *why);
 
-/** The lines of the help for --connect, --user and TLS. */
-void pl_admin_print_flags(FILE *out);
-
 /** True if a reply's ERR, as pl_admin_ask() gives it, has the code of `error`. */
 bool pl_admin_has_code(const struct pl_reason *reply, int error);
 
@@ -52,8 +44,8 @@ void pl_admin_append(char *text, size_t size, const char *format, ...) __attribu
 /** Monotonic. */
 uint64_t pl_admin_now_ms(void);
 
-/** The value of --timeout. */
-bool pl_admin_read_seconds(const char *text, unsigned long *out);
+/** The value of --timeout. PL_EINVALID. */
+int pl_admin_read_seconds(const char *text, unsigned long *out, struct pl_reason *why);
 
 /** End the process of `perilune COMMAND` with code 1 if a request is still blocked soon after the timeout. alarm(0) cancels it. */
 void pl_admin_set_deadline(const struct pl_admin *admin, const char *command, unsigned long timeout_s);

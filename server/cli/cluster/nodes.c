@@ -2,7 +2,6 @@
 #include "cli/cluster/nodes.h"
 
 #include "base/text.h"
-#include "cli/client/flag.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/verdict.h"
 #include "cli/shell/shell.h"
@@ -16,7 +15,7 @@
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, NODES_MAX = 256 };
 enum {
-    TIMEOUT_S = 300,
+    TIMEOUT_S = 300,     /* also in the help */
     PATIENCE_MS = 30000, /* of a drain, with a cluster that does not answer */
     RETRY_MS = 250,
     STEADY_MS = 6000, /* an older release notices a silent node after 5 s */
@@ -277,12 +276,19 @@ static int wrong_arguments(const char *sentence, const char *found)
     return EXIT_USAGE;
 }
 
+enum { JSON = PL_FLAG_OWN, TIMEOUT };
+enum { LIST = 1, WAIT = 2 };
+
+static const struct pl_flag flags[] = {
+    PL_ADMIN_FLAGS,
+    [JSON] = { "--json", "", "print the list as JSON", LIST },
+    [TIMEOUT] = { "--timeout", "S", "seconds after which wait gives up; 0 checks once [300]", WAIT },
+    { 0 },
+};
+
 void pl_nodes_print_flags(FILE *out)
 {
-    pl_admin_print_flags(out);
-    fprintf(out, "  %-24s %s\n", "--json", "print the list as JSON");
-    fprintf(out, "  %-24s %s [%d]\n", "--timeout S", "seconds after which wait gives up; 0 checks once",
-            TIMEOUT_S);
+    pl_flag_print(flags, LIST | WAIT, 24, out);
 }
 
 static int read_action(struct nodes *nodes, int count, char **args)
@@ -304,33 +310,26 @@ static int read_action(struct nodes *nodes, int count, char **args)
 
 static int read_arguments(struct nodes *nodes, int count, char **args)
 {
+    struct pl_flag_reader reader = {
+        .flags = flags, .connect = &nodes->admin.options, .count = count, .args = args
+    };
+
     if (read_action(nodes, count, args) != 0)
         return EXIT_USAGE;
+    reader.command = nodes->waits ? WAIT : nodes->verb == NULL ? LIST : 0;
     for (int i = nodes->verb == NULL ? 1 : 2; i < count; i++) {
-        bool connect = pl_flag_is(args[i], "--connect");
-        bool timeout = nodes->waits && pl_flag_is(args[i], "--timeout");
         struct pl_reason why;
-        int taken = pl_tls_options_take(&nodes->admin.tls_options, count, args, &i, &why);
-        const char *value;
+        int rc = pl_flag_read(&reader, &i, &why);
 
-        if (taken < 0)
-            return wrong_arguments(why.text, "");
-        if (taken > 0)
-            continue;
-        if (strcmp(args[i], "--json") == 0 && nodes->verb == NULL && !nodes->waits)
-            nodes->json = true;
-        else if (!connect && !timeout && !pl_flag_is(args[i], "--user"))
+        if (rc == PL_ENOTFOUND)
             return wrong_arguments(nodes->waits ? "expected --connect, --user or --timeout, found "
                                                 : "expected --connect, --user, or --json after list, found ",
                                    args[i]);
-        else if ((value = pl_flag_take_value(count, args, &i)) == NULL)
-            return wrong_arguments("a value is missing after ", args[i]);
-        else if (connect)
-            nodes->admin.addresses = value;
-        else if (!timeout)
-            nodes->admin.user = value;
-        else if (!pl_admin_read_seconds(value, &nodes->timeout_s))
-            return wrong_arguments("expected a number of seconds after --timeout, found ", value);
+        if (rc == 0 && reader.row == TIMEOUT)
+            rc = pl_admin_read_seconds(reader.value, &nodes->timeout_s, &why);
+        if (rc != 0)
+            return wrong_arguments(why.text, "");
+        nodes->json = nodes->json || reader.row == JSON;
     }
     return 0;
 }
@@ -401,21 +400,21 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
 /* As one statement of the shell, which waits while nobody leads. */
 static int run_command(const struct nodes *nodes, pl_shell_secret_fn configured)
 {
-    const struct pl_admin *admin = &nodes->admin;
+    const struct pl_connect_options *options = &nodes->admin.options;
     char statement[256];
-    const char *args[9] = { "-c", statement, "--connect", admin->addresses };
+    const char *args[9] = { "-c", statement, "--connect", options->addresses };
     int count = 4;
 
     snprintf(statement, sizeof statement, "NODE %s %.200s", nodes->verb, nodes->name);
-    if (admin->user != NULL) {
+    if (options->user != NULL) {
         args[count++] = "--user";
-        args[count++] = admin->user;
+        args[count++] = options->user;
     }
-    if (admin->tls_options.is_on)
+    if (options->uses_tls)
         args[count++] = "--tls";
-    if (admin->tls_options.authorities_path != NULL) {
+    if (options->authorities_path != NULL) {
         args[count++] = "--tls-ca";
-        args[count++] = admin->tls_options.authorities_path;
+        args[count++] = options->authorities_path;
     }
     return pl_shell_main(count, (char **)args, configured);
 }
@@ -448,7 +447,7 @@ static int run(struct nodes *nodes, pl_shell_secret_fn configured)
 
 int pl_nodes_main(int arg_count, char **args, pl_shell_secret_fn configured)
 {
-    struct nodes nodes = { .admin.addresses = PL_ADMIN_ADDRESS, .timeout_s = TIMEOUT_S };
+    struct nodes nodes = { .admin.options.addresses = PL_CONNECT_ADDRESS, .timeout_s = TIMEOUT_S };
     int code = read_arguments(&nodes, arg_count, args);
 
     if (code == 0)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/regions.h"
 
-#include "cli/client/flag.h"
 #include "cli/client/json_member.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/region_list.h"
@@ -15,7 +14,7 @@
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2 };
 enum {
-    TIMEOUT_S = 300,
+    TIMEOUT_S = 300, /* also in the help */
     RETRY_MS = 100,
     ANSWER_S = 20 /* the server takes up to about 15 s for one request */
 };
@@ -349,14 +348,21 @@ static const struct action actions[] = {
 
 enum { ACTION_COUNT = sizeof actions / sizeof actions[0] };
 
+enum { TIMEOUT = PL_FLAG_OWN };
+
+static const struct pl_flag flags[] = {
+    PL_ADMIN_FLAGS,
+    [TIMEOUT] = { "--timeout", "S", "seconds after which wait, remove, or one page of verify gives up [300]",
+                  WAITS },
+    { 0 },
+};
+
 void pl_regions_print_flags(FILE *out)
 {
     for (int i = 0; i < ACTION_COUNT; i++)
         fprintf(out, "  %-30s %s\n", actions[i].usage, actions[i].summary);
     fputc('\n', out);
-    pl_admin_print_flags(out);
-    fprintf(out, "  %-24s %s [%d]\n", "--timeout S",
-            "seconds after which wait, remove, or one page of verify gives up", TIMEOUT_S);
+    pl_flag_print(flags, WAITS, 24, out);
 }
 
 static int take_word(struct command *command, const char *word, struct pl_reason *why)
@@ -377,30 +383,24 @@ static int take_word(struct command *command, const char *word, struct pl_reason
 
 static int take_flag(struct command *command, int count, char **args, int *at, struct pl_reason *why)
 {
-    const char *flag = args[*at], *value;
-    const char **text = pl_flag_is(flag, "--connect") ? &command->admin.addresses
-                        : pl_flag_is(flag, "--user")  ? &command->admin.user
-                                                      : NULL;
-    int taken = pl_tls_options_take(&command->admin.tls_options, count, args, at, why);
+    const struct action *action = command->action;
+    struct pl_flag_reader reader = { .flags = flags,
+                                     .command = action->takes,
+                                     .connect = &command->admin.options,
+                                     .count = count,
+                                     .args = args };
+    int rc;
 
-    if (taken != 0)
-        return taken < 0 ? PL_EINVALID : 0;
-    if (command->action->option != NULL && strcmp(flag, command->action->option) == 0) {
+    if (action->option != NULL && strcmp(args[*at], action->option) == 0) {
         command->has_option = true;
         return 0;
     }
-    if (text == NULL && ((command->action->takes & WAITS) == 0 || !pl_flag_is(flag, "--timeout")))
-        return pl_reason_set(why, PL_EINVALID, "%s has no flag %s: see perilune help region",
-                             command->action->name, flag);
-    value = pl_flag_take_value(count, args, at);
-    if (value == NULL)
-        return pl_reason_set(why, PL_EINVALID, "a value is missing after %s", flag);
-    if (text != NULL)
-        *text = value;
-    else if (!pl_admin_read_seconds(value, &command->timeout_s))
-        return pl_reason_set(why, PL_EINVALID, "expected a number of seconds after --timeout, found %s",
-                             value);
-    return 0;
+    rc = pl_flag_read(&reader, at, why);
+    if (rc == PL_ENOTFOUND)
+        return pl_reason_set(why, PL_EINVALID, "%s has no flag %s: see perilune help region", action->name,
+                             args[*at]);
+    return rc == 0 && reader.row == TIMEOUT ? pl_admin_read_seconds(reader.value, &command->timeout_s, why)
+                                            : rc;
 }
 
 static int check_complete(const struct command *command, struct pl_reason *why)
@@ -473,7 +473,7 @@ static int run(struct command *command, pl_shell_secret_fn configured)
 int pl_regions_main(int arg_count, char **args, pl_shell_secret_fn configured)
 {
     struct command command = {
-        .table = "", .region = "", .admin.addresses = PL_ADMIN_ADDRESS, .timeout_s = TIMEOUT_S
+        .table = "", .region = "", .admin.options.addresses = PL_CONNECT_ADDRESS, .timeout_s = TIMEOUT_S
     };
     struct pl_reason why = { { 0 } };
     int code = EXIT_USAGE;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/ring.h"
 
-#include "cli/client/flag.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/ring_drawing.h"
 
@@ -33,12 +32,19 @@ struct action {
     const char *done; /* what an order prints */
 };
 
+enum { JSON = PL_FLAG_OWN, TIMEOUT, NODES };
+
+static const struct pl_flag flags[] = {
+    PL_ADMIN_FLAGS,
+    [JSON] = { "--json", "", "print the ring, or the place of a key, as JSON", 0 },
+    [TIMEOUT] = { "--timeout", "S", "seconds after which wait gives up; 0 checks once", 0 },
+    [NODES] = { "--nodes", "N", "wait also until the ring has at least N nodes", 0 },
+    { 0 },
+};
+
 void pl_ring_print_flags(FILE *out)
 {
-    pl_admin_print_flags(out);
-    fprintf(out, "  %-24s %s\n", "--json", "print the ring, or the place of a key, as JSON");
-    fprintf(out, "  %-24s %s\n", "--timeout S", "seconds after which wait gives up; 0 checks once");
-    fprintf(out, "  %-24s %s\n", "--nodes N", "wait also until the ring has at least N nodes");
+    pl_flag_print(flags, 0, 24, out);
 }
 
 /* ---- asking ------------------------------------------------------------------------------------------- */
@@ -277,46 +283,37 @@ static int read_action(struct command *command, const char *name, struct pl_reas
 
 static int read_node_count(struct command *command, const char *value, struct pl_reason *why)
 {
-    if (pl_admin_read_seconds(value, &command->node_count) && command->node_count > 0)
+    if (pl_admin_read_seconds(value, &command->node_count, NULL) == 0 && command->node_count > 0)
         return 0;
     return pl_reason_set(why, PL_EINVALID, "expected a number from 1 on after --nodes, found %s", value);
 }
 
-static int read_flag(struct command *command, int count, char **args, int *at, struct pl_reason *why)
+static int read_flag(struct command *command, struct pl_flag_reader *reader, int *at, struct pl_reason *why)
 {
-    const char *flag = args[*at], *value;
-    bool is_timeout = pl_flag_is(flag, "--timeout"), is_connect = pl_flag_is(flag, "--connect");
-    bool is_nodes = pl_flag_is(flag, "--nodes");
-    int taken = pl_tls_options_take(&command->admin.tls_options, count, args, at, why);
+    int rc = pl_flag_read(reader, at, why);
 
-    if (taken != 0)
-        return taken < 0 ? taken : 0;
-    if (strcmp(flag, "--json") == 0)
-        command->json = true;
-    else if (!is_timeout && !is_connect && !is_nodes && !pl_flag_is(flag, "--user"))
+    if (rc == PL_ENOTFOUND)
         return pl_reason_set(why, PL_EINVALID,
-                             "expected --connect, --user, --json, --nodes or --timeout, found %s", flag);
-    else if ((value = pl_flag_take_value(count, args, at)) == NULL)
-        return pl_reason_set(why, PL_EINVALID, "a value is missing after %s", flag);
-    else if (is_nodes)
-        return read_node_count(command, value, why);
-    else if (!is_timeout)
-        *(is_connect ? &command->admin.addresses : &command->admin.user) = value;
-    else if (!pl_admin_read_seconds(value, &command->timeout_s))
-        return pl_reason_set(why, PL_EINVALID, "expected a number of seconds after --timeout, found %s",
-                             value);
-    command->has_timeout = command->has_timeout || is_timeout;
-    return 0;
+                             "expected --connect, --user, --json, --nodes or --timeout, found %s",
+                             reader->args[*at]);
+    command->json = command->json || reader->row == JSON;
+    command->has_timeout = command->has_timeout || reader->row == TIMEOUT;
+    if (rc == 0 && reader->row == TIMEOUT)
+        return pl_admin_read_seconds(reader->value, &command->timeout_s, why);
+    return rc == 0 && reader->row == NODES ? read_node_count(command, reader->value, why) : rc;
 }
 
 /* A line break in a word would begin another request. */
 static int read_arguments(struct command *command, int count, char **args, struct pl_reason *why)
 {
+    struct pl_flag_reader reader = {
+        .flags = flags, .connect = &command->admin.options, .count = count, .args = args
+    };
     int words = 0, rc = 0;
 
     for (int i = 0; i < count && rc == 0; i++) {
         if (strncmp(args[i], "--", 2) == 0)
-            rc = read_flag(command, count, args, &i, why);
+            rc = read_flag(command, &reader, &i, why);
         else if (command->action == actions)
             rc = read_action(command, args[i], why);
         else if (words == command->action->word_count || strpbrk(args[i], "\r\n") != NULL)
@@ -336,7 +333,7 @@ static int read_arguments(struct command *command, int count, char **args, struc
 
 int pl_ring_main(int arg_count, char **args, pl_shell_secret_fn configured)
 {
-    struct command command = { .action = actions, .admin.addresses = PL_ADMIN_ADDRESS };
+    struct command command = { .action = actions, .admin.options.addresses = PL_CONNECT_ADDRESS };
     struct pl_reason why = { { 0 } };
     int rc = read_arguments(&command, arg_count, args, &why), code = rc != 0 ? EXIT_USAGE : EXIT_FAILED;
 

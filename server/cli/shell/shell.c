@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/shell/shell.h"
 
-#include "cli/client/flag.h"
-#include "cli/client/secret.h"
-#include "cli/client/tls_options.h"
 #include "cli/shell/prompt.h"
 #include "cli/shell/session.h"
 
@@ -21,7 +18,7 @@ struct shell {
     const char *commands[COMMANDS_MAX]; /* of -c */
     int command_count;
     const char *file; /* NULL: none */
-    struct pl_tls_options tls;
+    struct pl_connect_options connect;
 };
 
 /* --- where statements come from --- */
@@ -107,96 +104,58 @@ static void talk(struct pl_session *session)
 
 /* --- arguments --- */
 
-static int wrong_arguments(const char *sentence, const char *found)
-{
-    fprintf(stderr, "perilune shell: %s%s\n", sentence, found);
-    return EXIT_USAGE;
-}
+enum { COMMAND = PL_FLAG_OWN, FILE_PATH, FILE_SHORT, STOP_ON_ERROR };
 
-static const struct flag {
-    const char *name, *value; /* value NULL: it takes none */
-    const char *meaning;
-} flags[] = {
-    { "--connect", "HOST:PORT,...",
-      "line protocol address of the server, or of several cluster nodes [127.0.0.1:7890]" },
-    { "--user", "ID",
-      "authenticate with this access key; the secret is read from PERILUNE_ACCESS_KEYS, "
-      "the configuration file or the terminal" },
-    { "--tls", NULL, PL_TLS_HELP },
-    { "--tls-ca", "FILE", PL_TLS_CA_HELP },
-    { "-c", "COMMAND", "run this statement; can be repeated" },
-    { "--file", "FILE", "run the statements in a file, or - for standard input; short form: -f" },
-    { "--stop-on-error", NULL, "stop after the first statement that fails" },
+static const struct pl_flag flags[] = {
+    PL_CONNECT_FLAGS(
+        "line protocol address of the server, or of several cluster nodes",
+        "; the secret is read from PERILUNE_ACCESS_KEYS, the configuration file or the terminal"),
+    [COMMAND] = { "-c", "COMMAND", "run this statement; can be repeated", 0 },
+    [FILE_PATH] = { "--file", "FILE", "run the statements in a file, or - for standard input; short form: -f",
+                    0 },
+    [FILE_SHORT] = { "-f", "FILE", NULL, 0 },
+    [STOP_ON_ERROR] = { "--stop-on-error", "", "stop after the first statement that fails", 0 },
+    { 0 },
 };
-
-enum { FLAG_COUNT = sizeof flags / sizeof flags[0] };
 
 void pl_shell_print_flags(FILE *out)
 {
-    char flag[64];
-
-    for (size_t i = 0; i < FLAG_COUNT; i++) {
-        snprintf(flag, sizeof flag, "%s %s", flags[i].name, flags[i].value == NULL ? "" : flags[i].value);
-        fprintf(out, "  %-24s %s\n", flag, flags[i].meaning);
-    }
+    pl_flag_print(flags, 0, 24, out);
 }
 
-static const struct flag *find_flag(const char *text)
+static int take_flag(struct shell *shell, int row, const char *value, struct pl_reason *why)
 {
-    if (pl_flag_is(text, "-f"))
-        text = "--file";
-    for (size_t i = 0; i < FLAG_COUNT; i++)
-        if (flags[i].value != NULL ? pl_flag_is(text, flags[i].name) : strcmp(text, flags[i].name) == 0)
-            return &flags[i];
-    return NULL;
-}
-
-/* One address, or those of several nodes with a comma between. */
-static int take_addresses(struct pl_session *session, const char *list)
-{
-    struct pl_reason why;
-
-    return pl_address_parse_list(list, &session->connector.nodes, &why) == 0 ? 0
-                                                                             : wrong_arguments(why.text, "");
-}
-
-static int take_flag(struct shell *shell, const char *name, const char *value)
-{
-    if (strcmp(name, "--connect") == 0)
-        return take_addresses(&shell->session, value);
-    if (strcmp(name, "--stop-on-error") == 0) {
-        shell->session.stop_on_error = true;
-    } else if (strcmp(name, "--user") == 0) {
-        shell->session.connector.user = value;
-    } else if (strcmp(name, "--tls") == 0) {
-        shell->tls.is_on = true;
-    } else if (strcmp(name, "--tls-ca") == 0) {
-        shell->tls.authorities_path = value;
-    } else if (strcmp(name, "--file") == 0) {
-        shell->file = value;
-    } else if (shell->command_count == COMMANDS_MAX) {
-        return wrong_arguments("too many -c: use --file", "");
-    } else {
+    if (row == PL_FLAG_CONNECT)
+        return pl_address_parse_list(value, &shell->session.connector.nodes, why);
+    if (row == COMMAND && shell->command_count == COMMANDS_MAX)
+        return pl_reason_set(why, PL_EINVALID, "too many -c: use --file");
+    if (row == COMMAND)
         shell->commands[shell->command_count++] = value;
-    }
+    else if (row == FILE_PATH || row == FILE_SHORT)
+        shell->file = value;
+    else if (row == STOP_ON_ERROR)
+        shell->session.stop_on_error = true;
     return 0;
 }
 
 static int read_arguments(struct shell *shell, int count, char **args)
 {
-    int rc = 0;
+    struct pl_flag_reader reader = {
+        .flags = flags, .connect = &shell->connect, .count = count, .args = args
+    };
+    struct pl_reason why;
 
-    for (int i = 0; i < count && rc == 0; i++) {
-        const struct flag *flag = find_flag(args[i]);
-        const char *value = NULL;
+    for (int i = 0; i < count; i++) {
+        int rc = pl_flag_read(&reader, &i, &why);
 
-        if (flag == NULL)
-            return wrong_arguments("expected --connect, -c or --file, found ", args[i]);
-        if (flag->value != NULL && (value = pl_flag_take_value(count, args, &i)) == NULL)
-            return wrong_arguments("a value is missing after ", args[i]);
-        rc = take_flag(shell, flag->name, value);
+        if (rc == PL_ENOTFOUND)
+            pl_reason_set(&why, rc, "expected --connect, -c or --file, found %s", args[i]);
+        if (rc != 0 || take_flag(shell, reader.row, reader.value, &why) != 0) {
+            fprintf(stderr, "perilune shell: %s\n", why.text);
+            return EXIT_USAGE;
+        }
     }
-    return rc;
+    return 0;
 }
 
 static void run_all(struct shell *shell)
@@ -216,12 +175,9 @@ static void run_all(struct shell *shell)
 static bool load_credentials(struct shell *shell, pl_shell_secret_fn configured)
 {
     struct pl_session *session = &shell->session;
-    struct pl_connector *connector = &session->connector;
     struct pl_reason why = { { 0 } };
-    int rc = pl_tls_options_load(&shell->tls, &connector->tls, &why);
+    int rc = pl_connector_load(&session->connector, &shell->connect, configured, &why);
 
-    if (rc == 0 && connector->user != NULL)
-        rc = pl_shell_secret_find(pl_str(connector->user), configured, &connector->secret, &why);
     if (rc != 0)
         pl_session_fail(session, pl_reason_text(&why, rc));
     return rc == 0;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 enum { EXIT_USAGE = 2, WORDS_MAX = 2 };
-enum { EXPORT = 1, IMPORT = 2, BACKUP = 4, RESTORE = 8, ALL = 15 };
+enum { EXPORT = 1, IMPORT = 2, BACKUP = 4, RESTORE = 8 };
 
 static const struct command {
     const char *name;
@@ -24,11 +24,7 @@ static const struct command {
 };
 
 enum flag_name {
-    CONNECT,
-    USER,
-    TLS,
-    TLS_CA,
-    DATA,
+    DATA = PL_FLAG_OWN,
     SCRIPTS,
     FORMAT,
     DRY_RUN,
@@ -51,37 +47,30 @@ enum flag_name {
     FLAG_COUNT
 };
 
-/* An argument with bars is a choice, in the order of the values that its words stand for. A switch has an empty argument. */
-static const struct flag {
-    const char *name, *argument;
-    unsigned commands;
-    const char *help;
-} flags[FLAG_COUNT] = {
-    [CONNECT] = { "--connect", "HOST:PORT,...", ALL, "the server, or nodes of a cluster [127.0.0.1:7890]" },
-    [USER] = { "--user", "ID", ALL, "authenticate with this access key" },
-    [TLS] = { "--tls", "", ALL, PL_TLS_HELP },
-    [TLS_CA] = { "--tls-ca", "FILE", ALL, PL_TLS_CA_HELP },
-    [DATA] = { "--data", "DIR", ALL, "use a data directory that no server has open; backup takes several" },
-    [SCRIPTS] = { "--scripts", "DIR", IMPORT | BACKUP, "with --data: the Lua modules of its tables" },
-    [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", EXPORT | IMPORT,
-                 "the file format [from the file's name or content]" },
-    [DRY_RUN] = { "--dry-run", "", IMPORT, "show the types and the first items, and write nothing" },
-    [RAW] = { "--raw", "", IMPORT, "skip before_write and triggers" },
-    [SOURCE] = { "--source", "NAME", IMPORT, "the table or array to read, if the input has several" },
-    [ANY_ORDER] = { "--any-order", "", IMPORT, "accept an incremental S3 export out of order" },
-    [ENCODING] = { "--encoding", "NAME", IMPORT, "the encoding if it is not Unicode, such as windows-1252" },
-    [DELIMITER] = { "--delimiter", "CHARACTER", IMPORT, "CSV: the character between cells, or tab" },
-    [DECIMAL] = { "--decimal", "point|comma", IMPORT, "CSV: the decimal mark; COLUMN:point for one column" },
-    [DATES] = { "--dates", "dmy|mdy|text", IMPORT, "CSV: how to read dates such as 01/02/2026" },
-    [TYPE] = { "--type", "COLUMN:TYPE", IMPORT, "CSV: a column's type, such as S, N or JSON; repeatable" },
-    [NULL_WORD] = { "--null", "WORD", IMPORT, "CSV: text that means a missing value; repeatable" },
-    [HEADER] = { "--header", "LINE", IMPORT, "CSV: the line number of the header" },
-    [QUOTES] = { "--quotes", "csv|none", IMPORT, "CSV: whether double quotes enclose cells" },
-    [REJECTED] = { "--rejected", "FILE", IMPORT, "write rejected rows to this file [FILE.rejected]" },
-    [PROGRESS] = { "--progress", "FILE", IMPORT, "save the position for resuming here [FILE.progress]" },
-    [TABLE] = { "--table", "NAME", RESTORE, "restore only this table, into an existing database" },
-    [AS] = { "--as", "NAME", RESTORE, "the name of the restored table" },
-    [AT] = { "--at", "TIME", RESTORE, "from the table's history: 2026-01-31T12:00:00Z, 10m (ago) or latest" },
+/* An argument with bars is a choice, in the order of the values that its words stand for. */
+static const struct pl_flag flags[FLAG_COUNT + 1] = {
+    PL_CONNECT_FLAGS("the server, or nodes of a cluster", ""),
+    [DATA] = { "--data", "DIR", "use a data directory that no server has open; backup takes several", 0 },
+    [SCRIPTS] = { "--scripts", "DIR", "with --data: the Lua modules of its tables", IMPORT | BACKUP },
+    [FORMAT] = { "--format", "json|dynamodb-json|csv|s3", "the file format [from the file's name or content]",
+                 EXPORT | IMPORT },
+    [DRY_RUN] = { "--dry-run", "", "show the types and the first items, and write nothing", IMPORT },
+    [RAW] = { "--raw", "", "skip before_write and triggers", IMPORT },
+    [SOURCE] = { "--source", "NAME", "the table or array to read, if the input has several", IMPORT },
+    [ANY_ORDER] = { "--any-order", "", "accept an incremental S3 export out of order", IMPORT },
+    [ENCODING] = { "--encoding", "NAME", "the encoding if it is not Unicode, such as windows-1252", IMPORT },
+    [DELIMITER] = { "--delimiter", "CHARACTER", "CSV: the character between cells, or tab", IMPORT },
+    [DECIMAL] = { "--decimal", "point|comma", "CSV: the decimal mark; COLUMN:point for one column", IMPORT },
+    [DATES] = { "--dates", "dmy|mdy|text", "CSV: how to read dates such as 01/02/2026", IMPORT },
+    [TYPE] = { "--type", "COLUMN:TYPE", "CSV: a column's type, such as S, N or JSON; repeatable", IMPORT },
+    [NULL_WORD] = { "--null", "WORD", "CSV: text that means a missing value; repeatable", IMPORT },
+    [HEADER] = { "--header", "LINE", "CSV: the line number of the header", IMPORT },
+    [QUOTES] = { "--quotes", "csv|none", "CSV: whether double quotes enclose cells", IMPORT },
+    [REJECTED] = { "--rejected", "FILE", "write rejected rows to this file [FILE.rejected]", IMPORT },
+    [PROGRESS] = { "--progress", "FILE", "save the position for resuming here [FILE.progress]", IMPORT },
+    [TABLE] = { "--table", "NAME", "restore only this table, into an existing database", RESTORE },
+    [AS] = { "--as", "NAME", "the name of the restored table", RESTORE },
+    [AT] = { "--at", "TIME", "from the table's history: 2026-01-31T12:00:00Z, 10m (ago) or latest", RESTORE },
 };
 
 struct arguments {
@@ -107,10 +96,8 @@ void pl_transfer_print_flags(const char *name, FILE *out)
 {
     const struct command *command = find_command(name);
 
-    for (const struct flag *flag = flags; command != NULL && flag < flags + FLAG_COUNT; flag++)
-        if (flag->commands & command->bit)
-            fprintf(out, "  %s %-*s %s\n", flag->name, 35 - (int)strlen(flag->name), flag->argument,
-                    flag->help);
+    if (command != NULL)
+        pl_flag_print(flags, command->bit, 36, out);
 }
 
 /* ---- reading the command line ----------------------------------------------------------------------- */
@@ -154,25 +141,19 @@ static int take_value(struct arguments *a, int i, const char *value)
     return 0;
 }
 
-/* Take the flag at `args[*at]`, and advance `*at` if its value is the next argument. */
-static int take_flag(struct arguments *a, int count, char **args, int *at)
+static int take_flag(struct arguments *a, struct pl_flag_reader *reader, int *at)
 {
-    const char *arg = args[*at];
-    struct pl_bytes name = pl_bytes(arg, strcspn(arg, "="));
-    bool has_value = arg[name.len] == '=';
-    int i = 0;
+    const char *arg = reader->args[*at];
+    int rc = pl_flag_read(reader, at, NULL), i = reader->row;
 
-    while (i < FLAG_COUNT &&
-           !(flags[i].commands & a->command->bit && pl_bytes_equal(name, pl_str(flags[i].name))))
-        i++;
-    if (i == FLAG_COUNT)
+    if (i < 0)
         return pl_reason_set(&a->why, PL_EINVALID, "there is no flag %.*s: see perilune help %s",
-                             (int)name.len, name.data, a->command->name);
+                             (int)strcspn(arg, "="), arg, a->command->name);
     a->flag_count++;
     if (flags[i].argument[0] != '\0')
-        return take_value(a, i, has_value ? arg + name.len + 1 : ++*at < count ? args[*at] : "");
+        return take_value(a, i, reader->value);
     a->values[i] = arg;
-    return has_value ? pl_reason_set(&a->why, PL_EINVALID, "%s takes no value", flags[i].name) : 0;
+    return rc == 0 ? 0 : pl_reason_set(&a->why, PL_EINVALID, "%s takes no value", flags[i].name);
 }
 
 static int wrong_words(struct arguments *a)
@@ -183,6 +164,11 @@ static int wrong_words(struct arguments *a)
 
 static int split(struct arguments *a, int count, char **args)
 {
+    struct pl_flag_reader reader = { .flags = flags,
+                                     .command = a->command->bit,
+                                     .connect = &a->transfer.database.connect,
+                                     .count = count,
+                                     .args = args };
     bool only_words = false;
     int rc = 0;
 
@@ -192,7 +178,7 @@ static int split(struct arguments *a, int count, char **args)
         if (strcmp(arg, "--") == 0)
             only_words = true;
         else if (!only_words && arg[0] == '-' && arg[1] != '\0')
-            rc = take_flag(a, count, args, &i);
+            rc = take_flag(a, &reader, &i);
         else if (a->word_count < WORDS_MAX)
             a->words[a->word_count++] = arg;
         else
@@ -250,10 +236,6 @@ static void assign_flags(struct arguments *a)
 {
     struct pl_transfer *transfer = &a->transfer;
 
-    transfer->database.addresses = a->values[CONNECT] != NULL ? a->values[CONNECT] : "127.0.0.1:7890";
-    transfer->database.user = a->values[USER];
-    transfer->database.tls =
-        (struct pl_tls_options){ .is_on = a->values[TLS] != NULL, .authorities_path = a->values[TLS_CA] };
     transfer->database.directory =
         (struct pl_directory_options){ .path = a->values[DATA],
                                        .scripts = a->command->bit == IMPORT ? a->values[SCRIPTS] : NULL,
@@ -288,9 +270,9 @@ static const char *find_conflict(const struct arguments *a)
 {
     const struct pl_transfer *transfer = &a->transfer;
 
-    if (a->values[DATA] != NULL && (a->values[CONNECT] != NULL || a->values[USER] != NULL))
+    if (a->values[DATA] != NULL && (a->values[PL_FLAG_CONNECT] != NULL || a->values[PL_FLAG_USER] != NULL))
         return "--data goes with neither --connect nor --user";
-    if (a->values[DATA] != NULL && has_any(a, TLS, TLS_CA))
+    if (a->values[DATA] != NULL && transfer->database.connect.uses_tls)
         return "--tls and --tls-ca apply to a server, not to --data";
     if (a->values[DATA] != NULL && a->values[AT] != NULL) /* a directory at rest does no background work */
         return "--at needs a running server: start one with perilune serve --data, and use --connect";
@@ -354,7 +336,9 @@ int pl_transfer_main(const char *command, int arg_count, char **args, pl_shell_s
                                      .nulls.values = nulls };
     struct arguments a = { .command = find_command(command),
                            .directories = directories,
-                           .transfer = { .database.find_secret = configured, .read_options = lists } };
+                           .transfer = { .database = { .connect.addresses = PL_CONNECT_ADDRESS,
+                                                       .find_secret = configured },
+                                         .read_options = lists } };
     int rc = types == NULL || decimals == NULL || nulls == NULL || directories == NULL
                  ? PL_ENOMEM
                  : read_arguments(&a, arg_count, args);

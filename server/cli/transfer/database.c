@@ -17,15 +17,12 @@ int pl_database_open(struct pl_database *db, const struct pl_database_options *o
 {
     int rc;
 
-    *db = (struct pl_database){ .client.fd = -1,
-                                .connector = { .user = options->user, .gives_up = pl_cancel_was_requested } };
+    *db = (struct pl_database){ .client.fd = -1, .connector.gives_up = pl_cancel_was_requested };
     if (options->directory.path != NULL)
         return pl_directory_open(&options->directory, &db->directory, &db->client.fd, why);
-    rc = pl_address_parse_list(options->addresses, &db->connector.nodes, why);
+    rc = pl_address_parse_list(options->connect.addresses, &db->connector.nodes, why);
     if (rc == 0)
-        rc = pl_tls_options_load(&options->tls, &db->connector.tls, why);
-    if (rc == 0 && options->user != NULL)
-        rc = pl_shell_secret_find(pl_str(options->user), options->find_secret, &db->connector.secret, why);
+        rc = pl_connector_load(&db->connector, &options->connect, options->find_secret, why);
     return rc != 0 ? rc : pl_connector_connect(&db->connector, &db->client, why);
 }
 

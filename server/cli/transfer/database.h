@@ -3,16 +3,12 @@
 #define PL_CLI_TRANSFER_DATABASE_H
 
 #include "cli/client/connector.h"
-#include "cli/client/secret.h"
-#include "cli/client/tls_options.h"
 #include "cli/transfer/directory.h"
 
 struct pl_database_options {
     struct pl_directory_options directory; /* without a path: a server */
-    const char *addresses;                 /* HOST:PORT,... */
-    const char *user;                      /* NULL: none */
+    struct pl_connect_options connect;
     pl_shell_secret_fn find_secret;
-    struct pl_tls_options tls;
 };
 
 /** A command's connection: to a directory at rest, a server, or whichever node of a cluster can do the work. */

@@ -85,13 +85,13 @@ local FOLDERS = {
   { "cli/format" },
   { "cli/client", "protocol/net", "protocol/access", "protocol/line" },
   { "cli/shell", "protocol/line", "cli/client" },
-  { "cli/cluster", "cli/client", "cli/shell" },
+  { "cli/cluster", "protocol/line", "cli/client", "cli/shell" },
   { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
     "engine/shard", "node", "node/backup", "daemon/backup", "daemon/line", "daemon", "cli/format",
     "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
-    "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/shell", "cli/cluster",
-    "cli/transfer" },
+    "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
+    "cli/cluster", "cli/transfer" },
 }
 
 local function part_of(folder)
