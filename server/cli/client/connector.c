@@ -26,12 +26,13 @@ static int check_database(const struct pl_connector *connector, const struct pl_
         strcmp(connector->database, client->database) == 0)
         return 0;
     pl_address_format(&client->address, text);
-    return pl_reason_set(why, PL_ECONFIG, "%s serves another database (%s) than this command began with (%s)",
-                         text, client->database, connector->database);
+    return pl_reason_set(why, PL_EMISMATCH,
+                         "%s serves another database (%s) than this command began with (%s)", text,
+                         client->database, connector->database);
 }
 
-int pl_connector_connect_to(struct pl_connector *connector, const struct pl_address *address,
-                            uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
+static int greet(const struct pl_connector *connector, const struct pl_address *address, uint32_t timeout_ms,
+                 struct pl_shell_client *client, struct pl_reason *why)
 {
     int rc = pl_shell_client_connect(client, address, connector->tls, why);
 
@@ -40,12 +41,31 @@ int pl_connector_connect_to(struct pl_connector *connector, const struct pl_addr
         rc = pl_shell_client_greet(client, timeout_ms, why);
     if (rc == 0)
         rc = check_database(connector, client, why);
-    if (rc == 0 && connector->user != NULL)
-        rc = pl_shell_client_authenticate(client, pl_str(connector->user), pl_buf_view(&connector->secret),
-                                          why);
     if (rc != 0)
         pl_shell_client_close(client);
     return rc;
+}
+
+static int authenticate(const struct pl_connector *connector, struct pl_shell_client *client,
+                        struct pl_reason *why)
+{
+    if (connector->user == NULL)
+        return 0;
+    return pl_shell_client_authenticate(client, pl_str(connector->user), pl_buf_view(&connector->secret),
+                                        why);
+}
+
+/* A database that refuses the key is still the one that was meant. */
+int pl_connector_connect_to(struct pl_connector *connector, const struct pl_address *address,
+                            uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why)
+{
+    int rc = greet(connector, address, timeout_ms, client, why);
+
+    if (rc != 0)
+        return rc;
+    if (connector->database[0] == '\0')
+        memcpy(connector->database, client->database, sizeof connector->database);
+    return authenticate(connector, client, why);
 }
 
 /* Each node gets a short time first. Those that were silent then get the full time, because all may be busy. */
@@ -66,13 +86,11 @@ int pl_connector_connect(struct pl_connector *connector, struct pl_shell_client 
         rc = pl_connector_connect_to(connector, &connector->nodes.each[node], timeout_ms, client, &failure);
         if (rc == 0) {
             connector->current = node;
-            if (connector->database[0] == '\0')
-                memcpy(connector->database, client->database, sizeof connector->database);
             return 0;
         }
         if (connector->gives_up != NULL && connector->gives_up())
             return pl_reason_set(why, PL_ECANCELLED, "interrupted");
-        if (rc == PL_ECONFIG)
+        if (rc == PL_ECONFIG || rc == PL_EMISMATCH)
             misdirected = failure;
         has_failed[node] = !client->timed_out;
     }
@@ -142,7 +160,8 @@ void pl_connector_redirect(struct pl_connector *connector, struct pl_shell_clien
     /* The message begins with the leader's address, or with "-". */
     snprintf(text, sizeof text, "%.*s", (int)strcspn(message, " "), message);
     if (pl_address_parse(text, &address, NULL) == 0 &&
-        pl_connector_connect_to(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
+        greet(connector, &address, PL_SHELL_PROBE_MS, &leader, NULL) == 0 &&
+        authenticate(connector, &leader, NULL) == 0 &&
         (connector->database[0] == '\0' || leader.database[0] == '\0') && !know_each_other(client, &leader))
         pl_shell_client_close(&leader);
     pl_shell_client_close(client);

@@ -27,7 +27,10 @@ struct pl_connector {
 int pl_connector_load(struct pl_connector *connector, const struct pl_connect_options *options,
                       pl_shell_secret_fn configured, struct pl_reason *why);
 
-/** Connect the closed `client` to one address, which must answer within `timeout_ms`, and authenticate. A failure leaves it closed. */
+/**
+ * Connect the closed `client` to one address, which must answer within `timeout_ms`, and authenticate. PL_EMISMATCH: it
+ * leads to another database. A failure leaves `client` closed.
+ */
 int pl_connector_connect_to(struct pl_connector *connector, const struct pl_address *address,
                             uint32_t timeout_ms, struct pl_shell_client *client, struct pl_reason *why);
 

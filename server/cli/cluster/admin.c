@@ -60,8 +60,8 @@ int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf
         pl_buf_clear(text);
         if (result == 0)
             pl_buf_append_bytes(text, reply.text);
-        /* One node's refusal says more than another node's silence. */
-        if (result == 0 || rc != PL_EINVALID)
+        /* One node's refusal says more than another node's silence, and a wrong address says most. */
+        if (result == 0 || result == PL_EMISMATCH || (rc != PL_EINVALID && rc != PL_EMISMATCH))
             rc = pl_reason_set(why, result, "%s", failure.text);
         pl_shell_client_close(&client);
         free(address);

@@ -22,7 +22,8 @@ void pl_admin_close(struct pl_admin *admin);
 
 /**
  * Ask each address until one replies OK. `*json` is the caller's, and NULL if the reply has none; `json` may be NULL.
- * PL_EINVALID: the reply is ERR, and `why` has its code and sentence.
+ * PL_EINVALID: the reply is ERR, and `why` has its code and sentence. PL_EMISMATCH: none has replied OK, and one
+ * leads to another database than the first that answered, so it was not asked. Asking again is then pointless.
  */
 int pl_admin_ask(struct pl_admin *admin, const char *request, struct cJSON **json, struct pl_reason *why);
 

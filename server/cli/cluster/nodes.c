@@ -105,8 +105,8 @@ static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
         struct pl_reason last = { { 0 } };
         int rc = check_once(nodes, &unsafe_ms, &last);
 
-        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || pl_admin_has_code(&last, PL_EAUTH) ||
-            pl_admin_has_code(&last, PL_EDENIED))
+        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || rc == PL_EMISMATCH ||
+            pl_admin_has_code(&last, PL_EAUTH) || pl_admin_has_code(&last, PL_EDENIED))
             return pl_reason_set(why, rc, "%s", last.text);
         if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
             return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,
@@ -364,8 +364,8 @@ static bool is_listed(struct nodes *nodes)
 /* A failover, or a connection that was lost. */
 static bool may_pass(int rc, const struct pl_reason *why)
 {
-    return rc != PL_EINVALID || pl_admin_has_code(why, PL_ENOTLEADER) || pl_admin_has_code(why, PL_EUNSURE) ||
-           pl_admin_has_code(why, PL_ECLOSED);
+    return (rc != PL_EINVALID && rc != PL_EMISMATCH) || pl_admin_has_code(why, PL_ENOTLEADER) ||
+           pl_admin_has_code(why, PL_EUNSURE) || pl_admin_has_code(why, PL_ECLOSED);
 }
 
 /*

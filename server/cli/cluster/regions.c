@@ -86,7 +86,7 @@ static const char *message_of(int rc, const struct pl_reason *why)
 static bool is_final(int rc, const struct pl_reason *why)
 {
     if (rc != PL_EINVALID)
-        return rc == 0 || rc == PL_EAUTH;
+        return rc == 0 || rc == PL_EAUTH || rc == PL_EMISMATCH;
     if (pl_admin_has_code(why, PL_ECLOSED))
         return strstr(why->text, " is detached") != NULL;
     return !pl_admin_has_code(why, PL_ENOTLEADER) && !pl_admin_has_code(why, PL_EUNSURE);

@@ -159,7 +159,7 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
     wait->ring = NULL;
     rc = pl_admin_ask(&command->admin, "RING", &wait->ring, &wait->step);
     if (rc != 0 &&
-        (rc == PL_EAUTH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
+        (rc == PL_EAUTH || rc == PL_EMISMATCH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
          pl_admin_has_code(&wait->step, PL_ENEEDAUTH) || pl_admin_has_code(&wait->step, PL_EDENIED)))
         return pl_reason_set(why, rc, "%s", wait->step.text);
     if (rc == 0 && !cJSON_HasObjectItem(wait->ring, "version"))

@@ -75,6 +75,19 @@ describe("a client", function()
     assert.are.equal("", other:items "Notes")
   end)
 
+  it("does not take an operator's refused request to another database", function()
+    local commands = { "ring pause", "ring wait", "node list", "node wait", "region pause eu", "region wait Notes" }
+    local address, pipe = stand_in([[
+for request in requests:
+    replies.write(b'OK {"database":"00"}\n' if request.startswith(b"HELLO") else b"ERR ServiceUnavailable no\n")]],
+      #commands)
+    for _, command in ipairs(commands) do
+      assert.matches("^perilune %l+: %S+ serves another database %(%x+%) than this command began with %(00%)\n$",
+        at:expect(1, ("perilune %s --connect %s,%s"):format(command, address, at.server.address)))
+    end
+    pipe:close()
+  end)
+
   for kind, hello in pairs { new = 'OK {"database":"00"}', older = "ERR ValidationException only version 1" } do
     it("does not follow a redirect to another database, from a node that is " .. kind, function()
       at:ask 'PUT Notes {"Id":1}'
