@@ -24,21 +24,24 @@ static void read_text(const char *path, char *text, size_t size)
         close(fd);
 }
 
-/* A container may have its own group mounted as the root, so the walk goes all the way up. It shortens `group`. */
-static uint64_t lowest_limit(const char *mount_path, const char *controller, char *group, const char *name)
+/* A container may have its own group mounted as the root, so the walk goes all the way up. */
+static uint64_t lowest_limit(const char *mount_path, const char *controller, const char *group,
+                             const char *name)
 {
     uint64_t lowest = UINT64_MAX;
 
-    for (;;) {
-        char path[PATH_MAX], text[32] = "", *slash = strrchr(group, '/');
+    for (size_t len = strlen(group);;) {
+        const char *slash = memrchr(group, '/', len);
+        char path[PATH_MAX], text[32] = "";
 
-        if (snprintf(path, sizeof path, "%s%s%s/%s", mount_path, controller, group, name) < (int)sizeof path)
+        if (snprintf(path, sizeof path, "%s%s%.*s/%s", mount_path, controller, (int)len, group, name) <
+            (int)sizeof path)
             read_text(path, text, sizeof text);
         if (text[0] >= '1' && text[0] <= '9') /* otherwise "max" */
             lowest = smaller(lowest, strtoull(text, NULL, 10));
         if (slash == NULL)
             return lowest;
-        *slash = '\0';
+        len = (size_t)(slash - group);
     }
 }
 
@@ -51,11 +54,14 @@ uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *
     while ((line = strsep(&rest, "\n")) != NULL) {
         char *version_1 = strstr(line, ":memory:");
 
-        if (strncmp(line, "0::", 3) == 0)
+        if (strncmp(line, "0::", 3) == 0) {
             lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.max"));
-        else if (version_1 != NULL)
+            /* Above this one the kernel does not end the process, but nearly stops it. */
+            lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.high"));
+        } else if (version_1 != NULL) {
             lowest = smaller(lowest, lowest_limit(mount_path, "/memory", version_1 + strlen(":memory:"),
                                                   "memory.limit_in_bytes"));
+        }
     }
     return lowest;
 }

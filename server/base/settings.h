@@ -87,6 +87,8 @@
            "authority of other regions' certificates (default: the system's)")                               \
     ENGINE(tombstone_round_ms, NUMBER, "tombstone-round-ms", "60000", 100, 86400000, "MS",                   \
            "interval between purges of the deletions that all regions have received")                        \
+    HTTP(origins, TEXT, "http-origins", "", 0, 0, "ORIGIN,...|*",                                            \
+         "web pages besides those on loopback that may use the DynamoDB API without keys")                   \
     HTTP(account, DIGITS, "account", "000000000000", 12, 12, "ID",                                           \
          "12-digit account ID used in ARNs; ARNs of other accounts are rejected")                            \
     HTTP(table_delay_ms, NUMBER, "table-delay-ms", "0", 0, 3600000, "MS",                                    \
@@ -113,6 +115,8 @@
             "maximum size of a line protocol request")                                                       \
     CLIENTS(in_flight_max, NUMBER, "max-in-flight", "1024", 1, 65536, "N",                                   \
             "maximum number of unanswered requests per connection")                                          \
+    CLIENTS(memory_bytes, MEGABYTES, "client-memory-mb", "0", 0, 1048576, "MB",                              \
+            "memory for all clients' requests and unread replies; 0 takes up to 256 for each I/O thread")    \
     CLIENTS(idle_timeout_ms, SECONDS, "idle-timeout", "0", 0, 31536000, "S",                                 \
             "seconds before an idle connection is closed; 0 disables this")                                  \
     CLIENTS(stall_timeout_ms, SECONDS, "stall-timeout", "60", 0, 31536000, "S",                              \

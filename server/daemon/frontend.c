@@ -3,10 +3,12 @@
 
 #include "base/descriptors.h"
 #include "base/folder.h"
+#include "base/machine.h"
 #include "daemon/admin/port.h"
 #include "daemon/http/dax_connection.h"
 #include "daemon/http/dax_shared.h"
 #include "daemon/http/http_connection.h"
+#include "daemon/http/web_origin.h"
 #include "daemon/io_thread.h"
 #include "daemon/line/connection.h"
 #include "storage/disk/datadir.h"
@@ -71,7 +73,6 @@ int pl_frontend_load_keys(struct pl_frontend *f)
 
 enum {
     HTTP_BODY_BYTES_MAX = 16 << 20, /* DynamoDB's own limit */
-    HTTP_GATHERED_BYTES_MAX = 256 << 20,
     HTTP_HEAD_TIMEOUT_MS = 10000,
     HTTP_BODY_RATE_MIN = 4096,
 };
@@ -82,7 +83,6 @@ static const struct pl_http_options *http_options(struct pl_frontend *f)
 
     f->http = (struct pl_http_options){
         .body_bytes_max = HTTP_BODY_BYTES_MAX,
-        .gathered_bytes_max = HTTP_GATHERED_BYTES_MAX,
         .head_timeout_ms = HTTP_HEAD_TIMEOUT_MS,
         .body_rate_min = HTTP_BODY_RATE_MIN,
         .settings = config->http,
@@ -128,6 +128,8 @@ struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
         .settings = f->config->clients,
         .keyring = f->keyring,
         .unsent_bytes_max = 1 << 20,
+        .budget_bytes = pl_budget_limit_bytes(f->config->clients.memory_bytes, pl_machine_memory_bytes(),
+                                              pl_frontend_loop_count(f->config)),
         .random = pl_random_system(),
         .tls = f->tls->keys,
     };
@@ -137,8 +139,12 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
 {
     const struct pl_config *config = f->config;
     uint32_t count = pl_frontend_loop_count(config);
-    int rc = open_request_metrics(f);
+    struct pl_reason why;
+    int rc = pl_web_origin_check_list(config->http.origins, &why);
 
+    if (rc != 0)
+        return failed(f, "cannot start", rc, &why);
+    rc = open_request_metrics(f);
     if (rc == 0)
         rc = open_dax(f);
     if (rc != 0)

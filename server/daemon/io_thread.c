@@ -111,6 +111,7 @@ static struct pl_loop *new_loop(const struct pl_loop_options *options)
     loop = &thread->loop;
     loop->meta = &thread->meta;
     loop->options = *options;
+    loop->budget.limit_bytes = options->budget_bytes;
     loop->rpc_handlers = &pl_rpc_handlers;
     if (options->keyring != NULL)
         pl_keyring_adopt(loop);

@@ -38,7 +38,6 @@ static inline void member_init(struct member *m)
     pl_role_init(&m->role);
     pl_role_publish(&m->role, &m->shard);
     m->http = (struct pl_http_options){ .body_bytes_max = 100000,
-                                        .gathered_bytes_max = 1000000,
                                         .region = pl_str("eu-west-1"),
                                         .settings.account = pl_str("000000000007"),
                                         .clock = pl_clock_system(),

@@ -15,7 +15,7 @@
 #define GET_ONE                                                                                              \
     CALL_HEAD("GetItem")                                                                                     \
     "Content-Length: 42\r\n\r\n{\"TableName\":\"Tab\",\"Key\":{\"id\":{\"N\":\"1\"}}}"
-#define HEALTH "GET / HTTP/1.1\r\nHost: a\r\nOrigin: b\r\n\r\n"
+#define HEALTH "GET / HTTP/1.1\r\nHost: a\r\nOrigin: http://localhost\r\n\r\n"
 
 static const char *const conversation[] = {
     PUT_ONE GET_ONE HEALTH,
@@ -27,7 +27,9 @@ static const char *const conversation[] = {
     CALL_HEAD(
         "Nonsense") "Content-Length: 2\r\n\r\n{}POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n",
     CALL_HEAD("Scan") "Accept-Encoding: gzip\r\nContent-Length: 19\r\n\r\n{\"TableName\":\"Big\"}",
-    "OPTIONS / HTTP/1.1\r\nHost: a\r\nOrigin: b\r\nAccess-Control-Request-Headers: c\r\n\r\nPUT / "
+    "GET / HTTP/1.1\r\nHost: a\r\nOrigin: http://b\r\n\r\n"
+    "OPTIONS / HTTP/1.1\r\nHost: a\r\nOrigin: http://localhost\r\nAccess-Control-Request-Headers: "
+    "c\r\n\r\nPUT / "
     "HTTP/1.1\r\nHost: "
     "a\r\n\r\n",
     "GET / HTTP/1.1\r\nHo",

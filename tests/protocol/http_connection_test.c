@@ -125,13 +125,15 @@ static void what_is_no_call_is_not_found(void)
     stage_close(&stage);
 }
 
-static void browsers_may_ask_from_anywhere(void)
+static void browsers_may_ask_from_the_listed_origins(void)
 {
     struct stage stage;
     struct heard heard;
     int fd;
 
-    stage_open(&stage);
+    stage_init(&stage);
+    stage.http.settings.origins = "*";
+    stage_start(&stage);
     fd = stage_client(&stage);
     say(fd, "OPTIONS / HTTP/1.1\r\nHost: a\r\nOrigin: http://b\r\nAccess-Control-Request-Headers: x-a,x-b\r\n"
             "Access-Control-Request-Method: POST\r\n\r\n");
@@ -548,23 +550,23 @@ static void a_body_has_its_limit_and_its_sender_hears_of_it(void)
 
 static void half_bodies_have_a_limit_together(void)
 {
-    static char half[30000];
+    static char half[40000];
     struct stage stage;
     int first, second, third;
 
     memset(half, ' ', sizeof half);
     stage_init(&stage);
-    stage.http.gathered_bytes_max = 50000;
+    stage.options.budget_bytes = 50000;
     stage_start(&stage);
     first = stage_client(&stage);
-    say(first, CALL_HEAD("ListTables") "Expect: 100-continue\r\nContent-Length: 30002\r\n\r\n");
-    say_bytes(first, pl_bytes(half, sizeof half));
+    say(first, CALL_HEAD("ListTables") "Expect: 100-continue\r\nContent-Length: 20002\r\n\r\n");
+    say_bytes(first, pl_bytes(half, 20000));
     say(first, "{");
     hear_continue(first);
     second = stage_client(&stage);
     say(second, CALL_HEAD("ListTables") "Transfer-Encoding: chunked\r\n\r\nFFFF\r\n");
     say_bytes(second, pl_bytes(half, sizeof half));
-    hear(second, 503, "");
+    hear(second, 503, NULL);
     hear_end(second);
     third = stage_client(&stage); /* there is room again */
     say(third, CALL_HEAD("ListTables") "Content-Length: 20000\r\n\r\n{}");
@@ -833,7 +835,7 @@ int main(void)
     RUN(no_two_replies_have_one_id);
     RUN(the_server_says_that_it_is_healthy);
     RUN(what_is_no_call_is_not_found);
-    RUN(browsers_may_ask_from_anywhere);
+    RUN(browsers_may_ask_from_the_listed_origins);
     RUN(who_has_not_signed_is_told_so_after_worse_mistakes);
     RUN(with_keys_only_their_owners_get_in);
     RUN(pipelined_requests_run_and_are_answered_in_their_order);

@@ -89,6 +89,26 @@ static void write_cache(struct pl_cache *cache, struct pl_buf *out)
 #undef PL_CACHE_SERIES
 }
 
+static void write_client_memory(const struct pl_admin_subject *subject, struct pl_buf *out)
+{
+    static const char name[] = "perilune_client_memory_bytes";
+    static const char *const parts[PL_BUDGET_PART_TOTAL] = { "unfinished", "running", "unsent" };
+    struct pl_buf labels = { 0 };
+
+    pl_prometheus_write_head(out, name, "gauge", "Memory for the requests and replies of clients.");
+    for (int part = 0; part < PL_BUDGET_PART_TOTAL; part++, labels.len = 0) {
+        size_t bytes = 0;
+
+        for (uint32_t i = 0; i < subject->loop_count; i++)
+            bytes += atomic_load_explicit(&subject->loops[i]->budget.bytes[part], memory_order_relaxed);
+        pl_prometheus_add_label(&labels, "part", pl_str(parts[part]));
+        pl_prometheus_write_sample(out, name, &labels, (double)bytes);
+    }
+    pl_buf_deinit(&labels);
+    write_single(out, "perilune_client_memory_limit_bytes", "gauge", "The limit of that memory.",
+                 (double)subject->loops[0]->options.budget_bytes * subject->loop_count);
+}
+
 static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)
 {
     uint64_t connections = 0;
@@ -101,6 +121,7 @@ static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf 
     for (uint32_t i = 0; i < subject->loop_count; i++)
         connections += pl_loop_connection_count(subject->loops[i]);
     write_single(out, "perilune_connections", "gauge", "Open connections of clients.", (double)connections);
+    write_client_memory(subject, out);
     if (subject->certificate_expiry != 0)
         write_single(out, "perilune_tls_expiry_timestamp_seconds", "gauge",
                      "When the certificate of the client ports expires.",

@@ -6,5 +6,6 @@ add_library(pl_daemon_http STATIC
   endpoint.c
   exchange.c
   http_connection.c
-  http_shared.c)
+  http_shared.c
+  web_origin.c)
 target_link_libraries(pl_daemon_http PUBLIC pl_protocol_http pl_protocol_dax pl_daemon_region)

@@ -35,7 +35,7 @@ struct connection {
     uint64_t list_number;
     int save_rc;
 
-    size_t gathered_bytes;      /* of an incomplete request. They count for the loop's limit */
+    size_t gathered_bytes;      /* of an incomplete request, which stays in the input */
     uint64_t gathered_since_ms; /* when its first byte came */
     struct pl_dax_framer framer;
 };
@@ -73,6 +73,7 @@ static void finish(struct connection *c, struct pl_bytes error_type)
     }
     pl_dax_call_reset(&c->call);
     c->state = IDLE;
+    c->client.running_bytes = 0;
     pl_client_heard(&c->client);
     pl_client_mark_dirty(&c->client);
     if (c->client.blocked)
@@ -281,6 +282,7 @@ static void serve(struct connection *c, const struct pl_dax_frame *frame)
     }
     pl_client_hold(&c->client);
     c->began_ns = loop->options.meter != NULL ? uv_hrtime() : 0;
+    c->client.running_bytes = frame->len;
     c->attempt_count = 0;
     if (!admit(c))
         return;
@@ -296,16 +298,11 @@ static void serve(struct connection *c, const struct pl_dax_frame *frame)
         conclude(c, write_endpoint(c));
 }
 
-/* False: the incomplete requests of the loop's clients are too large together. */
-static bool count_gathered(struct connection *c, size_t len)
+static void count_gathered(struct connection *c, size_t len)
 {
-    struct pl_http_shared *shared = c->client.loop->http_shared;
-
     if (c->gathered_bytes == 0)
         c->gathered_since_ms = uv_now(&c->client.loop->uv);
-    shared->gathered_bytes += len - c->gathered_bytes;
     c->gathered_bytes = len;
-    return len == 0 || shared->gathered_bytes <= shared->options->gathered_bytes_max;
 }
 
 /* Nobody knows where the next request begins. */
@@ -324,12 +321,11 @@ static size_t receive(struct connection *c, struct pl_bytes in)
     struct pl_dax_frame frame;
     int rc = pl_dax_frame_find(&c->framer, in, bytes_max, &frame, &c->call.why);
 
+    count_gathered(c, rc == 0 && frame.len == 0 ? in.len : 0);
     if (rc == PL_EINVALID && refusal != NULL)
         close_with_error(c, refusal, message);
     else if (rc != 0)
         close_with_error(c, pl_error_code(rc), pl_reason_text(&c->call.why, rc));
-    else if (!count_gathered(c, frame.len == 0 ? in.len : 0))
-        close_with_error(c, pl_error_code(PL_EOVERLOAD), pl_error_sentence(PL_EOVERLOAD));
     else if (frame.len > 0)
         serve(c, &frame);
     return frame.len;
@@ -401,7 +397,6 @@ static void deinit(struct pl_client *client)
 {
     struct connection *c = of_client(client);
 
-    count_gathered(c, 0);
     pl_dax_access_deinit(&c->access);
     pl_dax_call_deinit(&c->call);
     pl_buf_deinit(&c->unheard);

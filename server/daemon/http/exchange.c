@@ -46,8 +46,6 @@ static void keep_small(struct pl_buf *buf)
 
 void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exchange)
 {
-    shared->gathered_bytes -= exchange->gathered_bytes;
-    exchange->gathered_bytes = 0;
     if (shared->spare_count == SPARES_MAX) {
         pl_exchange_free(exchange);
         return;

@@ -19,7 +19,6 @@ struct pl_exchange {
     struct pl_http_head head; /* good only until it is served: see pl_endpoint_serve() */
     struct pl_buf head_text;  /* a copy, when the head must wait for its body */
     struct pl_buf body;       /* as it came */
-    size_t gathered_bytes;    /* of the body, counted for the loop while it is only partly there */
     struct pl_buf unpacked;   /* when it came packed */
     struct pl_http_chunks chunks;
     enum pl_encoding accepts;

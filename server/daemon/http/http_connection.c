@@ -3,6 +3,7 @@
 
 #include "daemon/http/endpoint.h"
 #include "daemon/http/exchange.h"
+#include "daemon/http/web_origin.h"
 
 static struct pl_http_connection *of_client(struct pl_client *client)
 {
@@ -35,6 +36,16 @@ static void expect_head(struct pl_http_connection *c)
     c->scan = (struct pl_http_scan){ 0 };
     c->skipped = false;
     c->began_ms = 0;
+    c->client.gathered_bytes = c->client.running_bytes = 0;
+}
+
+static void drop_gathered(struct pl_client *client)
+{
+    struct pl_http_connection *c = of_client(client);
+
+    if (c->exchange != NULL)
+        pl_exchange_release(shared(c), c->exchange);
+    expect_head(c);
 }
 
 /* These bytes are no request, so the beginning of the next one is not known. Reply, and close. */
@@ -46,9 +57,7 @@ static void refuse(struct pl_http_connection *c, unsigned status)
     pl_http_shared_write_request_id(shared(c), id);
     reply.request_id = pl_bytes(id, sizeof id);
     pl_http_write_head(out(c), &reply);
-    if (c->exchange != NULL)
-        pl_exchange_release(shared(c), c->exchange);
-    expect_head(c);
+    drop_gathered(&c->client);
     pl_client_finish(&c->client);
 }
 
@@ -127,7 +136,34 @@ static unsigned unpack(struct pl_http_connection *c, struct pl_exchange *x, stru
     rc =
         pl_coder_unpack(&shared(c)->coder, encoding, *body, shared(c)->options->body_bytes_max, &x->unpacked);
     *body = pl_buf_view(&x->unpacked);
+    c->client.running_bytes += body->len;
+    if (rc == 0 && pl_budget_is_exceeded(&c->client.loop->budget, &c->client.share, body->len))
+        return 503;
     return rc == 0 ? 0 : rc == PL_ELIMIT ? 413 : rc == PL_ENOMEM ? 503 : 500;
+}
+
+/* With access keys any page may ask, because a browser signs nothing by itself. */
+static bool is_from_foreign_page(const struct pl_http_connection *c, const struct pl_http_head *head)
+{
+    return pl_http_has(head, PL_HTTP_ORIGIN) && shared(c)->sigv4.keys == NULL &&
+           !pl_web_origin_is_allowed(pl_http_value(head, PL_HTTP_ORIGIN),
+                                     shared(c)->options->settings.origins);
+}
+
+/* The browser hides this reply from the page, so the log has the reason too. */
+static void refuse_page(struct pl_http_connection *c, struct pl_exchange *x)
+{
+    static const struct pl_reason why = { "without access keys, only web pages on loopback may use this "
+                                          "port: add the page's origin to --http-origins" };
+    struct pl_bytes origin = pl_bytes_shortened(pl_http_value(&x->head, PL_HTTP_ORIGIN), 300);
+
+    pl_log(c->client.loop->options.logger, PL_LOG_WARN, "refused a web page", "%.*s is not in --http-origins",
+           (int)origin.len, origin.data);
+    pl_dynamo_fail(&x->call.dynamo, PL_EDENIED, &why);
+    x->reply.status = 403;
+    x->reply.content_type = pl_str("application/x-amz-json-1.0");
+    x->answer = pl_buf_view(&x->call.dynamo.body);
+    x->answered(x);
 }
 
 /* The request is complete. From now on the exchange has to be answered. */
@@ -142,6 +178,12 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
     x->keep_alive = x->head.keep_alive;
     x->head_only = x->head.method == PL_HTTP_HEAD;
     x->accepts = pl_encoding_choose(pl_http_value(&x->head, PL_HTTP_ACCEPT_ENCODING));
+    c->client.gathered_bytes = 0;
+    c->client.running_bytes = x->body.len;
+    if (is_from_foreign_page(c, &x->head)) {
+        refuse_page(c, x);
+        return;
+    }
     status = unpack(c, x, &body);
     if (status == 0)
         pl_endpoint_serve(x, body);
@@ -158,6 +200,7 @@ static unsigned wait_for_body(struct pl_http_connection *c, struct pl_exchange *
     if (pl_buf_status(&x->head_text) != 0)
         return 503;
     x->head.text = pl_buf_view(&x->head_text);
+    c->client.gathered_bytes = x->head_text.len;
     c->began_ms = now_ms(c);
     if (x->head.chunked)
         pl_http_chunks_init(&x->chunks, shared(c)->options->body_bytes_max);
@@ -219,16 +262,10 @@ static unsigned receive_head(struct pl_http_connection *c, struct pl_bytes in, s
     return status != 0 || head_len == 0 ? status : begin(c, in, head_len, used);
 }
 
-/* Limits the memory for the incomplete bodies of all clients together. */
-static unsigned count_gathered(struct pl_http_connection *c, struct pl_exchange *x)
+static unsigned count_gathered(struct pl_http_connection *c, const struct pl_exchange *x)
 {
-    size_t before = x->gathered_bytes;
-
-    if (pl_buf_status(&x->body) != 0)
-        return 503;
-    x->gathered_bytes = x->body.len;
-    shared(c)->gathered_bytes += x->gathered_bytes - before;
-    return shared(c)->gathered_bytes > shared(c)->options->gathered_bytes_max ? 503 : 0;
+    c->client.gathered_bytes = x->head_text.len + x->body.len;
+    return pl_buf_status(&x->body) != 0 ? 503 : 0;
 }
 
 static unsigned receive_body(struct pl_http_connection *c, struct pl_bytes in, size_t *used)
@@ -327,14 +364,6 @@ static void tick(struct pl_client *client, uint64_t now)
     refuse(c, 408);
 }
 
-static void deinit(struct pl_client *client)
-{
-    struct pl_http_connection *c = of_client(client);
-
-    if (c->exchange != NULL)
-        pl_exchange_release(shared(c), c->exchange);
-}
-
 /* The listener has no loop, so this connection gets its own state. */
 static void refuse_client(struct pl_buf *to, int rc, const struct pl_reason *why)
 {
@@ -363,6 +392,7 @@ const struct pl_client_kind pl_http_connection_kind = {
     .is_owed_more = is_owed_more,
     .is_quiet = is_quiet,
     .tick = tick,
-    .deinit = deinit,
+    .drop_gathered = drop_gathered,
+    .deinit = drop_gathered,
     .refuse = refuse_client,
 };

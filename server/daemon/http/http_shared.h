@@ -13,9 +13,8 @@ struct pl_http_settings {
 
 /** The options of HTTP, the same for every loop. */
 struct pl_http_options {
-    size_t body_bytes_max;     /* as sent, and as unpacked: a longer one is refused with 413 */
-    size_t gathered_bytes_max; /* of all incomplete bodies on a loop: more are refused with 503 */
-    uint64_t head_timeout_ms;  /* from a request's first byte to the end of its head; 0: no limit */
+    size_t body_bytes_max;    /* as sent, and as unpacked: a longer one is refused with 413 */
+    uint64_t head_timeout_ms; /* from a request's first byte to the end of its head; 0: no limit */
     uint32_t body_rate_min; /* average bytes a second; checked once a body has taken as long as a head may */
     struct pl_http_settings settings;
     struct pl_bytes region; /* in ARNs */
@@ -33,7 +32,6 @@ struct pl_http_shared {
     const struct pl_http_options *options;
     struct pl_exchange *spare;
     uint32_t spare_count;
-    size_t gathered_bytes; /* of bodies that are only partly there */
     struct pl_coder coder;
     struct pl_sigv4 sigv4;
     struct pl_buf words; /* scratch: for signatures and for packed bodies */

@@ -2,6 +2,7 @@ add_library(pl_daemon_loop STATIC
   audit.c
   auth_delay.c
   balance.c
+  budget.c
   client.c
   client_tls.c
   listener.c

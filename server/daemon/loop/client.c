@@ -103,6 +103,7 @@ static void leave_deferred(struct pl_client *c)
 
 static void leave_loop(struct pl_client *c)
 {
+    pl_budget_count(&c->loop->budget, &c->share, 0, 0, 0);
     if (c->dirty)
         leave_dirty(c);
     if (c->deferred)
@@ -129,6 +130,76 @@ static void notify(struct pl_client *c)
 {
     if (c->kind->notified != NULL)
         c->kind->notified(c);
+}
+
+/* --- the budget of memory --- */
+
+static void count_memory(struct pl_client *c)
+{
+    pl_budget_count(&c->loop->budget, &c->share, c->input.len + c->gathered_bytes, c->running_bytes,
+                    pl_link_held_bytes(&c->link));
+}
+
+/*
+ * The memory is freed at once, because the other clients of this turn can ask for more before the link has closed. A client
+ * is told why, if that reply cannot be taken for the reply to an earlier request.
+ */
+static void evict(struct pl_client *c)
+{
+    static const struct pl_reason why = {
+        "the server's clients use too much memory together (--client-memory-mb): try again later"
+    };
+
+    pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection",
+           "it used %zu bytes, the most of all clients, which are over --client-memory-mb",
+           c->share.total_bytes);
+    pl_buf_deinit(&c->input);
+    if (c->gathered_bytes > 0)
+        c->kind->drop_gathered(c);
+    c->blocked = false;
+    if (c->in_flight == 0 && pl_link_held_bytes(&c->link) == 0 && !c->link.closing) {
+        c->kind->refuse(pl_client_out(c), PL_EOVERLOAD, &why);
+        pl_client_finish(c);
+    } else {
+        pl_link_abandon(&c->link);
+    }
+    count_memory(c);
+}
+
+static struct pl_client *find_largest(const struct pl_loop *loop)
+{
+    struct pl_client *largest = loop->clients;
+
+    for (struct pl_client *c = loop->clients; c != NULL; c = c->links.next)
+        if (pl_budget_closable_bytes(&c->share) > pl_budget_closable_bytes(&largest->share))
+            largest = c;
+    return largest;
+}
+
+static void keep_within_budget(struct pl_client *c)
+{
+    struct pl_budget *budget = &c->loop->budget;
+    size_t before = c->share.total_bytes;
+
+    count_memory(c);
+    if (c->share.total_bytes <= before)
+        return;
+    while (budget->limit_bytes != 0 && budget->total_bytes > budget->limit_bytes) {
+        struct pl_client *largest = find_largest(c->loop);
+
+        if (!pl_budget_is_exceeded(budget, &largest->share, 0))
+            return;
+        evict(largest);
+    }
+}
+
+/* It may evict any client of the loop, so no kind may be in the middle of its work. */
+static inline void check_memory(struct pl_client *c)
+{
+    if (c->share.total_bytes + c->input.len + c->gathered_bytes + c->running_bytes +
+            pl_link_held_bytes(&c->link) >=
+        PL_BUDGET_COUNTED_BYTES_MIN)
+        keep_within_budget(c);
 }
 
 /* --- moving to another loop --- */
@@ -161,7 +232,8 @@ static void begin_move(struct pl_client *c)
     if (fd <= 0)
         return;
     c->moving_fd = fd;
-    pl_link_use_tls(&c->link, NULL); /* or closing would end the session */
+    pl_budget_count(&c->loop->budget, &c->share, 0, 0, 0); /* so that it is not evicted on its way */
+    pl_link_use_tls(&c->link, NULL);                       /* or closing would end the session */
     pl_link_close(&c->link);
 }
 
@@ -197,6 +269,7 @@ void pl_client_arrive(struct pl_loop *loop, struct pl_client *c, int fd)
 {
     c->round = loop->migration.round;
     enter(c, loop, fd);
+    count_memory(c);
 }
 
 /* Requests that are still on their way hold the client. It is freed with the last of them. */
@@ -207,6 +280,7 @@ static void closed(struct pl_link *link)
     if (c->moving_fd > 0 && end_move(c))
         return;
     c->gone = true;
+    count_memory(c);
     c->loop->touched = true;
     atomic_fetch_sub(&c->loop->connection_count, 1);
     pl_client_hold(c);
@@ -260,7 +334,8 @@ bool pl_client_has_room(struct pl_client *c)
 
     c->in_order = false;
     return c->in_flight < options->settings.in_flight_max &&
-           pl_link_unsent(&c->link) < options->unsent_bytes_max && !c->link.closing;
+           pl_link_unsent(&c->link) < options->unsent_bytes_max && !c->link.closing &&
+           (c->share.total_bytes == 0 || !pl_budget_must_wait(&c->loop->budget, &c->share));
 }
 
 /*
@@ -301,6 +376,7 @@ void pl_client_finish(struct pl_client *c)
 /* Read more only when all input is consumed, so that waiting requests need no more memory. */
 static void choose_reading(struct pl_client *c)
 {
+    check_memory(c);
     if (c->blocked || c->deferred || (c->ending && c->lingers_since_ms == 0))
         pl_link_read_stop(&c->link);
     else if (pl_link_read_start(&c->link) != 0)
@@ -375,6 +451,7 @@ void pl_client_flush(struct pl_client *c)
         pl_client_cut(c);
         return;
     }
+    check_memory(c);
     if (c->blocked && !c->in_order && pl_client_has_room(c))
         pl_client_defer(c);
     notify(c);

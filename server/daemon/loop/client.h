@@ -13,6 +13,7 @@
  *                     └── pl_client_resume() when the loop has it in its list of deferred clients
  *
  * From a client that does not read its replies, no more requests are read. After a time it is disconnected.
+ * The same happens sooner to the largest clients while the loop's clients use too much memory together (budget.h).
  */
 struct pl_client {
     struct pl_link link;
@@ -40,6 +41,11 @@ struct pl_client {
     uint64_t heard_ms;   /* when bytes were last read or written, or a request ended */
     size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
     uint64_t lingers_since_ms;
+
+    /* The kind sets these two. They are counted, with `input` and the link's output, after each consume() and flush. */
+    size_t gathered_bytes; /* of an unfinished request that it keeps outside `input` */
+    size_t running_bytes;  /* of the requests in flight */
+    struct pl_budget_share share;
 };
 
 /** A protocol. */
@@ -65,6 +71,8 @@ struct pl_client_kind {
      * never.
      */
     bool (*is_quiet)(const struct pl_client *client);
+    /** Free the `gathered_bytes`, and set them to 0. The client is then closed. NULL if the kind gathers none. */
+    void (*drop_gathered)(struct pl_client *client);
     /** Free the kind's own members of the struct. May be NULL. */
     void (*deinit)(struct pl_client *client);
     /** Append to `out` why a client cannot be served, before it is disconnected. `why` may be NULL. */

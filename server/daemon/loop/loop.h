@@ -7,6 +7,7 @@
 #include "base/settings.h"
 #include "daemon/loop/auth_delay.h"
 #include "daemon/loop/backend.h"
+#include "daemon/loop/budget.h"
 #include "daemon/loop/request_metrics.h"
 #include "node/node.h"
 #include "protocol/access/access_key.h"
@@ -49,6 +50,7 @@ struct pl_loop_options {
     struct pl_keyring
         *keyring; /* NULL: no keys file. Else its keys replace those of `settings`. Outlives the loop */
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
+    size_t budget_bytes;     /* for all clients of this loop (budget.h); 0: no limit */
     struct pl_random random; /* of nonces; asked only where there are access keys */
     const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
     struct pl_dax_shared *dax;          /* NULL: nobody speaks DAX here. Lent as long */
@@ -135,6 +137,7 @@ struct pl_loop {
     struct pl_request *spare;               /* empty requests, kept for reuse */
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */
+    struct pl_budget budget;
     struct pl_auth_delay auth_delay;
     struct pl_key_set *keys; /* a reference to those of the keyring that are in use; NULL without one */
     struct pl_http_shared *http_shared; /* what connections of HTTP share; NULL without options.http */

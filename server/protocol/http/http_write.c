@@ -13,6 +13,8 @@ static const char *phrase(unsigned status)
         return "OK";
     case 400:
         return "Bad Request";
+    case 403:
+        return "Forbidden";
     case 404:
         return "Not Found";
     case 405:

@@ -328,13 +328,18 @@ void pl_link_shut(struct pl_link *link)
         shutdown(fd, SHUT_WR);
 }
 
+static void free_output(struct pl_link *link)
+{
+    pl_buf_deinit(&link->out);
+    pl_buf_deinit(&link->sending);
+    pl_buf_deinit(&link->encrypted);
+}
+
 static void closed(uv_handle_t *handle)
 {
     struct pl_link *link = pl_container_of((uv_tcp_t *)handle, struct pl_link, tcp);
 
-    pl_buf_deinit(&link->out);
-    pl_buf_deinit(&link->sending);
-    pl_buf_deinit(&link->encrypted);
+    free_output(link);
     link->events->closed(link);
 }
 
@@ -346,4 +351,11 @@ void pl_link_close(struct pl_link *link)
     announce_end(link);
     link->closing = true;
     uv_close((uv_handle_t *)&link->tcp, closed);
+}
+
+/* uv_close() has closed the socket, so libuv reads no more of `sending`. */
+void pl_link_abandon(struct pl_link *link)
+{
+    pl_link_close(link);
+    free_output(link);
 }

@@ -103,6 +103,12 @@ void pl_link_remote(const struct pl_link *link, struct pl_remote *out);
 /** Bytes gathered and not yet taken by the kernel. */
 size_t pl_link_unsent(const struct pl_link *link);
 
+/** The memory that those bytes take: a buffer stays until all of it is sent. */
+static inline size_t pl_link_held_bytes(const struct pl_link *link)
+{
+    return link->out.len + link->sending.len + link->encrypted.len;
+}
+
 /** Another descriptor of the same socket, for a link that takes this one's place. -1: there is none. */
 int pl_link_duplicate(const struct pl_link *link);
 void pl_link_drop_duplicate(int fd);
@@ -112,5 +118,8 @@ void pl_link_shut(struct pl_link *link);
 
 /** Closing twice is allowed and does nothing. Unsent bytes are lost. */
 void pl_link_close(struct pl_link *link);
+
+/** Close, and free the unsent bytes now instead of just before `closed`. */
+void pl_link_abandon(struct pl_link *link);
 
 #endif

@@ -15,7 +15,7 @@ const SIGNED = {
 };
 
 describe("HTTP", () => {
-  const db = useServer();
+  const db = useServer("--http-origins", "http://x, https://shop.example:443");
   /** One request as it is, its answer as it came. */
   const send = ({ method = "POST", path = "/", call = "ListTables", headers = {}, body = "{}", agent }) =>
     new Promise((resolve, reject) => {
@@ -149,13 +149,24 @@ describe("HTTP", () => {
   });
 
   describe("for browsers:", () => {
-    it("every answer is for any origin", async () => assert.equal((await send({ headers: { origin: "http://x" } })).headers["access-control-allow-origin"], "*"));
+    it("a listed origin may read every answer", async () => assert.equal((await send({ headers: { origin: "http://x" } })).headers["access-control-allow-origin"], "*"));
     it("every answer tells which headers a page may read", async () => {
       const exposed = (await send({ headers: { origin: "http://x" } })).headers["access-control-expose-headers"].toLowerCase().split(/, */);
       for (const name of ["x-amzn-requestid", "x-amz-crc32"]) assert.ok(exposed.includes(name), name);
     });
     it("an error too", async () => assert.equal((await send({ call: "Moon", headers: { origin: "http://x" } })).headers["access-control-allow-origin"], "*"));
     it("nobody is told without an origin", async () => assert.equal((await send({})).headers["access-control-allow-origin"], undefined));
+    for (const origin of ["http://localhost:3000", "https://app.localhost", "http://127.8.0.1:1", "http://[::1]:8080", "https://SHOP.example"])
+      it(`${origin} is served`, async () => assert.equal((await send({ headers: { origin } })).status, 200));
+    for (const origin of ["null", "", "https://x", "http://x:81", "http://localhost.example", "http://notlocalhost", "http://127.0.0.1.example", "http://localhost@example", "http://[::2]", "http://[::1"])
+      it(`the origin "${origin}" is refused, under any host name`, async () => {
+        for (const method of ["POST", "OPTIONS"]) {
+          const { status, headers, text } = await send({ method, body: method === "POST" ? "{}" : "", headers: { origin, host: "rebound.example" } });
+          assert.deepEqual([status, headers["access-control-allow-origin"]], [403, undefined]);
+          assert.match(text, /AccessDeniedException.*--http-origins/);
+        }
+      });
+    it("a request without an origin is served under any host name", async () => assert.equal((await send({ headers: { host: "db.example" } })).status, 200));
     it("a preflight is told what it asked for", async () => {
       const { status, headers, text } = await send({ method: "OPTIONS", headers: { origin: "http://x", "access-control-request-method": "POST", "access-control-request-headers": "x-amz-target,content-type" } });
       assert.deepEqual([status, text], [200, ""]);

@@ -26,6 +26,8 @@ static void the_lowest_limit_on_the_way_to_the_root_counts(void)
     write_text("slice/service/memory.max", "1000\n");
     CHECK(limit_of("0::/slice/service\n") == 1000);
     CHECK(limit_of("0::/slice\n") == 2000);
+    write_text("slice/service/memory.high", "500\n");
+    CHECK(limit_of("0::/slice/service\n") == 500);
 }
 
 static void a_container_of_version_1_has_its_group_as_the_root(void)
