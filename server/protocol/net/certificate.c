@@ -94,16 +94,40 @@ static time_t seconds_of(const ASN1_TIME *date)
     return ASN1_TIME_to_tm(date, &parts) == 1 ? timegm(&parts) : 0;
 }
 
-time_t pl_certificate_expiry(const SSL_CTX *context)
+struct validity {
+    time_t from, until;
+};
+
+/* A client verifies every certificate of the chain. */
+static struct validity validity_of(SSL_CTX *context)
 {
-    return seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
+    const X509 *own = SSL_CTX_get0_certificate(context);
+    struct validity all = { seconds_of(X509_get0_notBefore(own)), seconds_of(X509_get0_notAfter(own)) };
+    STACK_OF(X509) *chain = NULL;
+
+    SSL_CTX_get0_chain_certs(context, &chain);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        time_t from = seconds_of(X509_get0_notBefore(sk_X509_value(chain, i)));
+        time_t until = seconds_of(X509_get0_notAfter(sk_X509_value(chain, i)));
+
+        all.from = from > all.from ? from : all.from;
+        all.until = until < all.until ? until : all.until;
+    }
+    return all;
 }
 
-const char *pl_certificate_check_dates(const SSL_CTX *context, time_t now)
+time_t pl_certificate_expiry(SSL_CTX *context)
 {
-    if (now < seconds_of(X509_get0_notBefore(SSL_CTX_get0_certificate(context))))
+    return validity_of(context).until;
+}
+
+const char *pl_certificate_check_dates(SSL_CTX *context, time_t now)
+{
+    struct validity validity = validity_of(context);
+
+    if (now < validity.from)
         return "is not valid yet";
-    return pl_certificate_expiry(context) <= now ? "has expired" : NULL;
+    return validity.until <= now ? "has expired" : NULL;
 }
 
 /* --- a client --- */

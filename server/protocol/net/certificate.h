@@ -14,11 +14,11 @@
 /** A server's context. `chain_path` has its certificate, followed by those of intermediate authorities. */
 int pl_certificate_load(const char *chain_path, const char *key_path, SSL_CTX **out, struct pl_reason *why);
 
-/** The end of the validity of a server's certificate. */
-time_t pl_certificate_expiry(const SSL_CTX *context);
+/** When the first certificate of a server's chain expires. */
+time_t pl_certificate_expiry(SSL_CTX *context);
 
-/** What is wrong with the dates of a server's certificate: "has expired" or "is not valid yet". NULL: nothing. */
-const char *pl_certificate_check_dates(const SSL_CTX *context, time_t now);
+/** What is wrong with the dates of a server's chain: "has expired" or "is not valid yet". NULL: nothing. */
+const char *pl_certificate_check_dates(SSL_CTX *context, time_t now);
 
 /** A client's context, which trusts the authorities in `path`, or those of the system if it is NULL. */
 int pl_certificate_load_authorities(const char *path, SSL_CTX **out, struct pl_reason *why);

@@ -33,6 +33,8 @@
     X(ERR_reason_error_string)                                                                               \
     X(EVP_sha256)                                                                                            \
     X(HMAC)                                                                                                  \
+    X(OPENSSL_sk_num)                                                                                        \
+    X(OPENSSL_sk_value)                                                                                      \
     X(SSL_CIPHER_find)                                                                                       \
     X(SSL_CTX_check_private_key)                                                                             \
     X(SSL_CTX_ctrl)                                                                                          \
@@ -105,6 +107,8 @@ extern struct pl_openssl pl_openssl;
 #define ERR_reason_error_string               pl_openssl.ERR_reason_error_string
 #define EVP_sha256                            pl_openssl.EVP_sha256
 #define HMAC                                  pl_openssl.HMAC
+#define OPENSSL_sk_num                        pl_openssl.OPENSSL_sk_num
+#define OPENSSL_sk_value                      pl_openssl.OPENSSL_sk_value
 #define SSL_CIPHER_find                       pl_openssl.SSL_CIPHER_find
 #define SSL_CTX_check_private_key             pl_openssl.SSL_CTX_check_private_key
 #define SSL_CTX_ctrl                          pl_openssl.SSL_CTX_ctrl

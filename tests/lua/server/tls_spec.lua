@@ -231,6 +231,12 @@ describe("TLS #direct", function()
       end
     end)
 
+    it("counts a chain as expired when its intermediate has", function()
+      local running = serve("orphan", "--admin", "127.0.0.1:0")
+      wait_for_log(running, "the TLS certificate has expired")
+      assert.is_true(admin.scrape(running).perilune_tls_expiry_timestamp_seconds <= os.time())
+    end)
+
     it("replaces a certificate that is not valid, and reports the expiry as a metric", function()
       local running = serve("expired", "--admin", "127.0.0.1:0")
       local function expiry() return admin.scrape(running).perilune_tls_expiry_timestamp_seconds end
