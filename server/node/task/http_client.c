@@ -188,8 +188,12 @@ static int poll_cancelled(void *state, curl_off_t to_receive, curl_off_t receive
 /* An empty proxy makes libcurl ignore http_proxy and similar environment variables. */
 static bool set_policy(struct pl_http_client *client)
 {
-    return SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") && SET(client, NOSIGNAL, 1L) &&
-           SET(client, USERAGENT, "perilune/" PL_VERSION) &&
+#if LIBCURL_VERSION_NUM >= 0x075700
+    /* Otherwise a request that has timed out or is cancelled still waits for the thread that resolves its name. */
+    (void)SET(client, QUICK_EXIT, 1L);
+#endif
+    return SET(client, PATH_AS_IS, 1L) && SET(client, FOLLOWLOCATION, 0L) && SET(client, PROXY, "") &&
+           SET(client, NOSIGNAL, 1L) && SET(client, USERAGENT, "perilune/" PL_VERSION) &&
            (client->ca_file == NULL || SET(client, CAINFO, client->ca_file));
 }
 
@@ -211,14 +215,39 @@ static bool set_request(struct pl_http_client *client, const struct pl_http_clie
                                                  : SET(client, CUSTOMREQUEST, request->method));
 }
 
+/* RFC 9110, 9.2.2. */
+static bool is_idempotent(const char *method)
+{
+    static const char *const methods[] = { "GET", "HEAD", "PUT", "DELETE", "OPTIONS" };
+
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
+        if (strcmp(method, methods[i]) == 0)
+            return true;
+    return false;
+}
+
+/* When a kept connection closes without a response, libcurl sends the request again, though it may have had its effect. */
+static int allow_once(void *state, char *remote_ip, char *local_ip, int remote_port, int local_port)
+{
+    unsigned *send_count = state;
+
+    (void)remote_ip, (void)local_ip, (void)remote_port, (void)local_port;
+    return ++*send_count == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+
 static CURLcode transfer(struct pl_http_client *client, const struct pl_http_client_request *request)
 {
+    unsigned send_count = 0;
     struct curl_slist *headers = list_headers(&client->request_headers);
     CURLcode code = CURLE_OUT_OF_MEMORY;
 
     if (headers != NULL && SET(client, HTTPHEADER, headers) && set_policy(client) && set_callbacks(client) &&
-        set_request(client, request))
+        set_request(client, request) &&
+        (is_idempotent(request->method) ||
+         (SET(client, PREREQFUNCTION, allow_once) && SET(client, PREREQDATA, &send_count))))
         code = curl.easy_perform(client->curl);
+    if (send_count > 1)
+        code = CURLE_GOT_NOTHING;
     if (code == CURLE_OK)
         code = curl.easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &client->status);
     curl.easy_reset(client->curl);

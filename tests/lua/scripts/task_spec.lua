@@ -68,6 +68,14 @@ describe("http.request", function()
     assert.is_nil(get.headers.Number)
   end)
 
+  it("sends a POST once and with its path unchanged, though a kept connection closes", function()
+    assert(run [[
+      assert(http.request { url = URL .. "/ok" })
+      assert(not http.request { url = URL .. "/close/a/../once", body = "x" })
+      return true]])
+    assert.equal(1, #web:requests "/close/a/../once")
+  end)
+
   it("fails for a status other than 2xx, and still gives the response", function()
     fails([[assert(http.request { url = URL .. "/fail" })]], "status 503")
     assert(run [[assert(select(3, http.request { url = URL .. "/fail" }).body == "hello") return true]])
