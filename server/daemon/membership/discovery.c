@@ -124,6 +124,10 @@ static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *wh
     if (search->self->expects == 0) {
         for (uint32_t i = 0; i < search->count && why->text[0] == '\0'; i++)
             await_address(&search->others[i], why);
+        if (search->count == 0 && elapsed_ms >= SETTLE_MS)
+            pl_reason_set(why, 0,
+                          "another node: --join leads only to this one. To create a cluster, start without "
+                          "--join, or give all nodes --bootstrap-expect");
         return PL_WAITING;
     }
     if (!pl_discovery_may_create(search->self, search->others, search->count, why))
