@@ -51,8 +51,8 @@ groups:
 
       - alert: PeriluneRequestsFail
         expr: >-
-          sum by (job, instance) (rate(perilune_requests_total{outcome=~"error|unavailable"}[5m]))
-          / sum by (job, instance) (rate(perilune_requests_total[5m])) > 0.01
+          sum by (job, instance) (rate(perilune_requests_total{operation!~"WATCH|REGION",outcome=~"error|unavailable"}[5m]))
+          / sum by (job, instance) (rate(perilune_requests_total{operation!~"WATCH|REGION"}[5m])) > 0.01
         for: 10m
         labels: { severity: critical }
         annotations:
