@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/logger.h"
 
-#include "base/bytes.h"
+#include "base/text.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -24,18 +24,17 @@ static void append_time(struct pl_buf *line)
     pl_buf_append_format(line, "%s.%03ldZ", text, now.tv_nsec / 1000000);
 }
 
-/* An event is one line whatever its details hold, and a JSON line stays JSON. */
+/* An event is one line whatever its details hold, and a JSON line stays JSON, which is UTF-8. */
 static void append_escaped(struct pl_buf *line, const char *text, bool json)
 {
-    for (; *text != '\0'; text++) {
-        unsigned char c = (unsigned char)*text;
+    for (;; text++) {
+        size_t len = strcspn(text, json ? "\n\"\\" : "\n");
 
-        if (c < 0x20 || c == 0x7F)
-            pl_buf_append_format(line, "\\u%04x", c);
-        else if (json && (c == '"' || c == '\\'))
-            pl_buf_append_format(line, "\\%c", c);
-        else
-            pl_buf_append_byte(line, c);
+        pl_text_escape(line, pl_bytes(text, len));
+        text += len;
+        if (*text == '\0')
+            return;
+        pl_buf_append_format(line, *text == '\n' ? "\\u%04x" : "\\%c", *text);
     }
 }
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/text.h"
 
-#include <stdio.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 /* ---- encodings and line ends -------------------------------------------------------------------------- */
 
@@ -55,6 +57,64 @@ uint32_t pl_text_line_of_other_encoding(struct pl_bytes text)
         line++;
     }
     return 0;
+}
+
+/* ---- control characters ------------------------------------------------------------------------------- */
+
+/* The length of the beginning that needs no escape. */
+static size_t plain_len(struct pl_bytes text)
+{
+    size_t i = 0;
+
+    while (i < text.len) {
+        const uint8_t *at = (const uint8_t *)text.data + i;
+        size_t len = at[0] < 0x80 ? 1 : pl_utf8_length(at, text.len - i);
+
+        if (len == 0 || (at[0] < ' ' && at[0] != '\n') || at[0] == 0x7F || (at[0] == 0xC2 && at[1] < 0xA0))
+            break;
+        i += len;
+    }
+    return i;
+}
+
+void pl_text_escape(struct pl_buf *out, struct pl_bytes text)
+{
+    while (text.len > 0) {
+        size_t len = plain_len(text);
+
+        pl_buf_append(out, text.data, len);
+        if (len < text.len) {
+            const uint8_t *at = (const uint8_t *)text.data + len;
+            bool is_c1_control = at[0] == 0xC2 && pl_utf8_length(at, text.len - len) == 2;
+
+            pl_buf_append_format(out, "\\u%04x", at[is_c1_control]);
+            len += is_c1_control ? 2 : 1;
+        }
+        text = pl_bytes(text.data + len, text.len - len);
+    }
+}
+
+void pl_text_print(FILE *out, bool is_for_person, const char *format, ...)
+{
+    struct pl_buf escaped = { 0 };
+    char *text = NULL;
+    va_list args;
+    int len;
+
+    va_start(args, format);
+    len = vasprintf(&text, format, args);
+    va_end(args);
+    if (len < 0) { /* without memory, a program still gets all of its data */
+        va_start(args, format);
+        vfprintf(out, format, args);
+        va_end(args);
+        return;
+    }
+    if (plain_len(pl_bytes(text, (size_t)len)) < (size_t)len && (is_for_person || isatty(fileno(out))))
+        pl_text_escape(&escaped, pl_bytes(text, (size_t)len));
+    fwrite(escaped.len > 0 ? escaped.data : text, 1, escaped.len > 0 ? escaped.len : (size_t)len, out);
+    pl_buf_deinit(&escaped);
+    free(text);
 }
 
 /* ---- typing errors ------------------------------------------------------------------------------------ */

@@ -4,6 +4,8 @@
 
 #include "base/error.h"
 
+#include <stdio.h>
+
 /** What people write by hand: text files as the editors of all systems save them, and names with typing errors. */
 
 /**
@@ -27,6 +29,16 @@ uint32_t pl_text_line_of_other_encoding(struct pl_bytes text);
  * other. UINT32_MAX when a name has more than 63 bytes.
  */
 uint32_t pl_text_distance(struct pl_bytes a, struct pl_bytes b);
+
+/**
+ * Append `text` as valid UTF-8 that a terminal only displays. Control characters except the line feed, and bytes that are
+ * not UTF-8, become escapes such as \u009b. JSON without line breaks keeps its meaning.
+ */
+void pl_text_escape(struct pl_buf *out, struct pl_bytes text);
+
+/** fprintf() for text that others have stored. It is escaped if `is_for_person`, or if `out` is a terminal. */
+void pl_text_print(FILE *out, bool is_for_person, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /** Copy `from`, or as much of it as there is room for, its NUL included. NULL is an empty text. */
 void pl_text_fill(char *to, size_t room, const char *from);

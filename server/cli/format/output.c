@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/format/output.h"
 
+#include "base/text.h"
 #include "cli/format/cancel.h"
 
 #include <errno.h>
@@ -61,26 +62,11 @@ int pl_output_open(struct pl_output *output, const char *path, struct pl_reason 
     return output->gzip != NULL ? 0 : pl_output_close(output, PL_ENOMEM, why);
 }
 
-void pl_output_escape(struct pl_buf *out, struct pl_bytes text)
-{
-    for (size_t i = 0; i < text.len;) {
-        const uint8_t *at = (const uint8_t *)text.data + i;
-        size_t len = at[0] < 0x80 ? 1 : pl_utf8_length(at, text.len - i);
-        bool is_c1_control = len == 2 && at[0] == 0xC2 && at[1] < 0xA0;
-
-        if (len == 0 || is_c1_control || at[0] == 0x7F || (at[0] < ' ' && at[0] != '\n'))
-            pl_buf_append_format(out, "\\u%04x", is_c1_control ? at[1] : at[0]);
-        else
-            pl_buf_append(out, at, len);
-        i += len > 0 ? len : 1;
-    }
-}
-
 static void escape_pending(struct pl_output *output)
 {
     struct pl_buf escaped = { .failed = output->pending.failed };
 
-    pl_output_escape(&escaped, pl_buf_view(&output->pending));
+    pl_text_escape(&escaped, pl_buf_view(&output->pending));
     pl_buf_deinit(&output->pending);
     output->pending = escaped;
 }

@@ -28,9 +28,6 @@ int pl_output_drain(struct pl_output *output, struct pl_reason *why);
 /** If `rc` is 0, complete the file. Otherwise remove it. Returns the first failure. */
 int pl_output_close(struct pl_output *output, int rc, struct pl_reason *why);
 
-/** Append `text` with JSON's \u escapes for control characters other than LF, and for bytes that are not UTF-8. */
-void pl_output_escape(struct pl_buf *out, struct pl_bytes text);
-
 /** Open, write and close the file `name` in `folder`. */
 int pl_output_write_file(const char *folder, const char *name, struct pl_bytes text, struct pl_reason *why);
 

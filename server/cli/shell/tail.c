@@ -2,6 +2,7 @@
 #include "cli/shell/tail.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/client/json_member.h"
 
 #include <signal.h>
@@ -71,7 +72,7 @@ static void print_time(struct pl_bytes at)
 static void print_image(const char *name, struct pl_bytes image)
 {
     if (image.len > 0)
-        printf("    %s  %.*s\n", name, (int)image.len, image.data);
+        pl_text_print(stdout, true, "    %s  %.*s\n", name, (int)image.len, image.data);
 }
 
 /*
@@ -88,8 +89,8 @@ static void show_record(struct pl_bytes json)
 
     if (event.len > 2) {
         print_time(pl_json_member_find(json, "at", &arena));
-        printf("%-6.*s  %.*s%s\n", (int)event.len - 2, event.data + 1, (int)keys.len, keys.data,
-               by.len > 0 ? "  (expired)" : "");
+        pl_text_print(stdout, true, "%-6.*s  %.*s%s\n", (int)event.len - 2, event.data + 1, (int)keys.len,
+                      keys.data, by.len > 0 ? "  (expired)" : "");
         print_image("old", pl_json_member_find(json, "old", &arena));
         print_image("new", pl_json_member_find(json, "new", &arena));
     }
@@ -115,7 +116,7 @@ static void show_row(const struct tail *tail, struct pl_bytes json)
     if (tail->person)
         show_record(json);
     else
-        printf("%.*s\n", (int)json.len, json.data);
+        pl_text_print(stdout, false, "%.*s\n", (int)json.len, json.data);
 }
 
 static void show_held(struct tail *tail)
@@ -191,7 +192,8 @@ static int take_line(struct tail *tail, const struct pl_reply_line *line, struct
             return PL_ECLOSED;
         show_held(tail);
         fflush(stdout);
-        fprintf(tail->person ? stdout : stderr, "ERR %.*s\n", (int)line->text.len, line->text.data);
+        pl_text_print(tail->person ? stdout : stderr, tail->person, "ERR %.*s\n", (int)line->text.len,
+                      line->text.data);
         if (tail->person && tail->position.len > 0)
             printf("(the last position was %.*s)\n", (int)tail->position.len, tail->position.data);
         return PL_EINVALID;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/transfer/progress.h"
 
+#include "base/text.h"
 #include "cli/format/cancel.h"
-#include "cli/format/output.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -57,7 +57,7 @@ void pl_progress_note(const char *format, ...)
 
     va_start(args, format);
     if (vasprintf(&text, format, args) >= 0) {
-        pl_output_escape(&escaped, pl_str(text));
+        pl_text_escape(&escaped, pl_str(text));
         free(text);
     }
     va_end(args);

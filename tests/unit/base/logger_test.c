@@ -61,8 +61,19 @@ static void without_a_quota_every_line_is_written(void)
     CHECK(count_of("replayed: number ") == 500);
 }
 
+static void any_bytes_become_one_line_of_json_without_control_characters(void)
+{
+    struct pl_logger logger = { .format = PL_LOG_JSON, .out = fmemopen(text, sizeof text, "w") };
+
+    CHECK(logger.out != NULL);
+    pl_log(&logger, PL_LOG_WARN, "event", "%s", "\xC3\xA9 \xE9 \xC2\x9B \x1B\n\"\\ \xC2");
+    fclose(logger.out);
+    CHECK(count_of("\"details\":\"\xC3\xA9 \\u00e9 \\u009b \\u001b\\u000a\\\"\\\\ \\u00c2\"}\n") == 1);
+}
+
 int main(void)
 {
+    RUN(any_bytes_become_one_line_of_json_without_control_characters);
     RUN(an_event_that_comes_too_often_is_counted_and_no_longer_written);
     RUN(more_events_than_there_are_places_are_all_written);
     RUN(without_a_quota_every_line_is_written);
