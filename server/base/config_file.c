@@ -95,6 +95,46 @@ bool pl_config_may_quote(struct pl_bytes text)
     return text.len <= QUOTED_BYTES_MAX;
 }
 
+enum { PASSWORD_BYTES_MIN = 6, TOKEN_BYTES_MIN = 32 };
+
+/* What follows a colon is otherwise a port, a part of an IPv6 address, or the rest of a URL. */
+static bool is_password(struct pl_bytes rest)
+{
+    size_t len = 0;
+
+    if (pl_bytes_has_prefix(rest, pl_str("//")))
+        return false;
+    while (len < rest.len && strchr(":,] ", rest.data[len]) == NULL)
+        len++;
+    return len - (len > 0 && rest.data[len - 1] == '/') >= PASSWORD_BYTES_MIN;
+}
+
+static bool is_token(struct pl_bytes text)
+{
+    bool has_digit = false;
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (!isalnum((unsigned char)text.data[i]) && strchr("+/=", text.data[i]) == NULL)
+            return false;
+        has_digit = has_digit || isdigit((unsigned char)text.data[i]);
+    }
+    return has_digit && text.len >= TOKEN_BYTES_MIN;
+}
+
+bool pl_config_looks_secret(struct pl_bytes value)
+{
+    for (size_t i = 0; i < value.len; i++)
+        if (value.data[i] == '@' || (value.data[i] == ':' && is_password(skip(value, i + 1))) ||
+            pl_bytes_has_prefix(skip(value, i), pl_str("PRIVATE KEY")))
+            return true;
+    return is_token(value);
+}
+
+const char *pl_config_shown(const char *value)
+{
+    return pl_config_looks_secret(pl_str(value)) ? "***" : value;
+}
+
 /* What follows a space or a colon may be a secret. */
 static struct pl_bytes first_word(struct pl_bytes text)
 {

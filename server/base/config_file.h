@@ -32,6 +32,15 @@ int pl_config_line_read(char *text, size_t len, struct pl_config_line *out, stru
  */
 bool pl_config_may_quote(struct pl_bytes text);
 
+/**
+ * Whether a setting's value looks like a secret that was given in the wrong place: ID:SECRET, a URL with a password, a private
+ * key, or a long random word.
+ */
+bool pl_config_looks_secret(struct pl_bytes value);
+
+/** What a message shows of a setting's value: the value, or "***" if it looks like a secret. */
+const char *pl_config_shown(const char *value);
+
 /** What an error message says in place of text that it may not quote. */
 #define PL_CONFIG_NOT_SHOWN "(not shown, because it may be a secret)"
 

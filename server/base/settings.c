@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/settings.h"
 
+#include "base/config_file.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -27,7 +29,8 @@ bool pl_setting_is_number(const struct pl_setting *setting)
 static int wrong(const struct pl_setting *setting, const char *text, const char *expected,
                  struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_ECONFIG, "%s: expected %s, found '%s'", setting->name, expected, text);
+    return pl_reason_set(why, PL_ECONFIG, "%s: expected %s, found '%s'", setting->name, expected,
+                         pl_config_shown(text));
 }
 
 static bool read_whole(const char *text, uint64_t least, uint64_t most, uint64_t *out)

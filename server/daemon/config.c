@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define ROW(part, field, ...) PL_SETTING_ROW(offsetof(struct pl_config, part.field), field, __VA_ARGS__)
 #define ENGINE(...)           ROW(engine, __VA_ARGS__)
@@ -285,6 +286,7 @@ static int read_variable(struct pl_config *config, const char *variable, struct 
     if (strncmp(name, "CONFIG=", 7) == 0) {
         if (config->file != NULL)
             return 0;
+        config->is_file_shared = true;
         config->file = strdup(equals + 1);
         return config->file == NULL ? PL_ENOMEM : 0;
     }
@@ -320,6 +322,8 @@ static int store_line(struct pl_config *config, const struct pl_config_line *lin
     int key = find(config->is_cache, line->key), rc;
     char advice[ADVICE_MAX];
 
+    if (key == PL_CONFIG_COUNT && config->is_file_shared && find(false, line->key) != PL_CONFIG_COUNT)
+        return 0;
     if (key == PL_CONFIG_COUNT && !may_quote_name(config->is_cache, line->key, PL_CONFIG_FILE))
         return pl_reason_set(why, PL_ECONFIG,
                              "%s:%u: the text before = is not the name of a setting " PL_CONFIG_NOT_SHOWN,
@@ -430,12 +434,23 @@ static int read_keys(const struct pl_setting *setting, const char *text, struct 
         setting->name);
 }
 
+/* The error of whoever opens the file would quote its name. */
+static bool is_secret_for_a_file(const struct pl_setting *setting, const char *text)
+{
+    return strcmp(setting->argument, "FILE") == 0 && text[0] != '/' && text[0] != '.' &&
+           pl_config_looks_secret(pl_str(text)) && access(text, F_OK) != 0;
+}
+
 static int understand(struct pl_config *config, int key, struct pl_reason *why)
 {
     const struct pl_setting *setting = &settings[key];
     const char *text = config->texts[key];
     void *field = (char *)config + setting->place;
 
+    if (is_secret_for_a_file(setting, text))
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s: expected the name of a file, found other text " PL_CONFIG_NOT_SHOWN,
+                             setting->name);
     switch (setting->kind) {
     case PL_SETTING_ADDRESS:
     case PL_SETTING_ADDRESS_OR_OFF:
@@ -518,6 +533,15 @@ static void print_keys(const struct pl_config *config, const char *name, FILE *o
         fprintf(out, "%s%.*s:***", i > 0 ? "," : "", (int)keys->keys[i].id.len, keys->keys[i].id.data);
 }
 
+/* Paths and names may look like anything. The other texts are checked only when the program starts. */
+static bool may_hold_secret(const struct pl_setting *setting, const char *text)
+{
+    if (setting->kind != PL_SETTING_TEXT || strstr("FILE DIR NAME", setting->argument) != NULL)
+        return false;
+    return pl_config_looks_secret(pl_str(text)) ||
+           (strcmp(setting->argument, "ID") == 0 && strchr(text, ':') != NULL);
+}
+
 void pl_config_print(const struct pl_config *config, FILE *out)
 {
     for (int i = 0; i < PL_CONFIG_COUNT; i++) {
@@ -525,6 +549,8 @@ void pl_config_print(const struct pl_config *config, FILE *out)
             continue;
         if (settings[i].kind == PL_SETTING_ACCESS_KEYS)
             print_keys(config, settings[i].name, out);
+        else if (may_hold_secret(&settings[i], config->texts[i]))
+            fprintf(out, "# %s = ***", settings[i].name);
         else
             pl_config_line_write(out, settings[i].name, config->texts[i]);
         fprintf(out, "  # %s", origin_names[config->origins[i]]);

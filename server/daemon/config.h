@@ -21,7 +21,8 @@
  *     default
  *
  * An unknown name is refused everywhere: a setting that is ignored because of a typing error is worse than a
- * server that does not start. Only the environment may also have the settings of the other command. A cache's
+ * server that does not start. Only the environment may also have the settings of the other command, and a cache
+ * skips a server's settings in the file that the environment names, as the container image does. A cache's
  * default file is ./perilune-cache.conf.
  */
 enum pl_config_origin { PL_CONFIG_DEFAULT, PL_CONFIG_FILE, PL_CONFIG_ENVIRONMENT, PL_CONFIG_FLAG };
@@ -43,6 +44,7 @@ struct pl_config {
     enum pl_config_origin origins[PL_CONFIG_COUNT];
     unsigned lines[PL_CONFIG_COUNT]; /* of the file, for the settings that it has */
     char *file;                      /* the file that was read, or NULL; owned */
+    bool is_file_shared;             /* the environment names it, for all commands */
     bool print;                      /* --print-config: show the settings and exit */
 
     /* The values of the texts, in a struct for each part. They have views of the texts. */
@@ -68,7 +70,7 @@ int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *a
 
 /**
  * Print every setting, its value and its source, as a file that can be read back. For access keys only the
- * ids are printed, as a comment.
+ * ids are printed, as a comment. A value that looks like a misplaced secret is left out in the same way.
  */
 void pl_config_print(const struct pl_config *config, FILE *out);
 

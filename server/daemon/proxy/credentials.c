@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/proxy/credentials.h"
 
+#include "base/config_file.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -38,51 +40,105 @@ static void adopt(struct pl_credentials *c, struct pl_sigv4_key *key)
     explicit_bzero(key, sizeof *key);
 }
 
+static bool take(struct pl_credentials *c, struct pl_bytes id, struct pl_bytes secret, struct pl_bytes token)
+{
+    struct pl_sigv4_key key;
+    bool ok =
+        id.len > 0 && secret.len > 0 && SET(key.id, id) && SET(key.secret, secret) && SET(key.token, token);
+
+    if (ok)
+        adopt(c, &key);
+    return ok;
+}
+
+/* People write ID:SECRET, or the secret, where the ID belongs. */
+static const char *shown(const char *user)
+{
+    return strchr(user, ':') != NULL ? "***" : pl_config_shown(user);
+}
+
 /* --- the file --- */
 
-static bool read_line(struct pl_bytes line, const char *profile, bool *is_in_profile,
-                      struct pl_sigv4_key *key)
-{
-    const char *equals = memchr(line.data, '=', line.len);
-    struct pl_bytes name, value;
+/* The format is what botocore reads with Python's configparser. Of the two tokens it prefers the older name. */
+enum field { ID, SECRET, SECURITY_TOKEN, SESSION_TOKEN, FIELD_TOTAL };
 
-    if (line.len >= 2 && line.data[0] == '[')
-        *is_in_profile =
-            pl_bytes_equal(pl_bytes_trim(pl_bytes(line.data + 1, line.len - 2)), pl_str(profile));
-    if (!*is_in_profile || equals == NULL)
+static const char *const field_names[FIELD_TOTAL] = { "aws_access_key_id", "aws_secret_access_key",
+                                                      "aws_security_token", "aws_session_token" };
+
+struct section {
+    bool has[FIELD_TOTAL];
+    char values[FIELD_TOTAL][sizeof((struct pl_sigv4_key *)NULL)->token];
+};
+
+struct reader {
+    const char *profile;
+    struct section own, inherited; /* the profile, and [DEFAULT] */
+    struct section *current;       /* NULL: another profile */
+    size_t parent_indent; /* of the last setting that is no field. Deeper lines continue it. SIZE_MAX: none */
+    char line[2 * sizeof((struct pl_sigv4_key *)NULL)->token];
+};
+
+/* Anything may follow the bracket. */
+static void begin_section(struct reader *r, const char *text)
+{
+    struct pl_bytes name = pl_bytes_trim(pl_bytes(text, strcspn(text, "]\r\n")));
+
+    r->current = pl_bytes_equal(name, pl_str(r->profile))  ? &r->own
+                 : pl_bytes_equal(name, pl_str("DEFAULT")) ? &r->inherited
+                                                           : NULL;
+}
+
+/* A comment takes a whole line, so a value may have # and ;. False: a value cannot be used. */
+static bool read_line(struct reader *r)
+{
+    size_t indent = strspn(r->line, " \t");
+    const char *text = r->line + indent, *value = text + strcspn(text, "=:");
+
+    if (strchr("#;\r\n", *text) != NULL || indent > r->parent_indent)
         return true;
-    name = pl_bytes_trim(pl_bytes(line.data, (size_t)(equals - line.data)));
-    value = pl_bytes_trim(pl_bytes(equals + 1, (size_t)(line.data + line.len - equals - 1)));
-    if (pl_http_word_equal(name, pl_str("aws_access_key_id")))
-        return SET(key->id, value);
-    if (pl_http_word_equal(name, pl_str("aws_secret_access_key")))
-        return SET(key->secret, value);
-    return !pl_http_word_equal(name, pl_str("aws_session_token")) || SET(key->token, value);
+    r->parent_indent = SIZE_MAX;
+    if (*text == '[')
+        begin_section(r, text + 1);
+    if (*text == '[' || *value == '\0')
+        return true;
+    for (int i = 0; i < FIELD_TOTAL && r->current != NULL; i++) {
+        if (!pl_http_word_equal(pl_bytes_trim(pl_bytes(text, (size_t)(value - text))),
+                                pl_str(field_names[i])))
+            continue;
+        r->current->has[i] = true;
+        return SET(r->current->values[i], pl_bytes_trim(pl_bytes(value + 1, strcspn(value + 1, "\r\n"))));
+    }
+    r->parent_indent = indent;
+    return true;
+}
+
+static struct pl_bytes value_of(const struct reader *r, enum field field)
+{
+    return pl_str((r->own.has[field] ? &r->own : &r->inherited)->values[field]);
 }
 
 static int read_file(struct pl_credentials *c, struct pl_reason *why)
 {
-    const char *profile = c->profile != NULL ? c->profile : "default";
+    struct reader r = { .profile = c->profile != NULL ? c->profile : "default", .parent_indent = SIZE_MAX };
     FILE *file = fopen(c->path, "re");
-    struct pl_sigv4_key key = { .id = "" };
-    char line[2 * sizeof key.token];
-    bool ok = true, is_in_profile = false;
+    bool ok = true;
 
     if (file == NULL)
         return pl_reason_set(why, PL_ECONFIG, "--origin-credentials: cannot open %s: %s", c->path,
                              strerror(errno));
     fstat(fileno(file), &c->loaded);
-    while (ok && fgets(line, sizeof line, file) != NULL)
-        ok = read_line(pl_bytes_trim(pl_bytes(line, strcspn(line, "\r\n"))), profile, &is_in_profile, &key);
+    while (ok && fgets(r.line, sizeof r.line, file) != NULL)
+        ok = read_line(&r);
     fclose(file);
-    explicit_bzero(line, sizeof line);
-    if (!ok || key.id[0] == '\0' || key.secret[0] == '\0')
-        return pl_reason_set(
+    ok = ok && take(c, value_of(&r, ID), value_of(&r, SECRET),
+                    value_of(&r, value_of(&r, SECURITY_TOKEN).len > 0 ? SECURITY_TOKEN : SESSION_TOKEN));
+    if (!ok)
+        pl_reason_set(
             why, PL_ECONFIG,
             "--origin-credentials: expected [%s] with aws_access_key_id and aws_secret_access_key in %s",
-            profile, c->path);
-    adopt(c, &key);
-    return 0;
+            shown(r.profile), c->path);
+    explicit_bzero(&r, sizeof r);
+    return ok ? 0 : PL_ECONFIG;
 }
 
 /* Under the lock. A file that cannot be used leaves the old key. */
@@ -106,17 +162,6 @@ static void check_file(struct pl_credentials *c)
 }
 
 /* --- the other sources --- */
-
-static bool take(struct pl_credentials *c, struct pl_bytes id, struct pl_bytes secret, struct pl_bytes token)
-{
-    struct pl_sigv4_key key;
-    bool ok =
-        id.len > 0 && secret.len > 0 && SET(key.id, id) && SET(key.secret, secret) && SET(key.token, token);
-
-    if (ok)
-        adopt(c, &key);
-    return ok;
-}
 
 static bool take_own_key(struct pl_credentials *c, const struct pl_access_keys *keys)
 {
@@ -146,7 +191,7 @@ static int load(struct pl_credentials *c, const struct pl_proxy_options *options
         return pl_reason_set(
             why, PL_ECONFIG,
             "--origin-user: the key '%s' is not in --access-keys, --keys-file or AWS_ACCESS_KEY_ID",
-            c->profile);
+            shown(c->profile));
     if (id.len == 0 || take(c, id, variable(environment, "AWS_SECRET_ACCESS_KEY="),
                             variable(environment, "AWS_SESSION_TOKEN=")))
         return 0;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/region/region_settings.h"
 
+#include "base/config_file.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 
@@ -14,7 +16,8 @@ static int add_entry(struct pl_region_peers *peers, char *entry, struct pl_bytes
         pl_address_parse(entry + len + 1, &address, NULL) != 0 || address.port == 0)
         return pl_reason_set(
             why, PL_ECONFIG,
-            "regions: expected NAME=HOST:PORT, such as eu-west-1=eu.example:7890, found '%s'", entry);
+            "regions: expected NAME=HOST:PORT, such as eu-west-1=eu.example:7890, found '%s'",
+            pl_config_shown(entry));
     entry[len] = '\0';
     if (pl_bytes_equal(pl_str(entry), own))
         return 0;

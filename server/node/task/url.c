@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/task/url.h"
 
+#include "base/config_file.h"
+
 #include <strings.h>
 
 #define DIGITS     "0123456789"
@@ -106,10 +108,13 @@ int pl_url_check_hosts(const char *hosts, struct pl_reason *why)
         struct pl_bytes element = take_element(&hosts);
         struct pattern pattern;
 
-        if (element.len > 0 && !parse_pattern(element, &pattern))
-            return pl_reason_set(why, PL_ECONFIG,
-                                 "--script-hosts: expected HOST, HOST:PORT or *.DOMAIN, found \"%.*s\"",
-                                 (int)pl_bytes_shortened(element, QUOTED_MAX).len, element.data);
+        if (element.len == 0 || parse_pattern(element, &pattern))
+            continue;
+        if (pl_config_looks_secret(element))
+            element = pl_str("***");
+        return pl_reason_set(why, PL_ECONFIG,
+                             "--script-hosts: expected HOST, HOST:PORT or *.DOMAIN, found \"%.*s\"",
+                             (int)pl_bytes_shortened(element, QUOTED_MAX).len, element.data);
     }
     return 0;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/net/address.h"
 
+#include "base/config_file.h"
+
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -11,7 +13,8 @@
 
 static int no_address(const char *text, struct pl_reason *why)
 {
-    return pl_reason_set(why, PL_ECONFIG, "expected HOST:PORT, such as 127.0.0.1:7890, found '%s'", text);
+    return pl_reason_set(why, PL_ECONFIG, "expected HOST:PORT, such as 127.0.0.1:7890, found '%s'",
+                         pl_config_shown(text));
 }
 
 static bool read_port(const char *text, uint16_t *out)

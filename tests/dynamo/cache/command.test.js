@@ -62,6 +62,9 @@ describe("perilune cache", () => {
       [[...good, "--dax", "127.0.0.1:0"], /--dax needs .* --dax-names/],
       [[...good, "--origin-ca", "ca.pem"], /--origin-ca needs/],
       [[...good, "--origin-user", "nobody"], /--origin-user: the key 'nobody'/],
+      [[...good, "--origin-user", "one:hidden"], /^(?!.*hidden).*--origin-user: the key/],
+      [[...good, "--origin-user", "one:hidden", "--origin-credentials", "/dev/null"], /^(?!.*hidden).*expected \[/],
+      [[...good, "--http-origins", "https://shop.example/"], /http-origins: element 1 /],
       [[...good, "--origin-credentials", join(folder, "none")], /--origin-credentials: cannot open/],
       [[...good, "--origin-credentials", "/dev/null"], /expected \[default\] with aws_access_key_id/],
       [good, /AWS_SECRET_ACCESS_KEY is missing/, { ...NO_KEY, AWS_ACCESS_KEY_ID: "one" }],
@@ -105,6 +108,17 @@ describe("perilune cache", () => {
   it("uses one of its own keys for --origin-user", async (t) => {
     const cache = await start(t, ["--origin", origin.endpoint, "--access-keys", "two:second", "--origin-user", "two"]);
     await until(async () => (await fetch(cache.endpoint)).ok);
+  });
+
+  it("reads credentials as botocore does", async (t) => {
+    const file = join(folder, "edited");
+    writeFileSync(file, [
+      "[DEFAULT]", "AWS_Access_Key_ID: two", "aws_secret_access_key = overridden",
+      "[default] ; rotated in March", "  aws_secret_access_key : second", "# aws_secret_access_key = old",
+      "s3 =", "  aws_secret_access_key = nested", "[other]", "aws_secret_access_key = other",
+    ].join("\n"));
+    const cache = await start(t, ["--origin", origin.endpoint, "--origin-credentials", file]);
+    await until(async () => (await list(cache)).status === 200);
   });
 
   it("reports a refused key, and reads its credentials again when they change", async (t) => {

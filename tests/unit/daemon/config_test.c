@@ -113,6 +113,38 @@ static void the_environment_may_name_the_file(void)
     unlink(path);
 }
 
+static void a_cache_skips_the_settings_of_a_server_only_in_the_file_that_the_environment_names(void)
+{
+    char *path = write_file("data = /data\nmax-connections = 7\n"), variable[128];
+
+    snprintf(variable, sizeof variable, "PERILUNE_CONFIG=%s", path);
+    pl_config_deinit(&config);
+    CHECK(pl_config_read_cache(&config, 0, NOTHING, LIST(variable), &why) == 0);
+    CHECK(config.clients.connections_max == 7);
+    pl_config_deinit(&config);
+    CHECK(pl_config_read_cache(&config, 2, LIST("--config", path), LIST(variable), &why) == PL_ECONFIG);
+    unlink(path);
+}
+
+static void a_secret_in_the_wrong_place_is_not_shown(void)
+{
+    static char *const refused[] = { "--line-access", "--listen", "--io-threads", "--keys-file",
+                                     "--tls-key" };
+    static char *const secrets[] = { "app:s3cret-word", "s3cret0123456789abcdef0123456789ab",
+                                     "http://a:s3cret@b" };
+
+    for (size_t s = 0; s < sizeof secrets / sizeof secrets[0]; s++) {
+        for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+            CHECK(read_config(LIST(refused[i], secrets[s]), NOTHING) == PL_ECONFIG);
+            CHECK(strstr(why.text, refused[i] + 2) != NULL && strstr(why.text, "s3cret") == NULL);
+        }
+        CHECK(read_config(LIST("--region-user", secrets[s], "--regions", secrets[s]), NOTHING) == 0);
+        CHECK(shows("# region-user = ***  # flag") && shows("# regions = ***  # flag"));
+    }
+    CHECK(read_config(LIST("--http-origins", "http://[::1]:65535,https://a.example"), NOTHING) == 0);
+    CHECK(shows("http-origins = http://[::1]:65535,https://a.example  # flag"));
+}
+
 static void a_key_that_nobody_knows_is_fatal_wherever_it_stands(void)
 {
     char *path = write_file("data = x\nmax-conections = 7\n");
@@ -414,6 +446,8 @@ int main(void)
     RUN(a_field_has_the_unit_of_its_name);
     RUN(flag_wins_over_environment_over_file_key_by_key);
     RUN(the_environment_may_name_the_file);
+    RUN(a_cache_skips_the_settings_of_a_server_only_in_the_file_that_the_environment_names);
+    RUN(a_secret_in_the_wrong_place_is_not_shown);
     RUN(a_key_that_nobody_knows_is_fatal_wherever_it_stands);
     RUN(a_wrong_value_is_told_with_where_it_stands);
     RUN(the_http_api_may_be_elsewhere_or_off);
