@@ -344,9 +344,9 @@ static void go_on_tailing(struct pl_loop *loop)
 {
     const struct pl_tail *last = loop->tailing_last;
     uint64_t start_ns = uv_hrtime();
-    bool over = loop->tailing == NULL;
+    bool over = false;
 
-    while (!over) {
+    while (!over && loop->tailing != NULL) {
         struct pl_tail *tail = loop->tailing;
 
         loop->tailing = tail->next;
