@@ -53,7 +53,7 @@ describe("the list of mutants", function()
 
   it("has each flag by which the linker plants a fault", function()
     local rows, used = listed(), {}
-    for _, folder in ipairs { "consistency", "crash", "fault", "simulator", "unit" } do
+    for _, folder in ipairs { "consistency", "crash", "fault", "simulator", "unit/engine" } do
       for flag in markdown.read("tests/" .. folder .. "/CMakeLists.txt"):gmatch("PL_MUTANT_[%u_]+") do
         assert(rows[flag], "tests/mutants.md lacks " .. flag)
         used[flag] = true
