@@ -163,6 +163,44 @@ bool pl_region_channel_take(struct pl_fields *in, struct pl_region_channel *out)
     return !in->failed;
 }
 
+struct pl_bytes pl_region_mark_encode(struct pl_region_mark mark, char memory[PL_REGION_MARK_BYTES])
+{
+    pl_put_le64(memory, mark.run);
+    pl_put_le64(memory + 8, mark.sequence);
+    return pl_bytes(memory, mark.run != 0 ? PL_REGION_MARK_BYTES : 0);
+}
+
+struct pl_region_mark pl_region_mark_decode(struct pl_bytes bytes)
+{
+    if (bytes.len != PL_REGION_MARK_BYTES)
+        return (struct pl_region_mark){ 0 };
+    return (struct pl_region_mark){ pl_get_le64(bytes.data), pl_get_le64(bytes.data + 8) };
+}
+
+void pl_region_marks_put(struct pl_buf *marks, const struct pl_region_channel_mark *entry)
+{
+    pl_fields_put(marks, entry->other, 8);
+    pl_fields_put(marks, entry->arc_index, 4);
+    pl_fields_put(marks, entry->position, 8);
+    pl_fields_put(marks, entry->mark.run, 8);
+    pl_fields_put(marks, entry->mark.sequence, 8);
+}
+
+struct pl_region_channel_mark pl_region_marks_find(struct pl_bytes marks, uint64_t other, uint32_t arc_index)
+{
+    for (struct pl_fields in = { .rest = marks }; pl_fields_remain(&in);) {
+        struct pl_region_channel_mark entry;
+
+        entry.other = pl_fields_take_u64(&in);
+        entry.arc_index = pl_fields_take_u32(&in);
+        entry.position = pl_fields_take_u64(&in);
+        entry.mark = pl_region_mark_decode(pl_fields_take_bytes(&in, PL_REGION_MARK_BYTES));
+        if (entry.other == other && entry.arc_index == arc_index)
+            return entry;
+    }
+    return (struct pl_region_channel_mark){ 0 };
+}
+
 void pl_region_digest_put(struct pl_buf *rows, const struct pl_region_digest *digest)
 {
     pl_fields_put_sized(rows, digest->order);

@@ -79,9 +79,12 @@ struct pl_region_request {
     uint64_t to, clock_floor_us;
     uint64_t gc_horizon; /* of this partition, from a result that came before the pull was sent */
 
-    struct pl_bytes locks; /* STATUS: only these are looked for; empty: all */
-    struct pl_bytes start; /* SCAN: it begins after this `order` of any region's digest; may be empty */
-    struct pl_item key;    /* LOOKUP */
+    struct pl_bytes locks;     /* STATUS: only these are looked for; empty: all */
+    union {                    /* They share a field of the wire form, which older nodes accept and ignore. */
+        struct pl_bytes start; /* SCAN: it begins after this `order` of any region's digest; may be empty */
+        struct pl_bytes mark;  /* PULL: the last that `other` got. APPLY: the page's. Empty: there is none */
+    };
+    struct pl_item key; /* LOOKUP */
 
     /* The catalog. */
     uint32_t table_id;
@@ -109,7 +112,7 @@ struct pl_region_result {
     uint64_t to; /* the last entry that was looked at, or `after`: writes to other tables do not raise it */
     bool is_at_end;        /* of the list */
     bool is_caught_up;     /* also, all old items are listed, and the table is active or leaving */
-    bool is_ahead;         /* `after` was never given out here, so this disk was put back */
+    bool is_ahead;         /* `after` or `mark` was never given out here, so this is an old copy */
     uint64_t acknowledged; /* what is stored for the channel */
 
     /* APPLY. Each row is either received or a duplicate. */
@@ -124,7 +127,11 @@ struct pl_region_result {
     uint64_t last_sequence; /* the end of the list */
     uint64_t items, tombstones;
 
-    struct pl_bytes next; /* SCAN: the next page's `start`; empty: the partition has no more */
+    union {                    /* as in a request */
+        struct pl_bytes next;  /* SCAN: the next page's `start`; empty: the partition has no more */
+        struct pl_bytes mark;  /* PULL: of the list, after the page was read */
+        struct pl_bytes marks; /* STATUS: see pl_region_marks_find() */
+    };
 };
 
 /** Make the fresh or reset `op` this request. All of it is copied. PL_ENOMEM. */
@@ -153,6 +160,35 @@ struct pl_region_channel {
 
 void pl_region_channel_put(struct pl_buf *rows, const struct pl_region_channel *channel);
 bool pl_region_channel_take(struct pl_fields *in, struct pl_region_channel *out);
+
+/**
+ * A copy of a data directory draws the same sequence numbers again, for other writes. A *run* is the time from a shard's start
+ * to its end, and has a random id. Each list remembers how far each run has written it, so it knows whether it has all that a
+ * reader has seen. A mark is encoded as run u64 ▸ sequence u64.
+ */
+struct pl_region_mark {
+    uint64_t run; /* 0: there is no mark */
+    uint64_t sequence;
+};
+
+enum { PL_REGION_MARK_BYTES = 16 };
+
+/** A view into `memory`, which is empty if there is no mark. */
+struct pl_bytes pl_region_mark_encode(struct pl_region_mark mark, char memory[PL_REGION_MARK_BYTES]);
+/** Bytes of another length are no mark. */
+struct pl_region_mark pl_region_mark_decode(struct pl_bytes bytes);
+
+/** The last mark that came through a channel. With `other` 0, the mark of the partition's own list. */
+struct pl_region_channel_mark {
+    uint64_t other;
+    uint32_t arc_index;
+    uint64_t position; /* of the channel at that time. Older releases advance a channel without a mark */
+    struct pl_region_mark mark;
+};
+
+void pl_region_marks_put(struct pl_buf *marks, const struct pl_region_channel_mark *entry);
+/** Zeroes if `marks` does not have the channel. */
+struct pl_region_channel_mark pl_region_marks_find(struct pl_bytes marks, uint64_t other, uint32_t arc_index);
 
 /** A SCAN gives only items that exist. A LOOKUP always gives one digest. */
 struct pl_region_digest {

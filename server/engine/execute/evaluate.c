@@ -312,7 +312,7 @@ static int locate_version(struct write *w, struct pl_version_work *out)
 {
     struct pl_evaluator *e = w->evaluator;
 
-    *out = (struct pl_version_work){ &e->view, w->table, e->partition_count, &e->arena };
+    *out = (struct pl_version_work){ &e->view, w->table, e->partition_count, &e->arena, e->run };
     return pl_version_locate_at(out, w->op->plan.pk, w->op->plan.tail, w->op->plan.place);
 }
 

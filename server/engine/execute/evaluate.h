@@ -22,6 +22,7 @@ struct pl_evaluator {
     struct pl_write_view view;
     uint32_t partition_count;
     struct pl_sequences *sequences;        /* of the partitions' stream records */
+    uint64_t run;                          /* marks the lists of global tables (model/region_request.h) */
     struct pl_clock clock;                 /* for the expiry of items and the capacity of the table */
     uint64_t collection_bytes_max;         /* engine/records/collection.h */
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */

@@ -20,7 +20,8 @@ struct reader {
     const struct pl_region_request *request;
     struct pl_version_work work; /* its arena is emptied for each group of a pull */
     struct pl_stream_walk list;
-    struct pl_buf rows, locks, scratch;
+    struct pl_buf rows, locks, marks, scratch;
+    char mark[PL_REGION_MARK_BYTES];
     struct pl_bytes order; /* of the last digest; in the arena */
     struct pl_region_result result;
 };
@@ -181,25 +182,33 @@ static int walk_list(struct reader *r)
 /* An entry is visible a moment before its number counts as applied. */
 static int check_position(struct reader *r)
 {
+    bool is_reached;
     uint64_t last;
-    int rc;
+    int rc = pl_region_mark_check(r->work.view, r->work.table, r->list.partition,
+                                  pl_region_mark_decode(r->request->mark), &is_reached);
 
-    if (r->request->after <= pl_sequences_applied(r->source->sequences, r->list.partition))
-        return 0;
+    r->result.is_ahead = !is_reached;
+    if (rc != 0 || !is_reached ||
+        r->request->after <= pl_sequences_applied(r->source->sequences, r->list.partition))
+        return rc;
     rc = pl_changed_last(&r->list, &last);
     r->result.is_ahead = r->request->after > last;
     return rc;
 }
 
-/* The clock floor is read last, so that it covers every tombstone that the walk has missed. */
+/* The mark and the clock floor are read last, so that they cover every row, and every tombstone that the walk has missed. */
 static int pull(struct reader *r)
 {
     const struct pl_table *table = r->work.table;
     struct pl_region_channel channel = { .other = r->request->other, .arc_index = r->request->arc.index };
+    struct pl_region_mark mark = { 0 };
     int rc = check_position(r);
 
     if (rc == 0)
         rc = walk_list(r);
+    if (rc == 0)
+        rc = pl_region_mark_get(r->work.view, table, r->list.partition, &mark);
+    r->result.mark = pl_region_mark_encode(mark, r->mark);
     if (rc == 0)
         rc = pl_region_channel_get(r->work.view, table, r->list.partition, &channel);
     r->result.acknowledged = channel.acknowledged;
@@ -354,6 +363,22 @@ static void add_channel(void *state, const struct pl_region_channel *channel)
     r->result.row_count++;
 }
 
+static int add_marks(struct reader *r)
+{
+    struct pl_fields in = { .rest = pl_buf_view(&r->rows) };
+    struct pl_region_channel_mark entry = { 0 };
+    int rc = pl_region_mark_get(r->work.view, r->work.table, r->list.partition, &entry.mark);
+
+    pl_region_marks_put(&r->marks, &entry);
+    for (struct pl_region_channel channel; rc == 0 && pl_region_channel_take(&in, &channel);) {
+        entry = (struct pl_region_channel_mark){ channel.other, channel.arc_index };
+        rc = pl_region_channel_mark_get(r->work.view, r->work.table, r->list.partition, &entry);
+        pl_region_marks_put(&r->marks, &entry);
+    }
+    r->result.marks = pl_buf_view(&r->marks);
+    return rc != 0 ? rc : pl_buf_status(&r->marks);
+}
+
 static uint64_t count_of(const struct reader *r, uint32_t id)
 {
     return (uint64_t)pl_counters_sum(r->source->counters, id, r->list.partition, r->list.partition).items;
@@ -391,6 +416,8 @@ static int status(struct reader *r)
     if (rc == 0)
         rc = pl_region_each_channel(r->work.view, table, r->list.partition, r->work.partition_count,
                                     add_channel, r);
+    if (rc == 0)
+        rc = add_marks(r);
     return rc != 0 ? rc : read_head(r);
 }
 
@@ -436,6 +463,7 @@ int pl_region_read(const struct pl_region_source *source, struct pl_operation *o
     pl_arena_deinit(&arena);
     pl_buf_deinit(&r.rows);
     pl_buf_deinit(&r.locks);
+    pl_buf_deinit(&r.marks);
     pl_buf_deinit(&r.scratch);
     return op->reply.rc = rc;
 }

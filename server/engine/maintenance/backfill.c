@@ -218,9 +218,10 @@ static int count_collection(struct pl_backfill *job, const struct pl_index_work 
 }
 
 /* List an item from before the table was global, unless a write has done that. */
-static int fill_version(const struct pl_index_work *work, struct pl_sequences *sequences, struct pl_item item)
+static int fill_version(const struct pl_index_work *work, struct pl_evaluator *evaluator, struct pl_item item)
 {
-    struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena };
+    struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena,
+                                        evaluator->run };
     struct pl_stored_version stored;
     int rc = pl_version_locate_item(&versions, item, work->scratch);
 
@@ -228,7 +229,7 @@ static int fill_version(const struct pl_index_work *work, struct pl_sequences *s
         rc = pl_version_get(&versions, true, &stored);
     if (rc != 0 || stored.sequence != 0)
         return rc == PL_EINVALID ? PL_ECORRUPT : rc;
-    stored.sequence = pl_sequences_draw(sequences, versions.partition);
+    stored.sequence = pl_sequences_draw(evaluator->sequences, versions.partition);
     return pl_version_replace(&versions, NULL, &stored, 0, work->scratch, work->change);
 }
 
@@ -243,7 +244,7 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
     while (rc == 0 && pl_record_next(&cursor, &entry)) {
         pl_buf_clear(work->change);
         if (job->fill_id == work->table->versions_id)
-            rc = fill_version(work, writer->evaluator->sequences, entry.item);
+            rc = fill_version(work, writer->evaluator, entry.item);
         else
             rc = index == NULL ? pl_expiry_fill(work, &entry.item) : fill_index(job, work, index, entry.item);
         if (rc == 0 && work->change->len > 0)

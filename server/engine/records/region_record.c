@@ -3,7 +3,7 @@
 
 #include "engine/records/change.h"
 
-enum { KEY_BYTES_MAX = PL_KEY_PREFIX_BYTES + 4 };
+enum { KEY_BYTES_MAX = PL_KEY_PREFIX_BYTES + 8, CHANNEL_KEY_BYTES = PL_KEY_PREFIX_BYTES + 4 };
 
 /* `channel` is NULL for the head. */
 static struct pl_bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct pl_table *table, uint16_t partition,
@@ -16,6 +16,23 @@ static struct pl_bytes key_of(uint8_t key[KEY_BYTES_MAX], const struct pl_table 
     if (channel == NULL)
         return pl_bytes(key, PL_KEY_PREFIX_BYTES);
     pl_put_be32(key + PL_KEY_PREFIX_BYTES, channel->arc_index);
+    return pl_bytes(key, CHANNEL_KEY_BYTES);
+}
+
+static struct pl_bytes mark_key(uint8_t key[KEY_BYTES_MAX], const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel_mark *entry)
+{
+    key_of(key, table, partition, &(struct pl_region_channel){ entry->other, entry->arc_index });
+    key[CHANNEL_KEY_BYTES] = 1;
+    return pl_bytes(key, CHANNEL_KEY_BYTES + 1);
+}
+
+/* `run` is 0 for the one that has written last. */
+static struct pl_bytes run_key(uint8_t key[KEY_BYTES_MAX], const struct pl_table *table, uint16_t partition,
+                               uint64_t run)
+{
+    key_of(key, table, partition, NULL);
+    pl_put_be64(key + PL_KEY_PREFIX_BYTES, run);
     return pl_bytes(key, KEY_BYTES_MAX);
 }
 
@@ -79,6 +96,62 @@ void pl_region_channel_set(struct pl_buf *change, const struct pl_table *table, 
     uint8_t key[KEY_BYTES_MAX];
 
     set_numbers(change, key_of(key, table, partition, channel), numbers, sizeof numbers / sizeof numbers[0]);
+}
+
+int pl_region_channel_mark_get(const struct pl_write_view *view, const struct pl_table *table,
+                               uint16_t partition, struct pl_region_channel_mark *entry)
+{
+    uint64_t *const numbers[] = { &entry->position, &entry->mark.run, &entry->mark.sequence };
+    uint8_t key[KEY_BYTES_MAX];
+
+    return get_numbers(view, mark_key(key, table, partition, entry), numbers,
+                       sizeof numbers / sizeof numbers[0]);
+}
+
+void pl_region_channel_mark_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel_mark *entry)
+{
+    const uint64_t numbers[] = { entry->position, entry->mark.run, entry->mark.sequence };
+    uint8_t key[KEY_BYTES_MAX];
+
+    set_numbers(change, mark_key(key, table, partition, entry), numbers, sizeof numbers / sizeof numbers[0]);
+}
+
+int pl_region_mark_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                       struct pl_region_mark *out)
+{
+    uint8_t key[KEY_BYTES_MAX];
+
+    return get_numbers(view, run_key(key, table, partition, 0), (uint64_t *[]){ &out->run, &out->sequence },
+                       2);
+}
+
+int pl_region_mark_advance(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                           struct pl_region_mark mark, struct pl_buf *change)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    struct pl_region_mark last;
+    int rc = pl_region_mark_get(view, table, partition, &last);
+
+    if (rc != 0)
+        return rc;
+    if (last.run != 0 && last.run != mark.run)
+        set_numbers(change, run_key(key, table, partition, last.run), &last.sequence, 1);
+    set_numbers(change, run_key(key, table, partition, 0), (uint64_t[]){ mark.run, mark.sequence }, 2);
+    return 0;
+}
+
+int pl_region_mark_check(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                         struct pl_region_mark mark, bool *is_reached)
+{
+    uint8_t key[KEY_BYTES_MAX];
+    struct pl_region_mark last;
+    int rc = pl_region_mark_get(view, table, partition, &last);
+
+    if (rc == 0 && mark.run != 0 && last.run != mark.run)
+        rc = get_numbers(view, run_key(key, table, partition, mark.run), (uint64_t *[]){ &last.sequence }, 1);
+    *is_reached = mark.run == 0 || mark.sequence <= last.sequence;
+    return rc;
 }
 
 int pl_region_each_channel(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,

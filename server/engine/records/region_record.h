@@ -10,6 +10,12 @@
  *
  *     head      partition u16 ▸ REGION ▸ versions id u32 ▸ 0 u64                      ─▸ the fields below, in their order
  *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged ▸ complete
+ *     mark      the key of a channel ▸ 1 u8                                           ─▸ position ▸ run ▸ sequence
+ *     run       the key of the head ▸ 0 u64                                           ─▸ run ▸ sequence: the list's mark
+ *     past run  the key of the head ▸ run u64                                         ─▸ the last sequence that it has listed
+ *
+ * Releases without marks (model/region_request.h) never read the last three, and delete them with the rest. What they list or
+ * receive leaves every stored mark true, so marks need no feature.
  *
  * A missing record reads as zeroes. Readers fail with PL_EIO or PL_ECORRUPT. Writers append an effect to `change`.
  */
@@ -32,6 +38,24 @@ int pl_region_channel_get(const struct pl_write_view *view, const struct pl_tabl
                           struct pl_region_channel *channel);
 void pl_region_channel_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
                            const struct pl_region_channel *channel);
+
+/** `other` and `arc_index` of `entry` say which one. */
+int pl_region_channel_mark_get(const struct pl_write_view *view, const struct pl_table *table,
+                               uint16_t partition, struct pl_region_channel_mark *entry);
+void pl_region_channel_mark_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel_mark *entry);
+
+/** The mark of the partition's list. */
+int pl_region_mark_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                       struct pl_region_mark *out);
+
+/** Call it for each new entry of the list. */
+int pl_region_mark_advance(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                           struct pl_region_mark mark, struct pl_buf *change);
+
+/** `*is_reached` is false if the list has never had this mark, so that this database lacks changes which somebody has seen. */
+int pl_region_mark_check(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                         struct pl_region_mark mark, bool *is_reached);
 
 /** Call `visit` for the partition's channel with each arc of each other incarnation that is not removed. */
 int pl_region_each_channel(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,

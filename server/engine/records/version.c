@@ -194,12 +194,18 @@ int pl_version_replace(const struct pl_version_work *work, const struct pl_store
     uint32_t id = work->table->versions_id;
     uint8_t key[PL_STREAM_KEY_BYTES];
     struct pl_item stored = { 0 };
+    int rc = 0;
 
     if (before != NULL && before->sequence != 0)
         pl_change_delete(change, changed_key(key, work->partition, id, before->sequence));
     pl_change_count(change, work->partition, id, is_tombstone(after) - is_tombstone(before), 0);
     if (after == NULL)
         return pl_place_set(&work->place, work->view, NULL, scratch, change);
+    if (work->run != 0)
+        rc = pl_region_mark_advance(work->view, work->table, work->partition,
+                                    (struct pl_region_mark){ work->run, after->sequence }, change);
+    if (rc != 0)
+        return rc;
     put_entry(work, after, source, change);
     pl_buf_clear(scratch);
     pl_fields_put(scratch, after->sequence, 8);

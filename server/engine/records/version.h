@@ -38,6 +38,7 @@ struct pl_version_work {
     const struct pl_table *table; /* a global one */
     uint32_t partition_count;
     struct pl_arena *arena; /* has all that is returned, unless it is a view into the store */
+    uint64_t run; /* of the shard that stores a version (model/region_request.h); 0: no mark is kept */
 
     struct pl_bytes pk, tail;
     struct pl_place item_place, place;

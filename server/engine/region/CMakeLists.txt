@@ -3,9 +3,11 @@ add_library(pl_engine_region STATIC
   channel.c
   commands.c
   flow.c
+  identity.c
   lifecycle.c
   list.c
   message.c
+  notes.c
   regions.c
   serve.c
   settings.c

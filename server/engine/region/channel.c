@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/channel.h"
 
+#include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
 #include "engine/region/view.h"
 
 #include <stdlib.h>
 
 /*
- *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"bytes":..,"waits":true,"acknowledges":..}
- *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"clock_floor_us":..,"caught_up":true}]}
+ *     PULL table {"incarnation":..,"source":..,"arc":5,"arcs":64,"after":..,"mark":..,"bytes":..,"waits":true,
+ *                 "acknowledges":..,"token":..}
+ *     {"acknowledged":..,"pages":[{"rows":{"$binary":".."},"to":..,"mark":..,"clock_floor_us":..,"caught_up":true}]}
  *
- * model/version.h describes the rows.
+ * model/version.h describes the rows, model/region_request.h the marks, and identity.h the token.
  */
 enum {
     REPLY_BYTES_MIN = 4 << 10,
@@ -24,7 +26,7 @@ enum {
 };
 
 struct page {
-    struct pl_bytes rows;
+    struct pl_bytes rows, mark;
     uint64_t to, clock_floor_us;
     bool is_caught_up;
 };
@@ -50,9 +52,10 @@ struct channel {
     uint64_t position, complete, gc_horizon;
 
     struct pl_region_call *pull;
-    uint64_t after;           /* of the next pull, or of the one that is under way */
-    uint64_t pull_gc_horizon; /* of that one */
-    size_t reply_bytes;       /* of the last reply */
+    uint64_t after;             /* of the next pull, or of the one that is under way */
+    uint64_t pull_gc_horizon;   /* of the pull that is under way */
+    struct pl_region_mark mark; /* the newest that the source has sent */
+    size_t reply_bytes;         /* of the last reply */
     struct arrival arrivals[2];
 
     struct pl_region_call *operation; /* loads the position, or applies `page` */
@@ -177,6 +180,7 @@ static void loaded(struct pl_region_call *call)
         return;
     }
     channel->position = channel->after = stored.position;
+    channel->mark = pl_region_marks_find(call->result.marks, channel->source->id, channel->arc.index).mark;
     channel->complete = stored.complete;
     channel->gc_horizon = call->result.gc_horizon;
     channel->is_loaded = true;
@@ -194,6 +198,7 @@ static bool take_page(struct pl_bytes *pages, struct page *out)
     if (!pl_message_take_object(pages, &page))
         return false;
     *out = (struct page){ .rows = pl_message_binary(&page, "rows"),
+                          .mark = pl_message_binary(&page, "mark"),
                           .to = pl_message_number(&page, "to", UINT64_MAX - 1),
                           .clock_floor_us = pl_message_number(&page, "clock_floor_us", PL_TIME_US_MAX),
                           .is_caught_up = pl_message_flag(&page, "caught_up") };
@@ -262,6 +267,8 @@ static void pulled(struct pl_region_call *call)
         call->regions->page_bytes += call->memory.len;
         channel->arrivals[channel->arrivals[0].call != NULL] = arrival;
         channel->after = last.to;
+        if (last.mark.len > 0)
+            channel->mark = pl_region_mark_decode(last.mark);
     }
     advance(channel);
 }
@@ -285,6 +292,7 @@ static void pull(struct channel *channel)
     struct pl_regions *regions = source->regions;
     uint64_t now_ms = pl_regions_now_ms(regions);
     struct pl_buf request = { 0 };
+    char mark[PL_REGION_MARK_BYTES];
 
     pl_region_call_begin_request(regions, "PULL", source->watch->table->name, region_of(source), &request);
     pl_message_put_number(&request, "incarnation", source->watch->table->global->own);
@@ -292,9 +300,13 @@ static void pull(struct channel *channel)
     pl_message_put_number(&request, "arc", channel->arc.index);
     pl_message_put_number(&request, "arcs", channel->arc.count);
     pl_message_put_number(&request, "after", channel->after);
+    pl_message_put_binary(&request, "mark", pl_region_mark_encode(channel->mark, mark));
     pl_message_put_number(&request, "bytes", bytes_to_ask(channel));
     pl_message_put_flag(&request, "waits", channel->is_caught_up);
-    if (channel->position > channel->acknowledged && now_ms >= channel->acknowledge_ms) {
+    if (source->watch->has_token)
+        pl_region_identity_put(&request, source->watch->table);
+    if (source->watch->has_token && channel->position > channel->acknowledged &&
+        now_ms >= channel->acknowledge_ms) {
         pl_message_put_number(&request, "acknowledges", channel->position);
         channel->acknowledge_ms = now_ms + regions->options.limits.round_ms;
     }
@@ -341,7 +353,7 @@ static void apply(struct channel *channel)
     run(channel,
         (struct pl_region_request){
             PL_REGION_APPLY, .other = channel->source->id, .arc = channel->arc, .after = channel->position,
-            .rows = page->rows, .to = page->to, .clock_floor_us = page->clock_floor_us,
+            .rows = page->rows, .mark = page->mark, .to = page->to, .clock_floor_us = page->clock_floor_us,
             .is_caught_up = page->is_caught_up, .gc_horizon = channel->arrivals[0].gc_horizon },
         applied);
 }
@@ -557,6 +569,8 @@ static void put_page(struct pl_buf *out, const struct pl_region_result *result)
     pl_message_open(out, NULL, '{');
     pl_message_put_binary(out, "rows", result->rows);
     pl_message_put_number(out, "to", result->to);
+    if (result->mark.len > 0)
+        pl_message_put_binary(out, "mark", result->mark);
     pl_message_put_number(out, "clock_floor_us", result->clock_floor_us);
     pl_message_put_flag(out, "caught_up", result->is_caught_up);
     pl_buf_append_byte(out, '}');
@@ -618,6 +632,7 @@ static bool read_pull(struct pl_flow *flow, struct served *served)
         .arc = { (uint32_t)pl_message_number(request, "arc", UINT16_MAX),
                  (uint32_t)pl_message_number(request, "arcs", UINT16_MAX) },
         .after = pl_message_number(request, "after", UINT64_MAX - 1),
+        .mark = pl_message_binary(request, "mark"),
     };
     served->asked_after = read->after;
     served->acknowledges = pl_message_number(request, "acknowledges", read->after);
@@ -648,6 +663,9 @@ void pl_region_serve_pull(struct pl_flow *flow)
                      PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
         return;
     }
+    /* A copy of that region may be further than the original, which would then miss purged tombstones. */
+    if (!pl_region_identity_is_known(flow))
+        served->acknowledges = 0;
     pl_message_open(pl_flow_begin_reply(flow), "pages", '[');
     read_page(flow);
 }

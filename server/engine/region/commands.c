@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/commands.h"
 
+#include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
 #include "engine/region/serve.h"
 #include "engine/region/settings.h"
@@ -8,7 +9,8 @@
 struct command {
     struct pl_region_view view; /* of the region that asks */
     bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
-    bool is_forced, drops;
+    bool is_forced, drops, always_stores;
+    uint64_t token_at_address; /* of the region that asks; 0: unknown */
 };
 
 static bool has_incarnation(const struct pl_table *table)
@@ -42,6 +44,8 @@ static void answer_view(struct pl_flow *flow)
     pl_region_view_write(flow);
     if (command != NULL)
         pl_region_settings_offer(flow, &command->view);
+    if (command != NULL && command->token_at_address != 0)
+        pl_message_put_number(&flow->out, "your_token", command->token_at_address);
     if (flow->partitions != NULL)
         pl_message_put_number(&flow->out, "items", pl_flow_items(flow));
     pl_flow_reply(flow);
@@ -55,13 +59,55 @@ static void count_and_answer(struct pl_flow *flow)
         answer_view(flow);
 }
 
-/* An earlier change may be in the catalog here, but not yet in all groups. Storing it again waits for them. */
-static void merge_and_answer(struct pl_flow *flow, bool always_stores)
+/* After KNOW all groups act on the list. An earlier change may be in the catalog here, but not yet there: storing it again waits. */
+static void store_and_answer(struct pl_flow *flow, const struct pl_global *global)
 {
-    const struct command *command = take_view(flow);
-    struct pl_global global;
+    if (((const struct command *)flow->state)->always_stores)
+        pl_flow_change(flow, PL_REGION_SET, global, pl_str(""), count_and_answer);
+    else
+        pl_flow_store(flow, global, count_and_answer);
+}
+
+static void merge_and_answer(struct pl_flow *flow)
+{
+    struct command *command = flow->state;
+    struct pl_global global = *flow->table->global;
+    struct pl_region_view view;
     struct pl_reason why;
-    int rc;
+    int rc = pl_region_identity_view(flow, &view, &why);
+
+    if (rc != 0 && !command->always_stores) {
+        count_and_answer(flow);
+        return;
+    }
+    if (rc == 0 && view.global.own == command->view.global.own && view.global.state != PL_GLOBAL_DETACHED)
+        command->token_at_address = view.token;
+    if (rc == 0)
+        rc = pl_region_merge(flow, &global, &view, &why);
+    if (rc == 0)
+        store_and_answer(flow, &global);
+    else
+        pl_flow_refuse(flow, rc, &why);
+}
+
+static bool has_news(const struct pl_global *global, const struct pl_global *theirs)
+{
+    for (uint32_t i = 0; i < theirs->incarnation_count; i++) {
+        const struct pl_incarnation *news = &theirs->incarnations[i], *old = pl_global_find(global, news->id);
+
+        if (old == NULL || news->is_removed > old->is_removed ||
+            (news->id != global->own && news->state > old->state))
+            return true;
+    }
+    return false;
+}
+
+/* The request may come from a copy of that region. So its view is only a reason to ask the address for one: see identity.h. */
+static void serve_view(struct pl_flow *flow, bool always_stores)
+{
+    struct command *command = take_view(flow);
+    const struct pl_global *global;
+    int index;
 
     if (command == NULL)
         return;
@@ -69,24 +115,30 @@ static void merge_and_answer(struct pl_flow *flow, bool always_stores)
         count_and_answer(flow);
         return;
     }
-    global = *flow->table->global;
-    rc = pl_region_merge(flow, &global, &command->view, &why);
-    if (rc != 0)
-        pl_flow_refuse(flow, rc, &why);
-    else if (always_stores)
-        pl_flow_change(flow, PL_REGION_SET, &global, pl_str(""), count_and_answer);
-    else
-        pl_flow_store(flow, &global, count_and_answer);
+    global = flow->table->global;
+    index = pl_regions_index(flow->regions, flow->region);
+    command->always_stores = always_stores;
+    command->token_at_address = 0;
+    if (index >= 0 && (always_stores || flow->regions->links[index].is_up) &&
+        pl_region_is_related(global, &command->view) && global->state != PL_GLOBAL_DETACHED &&
+        !pl_region_is_removed(global, command->view.global.own) &&
+        (has_news(global, &command->view.global) ||
+         (command->view.global.state != PL_GLOBAL_DETACHED && !pl_region_identity_is_known(flow)))) {
+        pl_region_identity_ask(flow);
+        pl_flow_then(flow, merge_and_answer);
+    } else {
+        store_and_answer(flow, global);
+    }
 }
 
 void pl_region_serve_sync(struct pl_flow *flow)
 {
-    merge_and_answer(flow, false);
+    serve_view(flow, false);
 }
 
 void pl_region_serve_know(struct pl_flow *flow)
 {
-    merge_and_answer(flow, true);
+    serve_view(flow, true);
 }
 
 static void refuse_items(struct pl_flow *flow)
@@ -142,6 +194,36 @@ void pl_region_serve_join(struct pl_flow *flow)
         refuse_items(flow);
 }
 
+static void leave_if_confirmed(struct pl_flow *flow)
+{
+    uint64_t token = pl_message_number(&flow->request, "token", UINT64_MAX);
+    struct pl_region_view view;
+    struct pl_reason why;
+    int rc = pl_region_identity_view(flow, &view, &why);
+
+    if (rc != 0)
+        pl_flow_refuse(flow, rc, &why);
+    else if (view.token != token || view.global.state == PL_GLOBAL_DETACHED)
+        pl_flow_fail(
+            flow, PL_EINVALID,
+            "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
+            "run the command at that address",
+            PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
+    else
+        pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
+}
+
+/* Older releases do not name their incarnation. */
+static bool is_from_member(struct pl_flow *flow)
+{
+    uint64_t id = pl_message_number(&flow->request, "incarnation", UINT64_MAX);
+    const struct pl_global *global = flow->table->global;
+    const struct pl_incarnation *asker =
+        id != 0 ? pl_global_find(global, id) : pl_region_find_live(global, flow->region);
+
+    return asker != NULL && !asker->is_removed && pl_bytes_equal(asker->region, flow->region);
+}
+
 /* The request may be repeated after the table has left. A region that was removed by force may not know that yet. */
 void pl_region_serve_leave(struct pl_flow *flow)
 {
@@ -154,11 +236,15 @@ void pl_region_serve_leave(struct pl_flow *flow)
     }
     if (pl_region_refuses_source(flow))
         return;
-    if (pl_region_find_live(global, flow->region) == NULL)
+    if (!is_from_member(flow)) {
         pl_flow_fail(flow, PL_EINVALID, "%.*s in %.*s does not count %.*s among its regions",
                      PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region));
-    else
+    } else if (pl_message_number(&flow->request, "token", UINT64_MAX) == 0) {
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
+    } else {
+        pl_region_identity_ask(flow);
+        pl_flow_then(flow, leave_if_confirmed);
+    }
 }
 
 /* ---- ADD ---------------------------------------------------------------------------------------------- */
@@ -191,6 +277,12 @@ static void invite(struct pl_flow *flow)
 {
     if (!has_incarnation(flow->table)) {
         pl_flow_retry(flow);
+        return;
+    }
+    /* The stream comes first, so that the newcomer has it from its first write on. */
+    if (flow->words[1].len > 0 && flow->table->stream == PL_STREAM_OFF && flow->table->module.len == 0) {
+        pl_flow_change(flow, PL_REGION_SET, flow->table->global,
+                       pl_str("{\"stream\":\"new_and_old_images\"}"), pl_flow_begin);
         return;
     }
     ((struct command *)flow->state)->has_begun = true;
@@ -304,7 +396,9 @@ void pl_region_serve_add(struct pl_flow *flow)
         return;
     index = pl_regions_index(flow->regions, flow->words[0]);
     is_listed = pl_region_find_live(flow->table->global, flow->words[0]) != NULL;
-    if (index == PL_REGION_UNKNOWN)
+    if (flow->words[1].len > 0 && !pl_region_is_word(flow->words[1], "STREAM"))
+        pl_flow_fail(flow, PL_ESYNTAX, "expected REGION ADD table region [STREAM]");
+    else if (index == PL_REGION_UNKNOWN)
         pl_flow_refuse(flow, pl_regions_refuse_name(flow->regions, flow->words[0], &why), &why);
     else if (index == PL_REGION_SELF)
         pl_flow_fail(flow, PL_EINVALID, "%.*s is this region: name another one", PL_SHOWN(flow->words[0]));
@@ -346,9 +440,14 @@ static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *ca
                                 : "h");
 }
 
+/* A node that has started meanwhile has replaced the token. */
 static void told_to_leave(struct pl_flow *flow)
 {
-    if (flow->calls->rc == PL_EREGION && flow->calls->region >= 0)
+    const struct pl_region_watch *watch = pl_regions_watch_of(flow->regions, flow->table);
+
+    if (flow->calls->rc == PL_EINVALID && watch != NULL && watch->table->version > flow->table->version)
+        pl_flow_retry(flow);
+    else if (flow->calls->rc == PL_EREGION && flow->calls->region >= 0)
         refuse_missing(flow, flow->calls);
     else
         store_reply(flow, answer_removal);
@@ -371,8 +470,14 @@ static void remove_by_force(struct pl_flow *flow)
 
 static void tell_to_leave(struct pl_flow *flow, struct command *command, const struct pl_incarnation *other)
 {
+    if (flow->regions->options.name_count > 0 && !pl_region_identity_is_ready(flow->regions, flow->table)) {
+        pl_flow_retry(flow);
+        return;
+    }
     command->has_begun = true;
     pl_flow_begin_request(flow, "LEAVE", other->region);
+    pl_message_put_number(&flow->out, "incarnation", flow->table->global->own);
+    pl_region_identity_put(&flow->out, flow->table);
     pl_message_put_number(&flow->out, "source", other->id);
     pl_message_put_flag(&flow->out, "drop", command->drops);
     pl_flow_send(flow, other->region);

@@ -29,7 +29,7 @@ struct pl_region_link {
     char problem[PL_REGION_PROBLEM_MAX]; /* why it is down */
 };
 
-/** Work that a flow does again and again while this node leads the meta group. */
+/** Work that a flow does again and again. */
 struct pl_region_duty {
     bool is_running;
     uint64_t due_ms;
@@ -40,9 +40,16 @@ struct pl_region_duty {
 struct pl_region_peer {
     struct pl_region_duty sync;
     bool modules_differ;
+    bool has_settings;  /* its last reply had no change of a setting that this region lacks */
     bool knows_removal; /* of this region's incarnation */
     bool is_gone;       /* it has no live incarnation of this table */
     uint32_t percent;   /* of its first copy */
+
+    /* See identity.h. All nodes keep these. */
+    struct pl_region_duty ask_token;
+    uint64_t token; /* that was last seen at the region's address */
+    bool wants_token;
+    uint32_t displaced_replies; /* in a row, which had another token at this region's address */
 };
 
 /** A table that is global or has `regions`, in one incarnation. */
@@ -53,7 +60,8 @@ struct pl_region_watch {
     uint64_t since_ms;
     uint32_t percent;                     /* of the first copy here */
     char obstacle[PL_REGION_PROBLEM_MAX]; /* the last that was logged; see pl_region_find_obstacle() */
-    struct pl_region_duty advance;
+    struct pl_region_duty advance, renew_token;
+    bool has_token;                    /* this node has renewed it */
     struct pl_channel_source *sources; /* see channel.h */
     struct pl_region_peer peers[];     /* as `options.names` */
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/lifecycle.h"
 
+#include "engine/region/identity.h"
 #include "engine/region/settings.h"
 #include "engine/region/wait.h"
 
@@ -235,8 +236,9 @@ int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnatio
         return 0;
     if (pl_region_check_peer(flow, other->region, view, why) != 0)
         return PL_EREGION;
-    return pl_reason_set(why, PL_EREGION, "%.*s in %.*s does not know this region yet", PL_SHOWN(flow->name),
-                         PL_SHOWN(other->region));
+    return pl_reason_set(why, PL_EREGION,
+                         "%.*s in %.*s does not know this region yet, or finds another server at its address",
+                         PL_SHOWN(flow->name), PL_SHOWN(other->region));
 }
 
 /* Two newcomers learn of each other from the regions that they both ask, and then ask each other too. */
@@ -288,6 +290,17 @@ static bool has_copy_of(const struct pl_flow *flow, const struct pl_incarnation 
     return complete == pl_regions_arc_count(flow->regions, other);
 }
 
+/* Programs wait until a replica is active, and then use its stream and indexes. */
+static bool has_definition(const struct pl_flow *flow, const struct pl_incarnation *source)
+{
+    int index = pl_regions_index(flow->regions, source->region);
+
+    for (uint32_t i = 0; i < flow->table->index_count; i++)
+        if (flow->table->indexes[i].state != PL_INDEX_ACTIVE)
+            return false;
+    return index < 0 || source->is_removed || flow->watch->peers[index].has_settings;
+}
+
 static void check_copy(struct pl_flow *flow)
 {
     struct pl_global global = *flow->table->global;
@@ -295,11 +308,12 @@ static void check_copy(struct pl_flow *flow)
 
     for (uint32_t i = 0; i < global.incarnation_count; i++) {
         const struct pl_incarnation *other = &global.incarnations[i];
+        bool has_copy = other->id != global.own && has_copy_of(flow, other);
 
-        if (other->id != global.own && has_copy_of(flow, other))
+        if (has_copy && has_definition(flow, other))
             global.state = PL_GLOBAL_ACTIVE;
-        has_source =
-            has_source || (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);
+        has_source = has_source || has_copy ||
+                     (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);
     }
     if (global.state == PL_GLOBAL_ACTIVE || has_source)
         pl_flow_store(flow, &global, pl_flow_end);
@@ -416,19 +430,23 @@ static void log_detached(struct pl_flow *flow)
     pl_flow_end(flow);
 }
 
+static void store_detached(struct pl_flow *flow, pl_flow_step *step)
+{
+    struct pl_global global = *flow->table->global;
+
+    global.state = PL_GLOBAL_DETACHED;
+    global.is_dropped = false;
+    pl_flow_store(flow, &global, step);
+}
+
 static void begin_detaching(struct pl_flow *flow)
 {
     const struct pl_global *current = flow->table != NULL ? flow->table->global : NULL;
-    struct pl_global global;
 
-    if (current == NULL || current->own != *(uint64_t *)flow->state || current->state == PL_GLOBAL_DETACHED) {
+    if (current == NULL || current->own != *(uint64_t *)flow->state || current->state == PL_GLOBAL_DETACHED)
         pl_flow_end(flow);
-        return;
-    }
-    global = *current;
-    global.state = PL_GLOBAL_DETACHED;
-    global.is_dropped = false;
-    pl_flow_store(flow, &global, log_detached);
+    else
+        store_detached(flow, log_detached);
 }
 
 /* If this fails, the next pull shows the same again. */
@@ -446,7 +464,7 @@ void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, 
 
 /* ---- the own state ------------------------------------------------------------------------------------ */
 
-static bool is_outdated(struct pl_flow *flow)
+bool pl_region_duty_is_outdated(struct pl_flow *flow)
 {
     if (flow->table != NULL && pl_regions_watch_of(flow->regions, flow->table) == flow->watch)
         return false;
@@ -469,7 +487,7 @@ static void advance(struct pl_flow *flow)
 {
     struct pl_global global;
 
-    if (is_outdated(flow))
+    if (pl_region_duty_is_outdated(flow))
         return;
     global = flow->table->global != NULL ? *flow->table->global : (struct pl_global){ PL_GLOBAL_JOINING };
     if (global.state == PL_GLOBAL_DETACHED) {
@@ -482,7 +500,7 @@ static void advance(struct pl_flow *flow)
     global.pauses_expiry = do_clocks_differ(flow->regions, &global);
     if (global.own == 0)
         begin_undecided(flow);
-    else if (pl_region_settings_stamp(flow, &global) != 0)
+    else if (pl_region_settings_stamp(flow, &global) != 0 || pl_region_identity_complete(flow, &global) != 0)
         pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else if (global.state == PL_GLOBAL_ACTIVE || !pl_region_is_same(flow->table->global, &global))
         pl_flow_store(flow, &global, pl_flow_end);
@@ -542,16 +560,29 @@ static void log_replaced(struct pl_flow *flow)
     pl_flow_end(flow);
 }
 
+static void log_displaced(struct pl_flow *flow)
+{
+    pl_log(
+        flow->regions->options.logger, PL_LOG_ERROR, "a global table is detached",
+        "%.*s: %.*s finds another copy of this data directory at this region's address, and gets no writes "
+        "from here",
+        PL_SHOWN(flow->name), PL_SHOWN(flow->region));
+    pl_flow_end(flow);
+}
+
 /* The list is stored first and alone, so that settings which cannot be used here do not hold it back. */
 static void synchronized(struct pl_flow *flow)
 {
     struct pl_global global = *flow->table->global;
-    bool was_changed_here = global.settings_at.incarnation == global.own;
-    struct pl_bytes patch = pl_str("");
+    struct pl_region_settings_change change = { .patch = pl_str("") };
     struct pl_region_view view;
     struct pl_reason why;
-    int rc = pl_region_view_of(flow, flow->region, &view, &why);
+    int rc = pl_region_identity_view(flow, &view, &why);
 
+    if (rc == 0 && global.state != PL_GLOBAL_DETACHED && pl_region_identity_is_displaced(flow, &view)) {
+        store_detached(flow, log_displaced);
+        return;
+    }
     if (rc == 0) {
         note_peer(flow, &view);
         rc = pl_region_merge(flow, &global, &view, &why);
@@ -559,12 +590,14 @@ static void synchronized(struct pl_flow *flow)
     if (rc == 0 && global.state != PL_GLOBAL_DETACHED && pl_region_is_same(flow->table->global, &global)) {
         rc = check_member(flow, &view, &why);
         if (rc == 0 && !pl_region_is_removed(&global, view.global.own))
-            rc = pl_region_settings_take(flow, &view, &global, &patch, &why);
+            rc = pl_region_settings_take(flow, &view, &global, &change, &why);
+        pl_container_of(flow->duty, struct pl_region_peer, sync)->has_settings = change.is_complete;
     }
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
-    else if (patch.len > 0)
-        pl_flow_change(flow, PL_REGION_SET, &global, patch, was_changed_here ? log_replaced : pl_flow_end);
+    else if (change.patch.len > 0)
+        pl_flow_change(flow, PL_REGION_SET, &global, change.patch,
+                       change.replaces_own ? log_replaced : pl_flow_end);
     else
         pl_flow_store(flow, &global, pl_flow_end);
 }
@@ -579,7 +612,7 @@ static void synchronize(struct pl_flow *flow)
 {
     const struct pl_incarnation *other;
 
-    if (is_outdated(flow))
+    if (pl_region_duty_is_outdated(flow))
         return;
     other = pl_region_find_live(flow->table->global, flow->region);
     if (other != NULL &&
@@ -603,8 +636,8 @@ static bool must_synchronize(const struct pl_region_watch *watch, const struct p
            !peer->knows_removal && !peer->is_gone;
 }
 
-static void begin_duty(struct pl_regions *regions, struct pl_region_watch *watch, struct pl_region_duty *duty,
-                       struct pl_bytes region)
+void pl_region_duty_begin(struct pl_regions *regions, struct pl_region_watch *watch,
+                          struct pl_region_duty *duty, struct pl_bytes region, pl_flow_step *begin)
 {
     const struct pl_global *global = watch->table->global;
     bool is_own = region.len == 0;
@@ -614,7 +647,7 @@ static void begin_duty(struct pl_regions *regions, struct pl_region_watch *watch
 
     if (duty->is_running || pl_regions_now_ms(regions) < duty->due_ms)
         return;
-    flow = pl_flow_new(regions, watch->table->name, is_own ? advance : synchronize);
+    flow = pl_flow_new(regions, watch->table->name, begin);
     if (flow == NULL)
         return;
     duty->due_ms = pl_regions_after(regions, is_busy ? BUSY_PERIOD : PERIOD);
@@ -628,10 +661,11 @@ static void begin_duty(struct pl_regions *regions, struct pl_region_watch *watch
 
 void pl_region_lifecycle_tick(struct pl_regions *regions, struct pl_region_watch *watch)
 {
-    begin_duty(regions, watch, &watch->advance, pl_str(""));
+    pl_region_duty_begin(regions, watch, &watch->advance, pl_str(""), advance);
     for (uint32_t i = 0; i < regions->options.name_count; i++)
         if (must_synchronize(watch, &watch->peers[i], regions->options.names[i]))
-            begin_duty(regions, watch, &watch->peers[i].sync, regions->options.names[i]);
+            pl_region_duty_begin(regions, watch, &watch->peers[i].sync, regions->options.names[i],
+                                 synchronize);
         else
             watch->peers[i].sync.problem[0] = '\0';
 }

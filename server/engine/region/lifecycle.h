@@ -19,6 +19,13 @@
 /** Begin the duties of the watch that are due. */
 void pl_region_lifecycle_tick(struct pl_regions *regions, struct pl_region_watch *watch);
 
+/** Begin a flow for the duty, unless one is running or it is not due. `region` may be empty. */
+void pl_region_duty_begin(struct pl_regions *regions, struct pl_region_watch *watch,
+                          struct pl_region_duty *duty, struct pl_bytes region, pl_flow_step *begin);
+
+/** True: the duty's flow has ended, because its table is gone or has another incarnation. */
+bool pl_region_duty_is_outdated(struct pl_flow *flow);
+
 /** 0 if the keys, the names of the regions and their number let this region join the table that `view` has. */
 int pl_region_check_joining(const struct pl_flow *flow, const struct pl_region_view *view,
                             struct pl_reason *why);

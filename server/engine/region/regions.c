@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/region/channel.h"
+#include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
 
 #include <stdlib.h>
@@ -285,6 +286,9 @@ bool pl_regions_tick(struct pl_regions *regions)
         for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
             if (watch->table != NULL)
                 pl_region_lifecycle_tick(regions, watch);
+    for (struct pl_region_watch *watch = regions->watches; watch != NULL; watch = watch->next)
+        if (watch->table != NULL)
+            pl_region_identity_tick(regions, watch);
     pl_region_channels_tick(regions);
     return options->name_count > 0 || regions->watches != NULL || regions->flows != NULL;
 }

@@ -14,7 +14,7 @@
  *
  * A request is the text after the verb. Its reply is one JSON object, or an error. These are for operators:
  *
- *     ADD table region                     {}  The region has begun to join
+ *     ADD table region [STREAM]            {}  The region has begun to join. STREAM first switches a missing stream on
  *     REMOVE table region [FORCE] [DROP]   {"state":"leaving"} or {"state":"removed"}. It may be this region
  *     REJOIN table DISCARD                 {}  The detached or split table is empty now, and joins
  *     KEEP table [FORCE]                   {}  The detached or undecided table is local now, or founds a global table if it has `regions`

@@ -35,7 +35,7 @@ static const struct word {
     { "POSITIONS", pl_region_serve_positions, 1, 1 },
     { "FLUSH", pl_region_serve_wait, 1, 1 },
     { "DIGESTS", pl_region_serve_digests, 1, 1 },
-    { "ADD", pl_region_serve_add, 2, 2, "table region" },
+    { "ADD", pl_region_serve_add, 2, 3, "table region [STREAM]" },
     { "REMOVE", pl_region_serve_remove, 2, 4, "table region [FORCE] [DROP]" },
     { "REJOIN", pl_region_serve_rejoin, 1, 2, "table DISCARD" },
     { "KEEP", pl_region_serve_keep, 1, 2, "table [FORCE]" },

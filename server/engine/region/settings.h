@@ -5,22 +5,31 @@
 #include "engine/region/view.h"
 
 /**
- * The part of a definition that regions share: TTL, stream, throughput, global indexes without functions, and "dynamodb"
- * except for its tags. It is one value with one timestamp, `settings_at`, and the last change wins. A module's table gives its
- * settings to tables without a module, but takes none.
+ * The part of a definition that regions share: TTL, stream, throughput, indexes without functions, and "dynamodb" except for
+ * its tags. Each of these is one *setting*, as is each index, each member of "dynamodb" and each replica's overrides. For each
+ * setting the last change wins. A module's table gives its settings to tables without a module, but takes none.
  *
- * `global.notes` has the hash of the settings that `settings_at` belongs to. So another hash shows that they were changed here.
+ * A setting's *stamp* in the table's notes has the time of its last change, and a hash of its value. So another hash shows that
+ * it was changed here. Two regions with the same `settings_at` have the same stamps, and exchange nothing.
+ *
+ * Older releases have no stamps. All their settings count as changed at `settings_at`, and they do not share local indexes.
  */
 
-/** Give `global` a new timestamp if the table's settings were changed here. PL_ENOMEM. */
+/** Give the settings that were changed here new stamps in `global`. PL_ENOMEM. */
 int pl_region_settings_stamp(struct pl_flow *flow, struct pl_global *global);
 
-/** Append the member "settings", if they are newer than those of `view`. */
+/** Append the members "settings" and "stamps", unless the region of `view` has the same. */
 void pl_region_settings_offer(struct pl_flow *flow, const struct pl_region_view *view);
 
-/** If the view has newer settings, `patch` leads to them and `global` gets their timestamp. Otherwise `patch` is empty. */
+struct pl_region_settings_change {
+    struct pl_bytes patch; /* of the definition; empty: it stays */
+    bool replaces_own;     /* a setting that was last changed here */
+    bool is_complete;      /* the table already has all that it will take from this view */
+};
+
+/** Merge the settings of `view` into `global` and `*change`, which the caller stores together. */
 int pl_region_settings_take(struct pl_flow *flow, const struct pl_region_view *view, struct pl_global *global,
-                            struct pl_bytes *patch, struct pl_reason *why);
+                            struct pl_region_settings_change *change, struct pl_reason *why);
 
 /** Append the member "definition", from which another region can create the table. */
 void pl_region_put_definition(struct pl_buf *out, const struct pl_table *table);

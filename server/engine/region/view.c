@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/region/view.h"
 
+#include "engine/region/notes.h"
 #include "engine/region/settings.h"
 
 enum { PARTITIONS_MAX = 4096 };
@@ -145,7 +146,7 @@ int pl_region_remove(struct pl_flow *flow, struct pl_global *global, uint64_t id
     return merge_list(flow, global, &entry, 1, why);
 }
 
-/* A detached table may be a restored copy whose original still runs. All that it can say is that it has left. */
+/* A detached table may be an old copy. All that it can say is that it has left. */
 int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct pl_region_view *view,
                     struct pl_reason *why)
 {
@@ -199,6 +200,7 @@ static void write_global(struct pl_buf *out, const struct pl_global *global)
     pl_message_put_text(out, "state", pl_str(pl_global_state_name(global->state)));
     pl_message_put_number(out, "incarnation", global->own);
     pl_message_put_number(out, "founder", global->founder);
+    pl_message_put_number(out, "token", pl_region_notes_of(global).token);
     pl_message_put_number(out, "settings_us", global->settings_at.time_us);
     pl_message_put_number(out, "settings_by", global->settings_at.incarnation);
     pl_message_open(out, "incarnations", '[');
@@ -301,6 +303,9 @@ int pl_region_view_read(struct pl_flow *flow, struct pl_region_message *message,
         .definition_hash = pl_message_number(message, "module", UINT64_MAX),
         .code_hash = pl_message_number(message, "code", UINT64_MAX),
         .settings = pl_message_text(message, "settings"),
+        .stamps = pl_message_binary(message, "stamps"),
+        .token = pl_message_number(message, "token", UINT64_MAX),
+        .your_token = pl_message_number(message, "your_token", UINT64_MAX),
         .items = pl_message_number(message, "items", UINT64_MAX),
         .global.own = pl_message_number(message, "incarnation", UINT64_MAX),
     };

@@ -5,12 +5,22 @@
 
 /*
  *     POSITIONS table {"incarnation":..,"source":..}
- *     {"active":true,"complete":[..]}        for each arc, `complete` of the channel from the region that asks
+ *     {"active":true,"complete":[..],"runs":[..]}
+ *
+ * For each arc of the channels from the region that asks, these are `complete`, and the run that it refers to (0: unknown).
  */
 
 enum { SECONDS_MAX = 15 };
 
 /* ---- the region that is asked ------------------------------------------------------------------------- */
+
+static void put_numbers(struct pl_buf *out, const char *name, const uint64_t *numbers, uint32_t count)
+{
+    pl_message_open(out, name, '[');
+    for (uint32_t i = 0; i < count; i++)
+        pl_message_put_number(out, NULL, numbers[i]);
+    pl_buf_append_byte(out, ']');
+}
 
 /* A region that leaves relies on "active", so that must be as new as the positions. */
 static void answer_positions(struct pl_flow *flow)
@@ -19,7 +29,7 @@ static void answer_positions(struct pl_flow *flow)
     const struct pl_incarnation *other =
         pl_global_find(global, pl_message_number(&flow->request, "incarnation", UINT64_MAX));
     uint32_t count = other != NULL && !other->is_removed ? pl_regions_arc_count(flow->regions, other) : 0;
-    uint64_t *complete = pl_arena_zalloc(&flow->arena, count + 1, sizeof *complete);
+    uint64_t *complete = pl_arena_zalloc(&flow->arena, 2 * (size_t)count + 1, sizeof *complete);
     struct pl_buf *out = pl_flow_begin_reply(flow);
 
     for (uint32_t p = 0; p < flow->regions->options.partition_count && complete != NULL && count > 0; p++) {
@@ -29,16 +39,22 @@ static void answer_positions(struct pl_flow *flow)
             pl_flow_retry(flow);
             return;
         }
-        for (struct pl_region_channel channel; pl_region_channel_take(&in, &channel);)
-            if (channel.other == other->id && channel.arc_index < count)
-                complete[channel.arc_index] = channel.complete;
+        for (struct pl_region_channel channel; pl_region_channel_take(&in, &channel);) {
+            struct pl_region_channel_mark seen =
+                pl_region_marks_find(flow->partitions[p]->result.marks, channel.other, channel.arc_index);
+
+            if (channel.other != other->id || channel.arc_index >= count)
+                continue;
+            complete[channel.arc_index] = channel.complete;
+            complete[count + channel.arc_index] = seen.position >= channel.position ? seen.mark.run : 0;
+        }
     }
     out->failed |= complete == NULL;
     pl_message_put_flag(out, "active", global->state == PL_GLOBAL_ACTIVE);
-    pl_message_open(out, "complete", '[');
-    for (uint32_t i = 0; i < count && complete != NULL; i++)
-        pl_message_put_number(out, NULL, complete[i]);
-    pl_buf_append_byte(out, ']');
+    if (complete != NULL) {
+        put_numbers(out, "complete", complete, count);
+        put_numbers(out, "runs", complete + count, count);
+    }
     pl_flow_reply(flow);
 }
 
@@ -77,6 +93,7 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
 {
     struct pl_region_call *call = pl_flow_call_to(flow, other->region);
     struct pl_bytes list = pl_message_list(&call->reply, "complete");
+    struct pl_bytes runs = pl_message_list(&call->reply, "runs");
     struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
 
     *is_active = pl_message_flag(&call->reply, "active");
@@ -84,9 +101,17 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
         pl_flow_explain(call, other->region, why);
     for (uint64_t complete; pl_message_take_number(&list, &complete) && arc.index < arc.count; arc.index++) {
         uint16_t partition = pl_arc_partition(arc, flow->regions->options.partition_count);
+        const struct pl_region_result *own = &flow->partitions[partition]->result;
+        uint64_t run, own_run = pl_region_marks_find(own->marks, 0, 0).mark.run;
 
-        if (complete <= flow->partitions[partition]->result.last_sequence)
+        if (complete <= own->last_sequence)
             return false;
+        /* After an election the caller only has to look at its partitions again. An old copy is about to be detached. */
+        if (pl_message_take_number(&runs, &run) && run != 0 && own_run != 0 && run != own_run) {
+            pl_reason_set(why, 0, "%.*s has its position from another leader, or another copy of this region",
+                          PL_SHOWN(other->region));
+            return false;
+        }
     }
     return arc.index == arc.count && !is_ambiguous(flow->table->global, other);
 }
@@ -129,7 +154,7 @@ static void put_region(struct pl_buf *out, struct pl_bytes region, bool is_done,
     pl_buf_append_byte(out, '}');
 }
 
-/* A region that was removed is not expected back, and another region's VERIFY concerns only those that have joined. */
+/* A removed region may still take writes, so it counts while it is named. Another region's VERIFY concerns only the members. */
 static bool put_absent(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
@@ -142,10 +167,14 @@ static bool put_absent(struct pl_flow *flow)
 
         for (uint32_t k = 0; k < global->incarnation_count; k++)
             is_listed = is_listed || pl_bytes_equal(global->incarnations[k].region, region);
-        if (is_listed)
+        if (pl_region_find_live(global, region) != NULL)
             continue;
         if (pl_regions_index(flow->regions, region) == PL_REGION_UNKNOWN)
             pl_regions_refuse_name(flow->regions, region, &why);
+        else if (is_listed)
+            pl_reason_set(&why, 0,
+                          "%.*s was removed, and gets no writes: rejoin there, or delete it from regions",
+                          PL_SHOWN(region));
         else
             pl_reason_set(&why, 0, "%.*s has not joined yet", PL_SHOWN(region));
         put_region(&flow->out, region, false, why.text);

@@ -91,6 +91,8 @@ static int apply(struct page *page)
 {
     const struct pl_region_request *request = &page->plan->request;
     struct pl_buf *change = &page->shard->evaluator.change;
+    struct pl_region_channel_mark seen = { request->other, request->arc.index, request->to,
+                                           pl_region_mark_decode(request->mark) };
     uint64_t complete = page->channel.complete;
     int rc;
 
@@ -112,8 +114,11 @@ static int apply(struct page *page)
     page->channel.position = request->to;
     if (request->is_caught_up)
         page->channel.complete = request->to + 1;
-    if (request->to != request->after || page->channel.complete != complete)
+    if (request->to != request->after || page->channel.complete != complete) {
         pl_region_channel_set(change, page->table, request->partition, &page->channel);
+        if (seen.mark.run != 0)
+            pl_region_channel_mark_set(change, page->table, request->partition, &seen);
+    }
     return append(page, PL_JOURNAL_SHRINK);
 }
 

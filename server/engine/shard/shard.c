@@ -158,6 +158,7 @@ static int open_evaluator(struct pl_shard *shard)
     shard->evaluator.collection_bytes_max = shard->options.settings.item_collection_bytes;
     shard->evaluator.view.inflight = shard->inflight;
     shard->evaluator.sequences = &shard->sequences;
+    shard->evaluator.run = pl_key_hash(pl_bytes(&shard->seed, sizeof shard->seed)) | 1;
     return pl_snapshot_open(shard->state, &shard->evaluator.view.snapshot);
 }
 

@@ -319,10 +319,11 @@ static const struct pl_dynamo_node *find_command(const struct pl_dynamo_request 
 static int begin_command(struct pl_dynamo_request *request, const struct pl_table *table,
                          const struct pl_dynamo_node *action)
 {
-    char line[sizeof "REGION REMOVE   DROP" + PL_TABLE_NAME_MAX + PL_REGION_NAME_MAX];
+    char line[sizeof "REGION REMOVE   STREAM" + PL_TABLE_NAME_MAX + PL_REGION_NAME_MAX];
 
     snprintf(line, sizeof line, "REGION %s %.*s %.*s%s", action->shape == &create_action ? "ADD" : "REMOVE",
-             NAME(table->name), NAME(region_of(action)), action->shape == &create_action ? "" : " DROP");
+             NAME(table->name), NAME(region_of(action)),
+             action->shape == &create_action ? " STREAM" : " DROP");
     pl_dynamo_operation(request, PL_OP_REGION_ALTER);
     request->command = pl_arena_copy(&request->arena, pl_str(line));
     return request->command.data == NULL ? PL_ENOMEM : PL_DYNAMO_GO_ON;
@@ -330,7 +331,6 @@ static int begin_command(struct pl_dynamo_request *request, const struct pl_tabl
 
 static int begin_patch(struct pl_dynamo_request *request, const struct pl_table *table)
 {
-    const struct pl_dynamo_node *command = find_command(request);
     cJSON *metadata = pl_dynamo_metadata_read(table);
     struct pl_buf *out = &request->bytes;
     struct pl_bytes name;
@@ -338,8 +338,6 @@ static int begin_patch(struct pl_dynamo_request *request, const struct pl_table 
     if (metadata == NULL)
         return PL_ENOMEM;
     pl_buf_append_byte(out, '{');
-    if (command != NULL && command->shape == &create_action && table->stream == PL_STREAM_OFF)
-        pl_buf_append_bytes(out, pl_str("\"stream\":\"new_and_old_images\""));
     write_replicas(request, metadata, out);
     pl_buf_append_byte(out, '}');
     cJSON_Delete(metadata);

@@ -7,7 +7,7 @@
 /**
  * The ReplicaUpdates of UpdateTable. Each step is left out if it has nothing to do:
  *
- *     REGION ADD or REMOVE ─▸ ALTER for the stream and the overrides (metadata.h) ─▸ DESCRIBE
+ *     REGION ADD or REMOVE ─▸ ALTER for the overrides (metadata.h) ─▸ DESCRIBE
  *
  * The command comes first, so a replica that is refused leaves the table unchanged.
  */

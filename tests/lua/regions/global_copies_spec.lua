@@ -1,0 +1,96 @@
+--- Copies of a region's data directory: one that is put back, and one that runs beside its original.
+local cluster = require "cluster"
+local regions = require "regions"
+local server = require "server"
+
+local ask, says, wait_for = regions.ask, cluster.says, regions.wait_for
+
+describe("a copy of a region", function()
+  local folder, nodes, spare
+
+  ---@param name string
+  ---@param request string
+  ---@param ... any
+  ---@return string
+  local function must(name, request, ...)
+    local line = ask(name, request, ...)
+    assert(line and not line:find "^ERR", request .. ": " .. tostring(line))
+    return line
+  end
+
+  ---@param format string with the folder in place of each @
+  local function run(format) assert.are.equal(0, select(2, server.execute((format:gsub("@", folder))))) end
+
+  local function start_spare()
+    spare = assert(server.start(folder .. "/spare.log", "--data", folder .. "/copy", "--region", "us",
+      "--regions", regions.flag "us"))
+  end
+
+  local function check_original()
+    must("us", 'PUT Things {"K":"later"}')
+    wait_for("eu", 'GET Things {"K":"later"}', '{"K":"later"}')
+    must("eu", 'PUT Things {"K":"back"}')
+    wait_for("us", 'GET Things {"K":"back"}', '{"K":"back"}')
+  end
+
+  before_each(function()
+    folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "2" } }
+    regions.start()
+    must("us", 'CREATE Things {"partition_key":"K:S"}')
+    must("us", 'PUT Things {"K":"first"}')
+    wait_for("us", "REGION ADD Things eu", "OK")
+    wait_for("eu", 'GET Things {"K":"first"}', '{"K":"first"}')
+  end)
+
+  after_each(function()
+    if spare then assert.are.equal(0, spare:stop()) end
+    spare = nil
+    regions.close()
+  end)
+
+  it("is detached although it has written past the original's position, and restarted", function()
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    assert(regions.start_node "us")
+    must("us", 'PUT Things {"K":"lost"}')
+    wait_for("eu", 'GET Things {"K":"lost"}', '{"K":"lost"}')
+    cluster.stop "us"
+    regions.set_links("cut", "us")
+    run "rm -r @/us && mv @/copy @/us"
+    assert(regions.start_node "us")
+    for i = 1, 5 do must("us", 'PUT Things {"K":"%d"}', i) end
+    cluster.stop "us"
+    assert(regions.start_node "us")
+    regions.set_links("up", "us")
+    assert.are.equal(1, select(2, regions.command("us", "wait", "Things", "--timeout", "60")))
+    wait_for("us", "DESCRIBE Things", '"state":"detached"')
+    says(must("us", "COUNT Things"), '"count":6')
+  end)
+
+  it("cannot make another region leave, and is detached while its original goes on", function()
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    assert(regions.start_node "us")
+    start_spare()
+    spare:shell("-c", 'PUT Things {"K":"stray"}')
+    says(spare:shell("-c", "REGION REMOVE Things eu DROP"), "ERR")
+    cluster.wait_until("the copy is detached", function()
+      local log = spare:read_log()
+      return log:find "another copy of this data directory", log
+    end)
+    check_original()
+  end)
+
+  it("neither removes nor replaces its original after a restore", function()
+    run(server.program .. " backup @/backup --connect " .. nodes.us.address)
+    run(server.program .. " restore @/backup @/copy")
+    start_spare()
+    says(spare:shell("-c", "REGION REMOVE Things us"), "removed")
+    cluster.wait_until("the copy tries to join", function()
+      spare:shell("-c", "REGION REJOIN Things DISCARD")
+      local said = spare:shell("-c", "REGION LIST Things")
+      return said:find "finds another server at its address", said
+    end)
+    check_original()
+  end)
+end)
