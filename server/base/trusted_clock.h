@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_BASE_TRUSTED_CLOCK_H
+#define PL_BASE_TRUSTED_CLOCK_H
+
+#include "base/clock.h"
+#include "base/logger.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+/**
+ * The time by which a node does what cannot be undone. It follows a source, which is the machine's wall clock or a cluster's
+ * agreed time, and checks it against the boot clock:
+ *
+ *     trusted ── a step of more than 10 s ──▸ in doubt ── the step is undone ──────────────────────▸ trusted
+ *                                                      ├─ nodes, regions or an operator confirm it ─┤
+ *                                                      └─ it holds for `settle_ms`, undisputed ─────┘
+ *
+ * During a step the boot clock carries the earlier time on, so nothing is stored with the time that is in doubt. It is passive:
+ * each call looks at the source. Any thread may call. A NULL `trust` is a clock that is always believed.
+ */
+enum {
+    PL_CLOCK_STEP_MS = 10000,       /* times that differ by no more than this agree */
+    PL_CLOCK_SETTLE_MS = 5 * 60000, /* the default */
+};
+
+enum pl_clock_witness { PL_WITNESS_NODES, PL_WITNESS_REGIONS, PL_WITNESSES };
+
+enum pl_comparison {
+    PL_COMPARISON_NEEDLESS,   /* there are no such witnesses, or an operator has overruled them */
+    PL_COMPARISON_AWAITED,    /* since the start or a step */
+    PL_COMPARISON_UNANSWERED, /* none has been heard, and the node must go on without them */
+    PL_COMPARISON_AGREES,
+    PL_COMPARISON_DIFFERS, /* neither AWAITED nor UNANSWERED replaces this */
+};
+
+/** Work that waits for more than the end of all doubt. */
+enum pl_guarded_work {
+    PL_GUARDED_RECOVERY, /* ending histories and system backups: until the clock has held since the start */
+    PL_GUARDED_GLOBAL_EXPIRY, /* until the regions agree, or the clock has held without a comparison */
+    PL_GUARDED_WORKS,
+};
+
+/** What a restart must not forget. Zeroes: nothing. */
+struct pl_clock_suspicion {
+    bool differs[PL_WITNESSES];
+    int64_t stepped_to_ms; /* the source after a step forward that is in doubt; 0: there is none */
+};
+
+struct pl_trusted_clock_options {
+    struct pl_clock source;
+    uint64_t settle_ms; /* 0: steps and starts are believed at once, and only comparisons cause doubt */
+    bool has_witness[PL_WITNESSES];
+    const struct pl_logger *logger;
+};
+
+/** The fields are private. Offsets are wall times minus the boot clock. */
+struct pl_trusted_clock {
+    struct pl_trusted_clock_options options;
+    _Atomic int64_t trusted_offset_ms;
+    atomic_bool is_in_doubt;
+    atomic_uint confirmations;
+
+    pthread_mutex_t lock;       /* of the rest, and of changes to the above */
+    int64_t boot_ms, offset_ms; /* of the source, when it was last looked at */
+    int64_t steady_since_ms;    /* by the boot clock: the start or the last step */
+    int64_t stepped_to_ms;      /* as in struct pl_clock_suspicion */
+    bool inherits_step;         /* that step was before the start */
+    bool has_settled;           /* since the start */
+    bool is_confirmed;          /* by regions or an operator, since the start and the last step */
+    bool was_logged;            /* the current doubt */
+    bool is_waiting[PL_GUARDED_WORKS];
+    enum pl_comparison comparisons[PL_WITNESSES];
+};
+
+/** `trust` must not move afterwards. */
+void pl_trusted_clock_init(struct pl_trusted_clock *trust, const struct pl_trusted_clock_options *options);
+void pl_trusted_clock_deinit(struct pl_trusted_clock *trust);
+
+/** The clock for everything that the node stores. It is good as long as `trust`. */
+struct pl_clock pl_trusted_clock_view(struct pl_trusted_clock *trust);
+
+/** The clock to compare with those of others. */
+struct pl_clock pl_trusted_clock_source(const struct pl_trusted_clock *trust);
+
+/** How far the source is ahead of the view; negative if it is behind. 0 unless a step is in doubt. */
+int64_t pl_trusted_clock_step_ms(struct pl_trusted_clock *trust);
+
+/** True while nothing may be deleted because of its age. Cheap, unless it is true. */
+bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
+
+/** Ask this only when the work is due: a refusal is logged, and appears in pl_trusted_clock_explain(). */
+bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_work work);
+
+/**
+ * The result of a comparison. `agreed_ms` is the present time that other machines vouch for, or 0. It confirms the source only if
+ * that still agrees with it.
+ */
+void pl_trusted_clock_compare(struct pl_trusted_clock *trust, enum pl_clock_witness witness,
+                              enum pl_comparison result, int64_t agreed_ms);
+
+/** An operator says that the source is right. Witnesses that still differ renew the doubt with their next comparison. */
+void pl_trusted_clock_confirm(struct pl_trusted_clock *trust);
+
+/** Counts those calls. When it changes, forget the readings of witnesses that cannot be reached. */
+unsigned pl_trusted_clock_confirmations(struct pl_trusted_clock *trust);
+
+struct pl_clock_suspicion pl_trusted_clock_suspicion(struct pl_trusted_clock *trust);
+
+/** Take over the suspicion of the previous run. */
+void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_suspicion suspicion);
+
+enum { PL_CLOCK_EXPLANATION_BYTES = 320 };
+
+/** What is paused, why, and what ends that. False, and an empty text: nothing is paused. */
+bool pl_trusted_clock_explain(struct pl_trusted_clock *trust, char out[PL_CLOCK_EXPLANATION_BYTES]);
+
+#endif

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: MIT */
+#include "base/trusted_clock.h"
+
+#include "unit/support/test.h"
+
+#define NOON_MS INT64_C(1767268800000)
+
+enum { SETTLE_MS = 60000, HOUR_MS = 3600000 };
+
+static struct {
+    int64_t passed_ms, ahead_ms;
+    struct pl_trusted_clock trust;
+} m;
+
+static uint64_t monotonic_ns(void *state)
+{
+    (void)state;
+    return (uint64_t)(m.passed_ms + 1) * 1000000;
+}
+
+static int64_t wall_ms(void *state)
+{
+    (void)state;
+    return NOON_MS + m.passed_ms + m.ahead_ms;
+}
+
+static void begin(bool has_nodes, bool has_regions)
+{
+    struct pl_trusted_clock_options options = { .source = { monotonic_ns, wall_ms, &m },
+                                                .settle_ms = SETTLE_MS,
+                                                .has_witness = { has_nodes, has_regions } };
+
+    m.passed_ms = m.ahead_ms = 0;
+    pl_trusted_clock_init(&m.trust, &options);
+}
+
+static void restart(int64_t ahead_ms)
+{
+    struct pl_clock_suspicion suspicion = pl_trusted_clock_suspicion(&m.trust);
+    struct pl_trusted_clock_options options = m.trust.options;
+
+    pl_trusted_clock_deinit(&m.trust);
+    m.ahead_ms = ahead_ms;
+    pl_trusted_clock_init(&m.trust, &options);
+    pl_trusted_clock_inherit(&m.trust, suspicion);
+}
+
+/* How far the trusted time is from the true one. */
+static int64_t error_ms(void)
+{
+    struct pl_clock view = pl_trusted_clock_view(&m.trust);
+
+    return pl_clock_wall_ms(&view) - NOON_MS - m.passed_ms;
+}
+
+static bool doubts_after(int64_t ms)
+{
+    (void)error_ms();
+    m.passed_ms += ms;
+    return pl_trusted_clock_is_in_doubt(&m.trust);
+}
+
+static bool says(const char *words)
+{
+    char text[PL_CLOCK_EXPLANATION_BYTES];
+
+    return pl_trusted_clock_explain(&m.trust, text) && strstr(text, words) != NULL;
+}
+
+static void agree(enum pl_clock_witness witness)
+{
+    pl_trusted_clock_compare(&m.trust, witness, PL_COMPARISON_AGREES, wall_ms(NULL));
+}
+
+static void differ(enum pl_clock_witness witness)
+{
+    pl_trusted_clock_compare(&m.trust, witness, PL_COMPARISON_DIFFERS, 0);
+}
+
+static void a_step_is_not_used_until_it_has_held(void)
+{
+    for (int sign = -1; sign <= 1; sign += 2) {
+        begin(false, false);
+        m.ahead_ms = sign * (int64_t)PL_CLOCK_STEP_MS;
+        CHECK(error_ms() == m.ahead_ms && !doubts_after(0) && !says(""));
+        m.ahead_ms = 0;
+        CHECK(!doubts_after(0) && pl_trusted_clock_step_ms(&m.trust) == 0);
+        m.ahead_ms = sign * (int64_t)HOUR_MS;
+        CHECK(doubts_after(SETTLE_MS - 1) && error_ms() == 0);
+        CHECK(pl_trusted_clock_step_ms(&m.trust) == m.ahead_ms && says("3600 s. It is believed in 1 s"));
+        m.ahead_ms *= 2;
+        CHECK(doubts_after(SETTLE_MS - 1) && error_ms() == 0);
+        CHECK(!doubts_after(1) && error_ms() == m.ahead_ms);
+        pl_trusted_clock_deinit(&m.trust);
+    }
+}
+
+static void a_step_ends_when_it_is_undone_or_confirmed(void)
+{
+    begin(false, false);
+    m.ahead_ms = HOUR_MS;
+    CHECK(doubts_after(1000));
+    m.ahead_ms = 0;
+    CHECK(!doubts_after(0));
+    m.ahead_ms = HOUR_MS;
+    pl_trusted_clock_compare(&m.trust, PL_WITNESS_NODES, PL_COMPARISON_AGREES, NOON_MS);
+    CHECK(doubts_after(0) && error_ms() == 0);
+    agree(PL_WITNESS_NODES);
+    CHECK(!doubts_after(0) && error_ms() == HOUR_MS);
+    m.ahead_ms = -HOUR_MS;
+    pl_trusted_clock_confirm(&m.trust);
+    CHECK(!doubts_after(0) && error_ms() == -HOUR_MS && pl_trusted_clock_confirmations(&m.trust) == 1);
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static void a_restart_forgets_a_step_only_if_the_clock_was_corrected(void)
+{
+    begin(false, false);
+    m.ahead_ms = HOUR_MS;
+    restart(HOUR_MS);
+    restart(HOUR_MS);
+    CHECK(doubts_after(SETTLE_MS - 1) && says("before the start") && !doubts_after(1));
+    m.ahead_ms = 2 * (int64_t)HOUR_MS;
+    restart(0);
+    CHECK(!doubts_after(0));
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static void time_does_not_end_a_disagreement(void)
+{
+    for (int witness = 0; witness < PL_WITNESSES; witness++) {
+        begin(witness == PL_WITNESS_NODES, witness == PL_WITNESS_REGIONS);
+        agree(witness);
+        m.ahead_ms = HOUR_MS;
+        differ(witness);
+        CHECK(doubts_after(10 * (int64_t)SETTLE_MS) && error_ms() == 0 && says("disagreed"));
+        restart(HOUR_MS);
+        pl_trusted_clock_compare(&m.trust, witness, PL_COMPARISON_AWAITED, 0);
+        pl_trusted_clock_compare(&m.trust, witness, PL_COMPARISON_UNANSWERED, 0);
+        CHECK(doubts_after(10 * (int64_t)SETTLE_MS) && says("NODE CONFIRM CLOCK if this one is right"));
+        pl_trusted_clock_confirm(&m.trust);
+        restart(HOUR_MS);
+        pl_trusted_clock_compare(&m.trust, witness, PL_COMPARISON_UNANSWERED, 0);
+        CHECK(!doubts_after(0));
+        pl_trusted_clock_deinit(&m.trust);
+    }
+}
+
+static void a_member_takes_the_correction_of_its_first_comparison(void)
+{
+    begin(true, false);
+    m.ahead_ms = HOUR_MS;
+    CHECK(doubts_after(10 * (int64_t)SETTLE_MS) && error_ms() == HOUR_MS && says("not compared"));
+    agree(PL_WITNESS_NODES);
+    CHECK(!doubts_after(0));
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static void recovery_waits_until_the_clock_has_held_since_the_start(void)
+{
+    begin(false, false);
+    CHECK(!doubts_after(SETTLE_MS - 1) && !says(""));
+    CHECK(!pl_trusted_clock_allows(&m.trust, PL_GUARDED_RECOVERY) && says("old histories"));
+    m.passed_ms++;
+    CHECK(pl_trusted_clock_allows(&m.trust, PL_GUARDED_RECOVERY) && !says(""));
+    restart(0);
+    CHECK(!pl_trusted_clock_allows(&m.trust, PL_GUARDED_RECOVERY));
+    pl_trusted_clock_confirm(&m.trust);
+    CHECK(pl_trusted_clock_allows(&m.trust, PL_GUARDED_RECOVERY));
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static bool expires_globally(void)
+{
+    return pl_trusted_clock_allows(&m.trust, PL_GUARDED_GLOBAL_EXPIRY);
+}
+
+static void global_tables_wait_for_the_regions(void)
+{
+    begin(false, true);
+    CHECK(!doubts_after(SETTLE_MS - 1) && !expires_globally() && !doubts_after(1) && expires_globally());
+    restart(0);
+    agree(PL_WITNESS_REGIONS);
+    CHECK(expires_globally());
+    differ(PL_WITNESS_REGIONS);
+    CHECK(!doubts_after(SETTLE_MS) && !expires_globally() && says("global tables"));
+    agree(PL_WITNESS_REGIONS);
+    m.ahead_ms = HOUR_MS;
+    agree(PL_WITNESS_NODES);
+    CHECK(!doubts_after(0) && !expires_globally());
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+int main(void)
+{
+    RUN(a_step_is_not_used_until_it_has_held);
+    RUN(a_step_ends_when_it_is_undone_or_confirmed);
+    RUN(a_restart_forgets_a_step_only_if_the_clock_was_corrected);
+    RUN(time_does_not_end_a_disagreement);
+    RUN(a_member_takes_the_correction_of_its_first_comparison);
+    RUN(recovery_waits_until_the_clock_has_held_since_the_start);
+    RUN(global_tables_wait_for_the_regions);
+    return test_summary();
+}
