@@ -22,6 +22,7 @@
 enum {
     PL_RECOVERY_DAYS_MAX = 35,
     PL_BACKUPS_MAX = 1000, /* that users have asked for */
+    PL_HISTORY_GAPS_MAX = 8,
 };
 
 #define PL_DAY_MS INT64_C(86400000)
@@ -29,12 +30,19 @@ enum {
 /** What precedes the decimal id of a backup where DESCRIBE takes a table's name. */
 #define PL_BACKUP_PREFIX "backup:"
 
+/** A restore to a time between these two could lack acknowledged writes, and is refused. Both can be restored themselves. */
+struct pl_history_gap {
+    int64_t after_ms, before_ms;
+};
+
 /** A table has a history while it has recovery, and while a restore reads from it. Zeroes: it has none. */
 struct pl_table_history {
     uint32_t id;            /* of its keyspace */
     uint64_t since_version; /* the table's first version with this history */
     int64_t since_ms;       /* what is older may be trimmed */
     int64_t floor_ms;       /* later writes get at least this time, because earlier times were restored */
+    uint32_t gap_count;
+    struct pl_history_gap gaps[PL_HISTORY_GAPS_MAX]; /* ascending, and they do not overlap */
 };
 
 /** Where the items of a restored table, or of a user's backup, come from. Zeroes: it was not restored. */
@@ -104,5 +112,14 @@ struct pl_recovery_window {
     int64_t earliest_ms, latest_ms;
 };
 struct pl_recovery_window pl_recovery_window(const struct pl_table *table, int64_t now_ms);
+
+/** False if that changes nothing. Gaps that overlap become one, and so do the two closest when there are too many. */
+bool pl_recovery_add_gap(struct pl_table_history *history, struct pl_history_gap gap);
+
+/** Remove the gaps that end after `from_ms` and no later than `to_ms`. False if there are none. */
+bool pl_recovery_remove_gaps(struct pl_table_history *history, int64_t from_ms, int64_t to_ms);
+
+/** NULL: the time is in none. */
+const struct pl_history_gap *pl_recovery_find_gap(const struct pl_table_history *history, int64_t at_ms);
 
 #endif

@@ -153,6 +153,30 @@ int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms)
     return pl_history_seek_before(walk, high);
 }
 
+int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_history *history,
+                        uint32_t partition_count, int64_t now_ms, struct pl_history_gap *out)
+{
+    struct pl_history_gap gap = { .after_ms = history->since_ms };
+
+    for (uint32_t p = 0; p < partition_count; p++) {
+        struct pl_history_walk walk = { snapshot, history->id, (uint16_t)p };
+        int rc = pl_history_seek_before(&walk, UINT64_MAX);
+
+        if (rc == 0 && walk.record.stored.at_ms > gap.before_ms)
+            gap.before_ms = walk.record.stored.at_ms;
+        if (rc == 0 && walk.record.stored.at_ms > now_ms)
+            rc = pl_history_seek_time(&walk, now_ms);
+        if (rc == 0 && walk.record.stored.at_ms > gap.after_ms)
+            gap.after_ms = walk.record.stored.at_ms;
+        if (rc != 0 && rc != PL_ENOTFOUND)
+            return rc;
+    }
+    if (gap.before_ms <= now_ms + PL_HISTORY_AHEAD_MS_MAX)
+        return PL_ENOTFOUND;
+    *out = gap;
+    return 0;
+}
+
 /* ---- the clock ---------------------------------------------------------------------------------------- */
 
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall)

@@ -17,6 +17,8 @@
  *
  * Numbers in the value are little-endian. The history's id counts the records and the bytes of their values.
  */
+#define PL_HISTORY_TIME_MS_MAX ((UINT64_C(1) << 48) - 1)
+
 struct pl_history_stamp {
     int64_t at_ms;
     uint64_t version;
@@ -58,6 +60,13 @@ int pl_history_seek_before(struct pl_history_walk *walk, uint64_t sequence);
 int pl_history_prev(struct pl_history_walk *walk);
 /** Go to the newest record that was stored at `at_ms` or earlier. */
 int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms);
+
+/**
+ * Find the times that cannot be restored because writes have times far beyond `now_ms`. Those began at an unknown moment after the
+ * last write with a plausible time. PL_ENOTFOUND: there are no such writes.
+ */
+int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_history *history,
+                        uint32_t partition_count, int64_t now_ms, struct pl_history_gap *out);
 
 /** The time of the write that is being evaluated. It raises the clock. */
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall);
