@@ -336,6 +336,7 @@ static int begin_to_time(struct pl_dynamo_request *request)
     bool has_arn = pl_dynamo_has(in, "SourceTableArn");
     const struct pl_table *source;
     struct pl_bytes name;
+    int64_t first_ms;
     int rc;
 
     if (has_arn == pl_dynamo_has(in, "SourceTableName"))
@@ -350,7 +351,13 @@ static int begin_to_time(struct pl_dynamo_request *request)
     if (rc != 0)
         return rc;
     source = pl_tables_find_recoverable(request->context->tables, name);
-    return source != NULL ? begin(request, source, asked) : pl_dynamo_backup_refuse_table(request, name);
+    if (source == NULL)
+        return pl_dynamo_backup_refuse_table(request, name);
+    /* The AWS CLI and boto3 send whole seconds, also when they were given the first moment of the history. */
+    first_ms = pl_recovery_window(source, 0).earliest_ms;
+    if (asked.has_time && asked.at_ms == first_ms - first_ms % 1000)
+        asked.at_ms = first_ms;
+    return begin(request, source, asked);
 }
 
 static int finish(struct pl_dynamo_request *request)
