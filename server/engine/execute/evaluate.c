@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/evaluate.h"
 
+#include "base/trusted_clock.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
@@ -615,6 +616,24 @@ static bool is_conflict(const struct pl_version *loser, const struct pl_version 
     return loser->at.incarnation == own && !loser->is_deleted && !pl_version_builds_on(winner, loser->at);
 }
 
+/*
+ * Another region has expired the very version that is stored here, before its time has come here. It is left to this region's own
+ * expiry, whose tombstone will be the same. Holding the row back instead would hold up all later changes.
+ */
+static bool is_early_expiry(const struct write *w, struct pl_timestamp at, struct pl_timestamp stored)
+{
+    struct pl_evaluator *e = w->evaluator;
+    uint64_t second, now_s;
+
+    if (!e->checks_expiries || !at.is_expired || !w->has_old || at.time_us != stored.time_us ||
+        at.incarnation != stored.incarnation || !pl_expiry_second(w->table, w->old, &second) ||
+        has_expired(w))
+        return false;
+    now_s = (uint64_t)pl_clock_wall_ms(&e->clock) / 1000;
+    e->kept_items += second > now_s + PL_CLOCK_STEP_MS / 1000;
+    return second >= now_s;
+}
+
 int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_received *received,
                          const struct pl_table *table, struct pl_table_script *script,
                          struct pl_region_result *counts)
@@ -648,6 +667,8 @@ int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_receive
         return rc;
     r.has_before = rc == 0;
     if (r.has_before && pl_timestamp_compare(version->at, r.before.version.at) <= 0)
+        return 0;
+    if (r.has_before && is_early_expiry(&w, version->at, r.before.version.at))
         return 0;
     r.is_conflict = r.has_before && is_conflict(&r.before.version, version, table->global->own);
     rc = write_decided(&w);

@@ -28,6 +28,8 @@ struct pl_evaluator {
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     struct pl_history_clock history;       /* gives writes their times */
+    bool checks_expiries;                  /* of other regions, against `clock` */
+    uint32_t kept_items;                   /* whose expiry arrived far too early; the owner resets it */
     struct pl_arena arena;                 /* emptied before each write */
     struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;

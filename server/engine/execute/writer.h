@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_EXECUTE_WRITER_H
 #define PL_ENGINE_EXECUTE_WRITER_H
 
+#include "base/trusted_clock.h"
 #include "engine/execute/evaluate.h"
 #include "storage/journal/journal.h"
 
@@ -20,6 +21,7 @@ struct pl_writer {
     struct pl_script *script;         /* NULL: there are no modules */
     struct pl_counters *counters;     /* of what is applied */
     const struct pl_clock *clock;
+    struct pl_trusted_clock *trust; /* of which `clock` is the view; NULL: that is always believed */
     uint32_t partition_count;
     const uint32_t *epochs; /* by partition, as in engine/records/ownership.h; NULL: the group owns all */
     bool

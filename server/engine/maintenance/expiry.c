@@ -227,12 +227,22 @@ static void note_lag(struct step *step)
         reaper->lag_ms = lag_ms;
 }
 
+static bool has_other_regions(const struct pl_global *global)
+{
+    for (uint32_t i = 0; i < global->incarnation_count; i++)
+        if (global->incarnations[i].id != global->own && !global->incarnations[i].is_removed)
+            return true;
+    return false;
+}
+
 static bool is_paused(const struct pl_table *table, const struct pl_writer *writer)
 {
     if (table->history.id != 0 && writer->is_full)
         return true; /* the history would keep the items */
     return table->global != NULL &&
-           (table->global->state != PL_GLOBAL_ACTIVE || table->global->pauses_expiry);
+           (table->global->state != PL_GLOBAL_ACTIVE || table->global->pauses_expiry ||
+            (has_other_regions(table->global) &&
+             !pl_trusted_clock_allows(writer->trust, PL_GUARDED_GLOBAL_EXPIRY)));
 }
 
 /* 1 when more is due here, or a failure: then this place is visited again. */

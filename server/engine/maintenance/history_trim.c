@@ -91,7 +91,8 @@ int pl_history_trim_step(struct pl_history_trim *trim, struct pl_writer *writer)
     if ((writer->catalog->features & PL_FEATURE_RECOVERY) == 0)
         return 0;
     now_ms = pl_clock_wall_ms(writer->clock);
-    if (!writer->copies_catalog && pl_schema_recovery_is_due(writer->catalog->tables, now_ms))
+    if (!writer->copies_catalog && pl_schema_recovery_is_due(writer->catalog->tables, now_ms) &&
+        pl_trusted_clock_allows(writer->trust, PL_GUARDED_RECOVERY))
         return age_catalog(writer, now_ms);
     if (trim->history_id == 0 && trim->is_due)
         *trim = (struct pl_history_trim){ .history_id = 1 };

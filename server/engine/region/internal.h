@@ -21,8 +21,9 @@ struct pl_region_link {
     uint64_t due_ms;              /* of the next one */
     uint64_t heard_ms;            /* when one was last answered, or this node started */
     bool is_up, is_paused;
-    bool was_heard; /* since this node started */
-    bool clocks_differ;
+    bool was_heard;      /* since this node started */
+    bool clocks_differ;  /* at the last comparison, however long ago */
+    bool is_clock_known; /* it was compared since this node started, or an operator has confirmed this one */
     int64_t clock_ahead_ms;
     uint32_t window_bytes;               /* that its channels ask for together */
     uint32_t channels, channels_behind;  /* that are led here, as of the last tick */
@@ -71,7 +72,8 @@ struct pl_regions {
     struct pl_tables *tables; /* that the watches follow */
     struct pl_region_watch *watches;
     struct pl_flow *flows;
-    uint64_t page_bytes; /* of replies that wait to be applied */
+    uint64_t page_bytes;          /* of replies that wait to be applied */
+    unsigned clock_confirmations; /* of an operator, as far as they were acted on */
     bool is_stopped;
     struct pl_region_link links[]; /* as `options.names` */
 };

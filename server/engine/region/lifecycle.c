@@ -472,12 +472,14 @@ bool pl_region_duty_is_outdated(struct pl_flow *flow)
     return true;
 }
 
+/* After a restart or a failover, the stored result of the last comparison counts until there is a new one. */
 static bool do_clocks_differ(const struct pl_regions *regions, const struct pl_global *global)
 {
     for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
         int index = pl_regions_index(regions, other->region);
 
-        if (index >= 0 && regions->links[index].clocks_differ)
+        if (index >= 0 && (regions->links[index].is_clock_known ? regions->links[index].clocks_differ
+                                                                : global->pauses_expiry))
             return true;
     }
     return false;

@@ -13,7 +13,6 @@ enum {
     ROUND_MS = 30000,
     PAGE_ROWS = 2048,
     MEMORY_BYTES = 64 << 20,
-    CLOCKS_DIFFER_MS = 10000,
     HELLO_PERIOD = 10, /* in tenths of `hello_ms`, as the next two */
     HELLO_RETRY = 2,
     HELLO_TIMEOUT = 50,
@@ -91,15 +90,46 @@ void pl_regions_note_problem(const struct pl_regions *regions, struct pl_bytes t
 
 /* ---- links -------------------------------------------------------------------------------------------- */
 
+/* A region that differs counts until it is heard again. Only the link that has just answered can confirm the present time. */
+static void report_clocks(const struct pl_region_link *link, int64_t own_ms)
+{
+    const struct pl_regions *regions = link->regions;
+    int support = 0;
+
+    for (uint32_t i = 0; i < regions->options.name_count; i++)
+        support += regions->links[i].clocks_differ ? -1 : regions->links[i].is_up;
+    if (support < 0)
+        pl_trusted_clock_compare(regions->options.trust, PL_WITNESS_REGIONS, PL_COMPARISON_DIFFERS, 0);
+    else if (!link->clocks_differ)
+        pl_trusted_clock_compare(regions->options.trust, PL_WITNESS_REGIONS, PL_COMPARISON_AGREES, own_ms);
+}
+
+/* An operator overrules the regions that cannot be asked again. */
+static void heed_clock_confirmation(struct pl_regions *regions)
+{
+    unsigned confirmations = pl_trusted_clock_confirmations(regions->options.trust);
+
+    for (uint32_t i = 0; confirmations != regions->clock_confirmations && i < regions->options.name_count;
+         i++)
+        if (!regions->links[i].is_up) {
+            regions->links[i].clocks_differ = false;
+            regions->links[i].is_clock_known = true;
+        }
+    regions->clock_confirmations = confirmations;
+}
+
 /* The other clock was read at some time during the round trip, so half of that is allowed for. */
 static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, int64_t clock_ms,
                            int64_t trip_ms)
 {
     const struct pl_regions_options *options = &link->regions->options;
+    int64_t own_ms = pl_clock_wall_ms(&options->clock);
     bool differed = link->clocks_differ;
 
-    link->clock_ahead_ms = clock_ms + trip_ms / 2 - pl_clock_wall_ms(&options->clock);
-    link->clocks_differ = llabs(link->clock_ahead_ms) > CLOCKS_DIFFER_MS + trip_ms / 2;
+    link->clock_ahead_ms = clock_ms + trip_ms / 2 - own_ms;
+    link->clocks_differ = llabs(link->clock_ahead_ms) > PL_CLOCK_STEP_MS + trip_ms / 2;
+    link->is_clock_known = true;
+    report_clocks(link, own_ms);
     if (link->clocks_differ && !differed)
         pl_log(options->logger, PL_LOG_WARN, "the clocks differ",
                "the clock of %.*s is %lld s %s this one, so items of the tables that it shares do not expire",
@@ -140,7 +170,6 @@ static void greeted(struct pl_region_call *call)
         if (set_problem(link->problem, pl_region_call_error(call)) && !link->regions->is_stopped)
             pl_log(options->logger, PL_LOG_WARN, "a region is missing", "%.*s: %s", PL_SHOWN(name),
                    link->problem);
-        link->clocks_differ = false;
         link->due_ms = pl_regions_after(link->regions, HELLO_RETRY);
     }
     link->hello = NULL;
@@ -280,6 +309,7 @@ bool pl_regions_tick(struct pl_regions *regions)
         return false;
     pl_regions_refresh(regions);
     free_ended_watches(regions);
+    heed_clock_confirmation(regions);
     for (uint32_t i = 0; i < options->name_count; i++)
         greet(&regions->links[i], options->names[i]);
     if (regions->watches != NULL && options->driver.leads_meta(options->driver.state))

@@ -2,8 +2,7 @@
 #ifndef PL_ENGINE_REGION_REGIONS_H
 #define PL_ENGINE_REGION_REGIONS_H
 
-#include "base/clock.h"
-#include "base/logger.h"
+#include "base/trusted_clock.h"
 #include "model/operation.h"
 #include "model/tables.h"
 
@@ -85,6 +84,7 @@ struct pl_regions_options {
     const struct pl_logger *logger;
     struct pl_regions_limits limits;
     struct pl_regions_driver driver;
+    struct pl_trusted_clock *trust; /* whose source is `clock`, and which hears of comparisons; may be NULL */
 };
 
 int pl_regions_new(const struct pl_regions_options *options, struct pl_regions **out);

@@ -2,6 +2,7 @@
 #ifndef PL_ENGINE_SHARD_INTERNAL_H
 #define PL_ENGINE_SHARD_INTERNAL_H
 
+#include "base/trusted_clock.h"
 #include "engine/shard/shard.h"
 
 #include "engine/execute/evaluate.h"
@@ -71,7 +72,12 @@ struct pl_shard {
 uint64_t pl_shard_now_ns(const struct pl_shard *shard);
 
 /** True while other members have not confirmed the wall clock, so that nothing may be taken for old. Ask before reading it. */
-bool pl_shard_doubts_clock(const struct pl_shard *shard);
+
+static inline bool pl_shard_doubts_clock(const struct pl_shard *shard)
+{
+    return pl_trusted_clock_is_in_doubt(shard->options.trust) ||
+           (shard->options.clock_in_doubt != NULL && atomic_load(shard->options.clock_in_doubt));
+}
 
 /** Let the evaluator see what is applied. PL_ENOMEM, PL_EIO. */
 int pl_shard_renew_view(struct pl_shard *shard);

@@ -45,6 +45,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .script = pl_shard_script(shard),
                                .counters = shard->counters,
                                .clock = &shard->options.clock,
+                               .trust = shard->options.trust,
                                .partition_count = shard->partition_count,
                                .epochs = pl_shard_epochs(shard),
                                .shares_catalog = shard->is_spread,

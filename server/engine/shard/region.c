@@ -87,6 +87,18 @@ static int store_rows(struct page *page)
     return rc;
 }
 
+static void log_kept_items(const struct page *page)
+{
+    struct pl_evaluator *evaluator = &page->shard->evaluator;
+
+    if (evaluator->kept_items > 0)
+        pl_log(
+            page->shard->options.logger, PL_LOG_WARN, "another region expired items early",
+            "%.*s: %u stay here until their time. Correct the clocks; perilune region verify lists the items",
+            (int)page->table->name.len, page->table->name.data, evaluator->kept_items);
+    evaluator->kept_items = 0;
+}
+
 static int apply(struct page *page)
 {
     const struct pl_region_request *request = &page->plan->request;
@@ -103,6 +115,7 @@ static int apply(struct page *page)
         return pl_operation_refuse(page->op, PL_EINUSE,
                                    "tombstones may have been purged since the pull was sent");
     rc = page->plan->row_count > 0 ? store_rows(page) : 0;
+    log_kept_items(page);
     if (rc != 0)
         return rc;
     page->plan->result.duplicates = page->plan->row_count - page->plan->result.received;

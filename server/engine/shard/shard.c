@@ -29,11 +29,6 @@ uint64_t pl_shard_now_ns(const struct pl_shard *shard)
     return pl_clock_monotonic_ns(&shard->options.clock);
 }
 
-bool pl_shard_doubts_clock(const struct pl_shard *shard)
-{
-    return shard->options.clock_in_doubt != NULL && atomic_load(shard->options.clock_in_doubt);
-}
-
 int pl_shard_load_history_clock(struct pl_shard *shard)
 {
     const struct pl_catalog *catalog = pl_shard_catalog(shard);
@@ -155,6 +150,7 @@ static int open_evaluator(struct pl_shard *shard)
 {
     shard->evaluator.partition_count = shard->partition_count;
     shard->evaluator.clock = shard->options.clock;
+    shard->evaluator.checks_expiries = shard->options.trust != NULL;
     shard->evaluator.collection_bytes_max = shard->options.settings.item_collection_bytes;
     shard->evaluator.view.inflight = shard->inflight;
     shard->evaluator.sequences = &shard->sequences;

@@ -42,6 +42,7 @@
  */
 struct pl_shard;
 struct pl_shard_stats;
+struct pl_trusted_clock;
 
 /**
  * Returns 0 if all of `members`, and all other connected nodes, support `features`. Otherwise returns an error
@@ -68,6 +69,7 @@ struct pl_shard_options {
     uint32_t purge_period_ms; /* between two rounds of purging tombstones; 0: 60000 */
     bool shrinks_journal;     /* when it is closed cleanly; not for a member */
     struct pl_clock clock;
+    struct pl_trusted_clock *trust; /* of which `clock` is the view; NULL: that is always believed */
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
     const atomic_bool *clock_in_doubt; /* timed work rests, every known token is alive; NULL: never */
