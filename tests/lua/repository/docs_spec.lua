@@ -245,6 +245,80 @@ end
 
 -- ---- the tests ----------------------------------------------------------------------------------------------
 
+local function check_references(path, text)
+  it("links only to what is there", function()
+    for _, link in ipairs(markdown.links(text)) do
+      local file, anchor = link:match("^([^#]*)#?(.*)$")
+      if not link:match("^%a+:") then
+        local target = file == "" and path or (path:match("^.*/") or "") .. file
+        assert(lfs.attributes(target, "mode"), link .. " leads nowhere")
+        assert(anchor == "" or markdown.anchors(markdown.read(target))[anchor], link .. " leads to no heading")
+      end
+    end
+  end)
+
+  -- Where a row of a table names files of the program and functions, these are in those.
+  it("names only functions that are there", function()
+    for _, row in ipairs(markdown.rows(text)) do
+      local sources, functions = {}, {}
+      for _, word in ipairs(markdown.words(table.concat(row, " "))) do
+        if word:match("^server/.*%.c$") then sources[#sources + 1] = markdown.read(word) end
+        functions[#functions + 1] = word:match("^([%l_][%l%d_]*)%(%)$")
+      end
+      for _, name in ipairs(sources[1] and functions or {}) do
+        assert(("\n" .. table.concat(sources, "\n")):find("\n%l[^\n;]*%f[%w_]" .. name .. "%([^;{]*\n{"),
+          ("%s() is in none of the files beside it: %s"):format(name, row[2]))
+      end
+    end
+  end)
+
+  it("names only files that are there", function()
+    for _, word in ipairs(markdown.words(markdown.prose(text))) do
+      local folder = word:match("^(%l+)/[%w_/.-]*$")
+      for _, root in ipairs { "", "server/" } do
+        if folder and folder ~= "build" and lfs.attributes(root .. folder, "mode") == "directory" then
+          assert(lfs.attributes(root .. word, "mode"), "there is no " .. root .. word)
+        end
+      end
+    end
+  end)
+end
+
+--- Is `word` a path in `folder`, or in one of the folders within it?
+local function is_within(folder, word)
+  for name in lfs.dir(folder) do
+    if name ~= ".." and lfs.attributes(("%s/%s/%s"):format(folder, name, word), "mode") then return true end
+  end
+  return false
+end
+
+local explained = { "server/daemon/proxy" }
+for part in lfs.dir("server") do
+  if lfs.attributes("server/" .. part .. "/README.md", "mode") and part ~= ".." then
+    explained[#explained + 1] = "server/" .. part
+  end
+end
+
+for _, folder in ipairs(explained) do
+  describe(folder .. "/README.md", function()
+    local text = markdown.read(folder .. "/README.md")
+    check_references(folder .. "/README.md", text)
+
+    it("names its own files and folders as they are", function()
+      for _, word in ipairs(markdown.words(markdown.prose(text))) do
+        if word:match("^[%l%d_/]+%.[ch]$") or word:match("^[%l%d_/]+/$") then
+          assert(is_within(folder, word) or lfs.attributes(word, "mode") or lfs.attributes("server/" .. word, "mode"),
+            ("there is no %s in %s"):format(word, folder))
+        end
+      end
+    end)
+
+    it("has at most 80 lines", function()
+      assert.is_true(select(2, text:gsub("\n", "")) <= 80)
+    end)
+  end)
+end
+
 local left_out = {}
 
 for _, path in ipairs(pages) do
@@ -268,42 +342,7 @@ for _, path in ipairs(pages) do
       end
     end
 
-    it("links only to what is there", function()
-      for _, link in ipairs(markdown.links(text)) do
-        local file, anchor = link:match("^([^#]*)#?(.*)$")
-        if not link:match("^%a+:") then
-          local target = file == "" and path or (path:match("^.*/") or "") .. file
-          assert(lfs.attributes(target, "mode"), link .. " leads nowhere")
-          assert(anchor == "" or markdown.anchors(markdown.read(target))[anchor], link .. " leads to no heading")
-        end
-      end
-    end)
-
-    -- Where a row of a table names files of the program and functions, these are in those.
-    it("names only functions that are there", function()
-      for _, row in ipairs(markdown.rows(text)) do
-        local sources, functions = {}, {}
-        for _, word in ipairs(markdown.words(table.concat(row, " "))) do
-          if word:match("^server/.*%.c$") then sources[#sources + 1] = markdown.read(word) end
-          functions[#functions + 1] = word:match("^([%l_][%l%d_]*)%(%)$")
-        end
-        for _, name in ipairs(sources[1] and functions or {}) do
-          assert(("\n" .. table.concat(sources, "\n")):find("\n%l[^\n;]*%f[%w_]" .. name .. "%([^;{]*\n{"),
-            ("%s() is in none of the files beside it: %s"):format(name, row[2]))
-        end
-      end
-    end)
-
-    it("names only files that are there", function()
-      for _, word in ipairs(markdown.words(markdown.prose(text))) do
-        local folder = word:match("^(%l+)/[%w_/.-]*$")
-        for _, root in ipairs { "", "server/" } do
-          if folder and folder ~= "build" and lfs.attributes(root .. folder, "mode") == "directory" then
-            assert(lfs.attributes(root .. word, "mode"), "there is no " .. root .. word)
-          end
-        end
-      end
-    end)
+    check_references(path, text)
   end)
 end
 
