@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/connector.h"
 
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
+
 #include <stdio.h>
 
 /* --- connecting --- */
@@ -124,7 +125,7 @@ static cJSON *list_nodes(struct pl_shell_client *client)
 /* The host is left out, because a node that listens on all interfaces reports its own as a wildcard. */
 static uint16_t port_of(const cJSON *node, const char *member)
 {
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(node, member));
+    const char *text = pl_json_get_text(node, member, NULL);
     struct pl_address address;
 
     return text != NULL && pl_address_parse(text, &address, NULL) == 0 ? address.port : 0;
@@ -133,7 +134,7 @@ static uint16_t port_of(const cJSON *node, const char *member)
 static bool has_node(const cJSON *nodes, const cJSON *wanted)
 {
     for (const cJSON *node = nodes->child; node != NULL; node = node->next)
-        if (cJSON_Compare(cJSON_GetObjectItem(node, "node"), cJSON_GetObjectItem(wanted, "node"), true) &&
+        if (cJSON_Compare(pl_json_get(node, "node"), pl_json_get(wanted, "node"), true) &&
             port_of(node, "address") == port_of(wanted, "address"))
             return true;
     return false;

@@ -2,8 +2,8 @@
 #include "cli/cluster/admin.h"
 
 #include "base/clock.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -91,16 +91,12 @@ bool pl_admin_has_code(const struct pl_reason *reply, int error)
 
 const char *pl_admin_text(const cJSON *object, const char *name)
 {
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(object, name));
-
-    return text == NULL ? "" : text;
+    return pl_json_get_text(object, name, "");
 }
 
 double pl_admin_number(const cJSON *object, const char *name)
 {
-    const cJSON *number = cJSON_GetObjectItem(object, name);
-
-    return cJSON_IsNumber(number) ? cJSON_GetNumberValue(number) : 0;
+    return pl_json_get_number(object, name, 0);
 }
 
 bool pl_admin_is(const cJSON *object, const char *name, const char *text)

@@ -3,8 +3,7 @@
 
 #include "cli/cluster/admin.h"
 #include "cli/shell/grid.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 enum { STATE_WIDTH = sizeof "copying" - 1, CLOCK_DIFFERENCE_MS = 10000, DETAILS_BYTES = 1024 };
 
@@ -73,7 +72,7 @@ static void print_row(const cJSON *table, const char *region, const cJSON *row, 
 
 static const cJSON *first_region(const cJSON *table)
 {
-    return cJSON_GetArrayItem(cJSON_GetObjectItem(table, "regions"), 0);
+    return cJSON_GetArrayItem(pl_json_get(table, "regions"), 0);
 }
 
 static bool needs_own_row(const cJSON *table)
@@ -92,7 +91,7 @@ static void make_room(struct widths *widths, const char *region, const cJSON *ro
 
 void pl_region_list_print(const cJSON *list)
 {
-    const cJSON *first = cJSON_GetArrayItem(cJSON_GetObjectItem(list, "tables"), 0);
+    const cJSON *first = cJSON_GetArrayItem(pl_json_get(list, "tables"), 0);
     struct widths widths = { .state = STATE_WIDTH };
     char here[128];
 

@@ -6,9 +6,9 @@
 #include "cli/cluster/region_list.h"
 #include "cli/shell/grid.h"
 #include "model/json/json.h"
+#include "model/json/tree.h"
 #include "model/table.h"
 
-#include <cjson/cJSON.h>
 #include <locale.h>
 #include <unistd.h>
 
@@ -111,7 +111,7 @@ static int repeat(struct command *command, int (*attempt)(struct command *comman
 
 static const cJSON *first_of(const cJSON *object, const char *list)
 {
-    return cJSON_GetArrayItem(cJSON_GetObjectItem(object, list), 0);
+    return cJSON_GetArrayItem(pl_json_get(object, list), 0);
 }
 
 /* Keys are users' text, and messages can quote other machines, so control characters are escaped. */
@@ -195,9 +195,9 @@ static int check_caught_up(struct command *command, struct pl_reason *why)
                                            : 0);
     rc = ask(command, "WAIT", seconds, why);
     row = first_of(command->reply, "regions");
-    if (rc != 0 || cJSON_IsTrue(cJSON_GetObjectItem(command->reply, "done")))
+    if (rc != 0 || cJSON_IsTrue(pl_json_get(command->reply, "done")))
         return rc;
-    while (row != NULL && cJSON_IsTrue(cJSON_GetObjectItem(row, "done")))
+    while (row != NULL && cJSON_IsTrue(pl_json_get(row, "done")))
         row = row->next;
     if (cJSON_HasObjectItem(row, "problem"))
         return pl_reason_set(why, PL_EINUSE, "%s", pl_admin_text(row, "problem"));
@@ -269,14 +269,6 @@ static int ask_for_page(struct command *command, struct pl_reason *why)
     return ask(command, "VERIFY", command->cursor.len > 0 ? command->cursor.data : "", why);
 }
 
-static bool has_name(const cJSON *names, const char *name)
-{
-    for (const cJSON *each = cJSON_GetArrayItem(names, 0); each != NULL; each = each->next)
-        if (cJSON_IsString(each) && strcmp(each->valuestring, name) == 0)
-            return true;
-    return false;
-}
-
 static int ask_for_list(struct command *command, struct pl_reason *why)
 {
     return ask(command, "LIST", "", why);
@@ -292,7 +284,7 @@ static int check_all_compared(struct command *command, struct pl_reason *why)
     start_clock(command);
     rc = repeat(command, ask_for_list, why);
     row = first_of(first_of(command->reply, "tables"), "regions");
-    while (row != NULL && has_name(compared, pl_admin_text(row, "region")))
+    while (row != NULL && pl_json_contains(compared, pl_admin_text(row, "region")))
         row = row->next;
     cJSON_Delete(compared);
     if (rc != 0 || row == NULL)

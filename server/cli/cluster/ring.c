@@ -3,8 +3,8 @@
 
 #include "cli/cluster/admin.h"
 #include "cli/cluster/ring_drawing.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <unistd.h>
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, WORDS_MAX = 2 };
@@ -141,7 +141,7 @@ struct wait {
 /* The ring cannot know of nodes that have yet to connect. */
 static bool lacks_nodes(const struct command *command, struct wait *wait)
 {
-    unsigned long count = (unsigned long)cJSON_GetArraySize(cJSON_GetObjectItem(wait->ring, "nodes"));
+    unsigned long count = (unsigned long)cJSON_GetArraySize(pl_json_get(wait->ring, "nodes"));
 
     if (count >= command->node_count)
         return false;
@@ -168,7 +168,7 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
     else if (rc == 0)
         pl_ring_describe_step(wait->ring, &wait->step);
     if (cJSON_HasObjectItem(wait->ring, "version") && !cJSON_HasObjectItem(wait->ring, "stuck"))
-        state = cJSON_IsTrue(cJSON_GetObjectItem(wait->ring, "balanced")) ? BALANCED : BUSY;
+        state = cJSON_IsTrue(pl_json_get(wait->ring, "balanced")) ? BALANCED : BUSY;
     if (state == BALANCED && lacks_nodes(command, wait))
         state = BUSY;
     if (state != wait->state)

@@ -2,15 +2,14 @@
 #include "cli/cluster/verdict.h"
 
 #include "cli/cluster/admin.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 /* ---- groups and zones --------------------------------------------------------------------------------- */
 
 /* Nodes name their groups only if there are several. `group` is NULL otherwise. */
 static const cJSON *groups_of(const cJSON *row)
 {
-    return cJSON_GetObjectItem(row, "votes_in");
+    return pl_json_get(row, "votes_in");
 }
 
 static bool votes_in(const cJSON *row, const cJSON *group)
@@ -18,7 +17,7 @@ static bool votes_in(const cJSON *row, const cJSON *group)
     const cJSON *own;
 
     if (group == NULL)
-        return cJSON_IsTrue(cJSON_GetObjectItem(row, "votes"));
+        return cJSON_IsTrue(pl_json_get(row, "votes"));
     cJSON_ArrayForEach(own, groups_of(row)) if (cJSON_Compare(own, group, true)) return true;
     return false;
 }

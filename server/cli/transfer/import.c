@@ -6,8 +6,8 @@
 #include "cli/transfer/loader.h"
 #include "cli/transfer/preview.h"
 #include "cli/transfer/progress.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <inttypes.h>
 
 /*     file ─▸ format ─▸ row_read ─▸ loader ┄▸ row_done ─▸ state     or, in a dry run:     row_read ─▸ preview */
@@ -35,7 +35,7 @@ static int read_description(struct importer *importer, struct pl_bytes text, str
     int rc = PL_ENOMEM;
 
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
-        cJSON_AddItemReferenceToObject(definition, members[i], cJSON_GetObjectItem(description, members[i]));
+        cJSON_AddItemReferenceToObject(definition, members[i], pl_json_get(description, members[i]));
     if (definition != NULL)
         rc = pl_table_from_json(definition, true, &importer->table, why);
     if (rc == 0 && pl_manifest_count(description, "created_ms", &created_ms))

@@ -6,8 +6,7 @@
 #include "cli/transfer/progress.h"
 #include "cli/transfer/transfer.h"
 #include "engine/catalog/catalog.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 enum { SUFFIX_DIGITS = 8, STEM_MAX = PL_TABLE_NAME_MAX - (sizeof PL_CATALOG_INCOMPLETE - 1) - SUFFIX_DIGITS };
 
@@ -53,7 +52,7 @@ static void leave_out(cJSON *parent, cJSON *member, const char *kind)
 
 static void remove_functions(cJSON *definition)
 {
-    cJSON *indexes = cJSON_GetObjectItem(definition, "indexes");
+    cJSON *indexes = pl_json_get(definition, "indexes");
 
     for (cJSON *field = cJSON_GetArrayItem(definition, 0), *next; field != NULL; field = next) {
         next = field->next;
@@ -62,14 +61,14 @@ static void remove_functions(cJSON *definition)
     }
     for (cJSON *index = cJSON_GetArrayItem(indexes, 0), *next; index != NULL; index = next) {
         next = index->next;
-        if (cJSON_IsObject(cJSON_GetObjectItem(index, "project")))
+        if (cJSON_IsObject(pl_json_get(index, "project")))
             leave_out(indexes, index, "the index ");
     }
 }
 
 static void remove_settings(cJSON *definition)
 {
-    cJSON *indexes = cJSON_GetObjectItem(definition, "indexes");
+    cJSON *indexes = pl_json_get(definition, "indexes");
 
     pl_table_delete_fields(definition, PL_TABLE_FIELD_SET_AFTER_RESTORE);
     for (cJSON *index = cJSON_GetArrayItem(indexes, 0); index != NULL; index = index->next)
@@ -96,7 +95,7 @@ static int find_id(struct restore *restore, const char *name, double *id)
     description = cJSON_ParseWithLength(reply.text.data, reply.text.len);
     if (description == NULL)
         return PL_ENOMEM;
-    *id = cJSON_GetNumberValue(cJSON_GetObjectItem(description, "id"));
+    *id = cJSON_GetNumberValue(pl_json_get(description, "id"));
     cJSON_Delete(description);
     return 0;
 }
@@ -109,7 +108,7 @@ static int list_tables(struct restore *restore, struct pl_buf *names)
 
     while (rc == 0 && reply.kind == PL_REPLY_ROW) {
         cJSON *row = cJSON_ParseWithLength(reply.text.data, reply.text.len);
-        const char *name = cJSON_GetStringValue(cJSON_GetObjectItem(row, "table"));
+        const char *name = pl_json_get_text(row, "table", NULL);
 
         if (name != NULL)
             pl_buf_append(names, name, strlen(name) + 1);

@@ -4,9 +4,9 @@
 #include "daemon/cache/watch.h"
 #include "daemon/proxy/health.h"
 #include "daemon/proxy/tables.h"
+#include "model/json/tree.h"
 #include "protocol/line/line_reply.h"
 
-#include <cjson/cJSON.h>
 #include <stdlib.h>
 
 /*
@@ -239,24 +239,14 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
 
 /* ---- finding the leaders ---- */
 
-static const cJSON *member(const cJSON *json, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(json, name);
-}
-
-static const char *text_member(const cJSON *json, const char *name)
-{
-    return cJSON_GetStringValue(member(json, name));
-}
-
 /* NODES lists the node that answers first. If the leader is unknown, that one is asked, and says whether it leads. */
 static struct link *link_to_leader(struct pl_origin_watcher *watcher, const char *leader)
 {
     for (const cJSON *node = watcher->nodes->child; node != NULL && leader != NULL; node = node->next) {
-        const char *name = text_member(node, "node");
+        const char *name = pl_json_get_text(node, "node", NULL);
 
         if (name != NULL && strcmp(name, leader) == 0 && node != watcher->nodes->child)
-            return link_to(watcher, text_member(node, "address"));
+            return link_to(watcher, pl_json_get_text(node, "address", NULL));
     }
     return watcher->seed;
 }
@@ -286,17 +276,17 @@ static void list_group(struct pl_origin_watcher *watcher, uint16_t id, const cha
 
 static void list_groups(struct pl_origin_watcher *watcher, const cJSON *ring)
 {
-    const cJSON *rows = member(ring, "groups");
+    const cJSON *rows = pl_json_get(ring, "groups");
 
     for (struct group *group = watcher->groups; group != NULL; group = group->next)
         group->is_listed = false;
     if (!cJSON_IsArray(rows))
-        list_group(watcher, 0, text_member(ring, "leader"));
+        list_group(watcher, 0, pl_json_get_text(ring, "leader", NULL));
     for (const cJSON *row = cJSON_IsArray(rows) ? rows->child : NULL; row != NULL; row = row->next) {
-        const char *name = text_member(row, "group");
+        const char *name = pl_json_get_text(row, "group", NULL);
 
-        if (name != NULL && name[0] == 'g' && cJSON_GetArraySize(member(row, "partitions")) > 0)
-            list_group(watcher, (uint16_t)strtoul(name + 1, NULL, 10), text_member(row, "leader"));
+        if (name != NULL && name[0] == 'g' && cJSON_GetArraySize(pl_json_get(row, "partitions")) > 0)
+            list_group(watcher, (uint16_t)strtoul(name + 1, NULL, 10), pl_json_get_text(row, "leader", NULL));
     }
     for (struct group *group = watcher->groups; group != NULL; group = group->next)
         if (!group->is_listed)

@@ -5,9 +5,9 @@
 #include "daemon/region/region_links.h"
 #include "daemon/region/region_route.h"
 #include "engine/region/regions.h"
+#include "model/json/tree.h"
 #include "protocol/line/line_reply.h"
 
-#include <cjson/cJSON.h>
 #include <stdlib.h>
 
 enum {
@@ -343,35 +343,31 @@ static bool leads_meta(void *state)
 
 /* --- metrics --- */
 
-static bool add_region(cJSON *regions, const struct pl_region_stats *stats)
+static void add_region(cJSON *regions, const struct pl_region_stats *stats)
 {
-    char name[PL_REGION_NAME_MAX + 1];
-    cJSON *json;
+    cJSON *json = pl_json_add_named_object(regions, stats->region);
 
-    snprintf(name, sizeof name, "%.*s", (int)stats->region.len, stats->region.data);
-    json = cJSON_AddObjectToObject(regions, name);
-    return cJSON_AddStringToObject(json, "state", stats->state) != NULL &&
-           cJSON_AddNumberToObject(json, "lag_ms", (double)stats->lag_ms) != NULL &&
-           cJSON_AddNumberToObject(json, "received", (double)stats->received) != NULL &&
-           cJSON_AddNumberToObject(json, "duplicates", (double)stats->duplicates) != NULL &&
-           cJSON_AddNumberToObject(json, "conflicts", (double)stats->conflicts) != NULL &&
-           cJSON_AddNumberToObject(json, "clock_ahead_ms", (double)stats->clock_ahead_ms) != NULL;
+    pl_json_add_text(json, "state", stats->state);
+    pl_json_add_number(json, "lag_ms", stats->lag_ms);
+    pl_json_add_number(json, "received", stats->received);
+    pl_json_add_number(json, "duplicates", stats->duplicates);
+    pl_json_add_number(json, "conflicts", stats->conflicts);
+    pl_json_add_number(json, "clock_ahead_ms", stats->clock_ahead_ms);
 }
 
 static int add_stats(void *state, const struct pl_table *table, cJSON *json)
 {
     struct pl_region_driver *driver = state;
     struct pl_region_stats stats[PL_REGION_STATS_MAX];
-    cJSON *regions = cJSON_AddObjectToObject(json, "regions");
-    bool is_whole = regions != NULL;
+    cJSON *regions = pl_json_add_object(json, "regions");
     uint32_t count;
 
     enter(driver);
     count = pl_regions_stats(driver->machine, table, stats);
-    for (uint32_t i = 0; i < count && is_whole; i++)
-        is_whole = add_region(regions, &stats[i]);
+    for (uint32_t i = 0; i < count; i++)
+        add_region(regions, &stats[i]);
     pthread_mutex_unlock(&driver->machine_lock);
-    return is_whole ? 0 : PL_ENOMEM;
+    return pl_json_status(regions);
 }
 
 /* --- from start to end --- */
