@@ -7,6 +7,9 @@
 
 #include <stdlib.h>
 
+/* The list and the items need one each. If the page cache has lost them again, the pull waits for the disk itself. */
+enum { FETCHES_MAX = 3 };
+
 /* What a pull has seen of its partition. */
 struct sight {
     uint64_t sequence;
@@ -19,7 +22,8 @@ struct pl_region_poll {
     struct pl_region_request request; /* its `after` skips entries that the other region does not need */
     uint32_t versions_id;
     struct sight sight; /* from before the last attempt */
-    bool was_caught_up;
+    bool was_caught_up, has_read;
+    uint32_t fetches; /* of the first attempt */
     struct pl_operation attempt;
 };
 
@@ -42,32 +46,32 @@ static bool has_news(struct pl_long_poll *poll, const struct pl_replica *replica
     return now.sequence != read->sight.sequence || now.owner != read->sight.owner;
 }
 
-/* An operation that may not be parked, and waits for no lock, ends at once. */
-static void read_now(struct pl_port *port, struct pl_operation *op)
-{
-    bool is_complete = pl_router_run(port->router, op);
-
-    PL_ASSERT(is_complete);
-}
-
 /* True if there is nothing to tell the other region yet. */
-static bool read_in_vain(struct pl_region_poll *read, struct pl_operation *op)
+static bool was_in_vain(struct pl_region_poll *read)
 {
     struct pl_region_result result;
     bool is_same;
 
-    read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
-    read_now(read->poll.port, op);
-    if (pl_region_result_read(op, &result) != 0 || result.row_count > 0 || !result.is_at_end ||
+    if (pl_region_result_read(&read->attempt, &result) != 0 || result.row_count > 0 || !result.is_at_end ||
         result.is_ahead)
         return false;
-    is_same = op == read->op || result.is_caught_up == read->was_caught_up;
+    is_same = !read->has_read || result.is_caught_up == read->was_caught_up;
+    read->has_read = true;
     read->was_caught_up = result.is_caught_up;
     read->request.after = result.to;
     return is_same;
 }
 
-static void finish(struct pl_region_poll *read)
+/* False: the attempt has the reply. Otherwise it is parked, or the poll waits. */
+static bool run_attempt(struct pl_region_poll *read)
+{
+    read->sight = look(read, pl_attachment_replica(read->poll.port->attachment));
+    return !pl_router_run(read->poll.port->router, &read->attempt) ||
+           (was_in_vain(read) && pl_long_poll_begin(&read->poll));
+}
+
+/* Frees `read`. */
+static struct pl_operation *take_reply(struct pl_region_poll *read)
 {
     struct pl_operation *op = read->op, *attempt = &read->attempt;
     struct pl_buf unused = op->bytes;
@@ -78,37 +82,63 @@ static void finish(struct pl_region_poll *read)
     pl_operation_fail(op, attempt->reply.rc, attempt->reply.why);
     pl_operation_deinit(attempt);
     free(read);
+    return op;
+}
+
+static void finish(struct pl_region_poll *read)
+{
+    struct pl_operation *op = take_reply(read);
+
     op->done(op);
 }
 
-static void read_again(struct pl_long_poll *poll)
+static void fetched(struct pl_operation *attempt)
 {
-    struct pl_region_poll *read = pl_container_of(poll, struct pl_region_poll, poll);
+    struct pl_region_poll *read = pl_container_of(attempt, struct pl_region_poll, attempt);
+
+    if (++read->fetches == FETCHES_MAX)
+        attempt->resume = NULL;
+    if (!run_attempt(read))
+        finish(read);
+}
+
+/* As run_attempt(). What a poll finds after a wait was just written, so only the first attempt may be cold. */
+static bool begin_attempt(struct pl_region_poll *read)
+{
     struct pl_operation *attempt = &read->attempt;
 
     pl_operation_reset(attempt, PL_OP_REGION_READ);
     attempt->asked.run = read->op->asked.run;
     attempt->reply.rc = pl_region_request_write(&read->request, attempt);
-    if (attempt->reply.rc != 0 || !read_in_vain(read, attempt) || !pl_long_poll_begin(poll))
+    attempt->resume = read->has_read ? NULL : fetched;
+    return attempt->reply.rc == 0 && run_attempt(read);
+}
+
+static void read_again(struct pl_long_poll *poll)
+{
+    struct pl_region_poll *read = pl_container_of(poll, struct pl_region_poll, poll);
+
+    if (!begin_attempt(read))
         finish(read);
 }
 
 void pl_region_poll_end(struct pl_region_poll *read)
 {
-    pl_long_poll_cancel(&read->poll);
     read->poll.deadline_ms = 0;
+    if (read->attempt.parked != NULL)
+        return;
+    pl_long_poll_cancel(&read->poll);
     read_again(&read->poll);
 }
 
-/* NULL: it is no pull that may wait, or there is no memory for that. */
+/* NULL: it is no pull, or there is no memory for that. */
 static struct pl_region_poll *new_read(struct pl_port *port, struct pl_operation *op)
 {
     const struct pl_table *table = pl_tables_find(pl_router_tables(port->router), op->asked.table_name);
     struct pl_region_request request;
     struct pl_region_poll *read;
 
-    if (table == NULL || pl_region_request_read(op, &request) != 0 || request.kind != PL_REGION_PULL ||
-        request.wait_ms == 0)
+    if (table == NULL || pl_region_request_read(op, &request) != 0 || request.kind != PL_REGION_PULL)
         return NULL;
     read = malloc(sizeof *read);
     if (read == NULL)
@@ -129,12 +159,13 @@ struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operat
     struct pl_region_poll *read = new_read(port, op);
 
     if (read == NULL) {
-        read_now(port, op);
+        bool is_complete = pl_router_run(port->router, op);
+
+        PL_ASSERT(is_complete); /* it may not be parked, and waits for no lock */
         return NULL;
     }
-    if (read_in_vain(read, op) && pl_long_poll_begin(&read->poll))
+    if (begin_attempt(read))
         return read;
-    pl_operation_deinit(&read->attempt);
-    free(read);
+    (void)take_reply(read);
     return NULL;
 }

@@ -4,13 +4,16 @@
 
 #include "daemon/loop/loop.h"
 
-/** A PL_OP_REGION_READ at the node that has the partition. A pull that finds nothing is held for its `wait_ms` (long_poll.h). */
+/**
+ * A PL_OP_REGION_READ at the node that has the partition. A pull that finds nothing is held for its `wait_ms` (long_poll.h), and
+ * one of cold pages is parked (node/router/parking.h).
+ */
 struct pl_region_poll;
 
 /** NULL: `op` has its reply. Otherwise `op->done` is called once, later, and the result is good until then. */
 struct pl_region_poll *pl_region_poll_run(struct pl_port *port, struct pl_operation *op);
 
-/** Stop waiting: `op->done` is called now. */
+/** Stop waiting: `op->done` is called now, or as soon as the disk has answered. It may be called again until then. */
 void pl_region_poll_end(struct pl_region_poll *read);
 
 #endif

@@ -11,6 +11,8 @@ enum {
     LOCK_ID_BYTES = PL_LOCK_RECORD_KEY_BYTES - ORDER_AT,
     SCAN_ROWS_MAX = 1024,
     ATTEMPTS_MAX = 64,
+    SAMPLE_ROWS = 8,
+    LIST_LEAVES = 64,                       /* these have the entries of a full page, unless keys are long */
     GROUP_KEYS = PL_STORE_PREFETCH_MAX / 2, /* each has an item and a version */
 };
 
@@ -95,13 +97,16 @@ struct group {
     uint64_t to; /* the last entry that was looked at */
 };
 
+static bool is_wanted(const struct pl_region_request *request, const struct pl_changed *entry)
+{
+    return entry->source != request->other &&
+           pl_key_partition(pl_key_hash(entry->pk), request->arc.count) == request->arc.index;
+}
+
 static int add_key(struct reader *r, const struct pl_changed *entry, struct group *group)
 {
-    const struct pl_region_request *request = r->request;
-
     group->to = entry->sequence;
-    if (entry->source == request->other ||
-        pl_key_partition(pl_key_hash(entry->pk), request->arc.count) != request->arc.index)
+    if (!is_wanted(r->request, entry))
         return 0;
     group->keys[group->count] = r->work;
     group->sequences[group->count] = entry->sequence;
@@ -216,6 +221,79 @@ static int pull(struct reader *r)
         r->result.is_at_end && !r->result.is_ahead && !table->versions_filling &&
         (table->global->state == PL_GLOBAL_ACTIVE || table->global->state == PL_GLOBAL_LEAVING);
     return rc != 0 ? rc : read_head(r);
+}
+
+/* ---- cold pages --------------------------------------------------------------------------------------- */
+
+struct lookahead {
+    struct pl_stream_walk list;
+    struct pl_version_work work;
+    const struct pl_region_request *request;
+    struct pl_store_range *ranges;
+    uint32_t range_count;
+};
+
+static void add_if_cold(struct lookahead *ahead, struct pl_store_range range)
+{
+    if (range.key.data != NULL && pl_snapshot_is_cold(ahead->list.snapshot, &range))
+        ahead->ranges[ahead->range_count++] = range;
+}
+
+/* Check every `stride`th row, until `ranges_max` are cold. Returns the number of the last row that was looked at. */
+static uint32_t look_at_rows(struct lookahead *ahead, uint32_t stride, uint32_t rows_max, uint32_t ranges_max)
+{
+    struct pl_changed entry;
+    uint32_t row = 0;
+    int rc = pl_changed_seek(&ahead->list, ahead->request->after + 1, &entry);
+
+    ahead->range_count = 0;
+    for (int left = PL_REGION_PAGE_ENTRIES_MAX; rc == 0 && left > 0 && row < rows_max;
+         left--, rc = pl_changed_next(&ahead->list, &entry)) {
+        if (!is_wanted(ahead->request, &entry) || row++ % stride != 0 ||
+            pl_version_locate(&ahead->work, entry.pk, entry.tail) != 0)
+            continue;
+        add_if_cold(ahead, (struct pl_store_range){ .key = ahead->work.item_place.key });
+        add_if_cold(ahead, (struct pl_store_range){ .key = ahead->work.place.key });
+        if (ahead->range_count >= ranges_max)
+            return row - 1;
+    }
+    return row;
+}
+
+/* Each check is a system call, so only a sample of the rows is checked until one is cold. */
+uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
+                             uint32_t partition_count, struct pl_operation *op,
+                             struct pl_store_range ranges[PL_STORE_FETCH_MAX])
+{
+    struct pl_region_plan *plan = op->asked.region.plan;
+    struct pl_region_request *request = &plan->request;
+    struct lookahead ahead = { { snapshot, plan->versions_id, request->partition },
+                               { .table = pl_tables_find_id(tables, plan->table_id),
+                                 .partition_count = partition_count,
+                                 .arena = &op->arena },
+                               request,
+                               ranges };
+    uint8_t key[PL_STREAM_KEY_BYTES];
+    uint32_t warm_rows;
+
+    if (request->kind != PL_REGION_PULL)
+        return 0;
+    add_if_cold(&ahead, (struct pl_store_range){
+                            pl_arena_copy(&op->arena, pl_changed_key(key, request->partition,
+                                                                     plan->versions_id, request->after + 1)),
+                            ORDER_AT, LIST_LEAVES });
+    if (ahead.range_count > 0)
+        return ahead.range_count;
+    warm_rows = look_at_rows(&ahead, SAMPLE_ROWS,
+                             request->rows_max != 0 ? request->rows_max : PL_REGION_PAGE_ROWS_MAX, 1);
+    if (ahead.range_count == 0)
+        return 0;
+    if (warm_rows > SAMPLE_ROWS) {
+        request->rows_max = warm_rows - SAMPLE_ROWS + 1;
+        return 0;
+    }
+    (void)look_at_rows(&ahead, 1, PL_STORE_FETCH_MAX / 2, PL_STORE_FETCH_MAX);
+    return ahead.range_count;
 }
 
 /* ---- digests ------------------------------------------------------------------------------------------ */

@@ -18,4 +18,12 @@ struct pl_region_source {
 /** Run a prepared REGION_READ, on any thread, and set the reply's text. Returns the reply's `rc`. */
 int pl_region_read(const struct pl_region_source *source, struct pl_operation *op);
 
+/**
+ * Look ahead along a prepared PULL for pages that are not in the page cache. If it begins with such, returns how many `ranges`
+ * must be fetched first; their keys are in the operation's arena. Otherwise returns 0, and lets the pull end before them.
+ */
+uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
+                             uint32_t partition_count, struct pl_operation *op,
+                             struct pl_store_range ranges[PL_STORE_FETCH_MAX]);
+
 #endif

@@ -158,8 +158,8 @@ int pl_version_make(const struct pl_version_work *work, const struct pl_stored_v
 
 /* ---- storing a version -------------------------------------------------------------------------------- */
 
-static struct pl_bytes changed_key(uint8_t key[PL_STREAM_KEY_BYTES], uint16_t partition, uint32_t versions_id,
-                                   uint64_t sequence)
+struct pl_bytes pl_changed_key(uint8_t key[PL_STREAM_KEY_BYTES], uint16_t partition, uint32_t versions_id,
+                               uint64_t sequence)
 {
     struct pl_bytes view = pl_stream_key(key, partition, versions_id, sequence);
 
@@ -172,7 +172,7 @@ static void put_entry(const struct pl_version_work *work, const struct pl_stored
 {
     uint8_t key[PL_STREAM_KEY_BYTES], head[ENTRY_HEAD_BYTES] = { stored->version.is_deleted };
     size_t begun = pl_change_begin_put(
-        change, changed_key(key, work->partition, work->table->versions_id, stored->sequence));
+        change, pl_changed_key(key, work->partition, work->table->versions_id, stored->sequence));
 
     pl_put_le64(head + 1, source);
     pl_put_le16(head + 9, (uint16_t)work->pk.len);
@@ -197,7 +197,7 @@ int pl_version_replace(const struct pl_version_work *work, const struct pl_store
     int rc = 0;
 
     if (before != NULL && before->sequence != 0)
-        pl_change_delete(change, changed_key(key, work->partition, id, before->sequence));
+        pl_change_delete(change, pl_changed_key(key, work->partition, id, before->sequence));
     pl_change_count(change, work->partition, id, is_tombstone(after) - is_tombstone(before), 0);
     if (after == NULL)
         return pl_place_set(&work->place, work->view, NULL, scratch, change);
@@ -260,8 +260,8 @@ int pl_changed_seek(const struct pl_stream_walk *walk, uint64_t sequence, struct
 {
     uint8_t first[PL_STREAM_KEY_BYTES];
     struct pl_bytes key = { 0 }, value = { 0 };
-    int rc = pl_snapshot_seek(walk->snapshot, changed_key(first, walk->partition, walk->stream_id, sequence),
-                              &key, &value);
+    int rc = pl_snapshot_seek(
+        walk->snapshot, pl_changed_key(first, walk->partition, walk->stream_id, sequence), &key, &value);
 
     return arrive(walk, rc, key, value, out);
 }
@@ -280,7 +280,7 @@ int pl_changed_last(const struct pl_stream_walk *walk, uint64_t *out)
     struct pl_bytes key = { 0 }, value = { 0 };
     struct pl_changed last = { 0 };
     int rc = pl_snapshot_seek_before(
-        walk->snapshot, changed_key(end, walk->partition, walk->stream_id, UINT64_MAX), &key, &value);
+        walk->snapshot, pl_changed_key(end, walk->partition, walk->stream_id, UINT64_MAX), &key, &value);
 
     rc = arrive(walk, rc, key, value, &last);
     *out = last.sequence;

@@ -80,6 +80,10 @@ struct pl_stream_origin pl_version_origin(const struct pl_global *global, const 
 
 /* ---- the list ---- */
 
+/** A view into `key`. */
+struct pl_bytes pl_changed_key(uint8_t key[PL_STREAM_KEY_BYTES], uint16_t partition, uint32_t versions_id,
+                               uint64_t sequence);
+
 /** These walk upwards over one partition's list, as pl_stream_seek() does. The walk's `stream_id` is the versions id. */
 int pl_changed_seek(const struct pl_stream_walk *walk, uint64_t sequence, struct pl_changed *out);
 int pl_changed_next(const struct pl_stream_walk *walk, struct pl_changed *out);

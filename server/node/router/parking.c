@@ -91,6 +91,19 @@ int pl_parking_add(struct pl_parking *parking, struct pl_snapshot *snapshot, uin
     return 0;
 }
 
+bool pl_parking_add_ranges(struct pl_parking *parking, struct pl_operation *op,
+                           const struct pl_store_range *ranges, uint32_t count)
+{
+    op->parked = pl_arena_zalloc(&op->arena, 1, sizeof *op->parked + count * sizeof *ranges);
+    if (op->parked == NULL)
+        return false;
+    memcpy(op->parked->ranges, ranges, count * sizeof *ranges);
+    op->parked->range_count = count;
+    op->parked->is_fetching = true;
+    parking->fetching_weight += weight_of(op);
+    return true;
+}
+
 void pl_parking_fetched(struct pl_parking *parking, struct pl_operation *op)
 {
     struct pl_operation *end = NULL;

@@ -429,7 +429,23 @@ static int read_records(struct pl_router *router, struct pl_operation *op)
     return rc != 0 ? rc : read_span(router, op);
 }
 
-/* The tables of this turn may be from before the lease began. */
+static bool park_cold_pull(struct pl_router *router, struct pl_operation *op)
+{
+    const struct pl_router_callbacks *callbacks = &router->options.callbacks;
+    struct pl_store_range ranges[PL_STORE_FETCH_MAX];
+    uint32_t count = op->resume == NULL || callbacks->fetch == NULL
+                         ? 0
+                         : pl_region_find_cold(router->read_context.snapshot, pl_router_tables(router),
+                                               router->options.partition_count, op, ranges);
+
+    if (count == 0 || !pl_parking_add_ranges(&router->parking, op, ranges, count))
+        return false;
+    op->parked->generation = router->generation;
+    callbacks->fetch(callbacks->state, op);
+    return true;
+}
+
+/* It may park `op`. The tables of this turn may be from before the lease began. */
 static int read_region(struct pl_router *router, struct pl_operation *op)
 {
     uint64_t term = begin_to_read(router);
@@ -442,6 +458,8 @@ static int read_region(struct pl_router *router, struct pl_operation *op)
     rc = pl_region_prepare(op, pl_router_tables(router), router->options.partition_count);
     if (rc == 0)
         rc = take_snapshot(router);
+    if (rc == 0 && park_cold_pull(router, op))
+        return 0;
     if (rc == 0)
         rc = is_in_ring(router) ? read_owned(router, op, span) : read_span(router, op);
     return is_newest(router, term) ? rc : refuse_without_lead(router, op);
@@ -530,11 +548,44 @@ int pl_router_ownership(struct pl_router *router, struct pl_ownership *out)
     return rc != 0 ? rc : pl_ownership_read(router->read_context.snapshot, router->replica.group, out);
 }
 
+/* The shard checks a write's table itself. */
+static int check_still_there(struct pl_router *router, struct pl_operation *op,
+                             const struct pl_operation *read)
+{
+    const struct pl_table *table;
+    const struct pl_index *index;
+
+    if (read->name != PL_OP_GET && read->name != PL_OP_QUERY && read->name != PL_OP_SCAN)
+        return 0;
+    table = pl_tables_find_id(pl_router_tables(router), read->plan.table->id);
+    if (table == NULL)
+        return pl_operation_fail(op, PL_ENOTABLE, NULL);
+    if (read->plan.index == NULL)
+        return 0;
+    index = pl_table_index(table, read->plan.index->name);
+    if (index != NULL && index->id == read->plan.index->id)
+        return 0;
+    return pl_operation_refuse(op, PL_EINVALID, "The table does not have the specified index: %.*s",
+                               (int)read->plan.index->name.len, read->plan.index->name.data);
+}
+
+/* While a read has waited, its table or index may have been dropped, and a part of its rows swept. */
+static int check_after_wait(struct pl_router *router, struct pl_operation *op)
+{
+    int rc;
+
+    pl_router_renew_tables(router);
+    rc = check_still_there(router, op, op);
+    for (uint32_t i = 0; i < op->child_count && rc == 0 && op->name == PL_OP_BATCH_GET; i++)
+        rc = check_still_there(router, op, &op->children[i]);
+    return op->reply.rc = rc;
+}
+
 void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op)
 {
     if (op->reply.rc == 0 && router->replica.state == NULL)
         refuse_without_lead(router, op);
-    else if (op->reply.rc == 0)
+    else if (op->reply.rc == 0 && check_after_wait(router, op) == 0)
         read_here(router, op);
 }
 
@@ -598,7 +649,8 @@ static bool start(struct pl_router *router, struct pl_operation *op)
     case PL_OP_RECORDS:
         return complete(op, read_records(router, op));
     case PL_OP_REGION_READ:
-        return complete(op, read_region(router, op));
+        op->reply.rc = read_region(router, op);
+        return op->parked == NULL;
     case PL_OP_BATCH_GET:
         return complete(op, read_children(router, op));
     case PL_OP_BATCH_WRITE:
@@ -653,8 +705,9 @@ static bool resume(struct pl_router *router, struct pl_operation *op)
     uint32_t generation = op->parked->generation;
 
     op->parked = NULL;
-    return generation == router->generation ? start(router, op)
-                                            : complete(op, refuse_without_lead(router, op));
+    if (generation != router->generation)
+        return complete(op, refuse_without_lead(router, op));
+    return check_after_wait(router, op) != 0 || start(router, op);
 }
 
 static bool run(struct pl_router *router, struct pl_operation *op)
@@ -665,7 +718,8 @@ static bool run(struct pl_router *router, struct pl_operation *op)
         return complete(op, refuse_without_lead(router, op));
     if (prepare(router, op) != 0)
         return true;
-    if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op))
+    if (router->options.callbacks.fetch != NULL && pl_parking_is_due(&router->parking, op) &&
+        op->name != PL_OP_REGION_READ)
         return park_or_start(router, op);
     return start(router, op);
 }

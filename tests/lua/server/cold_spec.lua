@@ -3,6 +3,7 @@
 local cluster = require "cluster"
 local http = require "ways.http"
 local line_client = require "line_client"
+local regions = require "regions"
 local server = require "server"
 
 local GROUPS, GROUP_ITEMS = 2000, 10
@@ -166,6 +167,23 @@ describe("a cold store #direct #threads", function()
       run(running.address, { KINDS[1](versions, GROUPS, 1) })
       assert.is_true(cold_requests { running } > before)
     end)
+  end)
+
+  on_disk("is read for another region's first copy by the fetcher #long", function()
+    local folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "2" } }
+    finally(regions.close)
+    regions.start()
+    fill(nodes.us.address)
+    regions.set_links("cut", "eu", "us", true)
+    regions.wait_for("us", "REGION ADD Things eu", "OK")
+    regions.wait_for("us", "STATS", '"chore":"idle"')
+    cluster.stop "us"
+    assert(regions.start_node "us")
+    evict(folder .. "/us")
+    regions.set_links("up", "eu")
+    regions.wait_for("eu", "COUNT Things", '"count":')
+    assert.is_true(cold_requests { nodes.us } > 0)
+    assert.matches('"items":' .. GROUPS * GROUP_ITEMS, (regions.ask("eu", "DESCRIBE Things")))
   end)
 
   describe("behind another node", function()
