@@ -39,6 +39,9 @@ enum {
     X(FORCED, "forced removals")                                                                             \
     X(RESTORES, "restores")                                                                                  \
     X(PUT_BACK, "disks that were put back")                                                                  \
+    X(OVERTAKEN, "old copies that wrote past their original")                                                \
+    X(TWINS, "copies beside their original")                                                                 \
+    X(MERGES, "changes of different settings at the same time")                                              \
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
     X(VERIFIED, "verified pages")                                                                            \
     X(CRASHES, "crashes")                                                                                    \
@@ -73,6 +76,7 @@ struct region {
     uint64_t tables_entry, cut_until_ms;
     bool has_changed; /* since it was looked at */
     bool is_unwatched;
+    bool only_answers; /* its own requests are lost */
     uint64_t changed_ms;
 
     /* Of its present incarnation. */
@@ -106,6 +110,8 @@ struct region_trip {
 struct region_world {
     struct region regions[REGION_COUNT];
     uint32_t count;
+    bool
+        has_twin; /* `regions[count]` is a copy of the last region. It has that one's name, but not its address */
     uint64_t random, now_ms;
     struct pl_regions_limits limits;
     uint32_t delay_ms, loss, doubled, late; /* the last three of 1000 messages */

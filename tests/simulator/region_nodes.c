@@ -431,7 +431,8 @@ static bool is_cut(const struct region_exchange *exchange)
     uint64_t now_ms = exchange->to->world->now_ms;
 
     return exchange->from != NULL && !exchange->is_for_all &&
-           (now_ms < exchange->to->cut_until_ms || now_ms < exchange->from->region->cut_until_ms);
+           (exchange->from->region->only_answers || now_ms < exchange->to->cut_until_ms ||
+            now_ms < exchange->from->region->cut_until_ms);
 }
 
 static void move_exchanges(struct region_world *world)
@@ -532,7 +533,8 @@ void region_nodes_pass_ms(struct region_world *world)
 {
     move_trips(world);
     move_exchanges(world);
-    for (struct region *region = world->regions; region < world->regions + world->count; region++)
+    for (struct region *region = world->regions; region < world->regions + world->count + world->has_twin;
+         region++)
         for (uint16_t i = 1; i <= region->ring.machines.count && world->now_ms % TICK_MS == 0; i++)
             if (machine_runs(region->nodes[i].ring_node->machine))
                 pl_regions_tick(region->nodes[i].regions);

@@ -51,7 +51,7 @@ static bool strikes(struct run *run, enum fault fault)
 
 static bool failed(struct run *run)
 {
-    for (uint32_t i = 0; i < run->world.count; i++)
+    for (uint32_t i = 0; i < run->world.count + run->world.has_twin; i++)
         if (machines_failed(&run->world.regions[i].ring.machines))
             MACHINES_FAIL(&run->world, "in %c, %.480s", 'a' + i, run->world.regions[i].ring.machines.failure);
     return run->world.failure[0] != '\0';
@@ -141,9 +141,11 @@ static const char *const schemas[] = {
     "{\"ttl\":null}",
     "{\"indexes\":{\"ByG\":{\"partition_key\":\"G:N\",\"project\":\"all\"}}}",
     "{\"indexes\":{\"ByG\":null}}",
+    "{\"indexes\":{\"Near\":{\"sort_key\":\"G:N\"}}}",
+    "{\"dynamodb\":{\"class\":\"cold\"}}",
 };
 
-enum { FIRST_PATCH = 4, PATCHES = 4 };
+enum { FIRST_PATCH = 4, PATCHES = 4, ADD_LOCAL_INDEX = 8, SET_CLASS = 9 };
 
 static uint16_t build_schema(struct region_trip *trip)
 {
@@ -255,7 +257,8 @@ static void pass_ms(struct run *run)
     struct region_world *world = &run->world;
 
     world->now_ms++;
-    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+    for (struct region *region = world->regions; region < world->regions + world->count + world->has_twin;
+         region++) {
         machines_pass_ms(&region->ring.machines);
         for (uint16_t i = 1; i <= region->ring.machines.count; i++) {
             struct ring_node *node = &region->ring.nodes[i];
@@ -269,7 +272,7 @@ static void pass_ms(struct run *run)
         }
         if (world->now_ms % 16 == 0)
             region_look(region);
-        if (chance(run, 100) == 0)
+        if (chance(run, 100) == 0 && !region->is_unwatched)
             repair(run, region);
     }
     region_nodes_pass_ms(world);
@@ -338,41 +341,103 @@ static void copy_disk(struct run *run, struct region *region, const char *from, 
         ring_node_crash(&region->ring.nodes[1]);
     lossy_disk_revive(&machine->disk, &run->world.random);
     snprintf(command, sizeof command,
-             "cd '%s' && mkdir -p ../%s && rm -rf ../%s/journal && cp -r ../%s/journal ../%s/data ../%s",
-             machine->path, to, to, from, from, to);
+             "cd '%s' && mkdir -p ../%s && rm -rf ../%s/journal && cp -r ../%s/journal ../%s/data "
+             "../%s/format ../%s",
+             machine->path, to, to, from, from, from, to);
     if (system(command) != 0) /* NOLINT(cert-env33-c) */
         REGION_FAIL(&run->world, "a disk cannot be copied");
+}
+
+static void pass_some_ms(struct run *run, uint32_t ms)
+{
+    for (uint32_t i = 0; i < ms && !failed(run); i++)
+        pass_ms(run);
+}
+
+static void put_back(struct run *run, struct region *region, const char *from)
+{
+    copy_disk(run, region, from, "1");
+    region->is_unwatched = true;
+    region->tables_entry = 0;
+    memset(region->ring.machines.digests, 0, MACHINES_DIGESTS * sizeof *region->ring.machines.digests);
+}
+
+static void await_detached(struct run *run, const struct region *region, const char *failure)
+{
+    for (uint64_t until_ms = run->world.now_ms + SETTLE_MS / 10; !failed(run); pass_ms(run)) {
+        if (region_table(region) != NULL && region_table(region)->global->state == PL_GLOBAL_DETACHED)
+            return;
+        if (run->world.now_ms > until_ms)
+            REGION_FAIL(&run->world, "%s", failure);
+    }
 }
 
 /* Its items were deleted meanwhile, and their tombstones purged. It must notice that, and bring none back. */
 static void put_disk_back(struct run *run, struct region *region)
 {
-    struct region_world *world = &run->world;
-    uint64_t until_ms;
-
     copy_disk(run, region, "1", "old");
     for (int key = REGION_MERGED_KEYS; key < REGION_KEYS; key++)
-        write_key(world->regions, (uint8_t)key, DELETE);
+        write_key(run->world.regions, (uint8_t)key, DELETE);
     settle(run);
-    copy_disk(run, region, "old", "1");
-    region->is_unwatched = true;
-    region->tables_entry = 0;
-    memset(region->ring.machines.digests, 0, MACHINES_DIGESTS * sizeof *region->ring.machines.digests);
-    for (until_ms = world->now_ms + SETTLE_MS / 10; !failed(run); pass_ms(run)) {
-        if (region_table(region) != NULL && region_table(region)->global->state == PL_GLOBAL_DETACHED)
-            break;
-        if (world->now_ms > until_ms)
-            REGION_FAIL(world, "a disk that was put back goes on");
-    }
-    world->events[REGION_PUT_BACK]++;
+    put_back(run, region, "old");
+    await_detached(run, region, "a disk that was put back goes on");
+    run->world.events[REGION_PUT_BACK]++;
+}
+
+/* The copy has lost one write and no acknowledgement, and draws that write's number again before anybody asks. */
+static void overtake_original(struct run *run, struct region *region)
+{
+    enum { KEY = REGION_MERGED_KEYS, WRITES = 8 };
+    struct region_world *world = &run->world;
+    struct pl_timestamp before = world->regions->keys[KEY].at;
+
+    copy_disk(run, region, "1", "old");
+    region->only_answers = true;
+    write_key(region, KEY, PUT);
+    pass_some_ms(run, 8 * REGION_HELLO_MS);
+    if (pl_timestamp_compare(world->regions->keys[KEY].at, before) == 0 ||
+        world->write_count + 2 * WRITES > REGION_WRITES_MAX)
+        return;
+    put_back(run, region, "old");
+    region->cut_until_ms = UINT64_MAX;
+    for (int i = 0; i < WRITES; i++)
+        write_key(region, KEY, PUT);
+    pass_some_ms(run, 4 * REGION_HELLO_MS);
+    region->cut_until_ms = 0;
+    await_detached(run, region, "an old copy goes on, and its writes are missed");
+    world->events[REGION_OVERTAKEN]++;
+}
+
+static bool has_both_settings(const struct pl_table *table)
+{
+    return pl_table_index(table, pl_str("Near")) != NULL && table->dynamodb.len > 0 &&
+           memmem(table->dynamodb.data, table->dynamodb.len, "cold", 4) != NULL;
+}
+
+static void change_two_settings(struct run *run, struct region *region)
+{
+    struct region_world *world = &run->world;
+
+    region->cut_until_ms = world->now_ms + 3 * (uint64_t)REGION_HELLO_MS;
+    region_submit(region, build_schema, ADD_LOCAL_INDEX);
+    region_submit(world->regions, build_schema, SET_CLASS);
+    pass_some_ms(run, 4 * REGION_HELLO_MS);
+    settle(run);
+    for (uint32_t i = 0; i < world->count && !failed(run); i++)
+        if (!has_both_settings(region_table(&world->regions[i])))
+            REGION_FAIL(world, "a change of one setting has undone that of another");
+    world->events[REGION_MERGES]++;
 }
 
 /* ---- the run ------------------------------------------------------------------------------------------ */
 
-static void open_region(struct run *run, uint32_t index, uint16_t nodes, const char *folder)
+/* With `original`, it gets that region's name and partitions. */
+static void open_region(struct run *run, uint32_t place, uint16_t nodes, const char *folder,
+                        const struct region *original)
 {
+    uint32_t index = original != NULL ? (uint32_t)(original - run->world.regions) : place;
     static const char *const names[REGION_COUNT] = { "a", "b", "c", "d" };
-    struct region *region = &run->world.regions[index];
+    struct region *region = &run->world.regions[place];
     struct machines *machines = &region->ring.machines;
     char path[PATH_MAX];
 
@@ -386,6 +451,8 @@ static void open_region(struct run *run, uint32_t index, uint16_t nodes, const c
     machines->founders =
         (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = nodes == 1 ? 1 : RING_VOTERS };
     machines->partition_count = nodes > RING_VOTERS ? REGION_PARTITIONS_MAX : 1U << chance(run, 3);
+    if (original != NULL)
+        machines->partition_count = original->ring.machines.partition_count;
     machines->is_lazy = true;
     machines->segment_bytes = 64 << 10;
     machines->checkpoint_ms = 3000;
@@ -393,7 +460,7 @@ static void open_region(struct run *run, uint32_t index, uint16_t nodes, const c
     machines->settings.ttl_sweep_ms = 100;
     region->ring.found_ms = nodes > RING_VOTERS ? 0 : UINT64_MAX;
     region->ring.replace_after_ms = 10 * (uint64_t)SETTLE_MS;
-    snprintf(path, sizeof path, "%s/%s", folder, names[index]);
+    snprintf(path, sizeof path, "%s/%s", folder, names[place]);
     mkdir(path, 0700);
     region_prepare(region);
     machines_open(machines, path, 0);
@@ -432,14 +499,64 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     large = chance(run, world->count);
     size = chance(run, 40);
     for (uint32_t i = 0; i < world->count; i++)
-        open_region(run, i, i != large || size >= 6 ? 1 : size < 2 ? RING_VOTERS + 1 : RING_VOTERS, folder);
+        open_region(run, i,
+                    i != large || size >= 6 ? 1
+                    : size < 2              ? RING_VOTERS + 1
+                                            : RING_VOTERS,
+                    folder, NULL);
+}
+
+/* It writes, reads ahead of its original, and gives orders. None of that may reach the others. */
+static void run_twin(struct run *run, struct region *original, const char *folder)
+{
+    struct region_world *world = &run->world;
+    struct region *twin = &world->regions[world->count];
+    uint64_t incarnation = original->incarnation, first = world->regions->incarnation;
+    char from[16];
+
+    open_region(run, world->count, 1, folder, original);
+    world->has_twin = twin->ring.machines.healed = true;
+    twin->ring.machines.wall_ms = original->ring.machines.wall_ms;
+    copy_disk(run, original, "1", "old");
+    snprintf(from, sizeof from, "../%s/old", original->name.data);
+    put_back(run, twin, from);
+    original->cut_until_ms = world->now_ms + chance(run, 600);
+    for (int i = 0; i < 40 && !failed(run); i++) {
+        write_key(chance(run, 2) == 0 ? twin : world->regions, (uint8_t)chance(run, REGION_KEYS), PUT);
+        if (chance(run, 10) == 0)
+            region_command(twin, "REMOVE Global a");
+        pass_some_ms(run, 10);
+    }
+    await_detached(run, twin, "a copy beside its original goes on");
+    region_command(twin, chance(run, 2) == 0 ? "REMOVE Global %s" : "REJOIN Global DISCARD", twin->name.data);
+    pass_some_ms(run, 3 * REGION_HELLO_MS);
+    settle(run);
+    if (original->incarnation != incarnation || world->regions->incarnation != first)
+        REGION_FAIL(world, "a copy has made a region leave");
+    world->events[REGION_TWINS]++;
+}
+
+/* What follows a run that has settled. `last` is a single node. */
+static void run_last_act(struct run *run, struct region *last, const char *folder)
+{
+    uint64_t act = chance(run, 12);
+
+    if (act == 0)
+        put_disk_back(run, last);
+    else if (act == 1)
+        overtake_original(run, last);
+    else if (act == 2)
+        change_two_settings(run, last);
+    else if (act == 3 && run->world.count < REGION_COUNT)
+        run_twin(run, last, folder);
 }
 
 static void end(struct run *run)
 {
     struct region_world *world = &run->world;
 
-    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+    for (struct region *region = world->regions; region < world->regions + world->count + world->has_twin;
+         region++) {
         world->events[REGION_LEADS] += region->ring.machines.leads;
         for (uint32_t p = 0;
              p < region->ring.machines.partition_count && region->ring.machines.at[1].local.ring.version != 0;
@@ -452,7 +569,8 @@ static void end(struct run *run)
     }
     world->events[REGION_MS] = world->now_ms;
     region_nodes_end(world);
-    for (struct region *region = world->regions; region < world->regions + world->count; region++) {
+    for (struct region *region = world->regions; region < world->regions + world->count + world->has_twin;
+         region++) {
         machines_close(&region->ring.machines);
         pl_tables_unref(region->tables);
         for (int i = 0; i < RING_OLD_RPCS; i++)
@@ -475,8 +593,8 @@ void region_run(uint64_t seed, const char *folder, uint64_t events[REGION_EVENTS
     heal(run);
     settle(run);
     region_check_end(&run->world);
-    if (!failed(run) && last->ring.machines.count == 1 && chance(run, 24) == 0)
-        put_disk_back(run, last);
+    if (!failed(run) && last->ring.machines.count == 1)
+        run_last_act(run, last, folder);
     memcpy(failure, run->world.failure, sizeof run->world.failure);
     end(run);
     for (int i = 0; i < REGION_EVENTS; i++)
