@@ -435,7 +435,7 @@ static void change_two_settings(struct run *run, struct region *region)
 static void open_region(struct run *run, uint32_t place, uint16_t nodes, const char *folder,
                         const struct region *original)
 {
-    uint32_t index = original != NULL ? (uint32_t)(original - run->world.regions) : place;
+    uint32_t index = original != NULL ? (uint32_t)(original->name.data[0] - 'a') % REGION_COUNT : place;
     static const char *const names[REGION_COUNT] = { "a", "b", "c", "d" };
     struct region *region = &run->world.regions[place];
     struct machines *machines = &region->ring.machines;
