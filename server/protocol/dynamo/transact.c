@@ -277,7 +277,9 @@ void pl_dynamo_responses_write(struct pl_dynamo_request *request)
         const struct pl_reply *reply = &request->op.children[i].reply;
 
         pl_buf_append_bytes(out, i > 0 ? pl_str(",{") : pl_str("{"));
-        if (reply->has_item) {
+        /* In TransactGetItems alone, an item of which nothing is projected counts as missing. */
+        if (reply->has_item &&
+            (reply->item.size_bytes > 0 || request->call != &pl_dynamo_transact_get_items)) {
             pl_buf_append_bytes(out, pl_str("\"Item\":"));
             pl_json_write_item(out, PL_JSON_TYPED, reply->item);
         }

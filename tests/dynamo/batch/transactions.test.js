@@ -147,6 +147,11 @@ describe("TransactGetItems", () => {
     const { Responses } = await get([Get("none"), Get("a", { ProjectionExpression: "m.x[1]" }), Get("b", { ProjectionExpression: "#p", ExpressionAttributeNames: { "#p": "p" } })]);
     assert.deepEqual(Responses, [{}, { Item: { m: M({ x: L(N(2)) }) } }, { Item: { p: S("b") } }]);
   });
+  it("gives no item where the projection finds nothing, unlike GetItem", async () => {
+    const nothing = Get("a", { ProjectionExpression: "absent, m.x[7]" });
+    assert.deepEqual((await get([nothing, Get("b", { ProjectionExpression: "p" })])).Responses, [{}, { Item: { p: S("b") } }]);
+    assert.deepEqual((await db.ask("GetItem", nothing.Get)).Item, {});
+  });
   it("answers for a hundred", async () => assert.equal((await get(Array.from({ length: 100 }, (_, i) => Get(`n${i}`)))).Responses.length, 100));
   it("costs twice", async () =>
     assert.deepEqual((await get([Get("a"), Get("b"), Get("none")], { ReturnConsumedCapacity: "TOTAL" })).ConsumedCapacity, [{ TableName: "Things", CapacityUnits: 8, ReadCapacityUnits: 8 }]));

@@ -124,4 +124,15 @@ return {
       end)
     end,
   },
+  {
+    why = "TransactGetItems takes an item of which nothing is projected for a missing one, as DynamoDB does",
+    reconcile = function(answers, operation)
+      if operation.kind ~= "transact_get" then return end
+      for name, answer in pairs(answers) do
+        for i, item in ipairs(name ~= "HTTP" and answer.items or {}) do
+          if item and not next(item) then answer.items[i] = false end
+        end
+      end
+    end,
+  },
 }
