@@ -191,14 +191,20 @@ static void write_throughput(struct pl_buf *out, const cJSON *metadata, struct p
         (unsigned long long)throughput.read_units, (unsigned long long)throughput.write_units);
 }
 
-static void write_warm(struct pl_buf *out, const cJSON *metadata, struct pl_throughput throughput)
+/* While a table is being created, it and its indexes show only what was requested. */
+static void write_warm(const struct description *d, const cJSON *metadata, struct pl_throughput throughput)
 {
     struct pl_throughput warm = pl_dynamo_metadata_warm(metadata, throughput);
+    bool is_new = d->state == PL_DYNAMO_TABLE_CREATING ||
+                  pl_dynamo_table_state(d->table, d->context) == PL_DYNAMO_TABLE_CREATING;
 
-    pl_buf_append_format(out,
+    if (is_new && cJSON_GetArraySize(pl_json_get(metadata, "warm")) == 0)
+        return;
+    pl_buf_append_format(d->out,
                          ",\"WarmThroughput\":{\"ReadUnitsPerSecond\":%llu,\"WriteUnitsPerSecond\":%llu,"
-                         "\"Status\":\"ACTIVE\"}",
-                         (unsigned long long)warm.read_units, (unsigned long long)warm.write_units);
+                         "\"Status\":\"%s\"}",
+                         (unsigned long long)warm.read_units, (unsigned long long)warm.write_units,
+                         is_new ? "UPDATING" : "ACTIVE");
 }
 
 static void write_on_demand(struct pl_buf *out, const cJSON *metadata)
@@ -287,7 +293,7 @@ static void write_index(const struct description *d, uint32_t i)
         write_index_state(d, index);
         write_throughput(d->out, metadata, index->throughput);
         write_on_demand(d->out, metadata);
-        write_warm(d->out, metadata, index->throughput);
+        write_warm(d, metadata, index->throughput);
     }
     pl_buf_append_byte(d->out, '}');
 }
@@ -541,7 +547,7 @@ static void write_whole(const struct description *d)
         write_restore_summary(d);
         write_replicas(d);
         write_on_demand(out, d->metadata);
-        write_warm(out, d->metadata, d->table->throughput);
+        write_warm(d, d->metadata, d->table->throughput);
     }
     pl_buf_append_format(out, ",\"DeletionProtectionEnabled\":%s}",
                          d->table->deletion_protection ? "true" : "false");

@@ -132,7 +132,8 @@ static int check_warm_alone(struct pl_dynamo_request *request)
     if (updates != NULL && pl_dynamo_index_updates_create(updates))
         return pl_dynamo_invalid(
             request, P "Create global secondary index cannot be specified when updating WarmThroughput");
-    if (updates != NULL || changes_throughput(request) || has(request, "StreamSpecification"))
+    if ((updates != NULL && pl_dynamo_index_updates_change_shape(updates)) || changes_throughput(request) ||
+        has(request, "StreamSpecification"))
         return pl_dynamo_invalid(request, P "WarmThroughput must be the only operation in the request");
     return 0;
 }

@@ -61,8 +61,8 @@ describe("limits on demand", () => {
     it(`do not become ${what}`, () => refuses("UpdateTable", { TableName, ...input }, sentence));
 
   it("may be none of a new index", async () => {
-    const { TableDescription } = await db.ask("CreateTable", table("Empty", {}, { OnDemandThroughput: {}, WarmThroughput: {} }));
-    const [{ OnDemandThroughput, WarmThroughput }] = TableDescription.GlobalSecondaryIndexes;
+    await db.ask("CreateTable", table("Empty", {}, { OnDemandThroughput: {}, WarmThroughput: {} }));
+    const [{ OnDemandThroughput, WarmThroughput }] = (await db.ask("DescribeTable", { TableName: "Empty" })).Table.GlobalSecondaryIndexes;
     assert.deepEqual([OnDemandThroughput, WarmThroughput], [undefined, { ReadUnitsPerSecond: 12000, WriteUnitsPerSecond: 4000, Status: "ACTIVE" }]);
   });
   it("are at least as warm as what is provisioned, or on demand at once", async () => {
@@ -77,6 +77,19 @@ describe("limits on demand", () => {
     await db.invalid("UpdateTable", { TableName: "Cold", ...warm(200, 200) }, `${P}Requested ReadUnitsPerSecond for WarmThroughput for table ${DECREASED}`);
     await db.ask("UpdateTable", { TableName: "Cold", BillingMode: "PAY_PER_REQUEST" });
     assert.deepEqual(await warmth(), [12000, 4000]);
+  });
+  const warmthOf = (described) => [described, described.GlobalSecondaryIndexes[0]].map(({ WarmThroughput: w }) => w && `${w.ReadUnitsPerSecond} ${w.Status}`);
+  it("show only the requested warmth while the table is being created", async () => {
+    assert.deepEqual(warmthOf((await db.ask("CreateTable", table("WarmTable", warm(13000)))).TableDescription), ["13000 UPDATING", undefined]);
+    assert.deepEqual(warmthOf((await db.ask("CreateTable", table("WarmIndex", {}, warm(14000)))).TableDescription), [undefined, "14000 UPDATING"]);
+    assert.deepEqual(warmthOf((await db.ask("DescribeTable", { TableName: "WarmIndex" })).Table), ["12000 ACTIVE", "14000 ACTIVE"]);
+  });
+  it("grow warm for a table and its index in one call, or for neither", async () => {
+    const TableName = "Together";
+    await db.ask("CreateTable", table(TableName));
+    await db.ask("UpdateTable", { TableName, ...warm(16000), ...ofIndex(warm(17000)) });
+    await db.invalid("UpdateTable", { TableName, ...warm(18000), ...ofIndex(warm(16500)) }, /decreasing WarmThroughput is not supported$/);
+    assert.deepEqual(warmthOf((await db.ask("DescribeTable", { TableName })).Table), ["16000 ACTIVE", "17000 ACTIVE"]);
   });
   it("grow warm, and are kept", async () => {
     await db.ask("UpdateTable", { TableName: "Free", ...warm(20000) });

@@ -49,6 +49,7 @@ describe("one change a call", () => {
     ["limits on demand and protection", "Free", { ...LIMITS, ...PROTECTED }, ALONE("DeletionProtection")],
     ["warmth and a stream", "Free", { ...WARM, ...ON }, WARM_ALONE],
     ["warmth and a new index", "Free", { ...WARM, ...CREATE }, `${P}Create global secondary index cannot be specified when updating WarmThroughput`],
+    ["warmth and the end of an index", "Free", { ...WARM, ...DELETE }, WARM_ALONE],
     ["warmth and protection", "Free", { ...WARM, ...PROTECTED }, ALONE("DeletionProtection")],
     ["protection and a class", "Free", { ...PROTECTED, ...CLASS }, ALONE("TableClass")],
     ["a class and encryption", "Free", { ...CLASS, ...SSE }, ALONE("Server-Side Encryption")],
