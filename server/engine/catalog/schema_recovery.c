@@ -487,7 +487,8 @@ static int check_patched(const struct recovery *r, const struct pl_table *source
 
 static int define_base(const struct pl_table *source, struct pl_table **out, struct pl_reason *why)
 {
-    static const char unrestored[] = "{\"dynamodb\":{\"tags\":null,\"stream_ms\":null,\"replicas\":null}}";
+    static const char unrestored[] =
+        "{\"dynamodb\":{\"tags\":null,\"stream_ms\":null,\"stream_tags\":null,\"replicas\":null}}";
     struct pl_table *copy;
     int rc = copy_for_backup(source, &copy);
 

@@ -3,25 +3,20 @@
 
 #include "engine/catalog/schema.h"
 #include "engine/region/notes.h"
+#include "model/json/tree.h"
 
-#include <cjson/cJSON.h>
 #include <xxhash.h>
 
 enum extent { OF_MODULE, TO_CREATE, SHARED, SHARED_BY_OLDER_RELEASES };
 
-static cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 static void delete_indexes(cJSON *json, enum extent extent)
 {
-    cJSON *indexes = member(json, "indexes");
+    cJSON *indexes = pl_json_get(json, "indexes");
 
     for (cJSON *index = indexes != NULL ? indexes->child : NULL, *next; index != NULL; index = next) {
         next = index->next;
-        if (cJSON_IsObject(member(index, "project")) ||
-            (extent == SHARED_BY_OLDER_RELEASES && member(index, "partition_key") == NULL))
+        if (cJSON_IsObject(pl_json_get(index, "project")) ||
+            (extent == SHARED_BY_OLDER_RELEASES && pl_json_get(index, "partition_key") == NULL))
             cJSON_Delete(cJSON_DetachItemViaPointer(indexes, index));
     }
     if (cJSON_GetArraySize(indexes) == 0)
@@ -39,8 +34,9 @@ static cJSON *part_of(const struct pl_table *table, enum extent extent)
         return json;
     }
     pl_table_delete_fields(json, PL_TABLE_FIELD_LUA_CODE);
-    cJSON_DeleteItemFromObjectCaseSensitive(member(json, "dynamodb"), "tags");
-    cJSON_DeleteItemFromObjectCaseSensitive(member(json, "dynamodb"), "stream_ms");
+    cJSON_DeleteItemFromObjectCaseSensitive(pl_json_get(json, "dynamodb"), "tags");
+    cJSON_DeleteItemFromObjectCaseSensitive(pl_json_get(json, "dynamodb"), "stream_ms");
+    cJSON_DeleteItemFromObjectCaseSensitive(pl_json_get(json, "dynamodb"), "stream_tags");
     delete_indexes(json, extent);
     if (extent != TO_CREATE)
         pl_table_delete_fields(json, PL_TABLE_FIELD_FIXED);
@@ -124,7 +120,8 @@ struct settings {
 
 static cJSON *group_of(cJSON *json, enum group group)
 {
-    cJSON *object = group == TABLE ? json : member(group_of(json, groups[group].parent), groups[group].name);
+    cJSON *object =
+        group == TABLE ? json : pl_json_get(group_of(json, groups[group].parent), groups[group].name);
 
     return cJSON_IsObject(object) ? object : NULL;
 }
@@ -140,7 +137,7 @@ static bool is_group(enum group parent, const cJSON *value)
 /* NULL: it is absent. */
 static cJSON *value_of(const struct settings *s, const struct stamp *stamp)
 {
-    cJSON *value = member(group_of(s->json, stamp->group), stamp->name);
+    cJSON *value = pl_json_get(group_of(s->json, stamp->group), stamp->name);
 
     return value != NULL && !is_group(stamp->group, value) ? value : NULL;
 }
@@ -365,7 +362,7 @@ static bool add_removals(cJSON *to, const cJSON *from)
 
     cJSON_ArrayForEach(old, from)
     {
-        cJSON *new = member(to, old->string);
+        cJSON *new = pl_json_get(to, old->string);
 
         if (new == NULL ? cJSON_AddNullToObject(to, old->string) == NULL
                         : cJSON_IsObject(new) && cJSON_IsObject(old) && !add_removals(new, old))
@@ -405,7 +402,7 @@ static struct pl_timestamp time_in(const struct settings *s, const struct settin
 
     if (own != NULL)
         return own->at;
-    return stamp->group == INDEXES && value != NULL && member(value, "partition_key") == NULL
+    return stamp->group == INDEXES && value != NULL && pl_json_get(value, "partition_key") == NULL
                ? (struct pl_timestamp){ 0 }
                : s->floor;
 }

@@ -73,7 +73,9 @@ static int written_item(struct pl_dynamo_request *request, enum pl_permission pe
 
 static int resource_arn(struct pl_dynamo_request *request, enum pl_permission permission)
 {
-    return require(request, permission, pl_dynamo_get_text(request->input, "ResourceArn"));
+    struct pl_bytes arn = pl_dynamo_get_text(request->input, "ResourceArn"), table, label;
+
+    return require(request, permission, pl_dynamo_stream_arn_split(arn, &table, &label) ? table : arn);
 }
 
 /* The call refuses a malformed ARN, and one whose backup is of another table. */

@@ -349,7 +349,7 @@ static void write_metadata(struct pl_dynamo_request *request)
         pl_dynamo_get_bool(pl_dynamo_get(in, "SSESpecification"), "Enabled"))
         pl_dynamo_metadata_write_sse(&metadata, pl_dynamo_get(in, "SSESpecification"));
     if (pl_dynamo_get(in, "Tags") != NULL)
-        pl_dynamo_metadata_write_tags(&metadata, pl_dynamo_get(in, "Tags"));
+        pl_dynamo_metadata_write_tags(&metadata, "tags", pl_dynamo_get(in, "Tags"));
     pl_buf_append_byte(metadata.out, '}');
 }
 

@@ -256,9 +256,10 @@ void pl_dynamo_metadata_write_sse(struct pl_dynamo_metadata *metadata,
     pl_buf_append_byte(metadata->out, '}');
 }
 
-void pl_dynamo_metadata_write_tags(struct pl_dynamo_metadata *metadata, const struct pl_dynamo_node *tags)
+void pl_dynamo_metadata_write_tags(struct pl_dynamo_metadata *metadata, const char *name,
+                                   const struct pl_dynamo_node *tags)
 {
-    begin(metadata, "tags");
+    begin(metadata, name);
     pl_buf_append_byte(metadata->out, '{');
     for (const struct pl_dynamo_node *at = tags->first; at != NULL; at = at->next) {
         pl_buf_append(metadata->out, ",", at != tags->first);

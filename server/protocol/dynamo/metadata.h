@@ -14,6 +14,7 @@ struct cJSON;
  *       "on_demand": {"read":10,"write":10}, "warm": {"read":12000,"write":4000},
  *       "on_demand_ms": 1700000000000,        when the table last became on demand
  *       "stream_ms": 1700000000000,           the label of a stream that was switched off
+ *       "stream_tags": {"1700000000000": {"k":"v"}},   under the stream's label, so that no other stream has them
  *       "increase_ms": ..., "decrease_ms": ...    when its throughput was last raised and lowered
  *       "indexes": {"ByUser": {"on_demand": {..}, "warm": {..}, "increase_ms": ..., "decrease_ms": ...}},
  *       "replicas": {"eu-west-1": {"read":5, "on_demand": {..}, "table_class": .., "sse": {..}, "indexes": {..}}} }
@@ -71,7 +72,8 @@ void pl_dynamo_metadata_write_time(struct pl_dynamo_metadata *metadata, const ch
 void pl_dynamo_metadata_write_sse(struct pl_dynamo_metadata *metadata,
                                   const struct pl_dynamo_node *specification);
 
-/** "tags" of a list of Tags. */
-void pl_dynamo_metadata_write_tags(struct pl_dynamo_metadata *metadata, const struct pl_dynamo_node *tags);
+/** The member `name`, of a list of Tags. */
+void pl_dynamo_metadata_write_tags(struct pl_dynamo_metadata *metadata, const char *name,
+                                   const struct pl_dynamo_node *tags);
 
 #endif

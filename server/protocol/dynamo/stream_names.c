@@ -85,6 +85,22 @@ bool pl_dynamo_stream_label_is(struct pl_bytes label, int64_t created_ms)
     return is;
 }
 
+const struct pl_table *pl_dynamo_stream_find(const struct pl_tables *tables, struct pl_bytes name,
+                                             struct pl_bytes label)
+{
+    const struct pl_table *table = pl_tables_find(tables, name);
+
+    if (table != NULL && table->stream != PL_STREAM_OFF &&
+        pl_dynamo_stream_label_is(label, table->stream_created_ms))
+        return table;
+    for (uint32_t i = 0; i < tables->closed_stream_count; i++) {
+        table = tables->closed_streams[i].table;
+        if (pl_bytes_equal(table->name, name) && pl_dynamo_stream_label_is(label, table->stream_created_ms))
+            return table;
+    }
+    return NULL;
+}
+
 /* ---- shards and sequences --------------------------------------------------------------------------- */
 
 void pl_dynamo_shard_id_write(struct pl_buf *out, uint32_t stream_id, uint16_t partition)

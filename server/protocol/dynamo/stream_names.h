@@ -19,6 +19,10 @@ void pl_dynamo_stream_arn_write(struct pl_buf *out, const struct pl_dynamo_conte
 bool pl_dynamo_stream_arn_split(struct pl_bytes arn, struct pl_bytes *table, struct pl_bytes *label);
 bool pl_dynamo_stream_label_is(struct pl_bytes label, int64_t created_ms);
 
+/** The table whose stream has this name and label: the present one, or its version when the stream was closed. NULL: none. */
+const struct pl_table *pl_dynamo_stream_find(const struct pl_tables *tables, struct pl_bytes name,
+                                             struct pl_bytes label);
+
 void pl_dynamo_shard_id_write(struct pl_buf *out, uint32_t stream_id, uint16_t partition);
 bool pl_dynamo_shard_id_read(struct pl_bytes text, uint32_t stream_id, uint16_t *partition);
 

@@ -55,14 +55,15 @@ static const struct pl_dynamo_member describe_members[] = {
 static const struct pl_dynamo_shape describe_input =
     PL_DYNAMO_STRUCTURE_OF("DescribeStreamInput", describe_members);
 
-static const char *const iterator_types[] = { "AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER",
-                                              "TRIM_HORIZON", NULL };
+static const char *const iterator_types[] = { "AFTER_SEQUENCE_NUMBER", "LATEST",       "AT_SEQUENCE_NUMBER",
+                                              "TRIM_HORIZON",          "AT_TIMESTAMP", NULL };
 static const struct pl_dynamo_shape iterator_type = { .kind = PL_DYNAMO_STRING, .words = iterator_types };
 static const struct pl_dynamo_member iterator_members[] = {
     { "StreamArn", &stream_arn, true },
     { "ShardId", &shard_id, true },
     { "ShardIteratorType", &iterator_type, true },
     { "SequenceNumber", &sequence_number, false },
+    { "Timestamp", &pl_dynamo_timestamp, false },
 };
 static const struct pl_dynamo_shape iterator_input =
     PL_DYNAMO_STRUCTURE_OF("GetShardIteratorInput", iterator_members);
@@ -88,23 +89,6 @@ static int no_stream(struct pl_dynamo_request *request, struct pl_bytes arn)
                            "Requested resource not found: Stream: %.*s not found", NAME(arn));
 }
 
-/* The table whose stream has this ARN: the present one, or its version when the stream was closed. */
-static const struct pl_table *table_of(const struct pl_tables *tables, struct pl_bytes name,
-                                       struct pl_bytes label)
-{
-    const struct pl_table *table = pl_tables_find(tables, name);
-
-    if (table != NULL && table->stream != PL_STREAM_OFF &&
-        pl_dynamo_stream_label_is(label, table->stream_created_ms))
-        return table;
-    for (uint32_t i = 0; i < tables->closed_stream_count; i++) {
-        table = tables->closed_streams[i].table;
-        if (pl_bytes_equal(table->name, name) && pl_dynamo_stream_label_is(label, table->stream_created_ms))
-            return table;
-    }
-    return NULL;
-}
-
 static int trimmed(struct pl_dynamo_request *request)
 {
     return pl_dynamo_error(request, "TrimmedDataAccessException",
@@ -118,7 +102,7 @@ static int find_stream(struct pl_dynamo_request *request, struct pl_bytes arn, c
     if (!pl_dynamo_stream_arn_split(arn, &name, &label))
         return pl_dynamo_invalid(request, "Invalid StreamArn: Invalid ResourceArn provided as input %.*s",
                                  NAME(arn));
-    *out = table_of(request->context->tables, name, label);
+    *out = pl_dynamo_stream_find(request->context->tables, name, label);
     return *out != NULL ? 0 : no_stream(request, arn);
 }
 
@@ -399,12 +383,84 @@ static int take_sequence(struct pl_dynamo_request *request, bool wanted, uint64_
     return 0;
 }
 
+static int take_time(struct pl_dynamo_request *request, bool wanted, int64_t *out_ms)
+{
+    const struct pl_dynamo_node *time = pl_dynamo_get(request->input, "Timestamp");
+
+    if (time == NULL)
+        return wanted ? pl_dynamo_invalid(request, "Timestamp is required for this iterator type") : 0;
+    if (!wanted)
+        return pl_dynamo_invalid(request, "Timestamp must not be specified for this iterator type");
+    if (time->number > request->context->now_ms)
+        return pl_dynamo_invalid(request, "Timestamp must not be in the future");
+    *out_ms = time->number;
+    return 0;
+}
+
 struct iterator_request {
-    bool by_number; /* of a record: not TRIM_HORIZON or LATEST */
+    bool by_number; /* AT_SEQUENCE_NUMBER, AFTER_SEQUENCE_NUMBER */
     uint64_t position;
+
+    /* AT_TIMESTAMP: a binary search. Records up to `position` are too early or trimmed, and those after `high` are not. */
+    bool by_time;
+    int64_t at_ms;
+    uint64_t high;
+    bool found_earlier; /* the record of the last step is too early */
 };
 
-/* Ask where the shard begins in both cases, because no iterator may begin before it. */
+static int answer_iterator(struct pl_dynamo_request *request, const struct pl_table *table, uint64_t position)
+{
+    pl_buf_append_bytes(&request->body, pl_str("{\"ShardIterator\":\""));
+    pl_dynamo_iterator_write(&request->body, request->context, table, request->op.asked.records.partition,
+                             position);
+    pl_buf_append_bytes(&request->body, pl_str("\"}"));
+    return 0;
+}
+
+static int compare_time(struct pl_operation *op, const struct pl_reply_record *record)
+{
+    struct iterator_request *asked = pl_dynamo_request_of(op)->state;
+
+    asked->found_earlier = record->at_ms < asked->at_ms;
+    return 0;
+}
+
+/* Each step reads one record, and at least halves what is left. */
+static int go_on_searching(struct pl_dynamo_request *request)
+{
+    struct iterator_request *asked = request->state;
+    const struct pl_table *table;
+    int rc = find_stream(request, pl_dynamo_get_text(request->input, "StreamArn"), &table);
+
+    if (rc != 0)
+        return rc;
+    if (asked->position >= asked->high)
+        return answer_iterator(request, table, asked->position);
+    asked->found_earlier = false;
+    rc = begin_records(request, table, request->op.asked.records.partition, PL_RECORDS_AFTER,
+                       asked->position + (asked->high - asked->position) / 2);
+    request->op.asked.walk.limit = 1;
+    request->op.record = compare_time;
+    return rc;
+}
+
+static int finish_search_step(struct pl_dynamo_request *request)
+{
+    struct iterator_request *asked = request->state;
+    const struct pl_operation *op = &request->op;
+
+    if (op->asked.records.from == PL_RECORDS_NEWEST)
+        asked->high = op->reply.position;
+    else if (op->reply.rc == PL_ETRIMMED)
+        asked->position = op->asked.records.after + 1;
+    else if (asked->found_earlier)
+        asked->position = op->reply.position;
+    else
+        asked->high = op->asked.records.after;
+    return go_on_searching(request);
+}
+
+/* For a sequence number, too, ask where the shard begins, because no iterator may begin before it. */
 static int begin_iterator(struct pl_dynamo_request *request)
 {
     struct pl_bytes id = pl_dynamo_get_text(request->input, "ShardId");
@@ -413,7 +469,7 @@ static int begin_iterator(struct pl_dynamo_request *request)
     bool at = pl_bytes_equal(type, pl_str("AT_SEQUENCE_NUMBER"));
     struct iterator_request *asked = pl_arena_zalloc(&request->arena, 1, sizeof *asked);
     const struct pl_table *table;
-    uint64_t sequence = 1;
+    uint64_t sequence = 0;
     uint16_t partition;
     int rc;
 
@@ -423,7 +479,9 @@ static int begin_iterator(struct pl_dynamo_request *request)
     asked->by_number = at || pl_bytes_equal(type, pl_str("AFTER_SEQUENCE_NUMBER"));
     rc = take_sequence(request, asked->by_number, &sequence);
     asked->position = at ? sequence - 1 : sequence;
-
+    asked->by_time = pl_bytes_equal(type, pl_str("AT_TIMESTAMP"));
+    if (rc == 0)
+        rc = take_time(request, asked->by_time, &asked->at_ms);
     if (rc == 0)
         rc = find_stream(request, arn, &table);
     if (rc != 0)
@@ -432,8 +490,9 @@ static int begin_iterator(struct pl_dynamo_request *request)
         partition >= request->context->partition_count)
         return pl_dynamo_error(request, "ResourceNotFoundException",
                                "Requested resource not found: Shard does not exist: %.*s", NAME(id));
-    return begin_records(request, table, partition,
-                         pl_bytes_equal(type, pl_str("LATEST")) ? PL_RECORDS_NEWEST : PL_RECORDS_OLDEST, 0);
+    return begin_records(
+        request, table, partition,
+        asked->by_time || pl_bytes_equal(type, pl_str("LATEST")) ? PL_RECORDS_NEWEST : PL_RECORDS_OLDEST, 0);
 }
 
 /* A requested position is not valid when records behind it were trimmed. */
@@ -442,15 +501,11 @@ static int finish_iterator(struct pl_dynamo_request *request)
     const struct iterator_request *asked = request->state;
     uint64_t position = request->op.reply.position;
 
+    if (asked->by_time)
+        return finish_search_step(request);
     if (asked->by_number && asked->position < position)
         return trimmed(request);
-    if (asked->by_number)
-        position = asked->position;
-    pl_buf_append_bytes(&request->body, pl_str("{\"ShardIterator\":\""));
-    pl_dynamo_iterator_write(&request->body, request->context, request->op.plan.table,
-                             request->op.asked.records.partition, position);
-    pl_buf_append_bytes(&request->body, pl_str("\"}"));
-    return 0;
+    return answer_iterator(request, request->op.plan.table, asked->by_number ? asked->position : position);
 }
 
 /* ---- records ---------------------------------------------------------------------------------------- */
@@ -551,6 +606,12 @@ static int records_failed(struct pl_dynamo_request *request)
     return rc;
 }
 
+/* Only the steps of a search can meet trimmed records. */
+static int iterator_failed(struct pl_dynamo_request *request)
+{
+    return request->op.reply.rc == PL_ETRIMMED ? finish_search_step(request) : records_failed(request);
+}
+
 const struct pl_dynamo_call pl_dynamo_list_streams = {
     .name = "ListStreams", .input = &list_input, .begin = begin_list, .streams = true
 };
@@ -564,7 +625,7 @@ const struct pl_dynamo_call pl_dynamo_get_shard_iterator = { .name = "GetShardIt
                                                              .input = &iterator_input,
                                                              .begin = begin_iterator,
                                                              .finish = finish_iterator,
-                                                             .failed = records_failed,
+                                                             .failed = iterator_failed,
                                                              .streams = true };
 const struct pl_dynamo_call pl_dynamo_get_records = { .name = "GetRecords",
                                                       .input = &records_input,

@@ -9,8 +9,10 @@
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/params.h"
 #include "protocol/dynamo/settings.h"
+#include "protocol/dynamo/stream_names.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
 #define P           PL_DYNAMO_INVALID
 #define NAME(bytes) (int)(bytes).len, (bytes).data
@@ -112,11 +114,11 @@ int pl_dynamo_tags_check(struct pl_dynamo_request *request, const struct pl_dyna
 
 /* ---- the resource ----------------------------------------------------------------------------------- */
 
-/* Only tables have tags. An index's ARN is refused like any text that is no ARN. */
-static int take_resource(struct pl_dynamo_request *request, struct pl_bytes *table)
+int pl_dynamo_find_resource(struct pl_dynamo_request *request, struct pl_dynamo_resource *out)
 {
     struct pl_bytes arn = pl_dynamo_get_text(request->input, "ResourceArn");
-    struct pl_bytes resource = pl_dynamo_arn_field(arn, PL_DYNAMO_ARN_RESOURCE);
+    struct pl_bytes resource = pl_dynamo_arn_field(arn, PL_DYNAMO_ARN_RESOURCE), name, label;
+    bool is_stream = pl_dynamo_stream_arn_split(arn, &name, &label);
 
     if (!pl_dynamo_arn_is(arn))
         return pl_dynamo_invalid(request, P "ARNs must start with 'arn:': %.*s", NAME(arn));
@@ -128,7 +130,7 @@ static int take_resource(struct pl_dynamo_request *request, struct pl_bytes *tab
             request,
             P "Invalid resource arn provided, only table or stream is accepted. Provided resource arn: %.*s",
             NAME(arn));
-    if (!pl_dynamo_arn_table(arn, table))
+    if (!is_stream && !pl_dynamo_arn_table(arn, &name))
         return pl_dynamo_invalid(request, "Invalid TableArn: Invalid ResourceArn provided as input %.*s",
                                  NAME(arn));
     if (!pl_dynamo_arn_is_own(request, arn))
@@ -136,36 +138,54 @@ static int take_resource(struct pl_dynamo_request *request, struct pl_bytes *tab
                                "User: arn:aws:iam::%.*s:root is not authorized to perform: dynamodb:%s on "
                                "resource: %.*s",
                                NAME(request->context->account), request->call->name, NAME(arn));
+    *out = (struct pl_dynamo_resource){ .table_name = name,
+                                        .is_stream = is_stream,
+                                        .table = is_stream ? pl_dynamo_stream_find(request->context->tables,
+                                                                                   name, label)
+                                                           : pl_tables_find(request->context->tables, name) };
     return 0;
 }
 
-int pl_dynamo_find_resource(struct pl_dynamo_request *request, const struct pl_table **out)
+/* Where the tags of a resource are in the metadata of its table. */
+struct place {
+    struct pl_dynamo_resource resource;
+    cJSON *metadata; /* the caller deletes it */
+    const cJSON *tags;
+    char name[24]; /* of `tags` */
+};
+
+static int find_tags(struct pl_dynamo_request *request, struct place *place)
 {
-    struct pl_bytes arn = pl_dynamo_get_text(request->input, "ResourceArn"), name;
-    int rc = take_resource(request, &name);
+    const struct pl_table *table;
+    int rc = pl_dynamo_find_resource(request, &place->resource);
 
     if (rc != 0)
         return rc;
-    *out = pl_tables_find(request->context->tables, name);
-    if (*out != NULL)
-        return 0;
-    /* The spelling is DynamoDB's. */
-    return pl_dynamo_error(request, "ResourceNotFoundException",
-                           "Requested resource not found: ResourcArn: %.*s not found", NAME(arn));
+    table = place->resource.table;
+    if (table == NULL) /* The spelling is DynamoDB's. */
+        return pl_dynamo_error(request, "ResourceNotFoundException",
+                               "Requested resource not found: ResourcArn: %.*s not found",
+                               NAME(pl_dynamo_get_text(request->input, "ResourceArn")));
+    place->metadata = pl_dynamo_metadata_read(table);
+    if (place->resource.is_stream) {
+        snprintf(place->name, sizeof place->name, "%lld", (long long)table->stream_created_ms);
+        place->tags = pl_json_get(pl_json_get(place->metadata, "stream_tags"), place->name);
+    } else {
+        snprintf(place->name, sizeof place->name, "tags");
+        place->tags = pl_json_get(place->metadata, place->name);
+    }
+    return place->metadata != NULL ? 0 : PL_ENOMEM;
 }
 
 /* ---- changing --------------------------------------------------------------------------------------- */
 
-/* The number of tags that the table would have. */
-static int check_total(struct pl_dynamo_request *request, const struct pl_table *table,
+/* The number of tags that the resource would have. */
+static int check_total(struct pl_dynamo_request *request, const cJSON *present,
                        const struct pl_dynamo_node *tags)
 {
-    cJSON *metadata = pl_dynamo_metadata_read(table);
-    const cJSON *at, *present = pl_json_get(metadata, "tags");
+    const cJSON *at;
     uint32_t total = tags->count;
 
-    if (metadata == NULL)
-        return PL_ENOMEM;
     cJSON_ArrayForEach(at, present)
     {
         bool again = false;
@@ -174,36 +194,65 @@ static int check_total(struct pl_dynamo_request *request, const struct pl_table 
             again |= pl_bytes_equal(pl_dynamo_get_text(tag, "Key"), pl_str(at->string));
         total += !again;
     }
-    cJSON_Delete(metadata);
     return total > PL_DYNAMO_TAGS_MAX ? refuse_many(request) : 0;
+}
+
+/* Write a patch up to the member that has the tags. It also removes the tags of earlier streams. */
+static void begin_patch(struct pl_buf *out, const struct place *place)
+{
+    const cJSON *at;
+
+    pl_buf_append_bytes(out, pl_str("{\"dynamodb\":{"));
+    if (!place->resource.is_stream)
+        return;
+    pl_buf_append_bytes(out, pl_str("\"stream_tags\":{"));
+    cJSON_ArrayForEach(at, pl_json_get(place->metadata, "stream_tags"))
+    {
+        if (at == place->tags || at->string == NULL)
+            continue;
+        pl_json_write_string(out, pl_str(at->string));
+        pl_buf_append_bytes(out, pl_str(":null,"));
+    }
+}
+
+static int apply_patch(struct pl_dynamo_request *request, const struct place *place)
+{
+    const struct pl_table *table = place->resource.table;
+
+    if (place->resource.is_stream &&
+        pl_tables_find_closed(request->context->tables, table->stream_id) != NULL)
+        return pl_dynamo_invalid(request, "The tags of a disabled stream cannot be changed");
+    pl_buf_append_bytes(&request->bytes, pl_str(place->resource.is_stream ? "}}}" : "}}"));
+    return pl_dynamo_alter(request, table);
 }
 
 static int begin_tag(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *tags = pl_dynamo_get(request->input, "Tags");
     struct pl_dynamo_metadata metadata = { .out = &request->bytes };
-    const struct pl_table *table;
+    struct place place = { 0 };
     int rc = 0;
 
     if (tags->count == 0)
         return pl_dynamo_invalid(request, "Atleast one Tag needs to be provided as Input.");
     rc = pl_dynamo_tags_check(request, tags);
     if (rc == 0)
-        rc = pl_dynamo_find_resource(request, &table);
+        rc = find_tags(request, &place);
     if (rc == 0)
-        rc = check_total(request, table, tags);
-    if (rc != 0)
-        return rc;
-    pl_buf_append_bytes(&request->bytes, pl_str("{\"dynamodb\":{"));
-    pl_dynamo_metadata_write_tags(&metadata, tags);
-    pl_buf_append_bytes(&request->bytes, pl_str("}}"));
-    return pl_dynamo_alter(request, table);
+        rc = check_total(request, place.tags, tags);
+    if (rc == 0) {
+        begin_patch(&request->bytes, &place);
+        pl_dynamo_metadata_write_tags(&metadata, place.name, tags);
+        rc = apply_patch(request, &place);
+    }
+    cJSON_Delete(place.metadata);
+    return rc;
 }
 
 static int begin_untag(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *keys = pl_dynamo_get(request->input, "TagKeys");
-    const struct pl_table *table;
+    struct place place = { 0 };
     int rc = 0;
 
     if (keys->count == 0)
@@ -213,17 +262,19 @@ static int begin_untag(struct pl_dynamo_request *request)
     if (rc == 0 && keys->count > PL_DYNAMO_TAGS_MAX)
         rc = refuse_many(request);
     if (rc == 0)
-        rc = pl_dynamo_find_resource(request, &table);
+        rc = find_tags(request, &place);
     if (rc != 0)
         return rc;
-    pl_buf_append_bytes(&request->bytes, pl_str("{\"dynamodb\":{\"tags\":{"));
+    begin_patch(&request->bytes, &place);
+    pl_buf_append_format(&request->bytes, "\"%s\":{", place.name);
     for (const struct pl_dynamo_node *at = keys->first; at != NULL; at = at->next) {
         pl_buf_append(&request->bytes, ",", at != keys->first);
         pl_json_write_string(&request->bytes, at->text);
         pl_buf_append_bytes(&request->bytes, pl_str(":null"));
     }
-    pl_buf_append_bytes(&request->bytes, pl_str("}}}"));
-    return pl_dynamo_alter(request, table);
+    pl_buf_append_byte(&request->bytes, '}');
+    cJSON_Delete(place.metadata);
+    return apply_patch(request, &place);
 }
 
 /* The answer has an empty body. */
@@ -238,28 +289,23 @@ static int finish_change(struct pl_dynamo_request *request)
 static int begin_list(struct pl_dynamo_request *request)
 {
     struct pl_buf *out = &request->body;
-    const struct pl_table *table;
-    const cJSON *at, *tags;
-    cJSON *metadata;
-    int rc = pl_dynamo_find_resource(request, &table);
+    struct place place = { 0 };
+    const cJSON *at;
+    int rc = find_tags(request, &place);
 
     if (rc != 0)
         return rc;
-    metadata = pl_dynamo_metadata_read(table);
-    if (metadata == NULL)
-        return PL_ENOMEM;
-    tags = pl_json_get(metadata, "tags");
     pl_buf_append_bytes(out, pl_str("{\"Tags\":["));
-    cJSON_ArrayForEach(at, tags)
+    cJSON_ArrayForEach(at, place.tags)
     {
-        pl_buf_append_bytes(out, at == tags->child ? pl_str("{\"Key\":") : pl_str(",{\"Key\":"));
+        pl_buf_append_bytes(out, at == place.tags->child ? pl_str("{\"Key\":") : pl_str(",{\"Key\":"));
         pl_json_write_string(out, pl_str(at->string));
         pl_buf_append_bytes(out, pl_str(",\"Value\":"));
         pl_json_write_string(out, pl_str(cJSON_IsString(at) ? at->valuestring : ""));
         pl_buf_append_byte(out, '}');
     }
     pl_buf_append_bytes(out, pl_str("]}"));
-    cJSON_Delete(metadata);
+    cJSON_Delete(place.metadata);
     return 0;
 }
 

@@ -199,14 +199,18 @@ static const struct pl_dynamo_shape policy_input = PL_DYNAMO_STRUCTURE_OF("Input
 
 static int get_resource_policy(struct pl_dynamo_request *request)
 {
-    const struct pl_table *table;
-    int rc = pl_dynamo_find_resource(request, &table);
+    struct pl_bytes arn = pl_dynamo_get_text(request->input, "ResourceArn");
+    struct pl_dynamo_resource resource;
+    int rc = pl_dynamo_find_resource(request, &resource);
 
     if (rc != 0)
         return rc;
+    if (resource.table == NULL)
+        return pl_dynamo_error(
+            request, "ResourceNotFoundException", "Requested resource not found: %s: %.*s not found",
+            resource.is_stream ? "Stream" : "Table", NAME(resource.is_stream ? arn : resource.table_name));
     return pl_dynamo_error(request, "PolicyNotFoundException",
-                           "Resource-based policy not found for the provided ResourceArn: %.*s",
-                           NAME(pl_dynamo_get_text(request->input, "ResourceArn")));
+                           "Resource-based policy not found for the provided ResourceArn: %.*s", NAME(arn));
 }
 
 const struct pl_dynamo_call pl_dynamo_get_resource_policy = { .name = "GetResourcePolicy",

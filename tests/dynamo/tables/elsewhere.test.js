@@ -33,7 +33,7 @@ describe("what is elsewhere", () => {
     ["UpdateContinuousBackups", recovery({ PointInTimeRecoveryEnabled: true }, "Nowhere"), "TableNotFoundException", "Table not found: Nowhere"],
     ["ListContributorInsights", { TableName: "Nowhere" }, "ResourceNotFoundException", "Requested resource not found: Table: Nowhere not found"],
     ["DescribeContributorInsights", { TableName: "Things", IndexName: "ByX" }, "ResourceNotFoundException", "Requested resource not found: Index: ByX not found for table: Things"],
-    ["GetResourcePolicy", { ResourceArn: arn("Nowhere") }, "ResourceNotFoundException", /Nowhere not found$/],
+    ["GetResourcePolicy", { ResourceArn: arn("Nowhere") }, "ResourceNotFoundException", "Requested resource not found: Table: Nowhere not found"],
     ["DescribeBackup", { BackupArn: `${arn("Things")}/backup/01489173575360-b308cd7d` }, "BackupNotFoundException", `Backup not found: ${arn("Things")}/backup/01489173575360-b308cd7d`],
   ])
     it(`${call} does not know everything`, () => db.refuses(call, input, name, sentence));

@@ -45,7 +45,7 @@ describe("the settings of a global table", function()
 
   it("are not undone by a later change of a local setting", function()
     alter("us", '{"indexes":{"ByA":null,"Near":null},"dynamodb":{"class":"shared"}}')
-    alter("eu", '{"recovery_days":1,"dynamodb":{"tags":{"team":"shop"}}}')
+    alter("eu", '{"recovery_days":1,"dynamodb":{"tags":{"team":"shop"},"stream_tags":{"1":{"reader":"shop"}}}}')
     regions.set_links("up", "us")
     wait_for_both({ "ByB", "shared" }, { "ByA", "Near" })
     says(regions.ask("eu", "DESCRIBE Things"), "shop")

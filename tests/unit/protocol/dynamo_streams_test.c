@@ -174,6 +174,65 @@ static void what_is_wrong_with_a_stream_is_said(void)
     world_end(&w);
 }
 
+enum { GAP = 1000, NEWEST = 100 * GAP };
+
+/* Answer in place of a shard whose record of second n has the number n * GAP. */
+static void play_shard(struct pl_operation *op, uint64_t trimmed)
+{
+    uint64_t after = op->asked.records.after, second = (after > trimmed ? after : trimmed) / GAP + 1;
+
+    op->reply.position = op->asked.records.from == PL_RECORDS_NEWEST ? NEWEST : after;
+    if (op->asked.records.from == PL_RECORDS_NEWEST)
+        return;
+    if (second * GAP <= NEWEST) {
+        op->reply.position = second * GAP;
+        CHECK(op->record(op, &(struct pl_reply_record){ .at_ms = (int64_t)second * 1000 }) == 0);
+    }
+    op->reply.rc = after < trimmed ? PL_ETRIMMED : 0;
+}
+
+static uint64_t position_at(const char *shard, int second, uint64_t trimmed)
+{
+    struct pl_dynamo_context context = world_context(&w);
+    struct pl_dynamo_iterator iterator = { 0 };
+    enum pl_dynamo_step step;
+    char body[1024];
+
+    snprintf(
+        body, sizeof body,
+        "{\"StreamArn\":\"%s\",\"ShardId\":\"%s\",\"ShardIteratorType\":\"AT_TIMESTAMP\",\"Timestamp\":%d}",
+        arn, shard, second);
+    pl_dynamo_request_reset(&w.request);
+    step = pl_dynamo_read(&w.request, pl_str(STREAMS "GetShardIterator"), pl_str(body), &context);
+    while (step == PL_DYNAMO_RUN && w.request.step <= 20) {
+        play_shard(&w.request.op, trimmed);
+        step = pl_dynamo_advance(&w.request, &context);
+    }
+    CHECK(step == PL_DYNAMO_ANSWERED && w.request.status == 200);
+    snprintf(w.text, sizeof w.text, "%.*s", (int)w.request.body.len, w.request.body.data);
+    CHECK(pl_dynamo_iterator_read(pl_str(member("ShardIterator")), &iterator));
+    pl_router_release_snapshot(pl_attachment_router(w.attachment));
+    return iterator.position;
+}
+
+static void a_search_by_time_skips_gaps_and_trimmed_records(void)
+{
+    char shard[512];
+
+    start();
+    ask_with(STREAMS "DescribeStream", "{\"StreamArn\":\"%s\"}%s", arn, "");
+    snprintf(shard, sizeof shard, "%s", member("ShardId"));
+    for (uint64_t trimmed = 0; trimmed <= NEWEST; trimmed += 25 * GAP) {
+        for (int second = 1; second <= 101; second++) {
+            uint64_t earlier = (uint64_t)(second - 1) * GAP;
+
+            CHECK_MSG(position_at(shard, second, trimmed) == (earlier > trimmed ? earlier : trimmed),
+                      "second %d", second);
+        }
+    }
+    world_end(&w);
+}
+
 static void names_are_read_back(void)
 {
     struct pl_buf text = { 0 };
@@ -203,6 +262,7 @@ int main(void)
     RUN(each_change_has_its_record);
     RUN(a_closed_stream_is_listed_and_read_to_its_end);
     RUN(what_is_wrong_with_a_stream_is_said);
+    RUN(a_search_by_time_skips_gaps_and_trimmed_records);
     RUN(names_are_read_back);
     return test_summary();
 }
