@@ -14,6 +14,9 @@ local surroundings = require "surroundings"
 local regions = {}
 local folder, nodes, plans, links, wan, control
 
+---@type table<string, string> another server than this build's, by the node's name. regions.open() resets it
+regions.programs = {}
+
 ---@param format string
 ---@param ... any
 ---@return string
@@ -34,7 +37,7 @@ end
 ---@return table<string, table> nodes those that were started, as server.start() returns them
 function regions.open(layout)
   folder, nodes = cluster.open()
-  plans, links = {}, {}
+  plans, links, regions.programs = {}, {}, {}
   wan = assert(io.popen "exec node tests/disturbed/wan.mjs")
   control = line_client.connect("127.0.0.1:" .. wan:read "l")
   for region, flags in pairs(layout) do
@@ -89,8 +92,8 @@ end
 ---@return table? node
 ---@return integer? code if it ended instead
 function regions.start_node(name, ...)
-  local plan = plans[name]
-  local words = { server.program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--io-threads", "1",
+  local plan, program = plans[name], regions.programs[name] or server.program
+  local words = { program, "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--io-threads", "1",
     "--data", folder .. "/" .. name, "--region", plan.region, "--regions", regions.flag(plan.region) }
   local function add(list) table.move(list, 1, #list, #words + 1, words) end
   plan.more = ... and { ... } or plan.more or {}

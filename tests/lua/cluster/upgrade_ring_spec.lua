@@ -1,0 +1,204 @@
+--- Upgrades under load from the first release with rings, regions and recovery, and that release's directories and
+-- backups. PL_PREVIOUS_RING is the path of its server.
+local cluster = require "cluster"
+local recovery = require "recovery"
+local regions = require "regions"
+local ring = require "ring"
+local server = require "server"
+
+local PREVIOUS = os.getenv "PL_PREVIOUS_RING"
+local must, says = ring.must, cluster.says
+local folder, nodes
+
+if not PREVIOUS then return pending "upgrades need PL_PREVIOUS_RING #long" end
+
+--- Run a command of a server's program in the folder. It must succeed.
+---@param program string
+---@param words string
+---@return string said
+local function run(program, words)
+  local said, code = server.execute(("cd %s && timeout 120 %s %s"):format(folder, server.quote(program), words))
+  assert(code == 0, words .. ": " .. said)
+  return said
+end
+
+--- Stop a node of the previous release, or kill it. This release must find its directory sound.
+---@param name string
+---@param is_killed boolean
+local function take_down(name, is_killed)
+  if is_killed then cluster.kill(name) else cluster.stop(name) end
+  run(server.program, "check " .. name)
+end
+
+describe("nodes of the release with rings #long #direct", function()
+  after_each(ring.close)
+
+  ---@param count integer
+  ---@param ... string flags of the first node
+  local function start_previous(count, ...)
+    for i = 1, count do ring.programs["n" .. i] = PREVIOUS end
+    ring.start("n1", "--bootstrap-expect", "1", ...)
+    for i = 2, count do ring.start("n" .. i) end
+  end
+
+  --- Upgrade one node after the other while a client writes at the next one. Every second node is killed.
+  ---@param count integer
+  ---@param upgraded fun(name: string) called while the client writes
+  local function upgrade_all(count, upgraded)
+    for i = 1, count do
+      local name, other = "n" .. i, "n" .. i % count + 1
+      ring.start_writers(other)
+      take_down(name, i % 2 == 0)
+      ring.programs[name] = nil
+      ring.start(name)
+      cluster.wait_until_safe(name)
+      upgraded(name)
+      ring.stop_writers(true)
+    end
+    ring.expect_items(function(request) return must("n1", request) end)
+    says(must("n1", "CHECK"), '"ok":true')
+  end
+
+  it("upgrade as a cluster, whichever release leads", function()
+    folder, nodes = ring.open("--partitions", "8")
+    start_previous(3)
+    cluster.wait_until_safe "n1"
+    must("n1", 'CREATE Things {"partition_key":"P:S"}')
+    upgrade_all(3, function(name)
+      for _, leader in ipairs { name, "n3" } do
+        cluster.lead(leader)
+        cluster.wait_until_safe(leader)
+      end
+    end)
+  end)
+
+  it("upgrade as a ring while partitions move, and keep their histories and backups", function()
+    folder, nodes = ring.open("--partitions", "8")
+    start_previous(4, "--ring")
+    ring.wait_for_balance("n1", 4)
+    must("n1", 'CREATE Things {"partition_key":"P:S","stream":"keys_only"}')
+    must("n1", 'CREATE Notes {"partition_key":"Id:N","recovery_days":1,"indexes":{"ByTag":{"partition_key":"Tag:S"}}}')
+    for id = 1, 12 do must("n1", ('PUT Notes {"Id":%d,"Tag":"t%d"}'):format(id, id)) end
+    local at = recovery.connect(nodes.n1)
+    local rows, moment, backup = at:rows "Notes", at:moment "Notes", at:back_up "Notes"
+    at.client:close()
+    for id = 1, 6 do must("n1", ('UPDATE Notes {"Id":%d} SET Tag = "later"'):format(id)) end
+    cluster.wait_until("the backup is complete", function()
+      local said = must("n1", "RECOVERY LIST Notes")
+      return not said:find '"creating"', said
+    end)
+    run(PREVIOUS, "backup old.backup --connect " .. nodes.n1.address)
+
+    must("n1", "RING PAUSE")
+    upgrade_all(4, function(name)
+      local now = cluster.ask(name, 'RING WHERE Notes {"Id":1}')
+      assert.are_not.equal(0, now.partition)
+      must(name, ("RING MOVE %d %s"):format(now.partition, now.group == "g0" and "g1" or "g0"))
+      cluster.wait_until("the partition has moved", function() return #cluster.ask(name, "RING").moves == 0 end)
+      cluster.wait_until_safe(name)
+    end)
+
+    local function expect_past(node)
+      at = recovery.connect(node)
+      for name, clause in pairs { ByTime = "AT " .. moment, ByBackup = "BACKUP " .. backup } do
+        at:restore("Notes", name, clause)
+        assert.are.same(rows, at:rows(name))
+      end
+      says(at:must 'QUERY Notes/ByTag WHERE Tag = "later"', '"count":6')
+      at.client:close()
+    end
+    expect_past(nodes.n1)
+    run(server.program, "restore old.backup restored")
+    nodes.restored = assert(server.start(folder .. "/restored.log", "--data", folder .. "/restored"))
+    expect_past(nodes.restored)
+  end)
+end)
+
+describe("two regions of the release with rings #long #direct", function()
+  local writer
+
+  ---@param name string
+  ---@param round integer
+  local function start_writer(name, round)
+    assert(io.open(folder .. "/writing", "w")):close()
+    writer = assert(io.popen(('exec "$PL_LUA" tests/lua/support/region_writer.lua %s %s.%d %s/writing >>%s/users')
+      :format(nodes[name].address, name, round, folder, folder)))
+  end
+
+  local function stop_writer()
+    os.remove(folder .. "/writing")
+    if writer then writer:close() end
+    writer = nil
+  end
+
+  --- Repeat `perilune region WORD...` until it succeeds: elections and reconnections may interrupt it.
+  ---@param name string
+  ---@param ... string
+  local function insist(name, ...)
+    local words = { ... }
+    cluster.wait_until("region " .. table.concat(words, " "), function()
+      local said, code = regions.command(name, table.unpack(words))
+      return code == 0, said
+    end)
+  end
+
+  ---@param name string
+  local function wait_for_new_users(name)
+    local function count() return tonumber(regions.ask(name, "COUNT Users"):match '"count":(%d+)') end
+    local before
+    cluster.wait_until(name .. " gets new users", function()
+      local now = count()
+      before = before or now
+      return now and now > before
+    end)
+  end
+
+  after_each(function()
+    stop_writer()
+    regions.close()
+  end)
+
+  it("lose no write while their nodes upgrade, and their backups open", function()
+    folder, nodes = regions.open { us = { nodes = 3, "--ring", "--partitions", "4" }, eu = { "--partitions", "2" } }
+    regions.programs = { us = PREVIOUS, us2 = PREVIOUS, us3 = PREVIOUS, eu = PREVIOUS }
+    regions.start()
+    cluster.wait_until_safe "us"
+    regions.wait_for("us", 'CREATE Users {"partition_key":"Name:S"}', "OK")
+    regions.wait_for("us", 'CREATE Things {"partition_key":"P:S","indexes":{"ByG":{"partition_key":"G:S"}}}', "OK")
+    for _, name in ipairs { "Users", "Things" } do insist("us", "add", name, "eu") end
+
+    local saved
+    -- Changes travel in both directions while the regions run different releases.
+    for i, step in ipairs { { "us", "eu" }, { "us2", "us" }, { "eu", "us2" }, { "us3", "eu" } } do
+      local name, writes_at = table.unpack(step)
+      if name == "eu" then
+        insist("us", "wait", "Users")
+        saved = select(2, regions.ask("eu", "SCAN Users"))
+        run(PREVIOUS, "backup old.backup --connect " .. nodes.eu.address)
+      end
+      start_writer(writes_at, i)
+      wait_for_new_users(name)
+      take_down(name, i % 2 == 0)
+      regions.programs[name] = nil
+      assert(regions.start_node(name))
+      cluster.wait_until_safe "us"
+      wait_for_new_users(name)
+      wait_for_new_users(writes_at == "eu" and "us" or "eu")
+      stop_writer()
+    end
+
+    for _, name in ipairs { "Users", "Things" } do
+      for _, region in ipairs { "us", "eu" } do insist(region, "wait", name) end
+      insist("us", "verify", name)
+    end
+    local users = table.concat(select(2, regions.ask("eu", "SCAN Users")))
+    for name in io.lines(folder .. "/users") do says(users, '"' .. name .. '"') end
+
+    cluster.stop "eu"
+    server.remove(folder .. "/eu")
+    says(run(server.program, "restore old.backup eu"), "global tables are detached")
+    assert(regions.start_node "eu")
+    assert.is_true(#saved > 0)
+    assert.are.same(saved, (select(2, regions.ask("eu", "SCAN Users"))))
+  end)
+end)
