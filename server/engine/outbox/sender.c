@@ -49,7 +49,8 @@ struct pl_outbox {
     bool has_news;
     uint64_t stepped_batch, step_ns, remove_ns;
     struct queue *buckets[BUCKETS];
-    uint64_t queued_bytes[]; /* by target */
+    uint8_t silent_groups[(UINT16_MAX + 1) / 8]; /* a bit for each that has not answered an overdue queue */
+    uint64_t queued_bytes[];                     /* by target */
 };
 
 struct pl_outbox *pl_outbox_new(struct pl_rpc_queue *rpcs, uint32_t partition_count)
@@ -245,6 +246,8 @@ void pl_outbox_give_up(struct pl_outbox *outbox, uint32_t source)
         queue->is_own = false;
         set_bytes(outbox, queue, 0);
     }
+    if (source == PL_OUTBOX_ALL)
+        memset(outbox->silent_groups, 0, sizeof outbox->silent_groups);
     outbox->has_news = true;
 }
 
@@ -367,8 +370,14 @@ static void send_records(struct pl_outbox *outbox, struct queue *queue, const st
         end_delivery(outbox, queue, turn);
 }
 
+/* There is a queue for each pair of partitions, and they must not each take 3 s to find out that a group is down. */
 static void time_out(struct pl_outbox *outbox, struct queue *queue, const struct pl_leader_turn *turn)
 {
+    uint8_t *silent = &outbox->silent_groups[queue->asked / 8], bit = (uint8_t)(1U << queue->asked % 8);
+
+    if (queue->is_own && queue->is_probing && pl_leader_turn_is_overdue(turn, queue->advanced_ns))
+        *silent |= bit;
+    queue->is_lagging = queue->is_lagging || (*silent & bit) != 0;
     pl_rpc_queue_doubt(outbox->rpcs, queue->pair.target, queue->asked);
     queue->timeout_ns = 0;
     queue->timeouts += queue->timeouts < TIMEOUT_DOUBLINGS_MAX;
@@ -388,6 +397,7 @@ void pl_outbox_hear(struct pl_outbox *outbox, const struct pl_leader_turn *turn,
     pair.target = pl_fields_take_u16(&in);
     is_owner = pl_fields_take_bool(&in);
     last = pl_fields_take_u64(&in);
+    outbox->silent_groups[from / 8] &= (uint8_t) ~(1U << from % 8);
     queue = in.failed ? NULL : *slot_of(outbox, pair);
     if (queue == NULL)
         return;

@@ -11,8 +11,8 @@
  *
  *     removed ≤ acknowledged ≤ sent ≤ drawn
  *
- * A queue that keeps a reply waiting for 3 s is *lagging*: nobody waits for it until it is empty. All functions belong to the
- * shard's thread.
+ * A queue that keeps a reply waiting for 3 s is *lagging*: nobody waits for it until it is empty. While its group stays
+ * silent, other queues to that group lag after their first time-out. All functions belong to the shard's thread.
  */
 struct pl_outbox;
 

@@ -346,6 +346,39 @@ static void nobody_waits_for_a_queue_that_lags(void)
     CHECK(!pl_outbox_await(participant.outbox, &(struct pl_outbox_waiter){ 0 }, participant.turn.now_ns));
 }
 
+/* The rig has only one real pair of partitions, so the record for a second one is made up. */
+static bool second_queue_is_awaited_after(uint32_t ms)
+{
+    struct pl_outbox_pair pair = { .source = 0, .target = 0 };
+    struct pl_buf change = { 0 };
+    uint8_t key[PL_OUTBOX_KEY_BYTES];
+
+    pl_change_put(&change, pl_outbox_key(key, pair, 1), pl_str("x"));
+    pl_outbox_put_head(&change, pair, &(struct pl_outbox_head){ .drawn = 1, .bytes = 1 });
+    CHECK(pl_outbox_reserve(participant.outbox, NULL, pl_buf_view(&change)) == 0);
+    CHECK(rig_append(&participant.turn.writer, 1, pl_buf_view(&change), PL_JOURNAL_GROW) == 0);
+    pl_buf_deinit(&change);
+    for (uint32_t passed = 0; passed < ms; passed += 10)
+        rig_pass_ms(&participant, 10);
+    return pl_outbox_stats(participant.outbox).is_delivering;
+}
+
+static void a_silent_group_is_awaited_only_once(void)
+{
+    static struct pl_routing_table to_group_0;
+
+    for (int has_answered = 0; has_answered < 2; has_answered++) {
+        begin();
+        participant.rpcs.routing = &to_group_0;
+        CHECK(write_item(SET_G(THERE)) == 0);
+        for (int ms = 0; ms < PL_CROSS_GROUP_WAIT_MS + 1000; ms += 50)
+            rig_pass_ms(&participant, 50);
+        if (has_answered)
+            exchange();
+        CHECK(second_queue_is_awaited_after(100) == has_answered);
+    }
+}
+
 /* ---- global tables ------------------------------------------------------------------------------------ */
 
 static struct pl_sequences sequences;
@@ -530,6 +563,7 @@ int main(void)
     RUN(a_target_with_an_older_catalog_takes_nothing);
     RUN(an_entry_of_a_dropped_index_only_moves_the_number);
     RUN(nobody_waits_for_a_queue_that_lags);
+    RUN(a_silent_group_is_awaited_only_once);
     RUN(a_write_gets_its_version_when_it_is_resolved_even_if_it_changes_nothing);
     RUN(a_page_waits_for_the_locks_on_its_items);
     RUN(a_resolve_has_the_time_of_its_commit_and_the_version_of_its_prepare);
