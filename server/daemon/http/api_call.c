@@ -43,6 +43,9 @@ static bool is_for_leader(const struct pl_api_call *call)
     if (dynamo->status != 200)
         return dynamo->op.reply.rc != PL_ETHROUGHPUT &&
                !(pl_role_is_isolated(role) && pl_role_serves_reads(role));
+    if (dynamo->call == &pl_dynamo_list_tables && pl_role_is_isolated(role) &&
+        pl_loop_tables(call->loop)->catalog_version != 0)
+        return false; /* as TABLES */
     return pl_api_call_kind(call) != PL_FORWARD_READ || (dynamo->step == 0 && !pl_role_serves_reads(role));
 }
 

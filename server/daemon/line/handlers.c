@@ -186,9 +186,13 @@ static bool run_stats(struct pl_request *request)
 static bool run_tables(struct pl_request *request)
 {
     const struct pl_role *role = request->loop->role;
+    bool is_current = role == NULL || pl_role_knows_tables(role);
+    const struct pl_tables *tables =
+        is_current ? pl_router_tables(request->loop->router) : pl_loop_tables(request->loop);
 
-    if (role == NULL || pl_role_knows_tables(role)) {
-        pl_line_write_tables(&request->answer, request->line.tag, pl_router_tables(request->loop->router));
+    /* With several groups each node has a copy of the tables, and they cannot change while g0 has no majority. */
+    if (is_current || (pl_role_is_isolated(role) && tables->catalog_version != 0)) {
+        pl_line_write_tables(&request->answer, request->line.tag, tables);
         if (request->authenticated != NULL)
             pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->auth.key);
         return true;

@@ -232,6 +232,11 @@ describe("a ring in which a group has no majority #long", function()
     expect_only_its_partitions_to_fail(outage)
     for _, at in ipairs(outage.others) do
       says(ask(at, 'CREATE Others {"partition_key":"P:S"}'), table.concat(outage.names, ", ") .. " are missing")
+      says(must(at, "TABLES"), '"Things"')
+      says(server.execute("curl -s --noproxy '*' --max-time 60 -H 'X-Amz-Target: DynamoDB_20120810.ListTables' " ..
+        "-H 'Content-Type: application/x-amz-json-1.0' -H 'X-Amz-Date: 20260101T000000Z' -H 'Authorization: " ..
+        "AWS4-HMAC-SHA256 Credential=a/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0' " ..
+        "-d '{}' " .. nodes[at].http), '{"TableNames":["Things"]}')
     end
     local restarted = outage.others[#outage.others]
     cluster.kill(restarted)
