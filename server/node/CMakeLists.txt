@@ -19,6 +19,7 @@ add_library(pl_node STATIC
   missing_modules.c
   node.c
   placement.c
+  probe.c
   reload.c
   reload_report.c
   ring_api.c

@@ -64,7 +64,8 @@ struct pl_node_cluster {
     uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
 
     struct pl_clock clock; /* corrected by those of the others; zeroes: that of the node's options */
-    const atomic_bool *clock_in_doubt; /* see struct pl_shard_options */
+    const atomic_bool *clock_in_doubt;    /* see struct pl_shard_options */
+    const atomic_bool *any_node_may_stop; /* the roster's verdict, for the metrics; NULL: there is none */
     struct pl_node_roster roster;
     struct pl_feature_check feature_check;
 

@@ -182,6 +182,12 @@ static struct pl_replica_report report_of(struct pl_host *host)
     pthread_mutex_lock(&host->lock);
     report = host->report;
     pthread_mutex_unlock(&host->lock);
+    /* Other nodes check a start by the first report, which may come before the shard's first turn. */
+    report.id = host->replica->member_id;
+    report.group = host->group;
+    /* NODE CHECK compares the followers with this, so it must not be old. */
+    if (report.lead.term != 0 && pl_role_applied(host->replica->role) > report.health.applied_entry)
+        report.health.applied_entry = pl_role_applied(host->replica->role);
     report.health.run = host->replica->opened_ns;
     report.health.start_entry = host->replica->opened_entry;
     if (pl_store_room(host->replica->store, &room) == 0) {

@@ -268,6 +268,8 @@ void pl_ring_draw(const cJSON *ring)
     print_scale(&layout);
     cJSON_ArrayForEach(group, member(ring, "groups")) print_group(ring, group, &layout);
     print_hot(ring);
+    if (cJSON_HasObjectItem(ring, "problem") && !cJSON_HasObjectItem(ring, "step"))
+        printf("It is not safe to stop a node: %s.\n", pl_admin_text(ring, "problem"));
     pl_ring_describe_step(ring, &step);
     puts(step.text);
     if (cJSON_HasObjectItem(ring, "unconfirmed"))

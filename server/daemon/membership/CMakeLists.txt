@@ -10,6 +10,7 @@ add_library(pl_daemon_membership STATIC
   rebuild.c
   report.c
   ring_view.c
+  roll_call.c
   roster.c
   status.c
   waiting.c)

@@ -51,20 +51,27 @@ static struct pl_peers *peers_of(void *state)
     return atomic_load(&((struct pl_cluster *)state)->peers);
 }
 
+/* An election that the leader has asked for is safe: the candidate has the leader's whole log. */
+static bool is_held_back(const struct pl_cluster *cluster, const struct pl_group_message *message)
+{
+    return message->consensus.kind == PL_CONSENSUS_VOTE && !message->consensus.transfer &&
+           !atomic_load(&cluster->neighbours.may_vote);
+}
+
 static void send_messages(void *state, struct pl_group_message *first)
 {
     struct pl_peers *peers = peers_of(state);
 
-    if (peers != NULL) {
+    for (struct pl_group_message **at = &first, *message; (message = *at) != NULL;) {
+        if (peers != NULL && !is_held_back(state, message)) {
+            at = &message->next;
+        } else {
+            *at = message->next;
+            pl_group_message_free(message);
+        }
+    }
+    if (first != NULL)
         pl_peers_send(peers, first);
-        return;
-    }
-    while (first != NULL) {
-        struct pl_group_message *next = first->next;
-
-        pl_group_message_free(first);
-        first = next;
-    }
 }
 
 static void take_back(void *state, struct pl_group_message *message)
@@ -157,7 +164,10 @@ static void met_foreign(void *state, const struct pl_hello *hello)
 
 static void received(void *state, struct pl_group_message *message)
 {
-    pl_node_receive(((struct pl_cluster *)state)->node, message);
+    if (is_held_back(state, message))
+        take_back(state, message);
+    else
+        pl_node_receive(((struct pl_cluster *)state)->node, message);
 }
 
 static void posted(void *state, uint16_t from, const struct pl_frame *frame)
@@ -172,6 +182,9 @@ static void posted(void *state, uint16_t from, const struct pl_frame *frame)
         pl_node_receive_rpc(cluster->node, frame->group, frame->payload);
     } else if (frame->kind == PL_FRAME_CHARGES) {
         pl_node_hear_charges(cluster->node, frame->payload);
+    } else if (frame->kind == PL_FRAME_ROLL_CALL) {
+        if (pl_neighbours_hear_roll_call(&cluster->neighbours, from, frame->payload))
+            tick_soon(cluster);
     } else if (frame->kind != PL_FRAME_STATUS) {
         pl_gossip_hear(&cluster->neighbours.gossip, frame->kind, frame->payload);
         tick_soon(cluster);
@@ -515,6 +528,11 @@ int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out)
 {
     pl_neighbours_look(&cluster->neighbours, out);
+}
+
+const struct pl_ring *pl_cluster_ring(const struct pl_cluster *cluster)
+{
+    return &cluster->neighbours.roster.ring;
 }
 
 void pl_cluster_print(struct pl_cluster *cluster, FILE *out)

@@ -86,6 +86,9 @@ struct pl_roster;
 /** A copy of what this node knows of the others. Only after pl_cluster_connect(). */
 void pl_cluster_roster(struct pl_cluster *cluster, struct pl_roster *out);
 
+/** The ring metadata as of the last tick, without waiting for a disk. Good until the next tick. */
+const struct pl_ring *pl_cluster_ring(const struct pl_cluster *cluster);
+
 /** A start line: what this node is doing. */
 void pl_cluster_print(struct pl_cluster *cluster, FILE *out);
 

@@ -6,6 +6,7 @@
 #include "daemon/membership/health.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
+#include "node/probe.h"
 #include "protocol/line/line_reply.h"
 
 #include <unistd.h>
@@ -13,9 +14,11 @@
 enum {
     COMMAND_MS = 15000,
     STEP_MS = 5,
-    TRANSIT_MS = 250,  /* a status that arrives this soon after a command may have been sent before it */
-    LOOK_MS = 2000,    /* then RING is answered without the planner */
-    ATTEMPT_MS = 1000, /* between two offers of the lead: writes wait during each */
+    TRANSIT_MS = 250,   /* a status that arrives this soon after a command may have been sent before it */
+    PROBE_MS = 1000,    /* between two requests for a new entry in every group */
+    EVIDENCE_MS = 4000, /* for those entries. `node wait` gives its last attempt 5 s */
+    LOOK_MS = 2000,     /* then RING is answered without the planner */
+    ATTEMPT_MS = 1000,  /* between two offers of the lead: writes wait during each */
 };
 
 struct command {
@@ -286,11 +289,30 @@ static int report_drain(struct command *command, uint16_t number)
                          held.partitions, command->roster.partitions, size, last.text.text);
 }
 
+/* The planner refuses a repeated order while the drain is blocked, but the drain is not cancelled by that. */
+static int report_obstacle(struct command *command, struct pl_ring_request *request)
+{
+    int rc = ask_planner(command, request, 0);
+    struct pl_reason obstacle = *command->why;
+    const struct pl_roster_node *node = pl_roster_find(&command->roster, request->order.node);
+
+    if (rc != PL_EINVALID)
+        return report_drain(command, node->node);
+    return pl_reason_set(command->why, rc, "the drain of %s continues, but has to wait: %s", node->name,
+                         obstacle.text);
+}
+
+static bool is_draining(const struct pl_roster *roster, uint16_t number)
+{
+    return pl_roster_has_state(roster, &(struct pl_roster_node){ .node = number }, PL_RING_DRAINING);
+}
+
 static int drain(struct command *command, uint16_t number)
 {
     struct pl_ring_request request = { .kind = PL_RING_ORDER,
                                        .order = { .kind = PL_PLANNER_DRAIN, .node = number } };
     const struct pl_roster *roster = &command->roster;
+    bool is_blocked;
     int rc;
 
     /* With several groups, a lead that is handed over before the drain has begun comes back at once. */
@@ -301,10 +323,13 @@ static int drain(struct command *command, uint16_t number)
         return rc < 0 ? rc : remove_self(command);
     }
     rc = obey(command, request.order);
+    is_blocked = rc == PL_EINVALID && is_draining(roster, number);
+    if (is_blocked)
+        rc = 0;
     while (rc == 0 && pl_ring_find_node(&roster->ring, number) != NULL) {
         rc = leads(command) ? step(command) : PL_ENOTLEADER;
         if (rc == PL_EUNSURE)
-            return report_drain(command, number);
+            return is_blocked ? report_obstacle(command, &request) : report_drain(command, number);
     }
     return rc;
 }
@@ -338,29 +363,75 @@ static int run_remove(struct pl_neighbours *neighbours, struct pl_bytes name, st
 
 /* ---- NODE CHECK -------------------------------------------------------------------------------------- */
 
-/* A disk that hangs goes unnoticed in an idle cluster, so every voter must store a new log entry. */
+static int check_now(struct command *command)
+{
+    return leads(command) ? pl_groups_check_all(&command->roster, command->why) : PL_ENOTLEADER;
+}
+
+static bool have_all_answered(const struct command *command)
+{
+    const struct pl_roster *roster = &command->roster;
+
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (pl_health_is_heard(roster, node) && !pl_roll_call_has_answered(node, command->began_ms))
+            return false;
+    return true;
+}
+
+/* Ask the other nodes again and again, because a question can be lost, and a leader can be too busy for a new entry. */
+static void call_roll(struct command *command, enum pl_roll_call_kind kind, uint64_t *due_ms)
+{
+    if (now_ms(command) < *due_ms)
+        return;
+    *due_ms = now_ms(command) + PROBE_MS;
+    pl_roll_call_ask(&command->roster, command->neighbours->peers, kind, UINT64_MAX);
+    if (kind == PL_ROLL_CALL_PROBE)
+        pl_node_probe_groups(command->neighbours->node);
+}
+
+/* Until the roster shows how far each group's log had come when the command began. */
+static int await_positions(struct command *command)
+{
+    uint64_t due_ms = 0;
+    int rc = check_now(command);
+
+    while (rc == 0 && pl_groups_are_several(&command->roster) &&
+           (!have_all_answered(command) || command->roster.board_ms < command->began_ms)) {
+        call_roll(command, PL_ROLL_CALL_QUESTION, &due_ms);
+        rc = step(command);
+        if (rc == 0)
+            rc = check_now(command);
+    }
+    return rc;
+}
+
+/* A disk that hangs goes unnoticed in an idle group, so every voter of every group must store a new log entry. */
 static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct command command = { .neighbours = neighbours, .why = why };
     const struct pl_roster *roster = &command.roster;
     struct pl_roster before;
     struct pl_health_demand demand;
+    uint64_t due_ms = 0;
     bool probed = false;
-    int rc = 0;
+    int rc;
 
     command.began_ms = now_ms(&command);
-    pl_neighbours_look(neighbours, &command.roster);
+    look(&command);
+    rc = await_positions(&command);
     before = *roster;
     demand = (struct pl_health_demand){ .since_ms = command.began_ms + TRANSIT_MS,
                                         .entry = roster->standing.last_entry + 1 };
-    for (; rc == 0; rc = step(&command)) {
-        rc = leads(&command) ? pl_health_check(roster, (struct pl_health_demand){ 0 }, why) : PL_ENOTLEADER;
-        if (rc == 0)
-            rc = pl_groups_check(roster, NULL, 0, why);
-        if (rc != 0 || (probed && pl_health_check(roster, demand, NULL) == 0 &&
-                        pl_groups_check(roster, &before, demand.since_ms, NULL) == 0))
-            break;
+    for (; rc == 0 && (rc = check_now(&command)) == 0; rc = step(&command)) {
+        if (probed && pl_health_check(roster, demand, NULL) == 0) {
+            if (pl_groups_check(roster, &before, demand.since_ms, NULL) == 0)
+                return 0;
+            if (now_ms(&command) - command.began_ms >= EVIDENCE_MS)
+                return pl_groups_check(roster, &before, demand.since_ms, why);
+        }
         probed = probed || pl_node_probe_members(neighbours->node);
+        if (pl_groups_are_several(roster))
+            call_roll(&command, PL_ROLL_CALL_PROBE, &due_ms);
     }
     return rc;
 }

@@ -76,8 +76,10 @@ static int adopt(struct pl_gossip *gossip, struct pl_node *node, struct pl_bytes
     struct pl_reason why = { { 0 } };
     int rc = pl_ring_decode(bytes, out, &why);
 
-    if (rc == 0)
+    if (rc == 0) {
         rc = pl_node_adopt_ring(node, out, &why);
+        gossip->lacks_ring = rc != 0;
+    }
     if (rc == 0 || rc == PL_ENOTFOUND)
         return rc == 0 ? 1 : rc;
     log_failure(gossip, rc, &why);

@@ -20,6 +20,7 @@ struct pl_gossip {
     struct pl_buf ring, tables; /* received, and not taken yet */
     uint64_t sent_ms, sent_digest;
     struct pl_reason failure; /* as last logged */
+    bool lacks_ring;          /* the newest metadata that has come could not be stored */
 };
 
 /** `gossip` is zeroed. */

@@ -6,6 +6,7 @@
 enum {
     VOTERS_MIN = 3,
     REPORT_MS = 1500,    /* an older report is of a replica that has been closed since */
+    CUT_MS = 750,        /* a node that misses another says so with each status */
     LAG_ENTRIES = 10000, /* reports are taken at different times, so a follower always seems to be behind */
 };
 
@@ -144,6 +145,18 @@ static int refuse_cut_link(const struct pl_roster_node *node, struct pl_reason *
     return pl_reason_set(why, PL_EINVALID, "%s cannot reach another voter of its groups", node->name);
 }
 
+/* Requests and transactions go from any node to any leader, so they need every link. */
+static int check_link(const struct pl_roster *roster, const struct pl_roster_node *node,
+                      struct pl_reason *why)
+{
+    const struct pl_roster_node *other = pl_roster_find(roster, node->cut_from);
+
+    if (other == NULL || node->cut_ms + CUT_MS < roster->now_ms || !pl_health_is_heard(roster, node) ||
+        !pl_health_is_heard(roster, other))
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "%s cannot reach %s", node->name, other->name);
+}
+
 int pl_groups_check_node(const struct pl_roster *roster, const struct pl_roster_node *node,
                          struct pl_reason *why)
 {
@@ -159,8 +172,9 @@ int pl_groups_check_node(const struct pl_roster *roster, const struct pl_roster_
         if (replica != NULL && (replica->is_voter || group.voters == 0))
             rc = check_voter(roster, &group, replica, why);
     }
-    return rc == 0 && node->status.ring.misses_partner && are_all_heard(roster) ? refuse_cut_link(node, why)
-                                                                                : rc;
+    if (rc == 0 && node->status.ring.misses_partner && are_all_heard(roster))
+        return refuse_cut_link(node, why);
+    return rc != 0 ? rc : check_link(roster, node, why);
 }
 
 static int check_group(const struct pl_roster *roster, const struct pl_group_view *group,
@@ -181,17 +195,20 @@ static int check_group(const struct pl_roster *roster, const struct pl_group_vie
     return rc;
 }
 
+/* A leader of an older release writes no entry on request. */
 static int check_evidence(const struct pl_group_view *group, const struct pl_roster *before,
                           uint64_t since_ms, struct pl_reason *why)
 {
     struct pl_group_view then;
+    uint64_t entry = 0;
 
     pl_groups_look(before, group->id, &then);
+    if (then.leader != NULL)
+        entry = then.leader->health.applied_entry +
+                (group->id != PL_META_GROUP && group->leader->node->status.takes_roll_calls);
     for (const struct pl_replica_view *at = group->replicas; at < group->replicas + group->count; at++)
-        if (at->is_voter &&
-            (at->heard_ms < since_ms ||
-             (then.leader != NULL && at->health.applied_entry < then.leader->health.applied_entry)))
-            return pl_reason_set(why, PL_EINVALID, "%s has not caught up with the leader of g%u",
+        if (at->is_voter && (at->heard_ms < since_ms || at->health.applied_entry < entry))
+            return pl_reason_set(why, PL_EINVALID, "%s has not stored a new entry of g%u: check its disk",
                                  at->node->name, group->id);
     return 0;
 }
@@ -201,6 +218,8 @@ static int check_links(const struct pl_roster *roster, struct pl_reason *why)
     for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
         if (pl_health_is_heard(roster, node) && node->status.ring.misses_partner)
             return refuse_cut_link(node, why);
+        else if (check_link(roster, node, why) != 0)
+            return PL_EINVALID;
     return 0;
 }
 
@@ -220,6 +239,13 @@ int pl_groups_check(const struct pl_roster *roster, const struct pl_roster *befo
             rc = check_evidence(&group, before, since_ms, why);
     }
     return rc != 0 ? rc : check_links(roster, why);
+}
+
+int pl_groups_check_all(const struct pl_roster *roster, struct pl_reason *why)
+{
+    int rc = pl_health_check(roster, (struct pl_health_demand){ 0 }, why);
+
+    return rc != 0 ? rc : pl_groups_check(roster, NULL, 0, why);
 }
 
 /* A learner counts too: it may get its vote at any moment. */

@@ -59,10 +59,13 @@ int pl_groups_check_node(const struct pl_roster *roster, const struct pl_roster_
 
 /**
  * 0 if any one node may stop. Otherwise PL_EINVALID with the first problem. With `before`, an earlier copy of the roster, each
- * voter must have reported after `since_ms`, and must have applied what its leader had then.
+ * voter must have reported after `since_ms`, and must have applied more than its leader had then (pl_node_probe_groups()).
  */
 int pl_groups_check(const struct pl_roster *roster, const struct pl_roster *before, uint64_t since_ms,
                     struct pl_reason *why);
+
+/** The verdict on the whole cluster from recent evidence: pl_health_check() and pl_groups_check(). */
+int pl_groups_check_all(const struct pl_roster *roster, struct pl_reason *why);
 
 /** 0 if every group keeps a healthy majority without this node. Otherwise PL_EINVALID with the first problem. */
 int pl_groups_check_without_self(const struct pl_roster *roster, struct pl_reason *why);

@@ -147,6 +147,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     atomic_store(&neighbours->clock_in_doubt, true);
     member->clock = pl_clocks_corrected(&neighbours->clocks);
     member->clock_in_doubt = &neighbours->clock_in_doubt;
+    member->any_node_may_stop = &neighbours->any_node_may_stop;
     member->roster = (struct pl_node_roster){ .nodes = show_nodes,
                                               .ring = show_ring,
                                               .copies = count_copies,
@@ -210,9 +211,10 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     roster->balance_window_ms = settings->balance_window_ms;
     roster->balance_min_writes = settings->balance_min_writes;
     roster->each[0].replica = self->node;
-    pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
-    pl_roster_set_ring(roster, &ring);
     pl_board_follow(&roster->board, &ring, now_ms(neighbours));
+    pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
+    atomic_store(&neighbours->may_vote, roster->count == 1); /* it has met nobody who could know it */
+    pl_roster_set_ring(roster, &ring);
     roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
     roster->own.has_set_groups = settings->groups != NULL;
     return pl_roster_explain_exclusion(roster, why);
@@ -403,6 +405,7 @@ static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node
     struct pl_fields in = { .rest = reports };
     bool has_news = false;
 
+    from->is_forgetful = false;
     while (in.rest.len > 0) {
         struct pl_replica_report report;
 
@@ -412,6 +415,7 @@ static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node
         /* Its HELLO speaks only of group 0. The next tick excludes this run of the node. */
         if (report.group != PL_META_GROUP && pl_board_is_forgetful(&roster->board, &report)) {
             from->forgetful_run = from->run;
+            from->is_forgetful = true;
             return true;
         }
         if (pl_board_hear(&roster->board, from->node, &report, now_ms(neighbours)) >= urgent)
@@ -438,12 +442,30 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
     if (node != NULL) {
         has_news =
             hear_reports(neighbours, node, reports) || status.ring.lead_term != node->status.ring.lead_term;
+        has_news = has_news || (node->status_ms == 0 && !atomic_load(&neighbours->may_vote));
         node->status = status;
         node->status_ms = now_ms(neighbours);
         pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
         /* Without the metadata, replica ids would be taken for nodes. */
         if (status.ring.version == 0 || pl_roster_is_ring(&neighbours->roster))
             pl_roster_raise_marks(&neighbours->roster, &marks);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+    return has_news;
+}
+
+bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload)
+{
+    struct pl_roster_node *node;
+    bool has_news = false;
+
+    pthread_mutex_lock(&neighbours->lock);
+    node = pl_roster_find_or_add(&neighbours->roster, from);
+    if (node != NULL) {
+        uint64_t answered_ms = node->answered_ms;
+
+        has_news = pl_roll_call_hear(&neighbours->roster, node, payload, now_ms(neighbours)) ||
+                   (node->answered_ms != answered_ms && !atomic_load(&neighbours->may_vote));
     }
     pthread_mutex_unlock(&neighbours->lock);
     return has_news;
@@ -501,8 +523,9 @@ static void note_own(struct pl_neighbours *neighbours, const struct pl_replica_r
 {
     struct pl_roster *roster = &neighbours->roster;
 
+    roster->board_ms = now_ms(neighbours);
     roster->own.catalog_version = pl_node_catalog_version(neighbours->node);
-    roster->own.cannot_place = pl_node_cannot_place(neighbours->node);
+    roster->own.cannot_place = pl_node_cannot_place(neighbours->node) || neighbours->gossip.lacks_ring;
     for (uint32_t i = 0; i < count; i++)
         pl_board_hear(&roster->board, roster->each[0].node, &reports[i], now_ms(neighbours));
 }
@@ -526,6 +549,7 @@ static void send_status(struct pl_neighbours *neighbours, const struct pl_roster
     struct pl_marks marks;
 
     status.wall_ms = pl_clock_wall_ms(&neighbours->clocks.machine);
+    status.takes_roll_calls = true;
     pl_health_describe(roster, &status);
     if (pl_roster_is_ring(roster))
         describe_role(neighbours, &status.ring);
@@ -706,6 +730,17 @@ static void route_to_groups(struct pl_neighbours *neighbours, const struct pl_ro
     pl_node_dissolve_roles(neighbours->node, &roster->ring);
 }
 
+/* Without the metadata that its log has, a leader does not know where the newer replicas are. */
+static void leave_lead_to_informed(struct pl_neighbours *neighbours, const struct pl_roster *roster)
+{
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (node->status.ring.version > roster->ring.version && pl_health_is_heard(roster, node) &&
+            pl_roster_why_not_leader(roster, node) == NULL) {
+            pl_node_give_lead(neighbours->node, node->node);
+            return;
+        }
+}
+
 static void run_ring(struct pl_neighbours *neighbours, const struct pl_roster *roster)
 {
     struct pl_role_news news = pl_ring_view_routes(roster);
@@ -767,15 +802,23 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pl_health_track(&neighbours->roster, now_ms(neighbours));
     verdict = compare_clocks(neighbours);
     roster = neighbours->roster;
+    pl_roll_call_clear(&neighbours->roster);
     pthread_mutex_unlock(&neighbours->lock);
 
     send_status(neighbours, &roster, reports, report_count);
+    pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);
+    if (!atomic_load(&neighbours->may_vote) &&
+        pl_roll_call_admit(&neighbours->admission, &roster, report_count, neighbours->peers, links, count))
+        atomic_store(&neighbours->may_vote, true);
     send_charges(neighbours, &roster);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);
     else
         run_without_ring(neighbours, &roster);
+    if (neighbours->gossip.lacks_ring && roster.standing.leads)
+        leave_lead_to_informed(neighbours, &roster);
     drop_excluded(neighbours, &roster, links, count);
+    atomic_store(&neighbours->any_node_may_stop, pl_groups_check_all(&roster, NULL) == 0);
     show_missing(neighbours, &roster);
     log_part(neighbours, &roster);
     log_clock(neighbours, &roster, verdict);

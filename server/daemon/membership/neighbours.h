@@ -5,6 +5,7 @@
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/gossip.h"
+#include "daemon/membership/roll_call.h"
 
 /**
  * Keeps the roster current, and acts on it:
@@ -23,9 +24,13 @@ struct pl_neighbours {
     _Atomic(struct pl_peers *) peers;
     struct pl_clocks clocks;
     atomic_bool clock_in_doubt;
+    atomic_bool any_node_may_stop; /* as of the last tick */
 
     pthread_mutex_t lock; /* of the roster. Neither the engine nor the links are called under it */
     struct pl_roster roster;
+
+    struct pl_roll_call_admission admission;
+    atomic_bool may_vote; /* that has ended. Any thread */
 
     struct pl_gossip gossip;
     bool told_ring_off; /* in the log */
@@ -60,6 +65,9 @@ int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello 
                         struct pl_reason *why);
 /** True: it has news that should not wait for the next regular tick. */
 bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
+
+/** The same for the payload of a PL_FRAME_ROLL_CALL. */
+bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
 
 /** On the peers thread: see the events of these names in peers.h. */
 bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other);

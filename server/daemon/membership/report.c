@@ -539,19 +539,37 @@ static void wait_for_nodes(const struct pl_roster *roster, struct pl_planner_ste
     }
 }
 
+/* Other nodes get the metadata from this one's directory, so no step that the planner names can be done. */
+static void wait_for_own_disk(const struct pl_roster *roster, struct pl_planner_step *step)
+{
+    const struct pl_roster_node *self = roster->each;
+
+    if (!self->status.ring.cannot_place || self->status.ring.version >= roster->ring.version)
+        return;
+    step->is_stuck = true;
+    step->action = pl_reason_set(
+        &step->text, PL_PLAN_WAIT,
+        "%s leads g0, and cannot store the newest placement: free space on its disk, or repair it",
+        self->name);
+}
+
 static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     struct pl_ring next = roster->ring;
     struct pl_planner_step step;
+    struct pl_reason problem;
 
     pl_planner_next(&next, view, &step);
     if (step.action == PL_PLAN_NOTHING)
         wait_for_nodes(roster, &step);
+    wait_for_own_disk(roster, &step);
     pl_report_progress(roster, &step.text);
     return add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view)) &&
            add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING) &&
            (step.action == PL_PLAN_NOTHING || add_text(ring, "step", step.text.text)) &&
-           add_if_true(ring, "stuck", step.is_stuck);
+           add_if_true(ring, "stuck", step.is_stuck) &&
+           (!pl_groups_are_several(roster) || pl_groups_check_all(roster, &problem) == 0 ||
+            add_text(ring, "problem", problem.text));
 }
 
 static bool add_no_plan(cJSON *ring, const struct pl_roster *roster)

@@ -335,6 +335,22 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
 
 /* ---- as text ---------------------------------------------------------------------------------------- */
 
+/* They come last, and only as far as the file has room. */
+static void print_marks(const struct pl_roster *roster, struct pl_buf *out)
+{
+    enum { TEXT_BYTES_MAX = 63 << 10 };
+
+    for (uint32_t i = 1; i < roster->board.group_count; i++) {
+        const struct pl_board_group *group = &roster->board.groups[i];
+
+        for (const struct pl_board_replica *at = group->replicas; at < group->replicas + group->replica_count;
+             at++)
+            if (at->health.safe_entry != 0 && out->len < TEXT_BYTES_MAX)
+                pl_buf_append_format(out, "mark %u %u %" PRIx64 " %" PRIu64 "\n", group->id, at->id,
+                                     at->health.run, at->health.safe_entry);
+    }
+}
+
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
 {
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
@@ -347,6 +363,21 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
     }
     if (roster->exclusion != PL_NOT_EXCLUDED)
         pl_buf_append_format(out, "%s\n", exclusions[roster->exclusion].line);
+    print_marks(roster, out);
+}
+
+static void parse_mark(struct pl_board *board, const char *line)
+{
+    struct pl_replica_health health = { 0 };
+    struct pl_board_replica *replica;
+    uint16_t group, id;
+
+    if (sscanf(line, "mark %5" SCNu16 " %5" SCNu16 " %16" SCNx64 " %19" SCNu64, &group, &id, &health.run,
+               &health.safe_entry) != 4)
+        return;
+    replica = (struct pl_board_replica *)pl_board_find_replica(pl_board_find(board, group), id);
+    if (replica != NULL)
+        replica->health = health;
 }
 
 static void parse_line(struct pl_roster *roster, const char *line)
@@ -383,6 +414,7 @@ void pl_roster_parse(struct pl_roster *roster, struct pl_bytes text)
 
         snprintf(line, sizeof line, "%.*s", (int)len, text.data);
         parse_line(roster, line);
+        parse_mark(&roster->board, line);
         text = pl_bytes(end + 1, text.len - len - 1);
     }
 }

@@ -28,6 +28,7 @@ struct pl_roster_node {
     bool named; /* it may replace a member that has its name */
     uint64_t run, start_entry;
     uint64_t forgetful_run; /* in which a replica of another group lacked entries; 0: none */
+    bool is_forgetful;      /* its last status has shown that */
     uint8_t directory[PL_HELLO_ID_BYTES];
     char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
     char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */
@@ -42,6 +43,14 @@ struct pl_roster_node {
     uint64_t up_ms;        /* since then it has been heard without a break; 0: it is not heard */
     uint64_t caught_up_ms; /* it has applied all that the leader had at this time */
     uint64_t target_entry, target_ms; /* the position of the leader that it must reach next */
+
+    /* Kept by roll_call.c. */
+    uint64_t question_ms; /* of its question that is not answered yet, by its own clock; 0: none */
+    bool wants_probe;
+    uint64_t
+        answered_ms;   /* when the newest question that it has answered was asked; 0: it has answered none */
+    uint16_t cut_from; /* a node that is heard here, and that it did not hear at `cut_ms` */
+    uint64_t cut_ms;
 };
 
 /** The nodes of a cluster as this one knows them: the members, and whoever else is connected. Plain data, which may be copied. */
@@ -51,6 +60,7 @@ struct pl_roster {
     struct pl_node_standing standing;
     struct pl_ring ring;
     struct pl_board board;
+    uint64_t board_ms;         /* monotonic: when the board last got this node's own reports */
     struct pl_ring_status own; /* the fields of this node's status that the engine's standing does not give */
     uint64_t replace_after_ms, balance_window_ms, balance_min_writes;
     enum pl_exclusion exclusion; /* of this node */
@@ -112,9 +122,13 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
  *
  *     node name address run entry      and in a ring: replica partner
  *     excluded removed|forgetful|cut|duplicate
+ *     mark group replica run entry     for the replicas of a ring's further groups
  */
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);
-/** Add what such a text says. Lines that cannot be read are passed over: other nodes tell the rest. */
+/**
+ * Add what such a text says. Lines that cannot be read are passed over: other nodes tell the rest. So are the marks of replicas
+ * that the board does not list.
+ */
 void pl_roster_parse(struct pl_roster *roster, struct pl_bytes text);
 
 #endif

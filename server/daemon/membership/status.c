@@ -13,7 +13,8 @@ enum {
     DAMAGED = 8,
     WANTS_ONE_VOTER = 16,
     HAS_VIEW = 32,
-    HAS_RING = 64
+    HAS_RING = 64,
+    TAKES_ROLL_CALLS = 128
 };
 enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2, CANNOT_PLACE = 4, HAS_SET_GROUPS = 8, MISSES_PARTNER = 16 };
 
@@ -67,7 +68,7 @@ void pl_status_encode(const struct pl_status *status, const struct pl_marks *mar
     head[0] = (char)((status->whole ? WHOLE : 0) | (status->full ? FULL : 0) |
                      (status->lacks_modules ? LACKS_MODULES : 0) | (status->damaged ? DAMAGED : 0) |
                      (status->wants_one_voter ? WANTS_ONE_VOTER : 0) | (status->has_view ? HAS_VIEW : 0) |
-                     (status->has_ring ? HAS_RING : 0));
+                     (status->has_ring ? HAS_RING : 0) | (status->takes_roll_calls ? TAKES_ROLL_CALLS : 0));
     head[1] = (char)status->copying.percent;
     head[2] = (char)marks->count;
     pl_put_le64(head + 3, (uint64_t)status->wall_ms);
@@ -157,6 +158,7 @@ bool pl_status_decode(struct pl_bytes payload, struct pl_status *status, struct 
                                   .wants_one_voter = (head[0] & WANTS_ONE_VOTER) != 0,
                                   .has_view = (head[0] & HAS_VIEW) != 0,
                                   .has_ring = (head[0] & HAS_RING) != 0,
+                                  .takes_roll_calls = (head[0] & TAKES_ROLL_CALLS) != 0,
                                   .wall_ms = (int64_t)pl_get_le64(head + 3),
                                   .applied_entry = pl_get_le64(head + 11),
                                   .behind_ms = pl_get_le64(head + 19),

@@ -24,9 +24,10 @@ struct pl_status {
     uint64_t applied_entry, behind_ms, disk_free_bytes;
     struct pl_copy_progress copying;
 
-    bool wants_one_voter; /* it was started with --voters 1 */
-    bool has_view;        /* the fields below are set. Older releases do not send them */
-    uint16_t leader;      /* 0: it knows of none */
+    bool wants_one_voter;  /* it was started with --voters 1 */
+    bool takes_roll_calls; /* its release knows roll_call.h */
+    bool has_view;         /* the fields below are set. Older releases do not send them */
+    uint16_t leader;       /* 0: it knows of none */
     uint8_t heard_count;
     struct pl_heard {
         uint16_t node, age_ms;

@@ -364,7 +364,7 @@ bool pl_contact_is_post(enum pl_frame_kind kind)
 {
     return kind == PL_FRAME_COPY_REQUEST || kind == PL_FRAME_COPY_ANSWER || kind == PL_FRAME_STATUS ||
            kind == PL_FRAME_RING || kind == PL_FRAME_TABLES || kind == PL_FRAME_GROUP_RPC ||
-           kind == PL_FRAME_CHARGES;
+           kind == PL_FRAME_CHARGES || kind == PL_FRAME_ROLL_CALL;
 }
 
 static bool is_for(const struct pl_contact *contact, enum pl_link_use use)

@@ -472,6 +472,7 @@ void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why)
     if (contact->use == PL_LINK_CONSENSUS)
         memset(&node->beats, 0, sizeof node->beats);
     node->status.trouble = *why;
+    node->status.was_refused = contact->refused;
     contact->node = NULL;
 }
 

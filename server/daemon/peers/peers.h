@@ -107,7 +107,7 @@ void pl_peers_send(struct pl_peers *peers, struct pl_group_message *first);
 
 /**
  * Send `payload`, a copy of it, by the link that is not the consensus's: a copy's request or answer, a status, ring
- * metadata, tables, charges or an RPC between groups. `group` is the one that it is for, or 0. It may be lost, as messages are. PL_ENOMEM.
+ * metadata, tables, charges, a roll call or an RPC between groups. `group` is the one that it is for, or 0. It may be lost, as messages are. PL_ENOMEM.
  */
 int pl_peers_post(struct pl_peers *peers, uint16_t node, enum pl_frame_kind kind, uint16_t group,
                   struct pl_bytes payload);
@@ -130,6 +130,7 @@ struct pl_peer_status {
     bool connected;            /* by the link for consensus */
     uint64_t silent_ms;        /* since anything came from it; UINT64_MAX: nothing ever */
     struct pl_reason trouble;  /* why there is no link; empty: none is known */
+    bool was_refused; /* the last connection ended with a refusal by either side, so the node was running */
 };
 
 /**

@@ -34,7 +34,8 @@ enum pl_frame_kind {
     PL_FRAME_TABLES = 15,          /* the catalog's version u64, then its tables: model/wire.h */
     PL_FRAME_GROUP_RPC = 16,       /* for the leader of the frame's group: engine/move/move.h */
     PL_FRAME_CHARGES = 17,         /* the throughput that a node has used: model/limiters.h */
-    PL_FRAME_LAST = PL_FRAME_CHARGES,
+    PL_FRAME_ROLL_CALL = 18,       /* daemon/membership/roll_call.h */
+    PL_FRAME_LAST = PL_FRAME_ROLL_CALL,
 };
 
 struct pl_frame {

@@ -19,6 +19,10 @@ function surroundings.set_clock(path, ahead_s) write(path, 0, ("i8"):pack(ahead_
 ---@param ms integer how much longer each sync takes
 function surroundings.delay_syncs(path, ms) write(path, 8, ("I4"):pack(ms * 1000)) end
 
+---@param path string
+---@param hangs boolean whether writes and syncs wait until this is undone
+function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs and 1 or 0)) end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string

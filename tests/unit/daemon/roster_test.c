@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/clocks.h"
+#include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/report.h"
+#include "daemon/membership/roll_call.h"
 
 #include "failing_allocation.h"
 #include "test.h"
@@ -321,6 +323,130 @@ static void a_single_voter_waits_a_while_for_the_clocks_of_its_followers(void)
     CHECK(pl_clocks_compare(&m.clocks, &m.roster) == PL_CLOCK_RIGHT);
 }
 
+/* ---- roll calls --------------------------------------------------------------------------------------- */
+
+enum { BEGAN_MS = 100000 };
+
+/* Node 1 holds replica 11 of g1, and node 2 holds replica 12. Node 3 holds group 0. */
+static struct pl_roster *ring_roster(void)
+{
+    static struct pl_roster roster;
+    static const struct pl_ring ring = {
+        .version = 5,
+        .node_count = 3,
+        .group_count = 2,
+        .nodes = { { .id = 1 }, { .id = 2, .name = "n2" }, { .id = 3, .name = "n3" } },
+        .groups = { { .id = 0, .replica_count = 1, .replicas = { { .id = 3, .node = 3 } } },
+                    { .id = 1,
+                      .replica_count = 2,
+                      .replicas = { { .id = 11, .node = 1 }, { .id = 12, .node = 2 } } } },
+    };
+
+    roster = roster_of(1, three);
+    pl_roster_set_ring(&roster, &ring);
+    pl_board_follow(&roster.board, &ring, BEGAN_MS);
+    roster.now_ms = BEGAN_MS;
+    return &roster;
+}
+
+static void hear_answer(struct pl_roster *roster, uint16_t from, uint64_t asked_ms)
+{
+    char payload[9] = { PL_ROLL_CALL_ANSWER };
+
+    pl_put_le64(payload + 1, asked_ms);
+    for (size_t len = 0; len <= sizeof payload; len++)
+        CHECK(!pl_roll_call_hear(roster, pl_roster_find_or_add(roster, from), pl_bytes(payload, len),
+                                 roster->now_ms));
+}
+
+/* The roster lists no node as connected, so nothing is sent. */
+static void a_node_votes_when_all_that_run_have_accepted_it(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2);
+    struct pl_peer_status links[] = { { .connected = true, .hello.node = 2 }, { .trouble = { "refused" } } };
+    struct pl_roll_call_admission admission = { 0 };
+
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    n2->status_ms = BEGAN_MS;
+    n2->status = (struct pl_status){ .takes_roll_calls = true, .ring.version = 5 };
+    hear_answer(roster, 2, BEGAN_MS - 1);
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    hear_answer(roster, 2, BEGAN_MS);
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+
+    links[1].was_refused = true;
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    links[1] = (struct pl_peer_status){ 0 };
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+
+    /* An answer does not cover the replicas that are opened after the question. */
+    roster->now_ms++;
+    n2->status.ring.version = 6;
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+    roster->ring.version = 6;
+    CHECK(!pl_roll_call_admit(&admission, roster, 0, NULL, links, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+    n2->status.takes_roll_calls = false;
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+}
+
+static void silent_nodes_delay_a_vote_only_for_a_while(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_peer_status links[] = { { .connected = true, .hello.node = 2 }, { .connected = false } };
+    struct pl_roll_call_admission admission = { 0 };
+
+    strcpy(pl_roster_find_or_add(roster, 3)->address, "127.0.0.1:3");
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 0));
+    roster->now_ms += 3000;
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links + 1, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    roster->now_ms += 7000;
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    roster->exclusion = PL_EXCLUDED_FORGETFUL;
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+}
+
+static void the_marks_of_further_groups_outlive_a_restart(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_replica_report report = { .id = 12, .group = 1, .health = { .run = 7, .safe_entry = 50 } };
+    struct pl_buf text = { 0 };
+
+    pl_board_hear(&roster->board, 2, &report, BEGAN_MS);
+    pl_roster_print(roster, &text);
+    roster = ring_roster();
+    report.health = (struct pl_replica_health){ .run = 8, .start_entry = 49 };
+    CHECK(!pl_board_is_forgetful(&roster->board, &report));
+    pl_roster_parse(roster, pl_buf_view(&text));
+    CHECK(pl_board_is_forgetful(&roster->board, &report));
+    report.health.start_entry = 50;
+    CHECK(!pl_board_is_forgetful(&roster->board, &report));
+    pl_buf_deinit(&text);
+}
+
+static void a_cut_link_between_two_nodes_that_are_up_is_named(void)
+{
+    static const char unheard[] = { PL_ROLL_CALL_UNHEARD, 9, 0, 3, 0 };
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2), *n3 = pl_roster_find_or_add(roster, 3);
+    struct pl_reason why;
+
+    n2->connected = true;
+    n2->status_ms = BEGAN_MS;
+    pl_roll_call_hear(roster, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
+    CHECK(pl_groups_check(roster, NULL, 0, &why) == 0);
+    n3->connected = true;
+    n3->status_ms = BEGAN_MS;
+    n3->up_ms = BEGAN_MS - 5000;
+    pl_roll_call_hear(roster, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
+    CHECK(pl_groups_check(roster, NULL, 0, &why) != 0 && strcmp(why.text, "n2 cannot reach n3") == 0);
+    CHECK(pl_groups_check_node(roster, n2, &why) != 0 && pl_groups_check_node(roster, n3, &why) == 0);
+    roster->now_ms += 1000;
+    CHECK(pl_groups_check(roster, NULL, 0, &why) == 0);
+}
+
 int main(void)
 {
     RUN(a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restart);
@@ -335,5 +461,9 @@ int main(void)
     RUN(a_clock_is_right_only_with_a_majority_of_members);
     RUN(a_jump_is_not_followed_until_others_have_made_it_too);
     RUN(a_single_voter_waits_a_while_for_the_clocks_of_its_followers);
+    RUN(a_node_votes_when_all_that_run_have_accepted_it);
+    RUN(silent_nodes_delay_a_vote_only_for_a_while);
+    RUN(the_marks_of_further_groups_outlive_a_restart);
+    RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     return test_summary();
 }

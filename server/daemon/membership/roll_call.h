@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_DAEMON_MEMBERSHIP_ROLL_CALL_H
+#define PL_DAEMON_MEMBERSHIP_ROLL_CALL_H
+
+#include "daemon/membership/roster.h"
+
+/**
+ * A status may have been sent at any time, so a node that needs current evidence asks all others:
+ *
+ *     status, QUESTION ══▸ the next tick ══ status, ANSWER ══▸
+ *
+ * Both use one link, which keeps their order. So an answer shows that the other node has checked this node's reports, and
+ * that its own status is newer than the question. A node does not answer one that it has found forgetful.
+ *
+ * Only nodes whose status has `takes_roll_calls` get these frames, because older releases would end the link. The payload of
+ * PL_FRAME_ROLL_CALL is a kind u8, and then:
+ *
+ *     QUESTION, PROBE, ANSWER   the monotonic time of the question at the asking node, u64
+ *     UNHEARD                   numbers of nodes, u16 each
+ */
+enum pl_roll_call_kind {
+    PL_ROLL_CALL_QUESTION,
+    PL_ROLL_CALL_PROBE, /* a question that also asks for pl_node_probe_groups() */
+    PL_ROLL_CALL_ANSWER,
+    PL_ROLL_CALL_UNHEARD, /* follows each status, while the sender has not heard these members for some seconds */
+};
+
+/** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */
+void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, enum pl_roll_call_kind kind,
+                      uint64_t since_ms);
+
+/** Note a frame of `from`. What is malformed or unknown is ignored. True if the next tick should answer it soon. */
+bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
+                       uint64_t now_ms);
+
+/** After each status: send the answers that are due, and the unheard nodes. Then clear the questions in the original roster. */
+void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node);
+void pl_roll_call_clear(struct pl_roster *roster);
+
+/** True if the node has answered a question that was asked at `since_ms` or later, or its release answers none. */
+bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since_ms);
+
+/**
+ * After a start, this node may be an old copy of its directory. Its vote could then elect a leader that lacks acknowledged
+ * writes, and any running node may be the only one that can tell. So it takes no part in elections until it is admitted.
+ * Zeroes are the state at the start. Times are monotonic.
+ */
+struct pl_roll_call_admission {
+    uint64_t began_ms;
+    uint64_t reported_ms; /* since then its status has had all replicas that it should hold; 0: it has not */
+};
+
+/**
+ * Call this after each status, which had `report_count` reports. True once every other node has accepted this one or cannot
+ * be reached. Nodes that do not respond are given up after some seconds.
+ */
+bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct pl_roster *roster,
+                        uint32_t report_count, struct pl_peers *peers, const struct pl_peer_status *links,
+                        uint32_t link_count);
+
+#endif
