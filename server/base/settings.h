@@ -65,6 +65,8 @@
             "seconds over which a ring measures the load of its groups")                                     \
     CLUSTER(balance_min_writes, NUMBER, "balance-min-writes", "1000", 1, 1000000000, "N",                    \
             "writes per second that a group must have before a ring moves partitions because of its load")   \
+    CLUSTER(scrub_every_ms, SECONDS, "scrub-every-s", "86400", 0, 31536000, "S",                             \
+            "seconds between two reads of all data, which find damage early; 0: never")                      \
     CLUSTER(groups, TEXT, "groups", "", 0, 0, "N",                                                           \
             "groups that this node leads in a ring, from 0 to 16 (default: one for each 8 cores)")           \
     CLUSTER(copy_bytes_per_second, NUMBER, "copy-bytes-per-second", "67108864", 65536, UINT64_C(1) << 40,    \

@@ -172,10 +172,27 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
  */
 enum { DESCRIPTORS_RESERVED = 32 };
 
+void pl_frontend_reserve_descriptors(struct pl_frontend *f, uint64_t more)
+{
+    enum { CONNECTIONS_MIN = 8 }; /* an operator must still get in */
+    uint32_t wanted = f->config->clients.connections_max, before = f->connections_max;
+    uint64_t left = f->descriptors_left;
+
+    if (left > CONNECTIONS_MIN)
+        left = left - CONNECTIONS_MIN > more ? left - more : CONNECTIONS_MIN;
+    f->connections_max = left < wanted ? (uint32_t)left : wanted;
+    f->listener.connections_max = f->http_listener.connections_max = f->dax_listener.connections_max =
+        f->connections_max;
+    if (f->connections_max < before)
+        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --max-connections",
+               "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the "
+               "service)",
+               f->connections_max, wanted);
+}
+
 /* The remaining descriptors are for connections. A server that uses them all up cannot write its files either. */
 static int limit_connections(struct pl_frontend *f, uint64_t reserved)
 {
-    uint32_t wanted = f->config->clients.connections_max;
     uint64_t left = pl_descriptors_left();
     struct pl_reason why;
 
@@ -189,13 +206,9 @@ static int limit_connections(struct pl_frontend *f, uint64_t reserved)
             (unsigned long long)left, (unsigned long long)reserved + 1);
         return failed(f, "cannot start", PL_ECONFIG, &why);
     }
-    left -= reserved;
-    f->connections_max = left < wanted ? (uint32_t)left : wanted;
-    if (left < wanted)
-        pl_log(f->logger, PL_LOG_WARN, "fewer connections than --max-connections",
-               "%u instead of %u: the limit of open files allows no more (ulimit -n, or LimitNOFILE= of the "
-               "service)",
-               f->connections_max, wanted);
+    f->descriptors_left = left - reserved;
+    f->connections_max = f->config->clients.connections_max;
+    pl_frontend_reserve_descriptors(f, 0);
     return 0;
 }
 

@@ -30,6 +30,7 @@ struct pl_frontend {
     bool listening, http_listening, dax_listening;
     struct pl_dax_shared *dax; /* NULL: --dax is off */
     uint32_t connections_max;
+    uint64_t descriptors_left; /* for connections, when it began to listen */
     struct pl_http_options http;
 };
 
@@ -54,6 +55,8 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
 
 /** Call this when everything else is open. `descriptors` are those that the owner may open later. */
 int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors);
+/** The owner now needs `more` descriptors than it said then. Connections that are open stay open. */
+void pl_frontend_reserve_descriptors(struct pl_frontend *f, uint64_t more);
 void pl_frontend_close_listeners(struct pl_frontend *f);
 
 /** Call this every PL_FRONTEND_TICK_MS. */

@@ -10,6 +10,7 @@
 #include "daemon/membership/rebuild.h"
 #include "daemon/regions.h"
 #include "daemon/rpc/link_pool.h"
+#include "node/backup/scrub.h"
 #include "storage/disk/quarantine.h"
 
 #include <signal.h>
@@ -36,6 +37,8 @@ struct server {
     struct pl_node *node;
     struct pl_link_pool *link_pool; /* in a cluster */
     struct pl_server_regions regions;
+    struct pl_scrubber *scrubber; /* NULL: nothing is scrubbed */
+    uint64_t ring_descriptors;    /* those that were reserved for a ring at the start */
 
     uv_loop_t uv;
     uv_async_t wake;
@@ -213,6 +216,42 @@ static uint64_t descriptors_of_cluster(const struct server *server)
            (uint64_t)ring.node_count * (2 + server->front.loop_count);
 }
 
+/* At the start, the files of the replicas are open already, and descriptors_of_cluster() allows for the links. */
+static uint64_t descriptors_of_ring(const struct server *server, const struct pl_ring *ring)
+{
+    enum { OF_REPLICA = 12 }; /* its store, and its journal with the spare segments */
+    uint32_t loops = server->front.loop_count;
+
+    return (uint64_t)ring->node_count * (2 + loops) + (uint64_t)ring->group_count * loops +
+           (uint64_t)OF_REPLICA * pl_ring_count_held(ring, pl_node_facts(server->node)->node);
+}
+
+static void note_ring_size(struct server *server)
+{
+    struct pl_ring ring;
+
+    pl_node_ring_metadata(server->node, &ring);
+    server->ring_descriptors = descriptors_of_ring(server, &ring);
+}
+
+static void follow_ring_size(struct server *server)
+{
+    uint64_t needed = descriptors_of_ring(server, pl_cluster_ring(server->cluster));
+
+    pl_frontend_reserve_descriptors(
+        &server->front, needed > server->ring_descriptors ? needed - server->ring_descriptors : 0);
+}
+
+static int start_scrubber(struct server *server)
+{
+    uint64_t every_ms = server->config->cluster.scrub_every_ms;
+    int rc = server->cluster == NULL || every_ms == 0
+                 ? 0
+                 : pl_scrubber_start(server->node, every_ms, &server->scrubber);
+
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, NULL);
+}
+
 /* The others are told where clients reach this server, so it listens for them already. */
 static int connect_to_cluster(struct server *server)
 {
@@ -348,6 +387,8 @@ static void look_after_cluster(struct server *server)
     struct pl_reason why;
     int rc = pl_cluster_tick(server->cluster, &why);
 
+    if (server->cluster != NULL && !server->stopping)
+        follow_ring_size(server);
     if (rc == 0 || server->stopping)
         return;
     server->exit_code = PL_EXIT_CONFIG;
@@ -489,8 +530,12 @@ static int start(struct server *server, FILE *out)
         rc = pl_frontend_listen(&server->front,
                                 descriptors_of_cluster(server) +
                                     (server->regions.driver == NULL ? 0 : DESCRIPTORS_OF_REGIONS));
+    if (rc == 0 && server->cluster != NULL)
+        note_ring_size(server);
     if (rc == 0)
         rc = connect_to_cluster(server);
+    if (rc == 0)
+        rc = start_scrubber(server);
     if (rc == 0)
         rc = start_regions(server);
     /* Not earlier: until the loop runs, its attachment would keep a replica from being retired. */
@@ -502,6 +547,8 @@ static int start(struct server *server, FILE *out)
 static void close_all(struct server *server)
 {
     pl_cluster_leave(server->cluster); /* first: clients may need long to take their replies */
+    pl_scrubber_stop(server->scrubber);
+    server->scrubber = NULL;
     pl_frontend_stop_loops(&server->front);
     if (server->regions.loop != NULL)
         pl_loop_stop(server->regions.loop);

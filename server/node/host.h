@@ -33,7 +33,8 @@ struct pl_host {
     struct pl_buf defined;                   /* by the modules that are loaded: see struct pl_scripts */
     uint64_t announced_version;              /* of the ring metadata, by the shard's thread */
     uint64_t report_ns;                      /* when the shard's thread made the report */
-    atomic_uint snapshot_parts;              /* that are open (snapshot_part.h) */
+    atomic_uint_fast64_t scrubbed_ns; /* when its last scrub ended (node/backup/scrub.h); 0: none has */
+    atomic_uint snapshot_parts;       /* that are open (snapshot_part.h) */
 };
 
 /** Group 0 loads the node's `--scripts`. It needs no data directory, so a wrong definition changes nothing there. */

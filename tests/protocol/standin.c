@@ -2,6 +2,7 @@
 #include "standin.h"
 
 #include "model/json/json.h"
+#include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
 #include "node/stats.h"
 #include "node/stream_reader.h"
@@ -572,6 +573,13 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
                           pl_node_backup_fn done, void *state, struct pl_snapshot_part **out)
 {
     (void)attachment, (void)options, (void)done, (void)state, (void)out;
+    return PL_EOVERLOAD;
+}
+
+int pl_scrub_followers(struct pl_attachment *attachment, struct pl_buf *report, pl_node_report_fn done,
+                       void *state)
+{
+    (void)attachment, (void)report, (void)done, (void)state;
     return PL_EOVERLOAD;
 }
 

@@ -3,6 +3,7 @@ add_library(pl_node_backup STATIC
   backup_pace.c
   check.c
   offline_backup.c
+  scrub.c
   snapshot_part.c
   snapshot_sum.c
   verification.c)

@@ -146,17 +146,30 @@ int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes r
     return conclude(add_report(json, group, part), json, part, sum);
 }
 
-static int add_difference(cJSON *report, const char *index, uint32_t partition)
+static int add_fault(cJSON *report, const char *fault)
 {
     cJSON *count = pl_json_get(report, "fault_count"), *faults = pl_json_get(report, "faults");
-    struct pl_reason fault;
 
     pl_json_get(report, "ok")->type = cJSON_False;
     cJSON_SetNumberHelper(count, count->valuedouble + 1);
-    pl_reason_set(&fault, 0, "%s: the entries in partition %u differ from their items", index, partition);
     if (cJSON_GetArraySize(faults) >= FAULTS_MAX)
         return 0;
-    return cJSON_AddItemToArray(faults, cJSON_CreateString(fault.text)) ? 0 : PL_ENOMEM;
+    return cJSON_AddItemToArray(faults, cJSON_CreateString(fault)) ? 0 : PL_ENOMEM;
+}
+
+int pl_snapshot_sum_fault(struct pl_buf *sum, const char *fault)
+{
+    cJSON *json = parse(pl_buf_view(sum));
+
+    return conclude(json == NULL ? PL_ENOMEM : add_fault(json, fault), json, NULL, sum);
+}
+
+static int add_difference(cJSON *report, const char *index, uint32_t partition)
+{
+    struct pl_reason fault;
+
+    pl_reason_set(&fault, 0, "%s: the entries in partition %u differ from their items", index, partition);
+    return add_fault(report, fault.text);
 }
 
 int pl_snapshot_sum_compare_indexes(struct pl_buf *sum)

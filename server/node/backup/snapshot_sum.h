@@ -19,6 +19,9 @@ int pl_snapshot_sum_report(struct pl_buf *sum, uint16_t group, struct pl_bytes r
 /** After the last report: replace the sums of global indexes (engine/verify/verify.h) with a fault for each difference. */
 int pl_snapshot_sum_compare_indexes(struct pl_buf *sum);
 
+/** Add one fault to a report. */
+int pl_snapshot_sum_fault(struct pl_buf *sum, const char *fault);
+
 /** The value of `chain` before the first block. */
 uint64_t pl_snapshot_sum_chain(struct pl_bytes manifest);
 

@@ -71,6 +71,17 @@ describe("a node with damaged files", function()
   end)
   after_each(cluster.close)
 
+  it("finds that in the background, although nobody reads the item #long", function()
+    put()
+    stop_with_item "n3"
+    local former = number_of "n3"
+    cluster.start("n3", { "--scrub-every-s", "1" })
+    cluster.wait_for_list(cluster.ALL_VOTE)
+    damage "n3/data"
+    wait_for_rebuild("n3", former)
+    wait_for_item "n3"
+  end)
+
   it("hands over, keeps its vote while that is needed, and is then rebuilt", function()
     put()
     restart_as_leader "n1"

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_NODE_BACKUP_SCRUB_H
+#define PL_NODE_BACKUP_SCRUB_H
+
+#include "node/node.h"
+
+/**
+ * A *scrub* reads every record of a replica, only to verify its checksum. Nobody else reads most of a follower's data, so its
+ * damage would show only when the replica is needed. A store that meets damage marks itself, and its node is then rebuilt
+ * (daemon/membership/rebuild.h). A replica that is still being copied is left out.
+ */
+
+/** A thread that scrubs one replica after the other, at a low rate. */
+struct pl_scrubber;
+
+/** Each replica is scrubbed every `interval_ms`, and first within an hour after it was opened. PL_ENOMEM. */
+int pl_scrubber_start(struct pl_node *node, uint64_t interval_ms, struct pl_scrubber **out);
+
+/** Call it before the node is closed. NULL is allowed. */
+void pl_scrubber_stop(struct pl_scrubber *scrubber);
+
+/**
+ * For CHECK: scrub the replicas of this node that do not lead, at full speed. `report` is that of the leaders
+ * (snapshot_sum.h). It gets a fault for each replica that cannot be read, and is lent until `done` is called with it.
+ * PL_ENOMEM, PL_EOVERLOAD: `done` is not called.
+ */
+int pl_scrub_followers(struct pl_attachment *attachment, struct pl_buf *report, pl_node_report_fn done,
+                       void *state);
+
+#endif
