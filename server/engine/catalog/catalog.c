@@ -2,6 +2,7 @@
 #include "engine/catalog/catalog.h"
 
 #include "base/fields.h"
+#include "engine/catalog/schema_region.h"
 #include "engine/records/change.h"
 #include "engine/script/pack.h"
 #include "model/key.h"
@@ -341,7 +342,7 @@ int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct 
     if (rc != 0)
         return rc;
     if (table->global != NULL) {
-        table->global->state = PL_GLOBAL_DETACHED;
+        pl_schema_detach(table, pl_schema_lacks_copy(table));
         table->global->is_dropped = false;
         pl_buf_append_byte(out, RECORD_TABLE);
         pl_fields_put(out, code_hash, 8);

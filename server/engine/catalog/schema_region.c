@@ -15,6 +15,39 @@ static bool is_founder(const struct pl_global *global)
     return global != NULL && global->own != 0 && global->own == global->founder;
 }
 
+/* An undecided table that was restored has all its items. */
+bool pl_schema_lacks_copy(const struct pl_table *table)
+{
+    const struct pl_global *global = table->global;
+
+    if (global == NULL || global->own == 0)
+        return global != NULL && table->origin.source_id == 0;
+    if (global->state == PL_GLOBAL_DETACHED)
+        return pl_global_find(global, global->own)->state == PL_GLOBAL_COPYING;
+    return global->state < PL_GLOBAL_ACTIVE;
+}
+
+int pl_schema_check_copied(const struct pl_table *table, struct pl_reason *why)
+{
+    if (!pl_schema_lacks_copy(table))
+        return 0;
+    return pl_reason_set(
+        why, PL_EINUSE,
+        "the global table %.*s is %s, and has no complete copy here: use another region, or see "
+        "perilune region list",
+        NAME(table->name), pl_global_state_name(table->global->state));
+}
+
+/* The state of the own entry has no other use, so it remembers that the copy was not complete. */
+void pl_schema_detach(struct pl_table *table, bool lacks_copy)
+{
+    struct pl_incarnation *own = (struct pl_incarnation *)pl_global_find(table->global, table->global->own);
+
+    table->global->state = PL_GLOBAL_DETACHED;
+    if (own != NULL && lacks_copy)
+        own->state = PL_GLOBAL_COPYING;
+}
+
 /* `global` is NULL for a local table. Appends nothing if the table has that state. */
 static int set_global(struct pl_catalog *next, const struct pl_table *current, const struct pl_global *global,
                       struct pl_buf *change)
@@ -26,6 +59,8 @@ static int set_global(struct pl_catalog *next, const struct pl_table *current, c
     if (rc != 0)
         return rc;
     rc = pl_schema_copy_global(table, global);
+    if (rc == 0 && global != NULL && global->state == PL_GLOBAL_DETACHED)
+        pl_schema_detach(table, pl_schema_lacks_copy(current));
     if (global == NULL)
         table->versions_id = 0;
     else if (table->versions_id == 0)
@@ -89,27 +124,46 @@ static struct pl_bytes closest_region(struct pl_bytes name, struct pl_bytes own,
     return closest;
 }
 
+int pl_schema_check_region_name(struct pl_bytes place, struct pl_bytes name, struct pl_bytes own,
+                                const char *list, struct pl_reason *why)
+{
+    struct pl_bytes closest = list != NULL ? closest_region(name, own, list) : name;
+
+    if (pl_bytes_equal(name, closest))
+        return 0;
+    if (pl_text_distance(name, closest) > 2)
+        return pl_reason_set(why, PL_EINVALID, "%.*s: there is no region %.*s in --regions", NAME(place),
+                             NAME(name));
+    return pl_reason_set(why, PL_EINVALID, "%.*s: there is no region %.*s in --regions: did you mean %.*s?",
+                         NAME(place), NAME(name), NAME(closest));
+}
+
+static bool mentions_region(const struct pl_table *table, struct pl_bytes region)
+{
+    for (uint32_t i = 0; table != NULL && i < table->trigger_count; i++)
+        if (pl_bytes_equal(table->triggers[i].region, region))
+            return true;
+    return names_region(table, region);
+}
+
 int pl_schema_check_regions(const struct pl_tables *before, const struct pl_tables *after,
                             struct pl_bytes own, const char *list, struct pl_reason *why)
 {
-    for (uint32_t t = 0; list != NULL && t < after->count; t++) {
-        const struct pl_table *table = after->tables[t];
+    int rc = 0;
 
-        for (uint32_t i = 0; i < table->region_count; i++) {
-            struct pl_bytes name = table->regions[i], closest = closest_region(name, own, list);
-            struct pl_bytes place = table->module.len > 0 ? table->module : table->name;
+    for (uint32_t t = 0; list != NULL && t < after->count && rc == 0; t++) {
+        const struct pl_table *table = after->tables[t], *old = pl_tables_find(before, table->name);
 
-            if (pl_bytes_equal(name, closest) || names_region(pl_tables_find(before, table->name), name))
-                continue;
-            if (pl_text_distance(name, closest) > 2)
-                return pl_reason_set(why, PL_EINVALID, "%.*s: there is no region %.*s in --regions",
-                                     NAME(place), NAME(name));
-            return pl_reason_set(why, PL_EINVALID,
-                                 "%.*s: there is no region %.*s in --regions: did you mean %.*s?",
-                                 NAME(place), NAME(name), NAME(closest));
+        for (uint32_t i = 0; i < table->region_count + table->trigger_count && rc == 0; i++) {
+            struct pl_bytes name =
+                i < table->region_count ? table->regions[i] : table->triggers[i - table->region_count].region;
+
+            if (name.len > 0 && !(i < table->region_count ? names_region : mentions_region)(old, name))
+                rc = pl_schema_check_region_name(table->module.len > 0 ? table->module : table->name, name,
+                                                 own, list, why);
         }
     }
-    return 0;
+    return rc;
 }
 
 int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct pl_bytes own,

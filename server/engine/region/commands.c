@@ -584,13 +584,24 @@ void pl_region_serve_rejoin(struct pl_flow *flow)
         ask_all_regions(flow, rejoin);
 }
 
+static void found_kept(struct pl_flow *flow)
+{
+    if (flow->table != NULL && !has_incarnation(flow->table))
+        pl_region_found(flow, pl_flow_end);
+    else
+        pl_flow_end(flow);
+}
+
 /* An undecided table would only become undecided again, so it is founded without asking the others. */
 static void keep_table(struct pl_flow *flow)
 {
-    if (flow->table->global->state != PL_GLOBAL_DETACHED && pl_region_is_wanted(flow->regions, flow->table))
+    bool is_wanted = pl_region_is_wanted(flow->regions, flow->table);
+
+    if (flow->table->global->state != PL_GLOBAL_DETACHED && is_wanted)
         pl_region_found(flow, pl_flow_end);
     else
-        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""), pl_flow_end);
+        pl_flow_change(flow, PL_REGION_KEEP, NULL, pl_str(""),
+                       is_wanted && pl_region_replaces_table(flow->table) ? found_kept : pl_flow_end);
 }
 
 static void keep_unless_active(struct pl_flow *flow)

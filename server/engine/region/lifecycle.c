@@ -160,12 +160,46 @@ static void join_or_found(struct pl_flow *flow)
         pl_flow_refuse(flow, rc, &why);
 }
 
+bool pl_region_replaces_table(const struct pl_table *table)
+{
+    return table->origin.source_id != 0 && pl_bytes_equal(table->origin.table_name, table->name);
+}
+
+/* If another region still has the table that was replaced here, founding would split it. */
+static void found_replacement(struct pl_flow *flow)
+{
+    struct pl_reason why;
+    int rc = 0;
+
+    for (uint32_t i = 0; i < flow->table->region_count && rc == 0; i++) {
+        struct pl_bytes region = flow->table->regions[i];
+        struct pl_region_view view;
+
+        if (pl_bytes_equal(region, flow->regions->options.name))
+            continue;
+        rc = pl_region_view_of(flow, region, &view, &why);
+        if (rc == 0 && (view.items > 0 || view.global.own != 0) && view.global.state != PL_GLOBAL_DETACHED)
+            rc = pl_reason_set(
+                &why, PL_EREGION,
+                "%.*s was restored here, but %.*s still has a table of that name. Drop that to use "
+                "the restored items, or run perilune region rejoin %.*s --discard here",
+                PL_SHOWN(flow->name), PL_SHOWN(region), PL_SHOWN(flow->name));
+    }
+    if (rc == 0)
+        pl_region_found(flow, pl_flow_end);
+    else
+        pl_flow_refuse(flow, rc, &why);
+}
+
 /* The table is local or undecided, and its items are counted. */
 static void decide(struct pl_flow *flow)
 {
     const struct pl_table *table = flow->table;
+    bool has_items = pl_flow_items(flow) > 0;
 
-    if (pl_flow_items(flow) > 0) {
+    if (table->origin.fill_id != 0) {
+        pl_flow_end(flow);
+    } else if (has_items && !pl_region_replaces_table(table)) {
         pl_region_found(flow, pl_flow_end);
     } else if (table->global == NULL) {
         pl_region_block(flow, pl_flow_end);
@@ -174,7 +208,7 @@ static void decide(struct pl_flow *flow)
         for (uint32_t i = 0; i < table->region_count; i++)
             if (!pl_bytes_equal(table->regions[i], flow->regions->options.name))
                 pl_region_view_exchange(flow, "SYNC", table->regions[i], true);
-        pl_flow_then(flow, join_or_found);
+        pl_flow_then(flow, has_items ? found_replacement : join_or_found);
     }
 }
 

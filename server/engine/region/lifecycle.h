@@ -38,6 +38,9 @@ int pl_region_check_peer(const struct pl_flow *flow, struct pl_bytes region,
 int pl_region_check_knows(const struct pl_flow *flow, const struct pl_incarnation *other,
                           const struct pl_region_view *view, struct pl_reason *why);
 
+/** Whether the table was restored under its own name. It then becomes global only if no other region has the former one. */
+bool pl_region_replaces_table(const struct pl_table *table);
+
 /* These end a step (flow.h). */
 
 /** Make the flow's table, which is local or undecided, a global table with one region. */

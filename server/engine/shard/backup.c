@@ -2,6 +2,7 @@
 #include "engine/shard/backup.h"
 
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_region.h"
 #include "engine/catalog/sync.h"
 #include "engine/records/transit.h"
 #include "engine/script/pack.h"
@@ -160,12 +161,16 @@ static int add_owned_heads(struct pl_backup *backup, struct pl_shard *shard)
 }
 
 static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const struct pl_catalog *catalog,
-                      struct pl_buf *manifest)
+                      struct pl_buf *manifest, struct pl_reason *why)
 {
     struct pl_bytes modules = pl_shard_packed_modules(shard);
     uint32_t features = catalog->features | features_of_modules(modules);
-    int rc = add_owned_heads(backup, shard);
+    int rc = 0;
 
+    for (uint32_t i = 0; i < catalog->tables->count && rc == 0; i++)
+        rc = pl_schema_check_copied(catalog->tables->tables[i], why);
+    if (rc == 0)
+        rc = add_owned_heads(backup, shard);
     if (rc == 0 && owns(backup, 0))
         rc = pl_backup_add_modules(&backup->extra, modules);
     backup->items.partition_count = shard->partition_count;
@@ -175,10 +180,12 @@ static int choose_all(struct pl_backup *backup, struct pl_shard *shard, const st
 }
 
 static int choose_table(struct pl_backup *backup, struct pl_shard *shard, struct pl_table *table,
-                        struct pl_buf *manifest)
+                        struct pl_buf *manifest, struct pl_reason *why)
 {
     if (table == NULL || table->origin.fill_id != 0)
         return PL_ENOTABLE;
+    if (pl_schema_check_copied(table, why) != 0)
+        return PL_EINUSE;
     backup->items = (struct pl_keyspace){ PL_KIND_ITEM, table->id, shard->partition_count };
     return write_manifest(backup, shard, &table, 1, pl_table_features(table), manifest);
 }
@@ -212,8 +219,8 @@ static int choose(struct pl_backup *backup, struct pl_shard *shard, const struct
         rc = load_catalog(backup, plan, &catalog, why);
     if (rc == 0)
         rc = plan->table.len == 0
-                 ? choose_all(backup, shard, &catalog, manifest)
-                 : choose_table(backup, shard, pl_tables_find(catalog.tables, plan->table), manifest);
+                 ? choose_all(backup, shard, &catalog, manifest, why)
+                 : choose_table(backup, shard, pl_tables_find(catalog.tables, plan->table), manifest, why);
     pl_catalog_deinit(&catalog);
     pl_inflight_each(backup->overlay.records, add_overlaid, backup);
     backup->extra_left = pl_buf_view(&backup->extra);

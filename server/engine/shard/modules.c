@@ -102,10 +102,39 @@ static bool is_being_restored(const struct pl_catalog *catalog, struct pl_bytes 
     return table != NULL && table->origin.fill_id != 0;
 }
 
+static bool had_region(const struct pl_script *loaded, const struct pl_routine *job)
+{
+    const struct pl_routine *old = pl_script_find_routine(loaded, PL_ROUTINE_JOB, pl_str(job->name));
+
+    return old != NULL && strcmp(old->region, job->region) == 0;
+}
+
+/* Jobs are not in the catalog, so a start cannot tell a misspelt name from a region that has just left the flags. */
+static int check_jobs(struct pl_shard *shard, const struct pl_script *script, struct pl_reason *why)
+{
+    const struct pl_engine_settings *settings = &shard->options.settings;
+    const struct pl_script *loaded = pl_shard_script(shard);
+    const struct pl_routine *job;
+    struct pl_reason problem;
+
+    for (uint32_t i = 0; script != NULL && (job = pl_script_routine(script, PL_ROUTINE_JOB, i)) != NULL;
+         i++) {
+        if (job->region[0] == '\0' ||
+            pl_schema_check_region_name(pl_str(job->file), pl_str(job->region), settings->region,
+                                        settings->regions, &problem) == 0)
+            continue;
+        if (loaded != NULL && !had_region(loaded, job))
+            return pl_reason_set(why, PL_EINVALID, "%s", problem.text);
+        pl_log(shard->options.logger, PL_LOG_WARN, "a job names an unknown region", "%s: %s", job->name,
+               problem.text);
+    }
+    return 0;
+}
+
 static int define_tables(struct pl_shard *shard, struct pl_script *script, struct pl_catalog *next,
                          struct pl_buf *change, struct pl_reason *why)
 {
-    int rc = 0;
+    int rc = check_jobs(shard, script, why);
 
     for (uint32_t i = 0; i < pl_script_table_count(script) && rc == 0; i++) {
         const struct pl_table *definition = pl_script_definition(script, i);

@@ -7,7 +7,8 @@ static int give(struct pl_operation *op, const struct pl_stream_record *stored, 
 {
     struct pl_reply_record record = { .event = pl_stream_event_name(stored->event),
                                       .view = stored->view,
-                                      .by_service = stored->actor == PL_ACTOR_EXPIRY,
+                                      .by_service =
+                                          stored->actor == PL_ACTOR_EXPIRY && !stored->origin.is_remote,
                                       .at_ms = stored->at_ms,
                                       .sequence = stored->sequence,
                                       .has_new = stored->has_new,
