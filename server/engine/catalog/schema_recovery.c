@@ -11,6 +11,7 @@
 
 enum {
     TRIM_STEP_MS = 10 * 60 * 1000, /* each step is a change of the catalog */
+    GRACE_MS = 5 * 60 * 1000,      /* the window moves on while a client asks for its earliest time */
     HINT_BYTES = 128,
 };
 
@@ -81,6 +82,7 @@ static void raise_start(struct pl_table_history *history, int64_t since_ms)
     if (history->since_ms < since_ms)
         history->since_ms = since_ms;
     raise_floor(history, history->since_ms);
+    pl_recovery_remove_gaps(history, 0, history->since_ms);
 }
 
 static void begin_history(struct pl_catalog *catalog, struct pl_table *table, uint64_t version,
@@ -235,10 +237,10 @@ int pl_schema_age_recovery(struct pl_catalog *catalog, int64_t now_ms, struct pl
 
         if (has_expired(table, now_ms)) {
             rc = erase_when_unread(catalog, table, change);
-        } else if (begins_before_window(table, now_ms)) {
+        } else if (begins_before_window(table, now_ms - GRACE_MS)) {
             rc = pl_table_copy(table, &next); /* it keeps its version, because no request is affected */
             if (rc == 0)
-                raise_start(&next->history, pl_recovery_window(table, now_ms).earliest_ms);
+                raise_start(&next->history, pl_recovery_window(table, now_ms - GRACE_MS).earliest_ms);
             rc = store(catalog, rc, next, change);
         }
     }
@@ -255,7 +257,17 @@ struct recovery {
     const struct pl_recovery_request *request;
     int64_t now_ms, tolerance_ms;
     struct pl_buf *change;
+    int64_t step_ms; /* of the machine's clock away from `now_ms`, while that is in doubt */
 };
+
+/* While a step is in doubt, the time that a client asks for may be by either clock. It is taken to be by the earlier one if it can. */
+static int64_t client_now_ms(const struct recovery *r)
+{
+    int64_t earlier_ms = r->step_ms < 0 ? r->now_ms + r->step_ms : r->now_ms;
+    int64_t later_ms = r->step_ms > 0 ? r->now_ms + r->step_ms : r->now_ms;
+
+    return r->request->at_ms <= earlier_ms + r->tolerance_ms ? earlier_ms : later_ms;
+}
 
 int pl_schema_check_restored(const struct pl_table *table, struct pl_reason *why)
 {
@@ -403,7 +415,9 @@ static const char *point_to_dropped(char hint[HINT_BYTES], const struct recovery
 static int check_time(const struct recovery *r, const struct pl_table *source)
 {
     const struct pl_recovery_request *request = r->request;
-    struct pl_recovery_window window = pl_recovery_window(source, r->now_ms);
+    struct pl_recovery_window window = pl_recovery_window(source, client_now_ms(r));
+    int64_t oldest_ms =
+        pl_recovery_window(source, (r->step_ms > 0 ? r->now_ms : client_now_ms(r)) - GRACE_MS).earliest_ms;
     int64_t beyond_ms = source->backup.kind == PL_BACKUP_NONE ? 1 + r->tolerance_ms : 0;
     char earliest[PL_TIMESTAMP_BYTES], latest[PL_TIMESTAMP_BYTES], asked[PL_TIMESTAMP_BYTES],
         hint[HINT_BYTES];
@@ -417,8 +431,7 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
         return pl_operation_refuse(r->op, PL_ENORECOVERY,
                                    "Point in time recovery is not enabled for table '%.*s'%s",
                                    NAME(source->name), point_to_dropped(hint, r, source->name));
-    if (!request->has_time ||
-        (request->at_ms >= window.earliest_ms && request->at_ms <= window.latest_ms + beyond_ms))
+    if (!request->has_time || (request->at_ms >= oldest_ms && request->at_ms <= window.latest_ms + beyond_ms))
         return 0;
     pl_timestamp_format(window.earliest_ms, earliest);
     pl_timestamp_format(window.latest_ms, latest);
@@ -432,45 +445,52 @@ static int check_time(const struct recovery *r, const struct pl_table *source)
 static int64_t newest_possible_ms(const struct recovery *r, const struct pl_table *source)
 {
     const struct pl_history_clock *clock = &r->writer->evaluator->history;
-    bool is_ahead = clock->ahead_since_ms != 0 && pl_history_clock_is_ahead(clock, r->now_ms);
-    int64_t at_ms = is_ahead && clock->ahead_since_ms < r->now_ms ? clock->ahead_since_ms : r->now_ms;
+    int64_t now_ms = client_now_ms(r);
+    bool is_ahead = clock->ahead_since_ms != 0 && pl_history_clock_is_ahead(clock, now_ms);
+    int64_t at_ms = is_ahead && clock->ahead_since_ms < now_ms ? clock->ahead_since_ms : now_ms;
 
     return source->backup.kind == PL_BACKUP_SYSTEM && source->backup.created_ms < at_ms
                ? source->backup.created_ms
                : at_ms;
 }
 
-/*
- * After a clock was far ahead, the history has times that have not come yet, and all later writes get such times too. A restore
- * would undo them all. They began at an unknown moment after the last write with a plausible time.
- */
-static int check_clock(const struct recovery *r, const struct pl_table *source)
+static int refuse_gap(const struct recovery *r, const struct pl_table *source,
+                      const struct pl_history_gap *gap)
 {
-    int64_t limit_ms = newest_possible_ms(r, source) + PL_HISTORY_AHEAD_MS_MAX;
-    int64_t plausible_ms = source->history.since_ms, ahead_ms = 0;
-    char plausible[PL_TIMESTAMP_BYTES], ahead[PL_TIMESTAMP_BYTES];
+    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
 
-    for (uint32_t p = 0; p < r->writer->partition_count; p++) {
-        struct pl_history_walk walk = { r->writer->view->snapshot, source->history.id, (uint16_t)p };
-        int rc = pl_history_seek_before(&walk, UINT64_MAX);
-
-        if (rc == 0 && walk.record.stored.at_ms > limit_ms) {
-            ahead_ms = walk.record.stored.at_ms > ahead_ms ? walk.record.stored.at_ms : ahead_ms;
-            rc = pl_history_seek_time(&walk, limit_ms);
-        }
-        if (rc == 0 && walk.record.stored.at_ms > plausible_ms)
-            plausible_ms = walk.record.stored.at_ms;
-        if (rc != 0 && rc != PL_ENOTFOUND)
-            return rc;
-    }
-    if (ahead_ms == 0 || r->request->at_ms <= plausible_ms)
-        return 0;
-    pl_timestamp_format(plausible_ms, plausible);
-    pl_timestamp_format(ahead_ms, ahead);
+    pl_timestamp_format(gap->after_ms, after);
+    pl_timestamp_format(gap->before_ms, before);
     return pl_operation_refuse(r->op, PL_ERESTORETIME,
                                "a clock was wrong, and writes to the table %.*s have times up to %s: restore "
                                "the latest state, or a time up to %s",
-                               NAME(source->name), ahead, plausible);
+                               NAME(source->name), before, after);
+}
+
+/* A client that asks for a time beyond a step back does not believe in that step, which is what opened the gap around it. */
+static bool is_overruled(const struct recovery *r, const struct pl_history_gap *gap)
+{
+    return r->step_ms < 0 && client_now_ms(r) == r->now_ms && gap->before_ms > r->now_ms + r->step_ms;
+}
+
+/* This group's own history may show a gap that is not stored yet (engine/shard/history_gaps.h). */
+static int check_gaps(const struct recovery *r, const struct pl_table *source)
+{
+    const struct pl_history_gap *stored = pl_recovery_find_gap(&source->history, r->request->at_ms);
+    struct pl_history_gap found;
+    int rc;
+
+    if (stored != NULL && !is_overruled(r, stored))
+        return refuse_gap(r, source, stored);
+    rc = pl_history_find_gap(r->writer->view->snapshot, &source->history, r->writer->partition_count,
+                             newest_possible_ms(r, source), &found);
+    if (rc == 0 && !r->writer->shares_catalog)
+        found.after_ms =
+            pl_history_clock_narrow(&r->writer->evaluator->history, found.after_ms,
+                                    newest_possible_ms(r, source), pl_clock_monotonic_ns(r->writer->clock));
+    if (rc == 0 && r->request->at_ms > found.after_ms)
+        return refuse_gap(r, source, &found);
+    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
 /* These would take the restore's writes for those of clients. */
@@ -521,10 +541,12 @@ static int define_target(const struct recovery *r, const struct pl_table *source
 static struct pl_table_origin origin_of(const struct recovery *r, const struct pl_table *source)
 {
     int64_t latest_ms = source->backup.kind == PL_BACKUP_NONE ? r->now_ms : source->backup.created_ms;
+    /* A time that only a doubted clock has reached is after all writes. It must not become the floor of later ones. */
+    bool is_timed = r->request->has_time && (r->step_ms <= 0 || client_now_ms(r) == r->now_ms);
 
     return (struct pl_table_origin){
-        .is_timed = r->request->has_time,
-        .at_ms = r->request->has_time ? r->request->at_ms : latest_ms,
+        .is_timed = is_timed,
+        .at_ms = is_timed ? r->request->at_ms : latest_ms,
         .backup_created_ms = r->request->backup_id != 0 ? source->backup.created_ms : 0,
     };
 }
@@ -543,7 +565,7 @@ static int restore(const struct recovery *r)
         return r->request->backup_id != 0 ? refuse_backup(r) : refuse_table(r);
     rc = check_time(r, source);
     if (rc == 0 && r->request->has_time)
-        rc = check_clock(r, source);
+        rc = check_gaps(r, source);
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
         rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
     if (rc == 0)
@@ -561,8 +583,14 @@ static int restore(const struct recovery *r)
 int pl_schema_recover(struct pl_catalog *catalog, const struct pl_writer *writer, struct pl_operation *op,
                       int64_t tolerance_ms, struct pl_buf *change)
 {
-    struct recovery r = { catalog,      writer, op, op->asked.recovery, pl_clock_wall_ms(writer->clock),
-                          tolerance_ms, change };
+    struct recovery r = { catalog,
+                          writer,
+                          op,
+                          op->asked.recovery,
+                          pl_clock_wall_ms(writer->clock),
+                          tolerance_ms,
+                          change,
+                          pl_trusted_clock_step_ms(writer->trust) };
 
     if (r.request->action == PL_RECOVERY_CREATE_BACKUP)
         return create_backup(&r);

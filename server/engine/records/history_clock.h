@@ -13,6 +13,8 @@
 struct pl_history_clock {
     int64_t last_ms;
     int64_t ahead_since_ms; /* the wall time at which maintenance first found it ahead; 0: it is not */
+    int64_t loaded_ms;      /* `last_ms` when this leader had loaded it */
+    uint64_t loaded_ns;     /* by the monotonic clock; 0: it was not */
     bool is_shared;         /* a transaction is evaluated, whose writes get one time */
     int64_t shared_ms;      /* that time; 0: its first write chooses it */
 };
@@ -29,6 +31,18 @@ static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_
 static inline bool pl_history_clock_is_ahead(const struct pl_history_clock *clock, int64_t now_ms)
 {
     return clock->last_ms > now_ms + PL_HISTORY_AHEAD_MS_MAX;
+}
+
+/**
+ * Narrow `after_ms`, the last time before writes got wrong ones. If none was wrong when the clock was loaded, they all came later, and
+ * the monotonic clock tells when that was. This does not hold in a ring, where partitions arrive with their histories.
+ */
+static inline int64_t pl_history_clock_narrow(const struct pl_history_clock *clock, int64_t after_ms,
+                                              int64_t now_ms, uint64_t now_ns)
+{
+    int64_t then_ms = now_ms - (int64_t)((now_ns - clock->loaded_ns) / 1000000) - 1;
+
+    return clock->loaded_ns != 0 && clock->loaded_ms <= then_ms && after_ms < then_ms ? then_ms : after_ms;
 }
 
 /** The time that a write would get now. */

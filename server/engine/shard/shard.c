@@ -42,6 +42,8 @@ int pl_shard_load_history_clock(struct pl_shard *shard)
         rc = pl_history_load_clock(&shard->evaluator.history, shard->evaluator.view.snapshot, catalog->tables,
                                    (uint16_t)p);
     pl_shard_drop_view(shard);
+    shard->evaluator.history.loaded_ms = shard->evaluator.history.last_ms;
+    shard->evaluator.history.loaded_ns = pl_shard_now_ns(shard);
     return rc;
 }
 

@@ -90,6 +90,16 @@ describe("recovery", () => {
     assert.equal((await windowOf("Then")).PointInTimeRecoveryStatus, "DISABLED");
   });
 
+  it("restores both ends of the window in whole seconds, as the AWS CLI and boto3 send them", async () => {
+    await db.makeTable("Rounded");
+    const described = await turn("Rounded", true);
+    for (const end of ["Earliest", "Latest"]) {
+      const RestoreDateTime = new Date(Math.floor(described[`${end}RestorableDateTime`] / 1000) * 1000);
+      await db.ask("RestoreTableToPointInTime", { SourceTableName: "Rounded", TargetTableName: `Rounded${end}`, RestoreDateTime });
+      await active(`Rounded${end}`);
+    }
+  });
+
   it("restores the latest time", async () => {
     await db.ask("RestoreTableToPointInTime", { SourceTableArn: arn("Orders"), TargetTableName: "Latest", UseLatestRestorableTime: true });
     await active("Latest");
