@@ -147,6 +147,8 @@
            "whether throughput set through the DynamoDB API is only reported or enforced", 1)                \
     ENGINE(item_collection_bytes, NUMBER, "item-collection-bytes", "10737418240", 1, UINT64_C(1) << 50, "N", \
            "size limit per partition key in a table with local indexes, entries included", INT64_MAX)        \
+    SERVER(clock_settle_ms, SECONDS, "clock-settle-s", "300", 0, 86400, "S",                                 \
+           "seconds that the clock must hold after a step or a start; 0 always believes it")                 \
     ENGINE(ttl_sweep_ms, NUMBER, "ttl-sweep-ms", "1000", 10, 3600000, "MS",                                  \
            "interval between checks for expired items", 3600000)                                             \
     ENGINE(stream_retention_ms, NUMBER, "stream-retention-ms", "86400000", 100, UINT32_MAX, "MS",            \

@@ -144,6 +144,7 @@ static int open_node(struct server *server)
         .reader_count = pl_frontend_loop_count(config) + 5,
         .threads = true,
         .clock = pl_clock_system(),
+        .clock_settle_ms = config->server.clock_settle_ms,
         .random = pl_random_system(),
         .logger = &server->logger,
     };
@@ -464,6 +465,7 @@ static void watched(uv_timer_t *timer)
     struct server *server = timer->data;
 
     pl_node_tick_log(server->node);
+    pl_node_tick_clock(server->node);
     pl_frontend_tick(&server->front);
     look_after_cluster(server);
     look_after_replica(server);

@@ -8,6 +8,7 @@ add_subdirectory(backup)
 add_subdirectory(embed)
 
 add_library(pl_node STATIC
+  clock_file.c
   cluster_api.c
   command.c
   discarded.c

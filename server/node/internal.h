@@ -4,6 +4,7 @@
 
 #include "node/node.h"
 
+#include "base/trusted_clock.h"
 #include "node/host.h"
 #include "node/placement.h"
 #include "node/replica/replica_set.h"
@@ -35,7 +36,9 @@ struct pl_group_role {
  */
 struct pl_node {
     struct pl_node_options options;
-    struct pl_node_cluster cluster; /* when it is a member's */
+    struct pl_node_cluster cluster;             /* when it is a member's */
+    struct pl_trusted_clock trust;              /* `options.clock` is its view */
+    struct pl_clock_suspicion stored_suspicion; /* in the data directory */
     struct pl_disk disk;
     struct pl_datadir *dir;
     struct pl_script_log *script_log;

@@ -78,8 +78,6 @@ static void read_membership(struct pl_node *node, uint32_t replica_count, double
     values[PL_METRIC_NODE_has_leader] = leader != 0;
     values[PL_METRIC_NODE_copies_under_way] =
         cluster->roster.copies == NULL ? NAN : (double)cluster->roster.copies(cluster->roster.state);
-    values[PL_METRIC_NODE_clock_in_doubt] =
-        cluster->clock_in_doubt == NULL ? NAN : (double)atomic_load(cluster->clock_in_doubt);
     values[PL_METRIC_NODE_damaged] = pl_node_is_corrupt(node);
 }
 
@@ -108,6 +106,7 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
     struct pl_metric_values values = { {
         [PL_METRIC_NODE_uptime_ms] =
             (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6,
+        [PL_METRIC_NODE_clock_in_doubt] = pl_trusted_clock_is_in_doubt(&node->trust),
         [PL_METRIC_NODE_partitions] = node->partition_count,
         [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,
     } };

@@ -63,7 +63,8 @@ struct pl_node_cluster {
     uint32_t features;              /* that a new member's directory begins with */
     uint64_t copy_bytes_per_second; /* of that copy; 0: 64 MiB */
 
-    struct pl_clock clock; /* corrected by those of the others; zeroes: that of the node's options */
+    struct pl_clock
+        clock; /* corrected by the others, see pl_node_trust(); zeroes: that of the node's options */
     const atomic_bool *clock_in_doubt;    /* see struct pl_shard_options */
     const atomic_bool *any_node_may_stop; /* the roster's verdict, for the metrics; NULL: there is none */
     struct pl_node_roster roster;
@@ -97,6 +98,7 @@ struct pl_node_options {
     struct pl_program *program; /* of an embedding program (engine/script/program.h); may be NULL. Kept */
     const struct pl_http_sender *http; /* for tasks; NULL: the network. Kept */
     struct pl_clock clock;
+    uint64_t clock_settle_ms; /* see base/trusted_clock.h; 0: `clock` is believed */
     struct pl_random random;
     const struct pl_disk *disk; /* NULL: the machine's own. Copied */
     const struct pl_logger *logger;
@@ -340,6 +342,12 @@ uint32_t pl_node_partition_count(const struct pl_node *node);
 
 /** The wall clock that its shards use. */
 int64_t pl_node_wall_ms(const struct pl_node *node);
+
+/** Whoever compares clocks with other nodes or regions reports the results here. It is good as long as the node is open. */
+struct pl_trusted_clock *pl_node_trust(struct pl_node *node);
+
+/** Call this regularly, from one thread. It notices steps of the clock, and stores doubt for the next start. */
+void pl_node_tick_clock(struct pl_node *node);
 
 /** Non-zero once a shard has failed for good: the server must exit with status 1 after saying so. */
 int pl_node_failed(struct pl_node *node);

@@ -60,9 +60,12 @@ void pl_node_count_order_wait(struct pl_node *node)
 static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *replica)
 {
     struct pl_host *host = replica == NULL ? NULL : replica->owner;
+    char paused[PL_CLOCK_EXPLANATION_BYTES];
     int rc;
 
     add_metrics(json, node);
+    if (pl_trusted_clock_explain(&node->trust, paused))
+        cJSON_AddStringToObject(json, "clock_problem", paused);
     rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);
     return rc != 0 ? rc : pl_procedures_stats(&node->procedure_counts, json);
 }

@@ -552,6 +552,12 @@ void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_I
     out[PL_NODE_DATABASE_ID_LEN] = '\0';
 }
 
+struct pl_trusted_clock *pl_node_trust(struct pl_node *node)
+{
+    (void)node;
+    return NULL;
+}
+
 int64_t pl_node_wall_ms(const struct pl_node *node)
 {
     (void)node;

@@ -19,7 +19,7 @@ static const struct {
     { PL_ARGUMENT_FROM, 2, "FROM" },
     { PL_ARGUMENT_FROM, 3, "oldest latest" },
     { PL_ARGUMENT_DEAD_LETTERS, 2, "FROM REPLAY PURGE" },
-    { PL_ARGUMENT_NODE, 1, "LEAD REMOVE CHECK" },
+    { PL_ARGUMENT_NODE, 1, "LEAD REMOVE CHECK CONFIRM" },
     { PL_ARGUMENT_RING, 1, "ON" },
     { PL_ARGUMENT_ORDER, 1, "ALL KEY ITEM" },
     { PL_ARGUMENT_RELOAD, 1, "CHECK" },

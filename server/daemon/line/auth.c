@@ -162,7 +162,7 @@ static bool is_status_query(const struct pl_line *line)
     return line->verb == &pl_verbs[PL_VERB_STATS] ||
            (line->verb == &pl_verbs[PL_VERB_REGION] && line->region == PL_LINE_REGION_LIST) ||
            (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||
-           (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0);
+           (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0 && !line->confirms_clock);
 }
 
 /*

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/handlers.h"
 
+#include "base/trusted_clock.h"
 #include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/scatter.h"
 #include "daemon/line/watch.h"
@@ -69,6 +70,10 @@ static bool run_node(struct pl_request *request)
 {
     struct pl_node_command command = { .kind = PL_NODE_CHECK, .name = request->line.word };
 
+    if (request->line.confirms_clock) {
+        pl_trusted_clock_confirm(pl_node_trust(request->loop->options.node));
+        return true;
+    }
     if (command.name.len > 0)
         command.kind = request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD;
     return run_command(request, command);

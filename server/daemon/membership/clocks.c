@@ -68,7 +68,7 @@ static bool are_enough(const struct pl_clocks *clocks, const struct readings *al
 
 static bool are_near(int64_t a_ms, int64_t b_ms)
 {
-    return llabs(a_ms - b_ms) <= PL_CLOCKS_NEAR_MS;
+    return llabs(a_ms - b_ms) <= PL_CLOCK_STEP_MS;
 }
 
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster)
@@ -85,10 +85,37 @@ enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_rost
     median_ms = all.offsets_ms[all.count / 2];
     for (int i = 0; i < all.count; i++)
         near += are_near(all.offsets_ms[i], median_ms);
+    clocks->agreeing = near;
     if (2 * near <= all.count)
         return PL_CLOCK_DISPUTED;
     atomic_store(&clocks->agreed_offset_ms, median_ms);
     return are_near(self->clock_offset_ms, median_ms) ? PL_CLOCK_RIGHT : PL_CLOCK_WRONG;
+}
+
+enum pl_clock_verdict pl_clocks_report(struct pl_clocks *clocks, struct pl_roster *roster,
+                                       struct pl_trusted_clock *trust)
+{
+    const struct pl_members *members = &roster->standing.members;
+    unsigned confirmations = pl_trusted_clock_confirmations(trust);
+    enum pl_comparison result = PL_COMPARISON_DIFFERS;
+    enum pl_clock_verdict verdict;
+    int64_t agreed_ms = 0;
+
+    /* The nodes that run send new readings at once. */
+    for (int i = 1; confirmations != clocks->confirmations && i < (int)roster->count; i++)
+        roster->each[i].has_clock = false;
+    clocks->confirmations = confirmations;
+    verdict = pl_clocks_compare(clocks, roster);
+    if ((verdict == PL_CLOCK_RIGHT || verdict == PL_CLOCK_WRONG) && clocks->agreeing > 1)
+        agreed_ms = (int64_t)pl_clocks_now_ms(clocks) + atomic_load(&clocks->agreed_offset_ms);
+    if (verdict == PL_CLOCK_UNCOMPARED)
+        result = PL_COMPARISON_AWAITED;
+    else if (verdict == PL_CLOCK_RIGHT)
+        result = agreed_ms != 0                                      ? PL_COMPARISON_AGREES
+                 : members->voter_count + members->learner_count > 1 ? PL_COMPARISON_UNANSWERED
+                                                                     : PL_COMPARISON_NEEDLESS;
+    pl_trusted_clock_compare(trust, PL_WITNESS_NODES, result, agreed_ms);
+    return verdict;
 }
 
 /* ---- the engine's clock ----------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 #ifndef PL_DAEMON_MEMBERSHIP_CLOCKS_H
 #define PL_DAEMON_MEMBERSHIP_CLOCKS_H
 
+#include "base/trusted_clock.h"
 #include "daemon/membership/roster.h"
 
 #include <stdatomic.h>
@@ -17,12 +18,11 @@ struct pl_clocks {
     struct pl_clock machine;
     uint64_t began_ms;
     _Atomic int64_t agreed_offset_ms; /* from the monotonic clock */
+    int agreeing;                     /* clocks that were near the median at the last comparison */
+    unsigned confirmations;           /* of an operator, as far as they were acted on */
 };
 
-enum {
-    PL_CLOCKS_NEAR_MS = 10000,
-    PL_CLOCKS_WAIT_MS = 10000, /* after a start, for the clocks of members without a vote */
-};
+enum { PL_CLOCKS_WAIT_MS = 10000 }; /* after a start, for the clocks of members without a vote */
 
 enum pl_clock_verdict {
     PL_CLOCK_UNCOMPARED, /* too few others have been heard since the start */
@@ -41,6 +41,10 @@ void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node,
 
 /** Read this machine's clock, judge it, and renew the agreed time if there is one. One thread at a time. */
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster);
+
+/** Like pl_clocks_compare(), and report the result to `trust`, whose source is pl_clocks_corrected(). */
+enum pl_clock_verdict pl_clocks_report(struct pl_clocks *clocks, struct pl_roster *roster,
+                                       struct pl_trusted_clock *trust);
 
 /** The machine's clock while that is near the time that was agreed last, else that time. Any thread, as long as `clocks` lives. */
 struct pl_clock pl_clocks_corrected(struct pl_clocks *clocks);

@@ -144,9 +144,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     pthread_mutex_init(&neighbours->lock, NULL);
     pl_gossip_init(&neighbours->gossip, options->logger);
     pl_clocks_init(&neighbours->clocks, pl_clock_system());
-    atomic_store(&neighbours->clock_in_doubt, true);
     member->clock = pl_clocks_corrected(&neighbours->clocks);
-    member->clock_in_doubt = &neighbours->clock_in_doubt;
     member->any_node_may_stop = &neighbours->any_node_may_stop;
     member->roster = (struct pl_node_roster){ .nodes = show_nodes,
                                               .ring = show_ring,
@@ -302,15 +300,6 @@ void pl_neighbours_close(struct pl_neighbours *neighbours)
 
 /* ---- what others say -------------------------------------------------------------------------------- */
 
-/* Under the lock. */
-static enum pl_clock_verdict compare_clocks(struct pl_neighbours *neighbours)
-{
-    enum pl_clock_verdict verdict = pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
-
-    atomic_store(&neighbours->clock_in_doubt, verdict != PL_CLOCK_RIGHT);
-    return verdict;
-}
-
 /* As of the last tick. The peers thread outlives the engine, so it must not ask the engine itself. */
 static struct pl_node_standing last_standing(struct pl_neighbours *neighbours)
 {
@@ -348,7 +337,7 @@ int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello 
     if (node != NULL) {
         pl_text_fill(node->name, sizeof node->name, hello->name);
         pl_clocks_note(&neighbours->clocks, node, hello->wall_ms);
-        compare_clocks(neighbours);
+        pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
     }
     pthread_mutex_unlock(&neighbours->lock);
     return pl_exclusion_explain(exclusion, hello->name, why);
@@ -800,7 +789,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     note_links(neighbours, links, count);
     pl_roster_set_standing(&neighbours->roster, &standing);
     pl_health_track(&neighbours->roster, now_ms(neighbours));
-    verdict = compare_clocks(neighbours);
+    verdict = pl_clocks_report(&neighbours->clocks, &neighbours->roster, pl_node_trust(neighbours->node));
     roster = neighbours->roster;
     pl_roll_call_clear(&neighbours->roster);
     pthread_mutex_unlock(&neighbours->lock);

@@ -23,7 +23,6 @@ struct pl_neighbours {
     struct pl_node *node;
     _Atomic(struct pl_peers *) peers;
     struct pl_clocks clocks;
-    atomic_bool clock_in_doubt;
     atomic_bool any_node_may_stop; /* as of the last tick */
 
     pthread_mutex_t lock; /* of the roster. Neither the engine nor the links are called under it */

@@ -38,6 +38,7 @@ struct pl_line {
         word; /* of STATS, HELLO, HELP, AUTH, INVALIDATE: the word after the verb; of TAIL: after FROM; of WATCH: its JSON; or empty */
     struct pl_bytes proof;  /* of AUTH; or empty */
     uint32_t arguments_len; /* of `rest`, up to the clauses */
+    bool confirms_clock;    /* of NODE */
     bool removes;           /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
     bool only_checks;       /* of RELOAD: CHECK */
     struct pl_line_ring {

@@ -512,7 +512,7 @@ static bool is_left_for_rebuild(const char *name)
 {
     return strcmp(name, PL_DATADIR_DAMAGED) == 0 || strcmp(name, "neighbours") == 0 ||
            strcmp(name, "neighbours.new") == 0 || strcmp(name, "ring.new") == 0 ||
-           strcmp(name, PL_DATADIR_DAX_NAMES) == 0;
+           strcmp(name, PL_DATADIR_DAX_NAMES) == 0 || strcmp(name, PL_DATADIR_CLOCK) == 0;
 }
 
 /* What a directory without a `format` may hold: the files of a creation that was interrupted. */

@@ -15,6 +15,7 @@
  *     DIR/inode         tells a copy from the original
  *     DIR/journal/N/    the journal of shard N
  *     DIR/data/N.mdb    the store of shard N, and N.mdb-lock beside it
+ *     DIR/clock         only while the clock is in doubt (node/clock_file.h)
  *     DIR/neighbours    of a member of a cluster: where it has met others
  *     DIR/ring          of a node of a ring: the newest ring metadata that it knows (storage/ring/local.h)
  *     DIR/damaged/      of a member that is being rebuilt: its former files (quarantine.h)
@@ -25,6 +26,7 @@
  */
 struct pl_datadir;
 
+#define PL_DATADIR_CLOCK   "clock"
 #define PL_DATADIR_DAMAGED "damaged"
 
 /** The server keeps the attribute lists of DAX clients in this file. It stays in place during a rebuild. */

@@ -24,9 +24,9 @@ end
 ---@param flags? string
 ---@return Recovery
 function recovery.serve(folder, name, flags)
-  local node = server.start_by(("echo $$; exec env %s %s serve --listen 127.0.0.1:0 --http off " ..
-    "--data %s/%s %s 2>>%s/log"):format(surroundings.environment(folder .. "/clock"), server.quote(server.program),
-    folder, name, flags or "", folder))
+  local node = server.start_by(("echo $$; exec env PERILUNE_CLOCK_SETTLE_S=0 %s %s serve " ..
+    "--listen 127.0.0.1:0 --http off --data %s/%s %s 2>>%s/log"):format(surroundings.environment(folder .. "/clock"),
+    server.quote(server.program), folder, name, flags or "", folder))
   return recovery.connect(node or error(server.execute(("cat %s/log"):format(folder))))
 end
 
