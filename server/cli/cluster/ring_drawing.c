@@ -3,28 +3,13 @@
 
 #include "base/text.h"
 #include "cli/cluster/admin.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 enum { COLUMNS_MAX = 64, LABEL_COLUMNS = 16, NAMES_BYTES = 512 };
 
-static const cJSON *member(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItem(object, name);
-}
-
 static int count_of(const cJSON *object, const char *name)
 {
-    return cJSON_GetArraySize(member(object, name));
-}
-
-static bool has_name(const cJSON *names, const char *wanted)
-{
-    const cJSON *name;
-
-    cJSON_ArrayForEach(name,
-                       names) if (cJSON_IsString(name) && strcmp(name->valuestring, wanted) == 0) return true;
-    return false;
+    return cJSON_GetArraySize(pl_json_get(object, name));
 }
 
 /* `last` stands before the last name. */
@@ -49,9 +34,9 @@ static int count_held(const cJSON *ring, const char *node)
     const cJSON *group;
     int held = 0;
 
-    cJSON_ArrayForEach(group, member(ring, "groups"))
+    cJSON_ArrayForEach(group, pl_json_get(ring, "groups"))
     {
-        if (pl_admin_is(group, "leader", node) || has_name(member(group, "followers"), node))
+        if (pl_admin_is(group, "leader", node) || pl_json_contains(pl_json_get(group, "followers"), node))
             held += count_of(group, "partitions");
     }
     return held;
@@ -62,7 +47,7 @@ static void describe_balance(const cJSON *ring, struct pl_reason *out)
     int total = (int)pl_admin_number(ring, "partitions"), least = total, most = 0;
     const cJSON *node;
 
-    cJSON_ArrayForEach(node, member(ring, "nodes"))
+    cJSON_ArrayForEach(node, pl_json_get(ring, "nodes"))
     {
         int held = cJSON_IsString(node) ? count_held(ring, node->valuestring) : 0;
 
@@ -81,7 +66,7 @@ void pl_ring_describe_step(const cJSON *ring, struct pl_reason *out)
 {
     double left = pl_admin_number(ring, "moves_left");
 
-    if (cJSON_IsTrue(member(ring, "balanced"))) {
+    if (cJSON_IsTrue(pl_json_get(ring, "balanced"))) {
         describe_balance(ring, out);
         return;
     }
@@ -115,11 +100,11 @@ static struct layout lay_out(const cJSON *ring)
 
     layout.partitions = layout.partitions < 1 ? 1 : layout.partitions;
     layout.columns = layout.partitions < COLUMNS_MAX ? layout.partitions : COLUMNS_MAX;
-    cJSON_ArrayForEach(group, member(ring, "groups"))
+    cJSON_ArrayForEach(group, pl_json_get(ring, "groups"))
     {
         widen(&layout.group, pl_admin_text(group, "group"));
         widen(&layout.leader, leader_of(group));
-        join(member(group, "followers"), " ", " ", text);
+        join(pl_json_get(group, "followers"), " ", " ", text);
         widen(&layout.followers, text);
         pl_text_size(text, pl_admin_number(group, "bytes"));
         widen(&layout.size, text);
@@ -152,7 +137,7 @@ static void draw_arcs(const cJSON *ring, const cJSON *group, const struct layout
     int owned[COLUMNS_MAX] = { 0 }, column;
     const cJSON *at;
 
-    cJSON_ArrayForEach(at, member(group, "partitions"))
+    cJSON_ArrayForEach(at, pl_json_get(group, "partitions"))
     {
         if ((column = column_of(layout, at)) >= 0)
             owned[column]++;
@@ -160,9 +145,9 @@ static void draw_arcs(const cJSON *ring, const cJSON *group, const struct layout
     for (column = 0; column < layout->columns; column++)
         out[column] = ".+#"[(owned[column] > 0) + (owned[column] == layout->partitions / layout->columns)];
     out[layout->columns] = '\0';
-    cJSON_ArrayForEach(at, member(ring, "moves"))
+    cJSON_ArrayForEach(at, pl_json_get(ring, "moves"))
     {
-        column = column_of(layout, member(at, "partition"));
+        column = column_of(layout, pl_json_get(at, "partition"));
         if (column >= 0 && out[column] != '#' && pl_admin_is(at, "to", pl_admin_text(group, "group")) &&
             !cJSON_HasObjectItem(at, "cancelled"))
             out[column] = '>';
@@ -185,7 +170,7 @@ static void print_missing(const cJSON *group, const char *before)
 {
     char names[NAMES_BYTES];
 
-    join(member(group, "missing"), ", ", ", ", names);
+    join(pl_json_get(group, "missing"), ", ", ", ", names);
     if (names[0] != '\0')
         printf("%s%s %s missing", before, names, count_of(group, "missing") == 1 ? "is" : "are");
 }
@@ -195,7 +180,7 @@ static void print_group(const cJSON *ring, const cJSON *group, const struct layo
     char arcs[COLUMNS_MAX + 1], followers[NAMES_BYTES], size[PL_TEXT_SIZE_MAX];
 
     draw_arcs(ring, group, layout, arcs);
-    join(member(group, "followers"), " ", " ", followers);
+    join(pl_json_get(group, "followers"), " ", " ", followers);
     pl_text_size(size, pl_admin_number(group, "bytes"));
     printf("  %-*s  %s  %-*s  %-*s  %*s  ", layout->group, pl_admin_text(group, "group"), arcs,
            layout->leader, leader_of(group), layout->followers, followers, layout->size, size);
@@ -209,7 +194,7 @@ static void print_hot(const cJSON *ring)
 {
     const cJSON *hot;
 
-    cJSON_ArrayForEach(hot, member(ring, "hot"))
+    cJSON_ArrayForEach(hot, pl_json_get(ring, "hot"))
     {
         printf("Partition %.0f is hot", pl_admin_number(hot, "partition"));
         if (cJSON_HasObjectItem(hot, "writes_per_second")) {
@@ -232,7 +217,7 @@ static void print_off(const cJSON *ring)
         puts("The ring is off: every node has all data. In a cluster, perilune ring on turns it on.");
         return;
     }
-    join(member(ring, "prepared"), " ", " ", names);
+    join(pl_json_get(ring, "prepared"), " ", " ", names);
     printf("The ring is off, because perilune ring on was interrupted: run it again.\n"
            "Older releases can no longer open the directories of these nodes: %s\n",
            names);
@@ -243,7 +228,7 @@ static void print_title(const cJSON *ring)
     int nodes = count_of(ring, "nodes"), groups = count_of(ring, "groups");
 
     printf("The ring is %s: %d %s, and %.0f partitions in ",
-           cJSON_IsTrue(member(ring, "paused")) ? "paused" : "on", nodes, nodes == 1 ? "node" : "nodes",
+           cJSON_IsTrue(pl_json_get(ring, "paused")) ? "paused" : "on", nodes, nodes == 1 ? "node" : "nodes",
            pl_admin_number(ring, "partitions"));
     if (groups == 1)
         printf("one group");
@@ -266,7 +251,7 @@ void pl_ring_draw(const cJSON *ring)
     }
     print_title(ring);
     print_scale(&layout);
-    cJSON_ArrayForEach(group, member(ring, "groups")) print_group(ring, group, &layout);
+    cJSON_ArrayForEach(group, pl_json_get(ring, "groups")) print_group(ring, group, &layout);
     print_hot(ring);
     if (cJSON_HasObjectItem(ring, "problem") && !cJSON_HasObjectItem(ring, "step"))
         printf("It is not safe to stop a node: %s.\n", pl_admin_text(ring, "problem"));
@@ -287,7 +272,7 @@ void pl_ring_print_where(const cJSON *where)
     }
     printf(", group %s: %s leads", pl_admin_text(where, "group"),
            cJSON_HasObjectItem(where, "leader") ? pl_admin_text(where, "leader") : "nobody");
-    join(member(where, "followers"), ", ", " and ", followers);
+    join(pl_json_get(where, "followers"), ", ", " and ", followers);
     if (followers[0] != '\0')
         printf(", %s %s", followers, count_of(where, "followers") == 1 ? "follows" : "follow");
     print_missing(where, "; ");

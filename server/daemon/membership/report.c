@@ -5,8 +5,7 @@
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/ring_view.h"
-
-#include <cjson/cJSON.h>
+#include "model/json/tree.h"
 
 /* ---- sentences -------------------------------------------------------------------------------------- */
 
@@ -246,32 +245,13 @@ static const char *state_of(const struct pl_roster *roster, const struct pl_rost
     return is_about_to_vote(roster, node) ? "joining" : "up";
 }
 
-/* These and the next return false when there is no memory. */
-static bool add_text(cJSON *row, const char *name, const char *text)
+static void add_progress(cJSON *row, const struct pl_copy_progress *copying)
 {
-    return cJSON_AddStringToObject(row, name, text) != NULL;
-}
-
-static bool add_number(cJSON *row, const char *name, uint64_t number)
-{
-    return cJSON_AddNumberToObject(row, name, (double)number) != NULL;
-}
-
-static bool add_bool(cJSON *row, const char *name, bool value)
-{
-    return cJSON_AddBoolToObject(row, name, value) != NULL;
-}
-
-static bool add_if_true(cJSON *row, const char *name, bool value)
-{
-    return !value || cJSON_AddTrueToObject(row, name) != NULL;
-}
-
-static bool add_progress(cJSON *row, const struct pl_copy_progress *copying)
-{
-    return add_number(row, "copied_percent", copying->percent) &&
-           (copying->bytes == 0 || (add_number(row, "copy_bytes", copying->bytes) &&
-                                    add_number(row, "copy_left_ms", copying->left_ms)));
+    pl_json_add_number(row, "copied_percent", copying->percent);
+    if (copying->bytes > 0) {
+        pl_json_add_number(row, "copy_bytes", copying->bytes);
+        pl_json_add_number(row, "copy_left_ms", copying->left_ms);
+    }
 }
 
 static bool is_spare(const struct pl_roster *roster, const struct pl_roster_node *node)
@@ -280,79 +260,82 @@ static bool is_spare(const struct pl_roster *roster, const struct pl_roster_node
 }
 
 /* The log and the copy that these fields tell of are those of group 0. */
-static bool add_log(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+static void add_log(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     const struct pl_status *status = &node->status;
     bool are_several = pl_groups_are_several(roster);
 
     if (are_several && node->replica == 0)
-        return true;
-    return (status->whole || are_several || is_spare(roster, node) || add_progress(row, &status->copying)) &&
-           (roster->standing.leader == node->node || add_number(row, "behind_ms", status->behind_ms)) &&
-           add_number(row, "applied", status->applied_entry);
+        return;
+    if (!status->whole && !are_several && !is_spare(roster, node))
+        add_progress(row, &status->copying);
+    if (roster->standing.leader != node->node)
+        pl_json_add_number(row, "behind_ms", status->behind_ms);
+    pl_json_add_number(row, "applied", status->applied_entry);
 }
 
-static bool add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
+static void add_status(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
                        const struct pl_holdings *held)
 {
     const struct pl_status *status = &node->status;
     int64_t ahead_ms = node->clock_offset_ms - roster->each[0].clock_offset_ms;
 
-    return add_log(row, roster, node) &&
-           (!pl_groups_are_several(roster) || held->copies == 0 ||
-            add_number(row, "copied_percent", held->copied_percent)) &&
-           add_number(row, "disk_free_bytes", status->disk_free_bytes) &&
-           cJSON_AddNumberToObject(row, "clock_ahead_ms", (double)ahead_ms) != NULL &&
-           add_if_true(row, "full", status->full || (held->is_unfit && !status->damaged)) &&
-           add_if_true(row, "lacks_modules", status->lacks_modules || held->lacks_modules) &&
-           add_if_true(row, "damaged", status->damaged);
+    add_log(row, roster, node);
+    if (pl_groups_are_several(roster) && held->copies > 0)
+        pl_json_add_number(row, "copied_percent", held->copied_percent);
+    pl_json_add_number(row, "disk_free_bytes", status->disk_free_bytes);
+    pl_json_add_number(row, "clock_ahead_ms", ahead_ms);
+    pl_json_add_if_true(row, "full", status->full || (held->is_unfit && !status->damaged));
+    pl_json_add_if_true(row, "lacks_modules", status->lacks_modules || held->lacks_modules);
+    pl_json_add_if_true(row, "damaged", status->damaged);
 }
 
-static bool add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+static void add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     struct pl_reason problem;
     int rc = pl_groups_are_several(roster) ? pl_groups_check_node(roster, node, &problem) : 0;
 
     if (rc == 0 && pl_roster_votes(roster, node))
         rc = pl_health_check_voter(roster, node, (struct pl_health_demand){ 0 }, &problem);
-    return rc == 0 || add_text(row, "problem", problem.text);
+    if (rc != 0)
+        pl_json_add_text(row, "problem", problem.text);
 }
 
-static cJSON *new_group_name(uint16_t group)
+static void add_group_name(cJSON *to, const char *name, uint16_t group)
 {
     char text[8];
 
     snprintf(text, sizeof text, "g%u", group);
-    return cJSON_CreateString(text);
+    pl_json_add_text(to, name, text);
 }
 
-static bool add_votes_in(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+static void add_votes_in(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
-    cJSON *names = cJSON_AddArrayToObject(row, "votes_in");
-    bool complete = names != NULL;
+    cJSON *names = pl_json_add_array(row, "votes_in");
     struct pl_group_view group;
 
-    for (uint32_t i = 0; i < roster->ring.group_count && complete; i++) {
+    for (uint32_t i = 0; i < roster->ring.group_count; i++) {
         if (pl_ring_replica_on(&roster->ring.groups[i], node->node) == NULL)
             continue;
         pl_groups_look(roster, roster->ring.groups[i].id, &group);
         /* Who votes is not known until the group has had a leader since this node's start. */
         if (group.has_data && (pl_groups_replica_on(&group, node)->is_voter || group.voters == 0))
-            complete = cJSON_AddItemToArray(names, new_group_name(group.id));
+            add_group_name(names, NULL, group.id);
     }
-    return complete;
 }
 
-static bool add_holdings(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
+static void add_holdings(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node,
                          const struct pl_holdings *held)
 {
-    if (!pl_groups_are_several(roster))
-        return add_number(row, "partitions",
-                          pl_roster_holds_replica(roster, node) ? roster->partitions : 0) &&
-               add_number(row, "leads", roster->standing.leader == node->node ? roster->partitions : 0);
-    return add_number(row, "partitions", held->partitions) &&
-           add_number(row, "leads", held->partitions_led) && add_number(row, "bytes", held->bytes) &&
-           add_votes_in(row, roster, node);
+    if (!pl_groups_are_several(roster)) {
+        pl_json_add_number(row, "partitions", pl_roster_holds_replica(roster, node) ? roster->partitions : 0);
+        pl_json_add_number(row, "leads", roster->standing.leader == node->node ? roster->partitions : 0);
+        return;
+    }
+    pl_json_add_number(row, "partitions", held->partitions);
+    pl_json_add_number(row, "leads", held->partitions_led);
+    pl_json_add_number(row, "bytes", held->bytes);
+    add_votes_in(row, roster, node);
 }
 
 /* There is one "leader", that of group 0: it takes the commands that concern the whole cluster. */
@@ -363,58 +346,47 @@ static const char *role_of(const struct pl_roster *roster, const struct pl_roste
     return is_spare(roster, node) ? "spare" : "follower";
 }
 
-static bool add_node(cJSON *all, const struct pl_roster *roster, const struct pl_roster_node *node)
+static void add_node(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     struct pl_holdings held = { 0 };
-    cJSON *row = cJSON_CreateObject();
 
     if (pl_groups_are_several(roster))
         held = pl_groups_held_by(roster, node);
-    return cJSON_AddItemToArray(all, row) && add_text(row, "node", node->name) &&
-           add_text(row, "zone", node->zone) && add_text(row, "role", role_of(roster, node)) &&
-           add_bool(row, "votes", pl_roster_votes(roster, node) || held.votes > 0) &&
-           add_text(row, "state", state_of(roster, node)) && add_holdings(row, roster, node, &held) &&
-           add_text(row, "address", node->clients) && add_text(row, "peer_address", node->address) &&
-           add_text(row, "release", node->release) && add_if_true(row, "self", node == roster->each) &&
-           (!node->connected || node->status_ms == 0 || add_status(row, roster, node, &held)) &&
-           add_problem(row, roster, node);
-}
-
-/* Takes `json`. */
-static void print(cJSON *json, bool complete, struct pl_buf *out)
-{
-    char *text = complete ? cJSON_PrintUnformatted(json) : NULL;
-
-    if (text != NULL)
-        pl_buf_append_bytes(out, pl_str(text));
-    else
-        out->failed = true;
-    cJSON_free(text);
-    cJSON_Delete(json);
+    pl_json_add_text(row, "node", node->name);
+    pl_json_add_text(row, "zone", node->zone);
+    pl_json_add_text(row, "role", role_of(roster, node));
+    pl_json_add_bool(row, "votes", pl_roster_votes(roster, node) || held.votes > 0);
+    pl_json_add_text(row, "state", state_of(roster, node));
+    add_holdings(row, roster, node, &held);
+    pl_json_add_text(row, "address", node->clients);
+    pl_json_add_text(row, "peer_address", node->address);
+    pl_json_add_text(row, "release", node->release);
+    pl_json_add_if_true(row, "self", node == roster->each);
+    if (node->connected && node->status_ms != 0)
+        add_status(row, roster, node, &held);
+    add_problem(row, roster, node);
 }
 
 void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out)
 {
     cJSON *all = cJSON_CreateArray();
-    bool complete = all != NULL;
 
-    for (uint32_t i = 0; i < roster->count && complete; i++)
-        complete = is_removed(roster, &roster->each[i]) || add_node(all, roster, &roster->each[i]);
-    print(all, complete, out);
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (!is_removed(roster, &roster->each[i]))
+            add_node(pl_json_add_object(all, NULL), roster, &roster->each[i]);
+    pl_json_print_and_delete(all, out);
 }
 
 /* ---- RING ------------------------------------------------------------------------------------------- */
 
-static bool add_names(cJSON *ring, const char *name, const struct pl_roster *roster,
+static void add_names(cJSON *ring, const char *name, const struct pl_roster *roster,
                       bool (*belongs)(const struct pl_roster *roster, const struct pl_roster_node *node))
 {
-    cJSON *names = cJSON_AddArrayToObject(ring, name);
-    bool complete = names != NULL;
+    cJSON *names = pl_json_add_array(ring, name);
 
-    for (uint32_t i = 0; i < roster->count && complete; i++)
-        complete = !belongs(roster, &roster->each[i]) ||
-                   cJSON_AddItemToArray(names, cJSON_CreateString(roster->each[i].name));
-    return complete;
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (belongs(roster, &roster->each[i]))
+            pl_json_add_text(names, NULL, roster->each[i].name);
 }
 
 static bool is_prepared(const struct pl_roster *roster, const struct pl_roster_node *node)
@@ -427,96 +399,83 @@ static bool is_present(const struct pl_roster *roster, const struct pl_roster_no
     return pl_roster_is_member(roster, node) && !pl_roster_has_state(roster, node, PL_RING_GONE);
 }
 
-static bool add_group_name(cJSON *row, const char *name, uint16_t group)
-{
-    return cJSON_AddItemToObjectCS(row, name, new_group_name(group));
-}
-
-static bool add_name(cJSON *names, const struct pl_roster_node *node)
-{
-    return names != NULL && cJSON_AddItemToArray(names, cJSON_CreateString(node->name));
-}
-
-static bool add_members(cJSON *row, const struct pl_group_view *group)
+static void add_members(cJSON *row, const struct pl_group_view *group)
 {
     cJSON *followers, *missing = NULL;
-    bool complete = add_group_name(row, "group", group->id) &&
-                    (group->leader == NULL || add_text(row, "leader", group->leader->node->name));
 
-    followers = cJSON_AddArrayToObject(row, "followers");
+    add_group_name(row, "group", group->id);
+    if (group->leader != NULL)
+        pl_json_add_text(row, "leader", group->leader->node->name);
+    followers = pl_json_add_array(row, "followers");
     for (const struct pl_replica_view *at = group->replicas; at < group->replicas + group->count; at++) {
-        complete = complete && (at == group->leader || add_name(followers, at->node));
+        if (at != group->leader)
+            pl_json_add_text(followers, NULL, at->node->name);
         if (!at->is_up && missing == NULL)
-            missing = cJSON_AddArrayToObject(row, "missing");
-        complete = complete && (at->is_up || add_name(missing, at->node));
+            missing = pl_json_add_array(row, "missing");
+        if (!at->is_up)
+            pl_json_add_text(missing, NULL, at->node->name);
     }
-    return complete && followers != NULL;
 }
 
-static bool add_partitions(cJSON *row, const struct pl_ring *ring, uint16_t group)
+static void add_partitions(cJSON *row, const struct pl_ring *ring, uint16_t group)
 {
-    cJSON *numbers = cJSON_AddArrayToObject(row, "partitions");
-    bool complete = numbers != NULL;
+    cJSON *numbers = pl_json_add_array(row, "partitions");
 
-    for (uint32_t p = 0; p < ring->partition_count && complete; p++)
-        complete = ring->owners[p].group != group || cJSON_AddItemToArray(numbers, cJSON_CreateNumber(p));
-    return complete;
+    for (uint32_t p = 0; p < ring->partition_count; p++)
+        if (ring->owners[p].group == group)
+            pl_json_add_number(numbers, NULL, p);
 }
 
-static bool add_groups(cJSON *ring, const struct pl_roster *roster)
+static void add_groups(cJSON *ring, const struct pl_roster *roster)
 {
-    cJSON *all = cJSON_AddArrayToObject(ring, "groups");
-    bool complete = all != NULL;
+    cJSON *all = pl_json_add_array(ring, "groups");
 
-    for (uint32_t i = 0; i < roster->ring.group_count && complete; i++) {
-        cJSON *row = cJSON_CreateObject();
+    for (uint32_t i = 0; i < roster->ring.group_count; i++) {
+        cJSON *row = pl_json_add_object(all, NULL);
         struct pl_group_view group;
 
         pl_groups_look(roster, roster->ring.groups[i].id, &group);
-        complete = cJSON_AddItemToArray(all, row) && add_members(row, &group) &&
-                   add_partitions(row, &roster->ring, group.id) && add_number(row, "bytes", group.bytes) &&
-                   add_number(row, "writes_per_second", group.writes_per_second) &&
-                   add_if_true(row, "dissolving", roster->ring.groups[i].is_dissolving);
+        add_members(row, &group);
+        add_partitions(row, &roster->ring, group.id);
+        pl_json_add_number(row, "bytes", group.bytes);
+        pl_json_add_number(row, "writes_per_second", group.writes_per_second);
+        pl_json_add_if_true(row, "dissolving", roster->ring.groups[i].is_dissolving);
     }
-    return complete;
 }
 
-static bool add_hot(cJSON *ring, const struct pl_roster *roster)
+static void add_hot(cJSON *ring, const struct pl_roster *roster)
 {
-    cJSON *all = cJSON_AddArrayToObject(ring, "hot");
-    bool complete = all != NULL;
+    cJSON *all = pl_json_add_array(ring, "hot");
 
-    for (uint16_t p = 0; p < (uint16_t)roster->ring.partition_count && complete; p++) {
+    for (uint16_t p = 0; p < (uint16_t)roster->ring.partition_count; p++) {
         const struct pl_ring_owner *owner = &roster->ring.owners[p];
         const struct pl_board_group *heard = pl_board_find(&roster->board, owner->group);
         cJSON *row;
 
         if (!owner->is_hot)
             continue;
-        row = cJSON_CreateObject();
-        complete = cJSON_AddItemToArray(all, row) && add_number(row, "partition", p) &&
-                   add_group_name(row, "group", owner->group) &&
-                   (heard == NULL || !heard->usage.is_measured ||
-                    add_number(row, "writes_per_second", pl_usage_of(&heard->usage, p, PL_USAGE_WRITES)));
+        row = pl_json_add_object(all, NULL);
+        pl_json_add_number(row, "partition", p);
+        add_group_name(row, "group", owner->group);
+        if (heard != NULL && heard->usage.is_measured)
+            pl_json_add_number(row, "writes_per_second", pl_usage_of(&heard->usage, p, PL_USAGE_WRITES));
     }
-    return complete;
 }
 
-static bool add_moves(cJSON *ring, const struct pl_roster *roster)
+static void add_moves(cJSON *ring, const struct pl_roster *roster)
 {
-    cJSON *all = cJSON_AddArrayToObject(ring, "moves");
-    bool complete = all != NULL;
+    cJSON *all = pl_json_add_array(ring, "moves");
 
-    for (uint32_t i = 0; i < roster->ring.move_count && complete; i++) {
+    for (uint32_t i = 0; i < roster->ring.move_count; i++) {
         const struct pl_ring_move *move = &roster->ring.moves[i];
-        cJSON *row = cJSON_CreateObject();
+        cJSON *row = pl_json_add_object(all, NULL);
 
-        complete = cJSON_AddItemToArray(all, row) && add_number(row, "partition", move->partition) &&
-                   add_group_name(row, "from", move->from) && add_group_name(row, "to", move->to) &&
-                   add_number(row, "percent", percent_of(roster, move)) &&
-                   add_if_true(row, "cancelled", move->state == PL_RING_MOVE_CANCELLED);
+        pl_json_add_number(row, "partition", move->partition);
+        add_group_name(row, "from", move->from);
+        add_group_name(row, "to", move->to);
+        pl_json_add_number(row, "percent", percent_of(roster, move));
+        pl_json_add_if_true(row, "cancelled", move->state == PL_RING_MOVE_CANCELLED);
     }
-    return complete;
 }
 
 /* The planner has nothing to say yet about a node that has just come, or that lacks the newest metadata. */
@@ -553,7 +512,7 @@ static void wait_for_own_disk(const struct pl_roster *roster, struct pl_planner_
         self->name);
 }
 
-static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
+static void add_plan(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     struct pl_ring next = roster->ring;
     struct pl_planner_step step;
@@ -564,29 +523,30 @@ static bool add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
         wait_for_nodes(roster, &step);
     wait_for_own_disk(roster, &step);
     pl_report_progress(roster, &step.text);
-    return add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view)) &&
-           add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING) &&
-           (step.action == PL_PLAN_NOTHING || add_text(ring, "step", step.text.text)) &&
-           add_if_true(ring, "stuck", step.is_stuck) &&
-           (!pl_groups_are_several(roster) || pl_groups_check_all(roster, &problem) == 0 ||
-            add_text(ring, "problem", problem.text));
+    pl_json_add_number(ring, "moves_left", pl_planner_moves_left(&roster->ring, view));
+    pl_json_add_bool(ring, "balanced", step.action == PL_PLAN_NOTHING);
+    if (step.action != PL_PLAN_NOTHING)
+        pl_json_add_text(ring, "step", step.text.text);
+    pl_json_add_if_true(ring, "stuck", step.is_stuck);
+    if (pl_groups_are_several(roster) && pl_groups_check_all(roster, &problem) != 0)
+        pl_json_add_text(ring, "problem", problem.text);
 }
 
-static bool add_no_plan(cJSON *ring, const struct pl_roster *roster)
+static void add_no_plan(cJSON *ring, const struct pl_roster *roster)
 {
     struct pl_buf text = { 0 };
-    bool complete;
 
     pl_buf_append_format(&text, "g0, which plans the ring, has no leader that answers%s",
                          missing_after(roster, "") != NULL ? ": " : "");
     pl_report_missing(roster, &text);
-    pl_buf_append_byte(&text, '\0');
-    complete = pl_buf_status(&text) == 0 && add_number(ring, "moves_left", roster->ring.move_count) &&
-               add_bool(ring, "balanced", false) && add_text(ring, "step", text.data) &&
-               add_if_true(ring, "stuck", pl_ring_view_is_isolated(roster)) &&
-               add_bool(ring, "unconfirmed", true);
+    if (pl_buf_status(&text) != 0)
+        pl_json_fail(ring);
+    pl_json_add_number(ring, "moves_left", roster->ring.move_count);
+    pl_json_add_bool(ring, "balanced", false);
+    pl_json_add_bytes(ring, "step", pl_buf_view(&text));
+    pl_json_add_if_true(ring, "stuck", pl_ring_view_is_isolated(roster));
+    pl_json_add_bool(ring, "unconfirmed", true);
     pl_buf_deinit(&text);
-    return complete;
 }
 
 static bool holds_any(const struct pl_roster *roster, const struct pl_roster_node *node)
@@ -594,17 +554,20 @@ static bool holds_any(const struct pl_roster *roster, const struct pl_roster_nod
     return pl_ring_count_held(&roster->ring, node->node) > 0;
 }
 
-static bool add_ring(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
+static void add_ring(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
-    if (!pl_roster_is_ring(roster))
-        return !roster->each[0].status.has_ring || add_names(ring, "prepared", roster, is_prepared);
-    return add_number(ring, "version", roster->ring.version) &&
-           add_names(ring, "holders", roster, holds_any) && add_groups(ring, roster) &&
-           add_hot(ring, roster) && add_moves(ring, roster) &&
-           add_bool(ring, "paused", roster->ring.is_paused) &&
-           (roster->ring.groups_wanted == 0 ||
-            add_number(ring, "groups_wanted", roster->ring.groups_wanted)) &&
-           (view != NULL ? add_plan(ring, roster, view) : add_no_plan(ring, roster));
+    pl_json_add_number(ring, "version", roster->ring.version);
+    add_names(ring, "holders", roster, holds_any);
+    add_groups(ring, roster);
+    add_hot(ring, roster);
+    add_moves(ring, roster);
+    pl_json_add_bool(ring, "paused", roster->ring.is_paused);
+    if (roster->ring.groups_wanted != 0)
+        pl_json_add_number(ring, "groups_wanted", roster->ring.groups_wanted);
+    if (view != NULL)
+        add_plan(ring, roster, view);
+    else
+        add_no_plan(ring, roster);
 }
 
 /* `replicas`, `voters` and `leader` are those of group 0. */
@@ -613,28 +576,33 @@ void pl_report_ring(const struct pl_roster *roster, const struct pl_planner_view
     const struct pl_members *members = &roster->standing.members;
     const struct pl_roster_node *leader = pl_roster_find(roster, roster->standing.leader);
     cJSON *ring = cJSON_CreateObject();
-    bool complete =
-        add_number(ring, "partitions", roster->partitions) && add_names(ring, "nodes", roster, is_present) &&
-        add_number(ring, "replicas", (uint64_t)members->voter_count + members->learner_count) &&
-        add_names(ring, "voters", roster, pl_roster_votes) &&
-        (leader == NULL || add_text(ring, "leader", leader->name)) && add_ring(ring, roster, view);
 
-    print(ring, complete, out);
+    pl_json_add_number(ring, "partitions", roster->partitions);
+    add_names(ring, "nodes", roster, is_present);
+    pl_json_add_number(ring, "replicas", members->voter_count + members->learner_count);
+    add_names(ring, "voters", roster, pl_roster_votes);
+    if (leader != NULL)
+        pl_json_add_text(ring, "leader", leader->name);
+    if (pl_roster_is_ring(roster))
+        add_ring(ring, roster, view);
+    else if (roster->each[0].status.has_ring)
+        add_names(ring, "prepared", roster, is_prepared);
+    pl_json_print_and_delete(ring, out);
 }
 
 void pl_report_where(const struct pl_roster *roster, uint16_t partition, struct pl_buf *out)
 {
     const struct pl_ring_move *move;
     cJSON *where = cJSON_CreateObject();
-    bool complete = add_number(where, "partition", partition);
     struct pl_group_view group;
 
+    pl_json_add_number(where, "partition", partition);
     if (pl_roster_is_ring(roster)) {
         pl_groups_look(roster, roster->ring.owners[partition].group, &group);
         move = pl_ring_move_of(&roster->ring, group.id);
-        complete = complete && add_members(where, &group) &&
-                   (move == NULL || move->partition != partition || move->state != PL_RING_MOVE_BEGUN ||
-                    add_group_name(where, "moving_to", move->to));
+        add_members(where, &group);
+        if (move != NULL && move->partition == partition && move->state == PL_RING_MOVE_BEGUN)
+            add_group_name(where, "moving_to", move->to);
     }
-    print(where, complete, out);
+    pl_json_print_and_delete(where, out);
 }
