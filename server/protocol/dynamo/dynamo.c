@@ -135,6 +135,7 @@ enum pl_dynamo_step pl_dynamo_begin(struct pl_dynamo_request *request,
     enum pl_dynamo_step step;
 
     request->context = context;
+    request->step = 0; /* a filtered list reads its next page without a reset */
     step = answer(request, request->call->begin(request));
     request->context = NULL;
     return step;

@@ -233,6 +233,22 @@ static void a_search_by_time_skips_gaps_and_trimmed_records(void)
     world_end(&w);
 }
 
+/* A node without data forwards a list that ran no operation, because nothing has shown that its tables are current. */
+static void a_further_page_counts_only_its_own_operations(void)
+{
+    struct pl_dynamo_context context;
+
+    start();
+    CHECK_HOLDS(&w, "DescribeTable", "{\"TableName\":\"Things\"}", "Things");
+    CHECK(w.request.step == 1);
+    context = world_context(&w);
+    CHECK(pl_dynamo_read(&w.request, pl_str(STREAMS "ListStreams"), pl_str("{}"), &context) ==
+          PL_DYNAMO_ANSWERED);
+    CHECK(w.request.status == 200 && w.request.step == 0);
+    pl_router_release_snapshot(pl_attachment_router(w.attachment));
+    world_end(&w);
+}
+
 static void names_are_read_back(void)
 {
     struct pl_buf text = { 0 };
@@ -263,6 +279,7 @@ int main(void)
     RUN(a_closed_stream_is_listed_and_read_to_its_end);
     RUN(what_is_wrong_with_a_stream_is_said);
     RUN(a_search_by_time_skips_gaps_and_trimmed_records);
+    RUN(a_further_page_counts_only_its_own_operations);
     RUN(names_are_read_back);
     return test_summary();
 }
