@@ -1,25 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/line_metrics.h"
 
-static struct pl_bytes after(struct pl_bytes text, size_t len)
-{
-    return len < text.len ? pl_bytes(text.data + len, text.len - len) : pl_str("");
-}
-
-/* The last line of a reply is `[#tag] ERR Code sentence` if it has failed. */
-static struct pl_bytes error_code_of_lines(struct pl_bytes reply, struct pl_bytes tag)
-{
-    const char *newline = reply.len == 0 ? NULL : memrchr(reply.data, '\n', reply.len - 1);
-    struct pl_bytes last = after(reply, newline == NULL ? 0 : (size_t)(newline + 1 - reply.data));
-
-    last = after(last, tag.len > 0 ? tag.len + 1 : 0);
-    return pl_bytes_has_prefix(last, pl_str("ERR ")) ? after(last, 4) : pl_str("");
-}
+#include "protocol/line/line_reply.h"
 
 static struct pl_bytes error_code_of(const struct pl_request *request)
 {
     if (request->written)
-        return error_code_of_lines(pl_buf_view(&request->reply), request->line.tag);
+        return pl_reply_line_read_last(pl_buf_view(&request->reply)).code;
     return request->op.reply.rc == 0 ? pl_str("") : pl_str(pl_error_code(request->op.reply.rc));
 }
 
