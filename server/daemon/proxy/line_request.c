@@ -160,9 +160,13 @@ static void write_is_visible(struct pl_proxy_task *task)
     request->done(request);
 }
 
+/* Not only PL_EUNSURE has this code: a schema change may be stored, and not yet have reached all groups. */
 static enum pl_write_outcome outcome_of(const struct pl_origin_reply *reply)
 {
-    return reply->rc == 0 ? PL_WRITE_DONE : reply->rc == PL_EUNSURE ? PL_WRITE_UNKNOWN : PL_WRITE_REFUSED;
+    if (reply->rc == 0)
+        return PL_WRITE_DONE;
+    return strcmp(pl_error_code(reply->rc), pl_error_code(PL_EUNSURE)) == 0 ? PL_WRITE_UNKNOWN
+                                                                            : PL_WRITE_REFUSED;
 }
 
 static void passed(struct pl_origin_request *sent, const struct pl_origin_reply *reply)

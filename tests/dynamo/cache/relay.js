@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import * as http from "node:http";
 import * as https from "node:https";
+import { connect, createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { post } from "../lib/check.js";
 
@@ -43,4 +44,38 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
       await once(server, "close");
     },
   };
+}
+
+/**
+ * Another address for a port, until the test ends. Once paused, it still accepts connections, as a stopped process does.
+ * If `intercept` returns a reply to what a client has sent, that is not passed on.
+ * @param {import("node:test").TestContext} t
+ * @param {string} target
+ */
+export async function startDoor(t, target) {
+  const sockets = [];
+  const door = {
+    isPaused: false,
+    /** @type {(sent: string) => string | false} */
+    intercept: () => false,
+    /** Cut all connections, and lead new ones elsewhere. @param {string} address */
+    leadTo(address) {
+      target = address;
+      for (const socket of sockets.splice(0)) socket.destroy();
+    },
+  };
+  const server = createServer((near) => {
+    const far = connect(Number(target.replace(/.*:/, "")), "127.0.0.1");
+    for (const [from, to] of [[near, far], [far, near]]) {
+      sockets.push(from);
+      from.on("error", () => {}).on("close", () => to.destroy()).on("data", (bytes) => {
+        const reply = from === near && door.intercept(bytes.toString());
+        if (reply) near.write(reply);
+        else if (!door.isPaused) to.write(bytes);
+      });
+    }
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => (server.close(), door.leadTo(target)));
+  return Object.assign(door, { address: `127.0.0.1:${server.address().port}` });
 }

@@ -2,31 +2,16 @@
 // A cache whose origin falls silent at one of its addresses, or is down.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { makeTable } from "../lib/check.js";
 import { until } from "../lib/keys.js";
 import { startCache, startNode } from "../lib/server.js";
-import { call } from "./relay.js";
+import { call, startDoor } from "./relay.js";
 
 const get = (at, p) => call(at, "GetItem", { TableName: "Things", Key: { p: { S: p } } });
 const put = (at, p) => call(at, "PutItem", { TableName: "Things", Item: { p: { S: p } } });
-
-/** Another address for a port. Once paused, it still accepts connections, as a stopped process does. */
-async function startDoor(t, address) {
-  const door = { isPaused: false }, sockets = [];
-  const server = createServer((near) => {
-    const far = connect(Number(address.replace(/.*:/, "")), "127.0.0.1");
-    for (const [from, to] of [[near, far], [far, near]]) {
-      sockets.push(from);
-      from.on("data", (bytes) => door.isPaused || to.write(bytes)).on("error", () => {}).on("close", () => to.destroy());
-    }
-  });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => (server.close(), sockets.forEach((socket) => socket.destroy())));
-  return Object.assign(door, { address: `127.0.0.1:${server.address().port}` });
-}
 
 async function ask(cache, line) {
   const socket = connect(Number(cache.line.replace(/.*:/, "")), "127.0.0.1");
