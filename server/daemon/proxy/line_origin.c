@@ -109,8 +109,10 @@ static struct pl_origin_reply read_reply(struct pl_bytes lines)
 {
     struct pl_reply_line last = pl_reply_line_read_last(lines);
 
-    return (
-        struct pl_origin_reply){ .lines = lines, .rc = pl_reply_line_error(&last), .sentence = last.message };
+    return (struct pl_origin_reply){ .lines = lines,
+                                     .rc = pl_reply_line_error(&last),
+                                     .sentence = last.message,
+                                     .has_not_run = pl_reply_line_has_code(&last, PL_ENOTLEADER) };
 }
 
 static void fail(struct pl_origin_request *request, int rc, const char *what, const char *cause)
@@ -124,6 +126,7 @@ static void fail(struct pl_origin_request *request, int rc, const char *what, co
     pl_reason_set(&why, rc, "%s: %s", what, cause);
     pl_line_write_error(&line, pl_str(""), rc, &why);
     reply = read_reply(pl_buf_status(&line) == 0 ? pl_buf_view(&line) : pl_str(no_memory));
+    reply.has_not_run = rc != PL_EUNSURE;
     request->done(request, &reply);
     pl_buf_deinit(&line);
 }

@@ -17,6 +17,7 @@ struct pl_origin_reply {
     struct pl_bytes lines; /* without tags, each with its line feed */
     int rc; /* of the ERR at their end, or 0. PL_EUNSURE: a write may or may not have happened */
     struct pl_bytes sentence; /* of that ERR */
+    bool has_not_run;         /* of a write: it has not reached the origin, or no leader there */
 };
 
 /** The caller's memory, which must stay until `done`. */

@@ -173,7 +173,7 @@ static void passed(struct pl_origin_request *sent, const struct pl_origin_reply 
 {
     struct passage *passage = pl_container_of(sent, struct passage, sent);
     struct pl_request *request = passage->request;
-    bool may_answer = !sent->is_write ||
+    bool may_answer = !sent->is_write || reply->has_not_run ||
                       pl_proxy_wrote(sent->thread, &request->op, outcome_of(reply), &passage->after_write);
 
     if (verb_of(request) == PL_VERB_HELLO)

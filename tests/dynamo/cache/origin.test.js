@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 // A cache in front of Perilune behaves like its origin, also when that fails or is replaced.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { describe, it } from "node:test";
 import { makeTable } from "../lib/check.js";
 import { until } from "../lib/keys.js";
@@ -34,6 +36,15 @@ async function startDoors(t, server) {
   return { endpoint: `http://${httpDoor.address}`, line: lineDoor.address, lineDoor, leadTo };
 }
 
+/** Addresses that close each connection at once. @param {Test} t */
+async function startClosed(t) {
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const line = `127.0.0.1:${server.address().port}`;
+  return { endpoint: `http://${line}`, line };
+}
+
 /** @param {{ line: string }} at @param {string} request */
 async function ask(at, request) {
   const line = await openLine(at.line);
@@ -52,5 +63,16 @@ describe("a cache in front of Perilune", () => {
     doors.lineDoor.intercept = answer("ERR InternalServerError the change is stored, but g1 does not have it yet");
     assert.match(await ask(cache, "DROP Things"), /the change is stored/);
     assert.notEqual((await get(cache, "a")).cache, "hit");
+  });
+
+  it("refuses at once what has not reached the origin, and keeps its entries", async (t) => {
+    const doors = await startDoors(t, await startOrigin(t));
+    const cache = await own(t, startCache(doors, "--max-stale-ms", "600000"));
+    await warm(cache, "a");
+    doors.leadTo(await startClosed(t));
+    await until(async () => /^ERR ServiceUnavailable/.test(await ask(cache, "TABLES")));
+    for (const request of ["CALL any", 'PUT Things {"p":"a"}', "DROP Things"])
+      assert.match(await ask(cache, request), /^ERR ServiceUnavailable the origin is unavailable/);
+    assert.equal((await get(cache, "a")).cache, "hit");
   });
 });
