@@ -181,6 +181,25 @@ static void a_request_waits_for_all_addresses_and_gets_the_clearest_failure(void
     close_client();
 }
 
+static void a_delayed_verdict_on_the_proof_is_no_silence(void)
+{
+    enum { SILENCE_MS = 1000 };
+    struct result a;
+
+    open_client("app", SILENCE_MS);
+    ask("A", PATIENCE_MS, &a);
+    accept_at(0);
+    say("OK {\"nonce\":\"12\"}\n");
+    expect("AUTH app\nAUTH app proof-of-12\n");
+    for (uint64_t end_ms = uv_now(&loop) + SILENCE_MS + 300; uv_now(&loop) < end_ms;)
+        uv_run(&loop, UV_RUN_ONCE);
+    say("OK\nOK\n");
+    expect("PING\n#1 A\n");
+    say("#1 OK\n");
+    expect_result(&a, 0, "OK\n");
+    close_client();
+}
+
 static void a_wrong_reply_ends_the_connection_and_the_next_address_is_used(void)
 {
     static const char *const cases[][2] = {
@@ -266,6 +285,7 @@ int main(void)
     uv_loop_init(&loop);
     RUN(replies_are_gathered_by_their_tags);
     RUN(a_request_waits_for_all_addresses_and_gets_the_clearest_failure);
+    RUN(a_delayed_verdict_on_the_proof_is_no_silence);
     RUN(a_wrong_reply_ends_the_connection_and_the_next_address_is_used);
     RUN(a_held_client_reads_nothing_but_keeps_its_deadlines);
     RUN(a_late_reply_without_a_tag_answers_no_other_request);

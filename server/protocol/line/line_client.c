@@ -14,6 +14,7 @@ enum {
     TICK_MS = 100,
     PAUSE_MS_MIN = 50,
     PAUSE_MS_MAX = 1000,
+    PROOF_DELAY_MS = 5000, /* after anybody's wrong secrets, a server delays its verdict by up to 4 s */
     PINGS_IN_SILENCE = 4,
     PING_TAG = 0,
     TAG_DIGITS_MAX = 18,
@@ -589,9 +590,9 @@ static void watch_silence(struct pl_line_client *c)
         return;
     if (should_avoid_address(c)) {
         break_off(c, "it does not answer");
-    } else if (silent_ms > c->options.silence_ms && c->phase == PROVING) {
-        break_off(
-            c, "it does not answer the proof of the access key: a server delays that after a wrong secret");
+    } else if (c->phase == PROVING) {
+        if (silent_ms > c->options.silence_ms + PROOF_DELAY_MS)
+            break_off(c, "it does not answer the proof of the access key");
     } else if (silent_ms > c->options.silence_ms && !is_patient) {
         if (c->options.witness_bit != 0)
             atomic_fetch_or(c->options.silent, c->options.witness_bit);

@@ -28,7 +28,7 @@ struct pl_line_client_options {
     const struct pl_address_list *addresses; /* of one database */
     struct pl_tls_keys *tls; /* NULL: plain text. Otherwise chain and host name are verified */
     const char *user;        /* the id of an access key; NULL: no AUTH */
-    uint32_t silence_ms;     /* also the limit for each attempt to connect */
+    uint32_t silence_ms;     /* also the limit for each attempt to connect, besides the delay of a proof */
     uint32_t patience_ms;    /* replaces it, if it is longer, while sent requests are open */
     uint32_t requests_max;   /* open at one time */
     size_t reply_bytes_max;  /* of all incomplete replies together; more ends the connection */
