@@ -32,6 +32,17 @@ struct write_through {
     char bytes[];
 };
 
+/* At Perilune a write uses no read units, and only a provisioned table has any. */
+static bool may_read_again(struct pl_proxy *proxy, const struct pl_table *table)
+{
+    char id[PL_PROXY_DATABASE_ID_MAX];
+
+    if (!table->throughput.provisioned)
+        return true;
+    pl_proxy_database_id(proxy, id);
+    return id[0] == '\0' && !pl_proxy_is_watching(proxy);
+}
+
 static void fill(struct write_through *w)
 {
     struct pl_proxy_thread *thread = w->thread;
@@ -39,7 +50,9 @@ static void fill(struct write_through *w)
     struct pl_buf bytes = { 0 };
     struct pl_cache_key key;
     struct pl_fetch *fetch =
-        table != NULL && make_key(table, w->item, &bytes, &key) ? pl_fetch_new(thread, table, 1) : NULL;
+        table != NULL && may_read_again(thread->proxy, table) && make_key(table, w->item, &bytes, &key)
+            ? pl_fetch_new(thread, table, 1)
+            : NULL;
     struct pl_cache_fill *begun;
 
     if (fetch != NULL) {
@@ -72,10 +85,12 @@ static void await_report(struct pl_proxy_task *task)
 
 static void write_through(struct pl_proxy_thread *thread, const struct pl_asked *asked)
 {
+    const struct pl_table *table = pl_proxy_table(thread, asked->table_name);
     size_t name_len = asked->table_name.len,
            size = sizeof(struct write_through) + name_len + asked->item.bytes.len;
+    bool is_wanted = table == NULL || may_read_again(thread->proxy, table);
     struct write_through *w =
-        thread->write_through_bytes + size <= WRITE_THROUGH_BYTES_MAX ? malloc(size) : NULL;
+        is_wanted && thread->write_through_bytes + size <= WRITE_THROUGH_BYTES_MAX ? malloc(size) : NULL;
 
     if (w == NULL)
         return;
@@ -86,7 +101,7 @@ static void write_through(struct pl_proxy_thread *thread, const struct pl_asked 
     w->item.bytes.data = memcpy(w->bytes + name_len, asked->item.bytes.data, asked->item.bytes.len);
     thread->write_through_bytes += size;
     thread->holds++;
-    if (pl_proxy_table(thread, w->table) != NULL || !pl_proxy_tables_load(thread, w->table, &w->task))
+    if (table != NULL || !pl_proxy_tables_load(thread, w->table, &w->task))
         await_report(&w->task);
 }
 

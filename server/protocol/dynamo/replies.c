@@ -314,8 +314,11 @@ int pl_dynamo_reply_table(struct pl_bytes body, struct pl_table **out)
                        add_indexes(indexes, table, true) && add_indexes(indexes, table, false),
                    out);
 
-    if (rc == 0)
+    if (rc == 0) {
         (*out)->created_ms = (int64_t)(number_of(table, "CreationDateTime", 1e15) * 1000);
+        (*out)->throughput.provisioned =
+            number_of(pl_json_get(table, "ProvisionedThroughput"), "ReadCapacityUnits", 1e19) > 0;
+    }
     cJSON_Delete(reply);
     return rc;
 }
@@ -332,8 +335,10 @@ int pl_dynamo_reply_native_table(struct pl_bytes body, struct pl_table **out)
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         ok = ok && copy(definition, fields[i], pl_json_get(reply, fields[i]));
     rc = build(definition, ok, out);
-    if (rc == 0)
+    if (rc == 0) {
         (*out)->id = id;
+        (*out)->throughput.provisioned = number_of(pl_json_get(reply, "throughput"), "read", 1e19) > 0;
+    }
     cJSON_ArrayForEach(state, pl_json_get(reply, "index_state"))
     {
         for (uint32_t i = 0; rc == 0 && state->string != NULL && i < (*out)->index_count; i++)

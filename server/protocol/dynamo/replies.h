@@ -28,7 +28,7 @@ int pl_dynamo_reply_items(struct pl_bytes body, bool is_batch, struct pl_arena *
 int pl_dynamo_reply_page(struct pl_bytes body, struct pl_arena *arena, struct pl_buf *out,
                          struct pl_bytes *capacity);
 
-/** Of DescribeTable. The table has only its name, keys, indexes and `created_ms`. All ids are 0. */
+/** Of DescribeTable. The table has only its name, keys, indexes, `created_ms` and `throughput.provisioned`. All ids are 0. */
 int pl_dynamo_reply_table(struct pl_bytes body, struct pl_table **out);
 
 /** The same from the JSON of the line protocol's DESCRIBE, which has the ids too. */

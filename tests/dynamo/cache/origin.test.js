@@ -8,7 +8,7 @@ import { makeTable } from "../lib/check.js";
 import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
 import { startCache, startNode } from "../lib/server.js";
-import { call, startDoor } from "./relay.js";
+import { call, startDoor, startRelay } from "./relay.js";
 
 /** @typedef {import("node:test").TestContext} Test */
 
@@ -75,4 +75,19 @@ describe("a cache in front of Perilune", () => {
       assert.match(await ask(cache, request), /^ERR ServiceUnavailable the origin is unavailable/);
     assert.equal((await get(cache, "a")).cache, "hit");
   });
+
+  for (const watches of [true, false])
+    it(`uses no read units for a write, ${watches ? "with" : "without"} --origin-line`, async (t) => {
+      const origin = await startOrigin(t), relay = await own(t, startRelay(origin));
+      assert.match(await ask(origin, 'CREATE Metered {"partition_key":"p:S","throughput":{"read":1,"write":1000}}'), /^OK/);
+      const cache = await own(t, startCache({ endpoint: relay.endpoint, line: watches ? origin.line : undefined }));
+      const reads = (name) => relay.calls("GetItem").filter(({ input }) => input.TableName === name).length;
+      await until(async () => {
+        for (const TableName of ["Metered", "Things"])
+          assert.equal((await call(cache, "PutItem", { TableName, Item: { p: { S: "a" } } })).status, 200);
+        return reads("Things") >= 5;
+      });
+      await cache.stop(); // before the origin, because the relay cannot do without it
+      assert.equal(reads("Metered"), 0);
+    });
 });
