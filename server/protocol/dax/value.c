@@ -368,24 +368,42 @@ static void write_list_number(struct pl_dax_call *call, struct pl_buf *out, stru
 
 /* --- replies --- */
 
-static void write_mantissa(struct pl_buf *out, const struct pl_number *number)
-{
-    unsigned __int128 magnitude = number->coefficient - number->negative;
-    char bytes[sizeof magnitude];
-    size_t zeros = 0;
+/* Of the largest number, which is below 10^126. */
+enum { INTEGER_DIGITS_MAX = 126, INTEGER_BYTES_MAX = 53 };
 
-    if (magnitude <= INT64_MAX) {
-        pl_cbor_write_integer(out, number->negative ? -1 - (int64_t)magnitude : (int64_t)magnitude);
+/* The coefficient with `zeros` more digits. */
+static void write_mantissa(struct pl_buf *out, const struct pl_number *number, int zeros)
+{
+    uint8_t bytes[INTEGER_BYTES_MAX] = { 0 }, *end = bytes + sizeof bytes,
+            *first = end - sizeof number->coefficient;
+
+    pl_put_be64(first, (uint64_t)(number->coefficient >> 64));
+    pl_put_be64(end - 8, (uint64_t)number->coefficient);
+    for (; zeros > 0; zeros--) {
+        unsigned carry = 0;
+
+        for (uint8_t *at = end; at > first; carry >>= 8) {
+            carry += *--at * 10U;
+            *at = (uint8_t)carry;
+        }
+        if (carry > 0)
+            *--first = (uint8_t)carry;
+    }
+    for (uint8_t *at = end - 1; number->negative && (*at)-- == 0;) /* CBOR has -1 - n */
+        at--;
+    while (first < end - 8 && *first == 0)
+        first++;
+    if (first == end - 8 && *first <= INT8_MAX) {
+        int64_t magnitude = (int64_t)pl_get_be64(first);
+
+        pl_cbor_write_integer(out, number->negative ? -1 - magnitude : magnitude);
         return;
     }
-    pl_put_be64(bytes, (uint64_t)(magnitude >> 64));
-    pl_put_be64(bytes + 8, (uint64_t)magnitude);
-    while (bytes[zeros] == 0)
-        zeros++;
     pl_cbor_write_tag(out, number->negative ? TAG_NEGATIVE_BIG : TAG_BIG);
-    pl_cbor_write_bytes(out, pl_bytes(bytes + zeros, sizeof bytes - zeros));
+    pl_cbor_write_bytes(out, pl_bytes(first, (size_t)(end - first)));
 }
 
+/* Clients print a positive exponent, and give a bare big integer one. So that becomes a decimal with all its zeros. */
 static void write_number(struct pl_buf *out, struct pl_bytes encoded)
 {
     struct pl_number number;
@@ -396,16 +414,10 @@ static void write_number(struct pl_buf *out, struct pl_bytes encoded)
         pl_cbor_write_integer(out, integer);
         return;
     }
-    /* Clients print a decimal fraction with its exponent, so an integer gets its zeros back while they fit. */
-    for (; number.exponent > 0 && number.coefficient >> 124 == 0; number.exponent--)
-        number.coefficient *= 10;
-    if (number.exponent != 0) {
-        PL_ASSERT(pl_number_decode(encoded, &number) == 0);
-        pl_cbor_write_tag(out, TAG_DECIMAL);
-        pl_cbor_write_array(out, 2);
-        pl_cbor_write_integer(out, number.exponent);
-    }
-    write_mantissa(out, &number);
+    pl_cbor_write_tag(out, TAG_DECIMAL);
+    pl_cbor_write_array(out, 2);
+    pl_cbor_write_integer(out, number.exponent < 0 ? number.exponent : 0);
+    write_mantissa(out, &number, number.exponent);
 }
 
 struct bit_writer {
@@ -424,7 +436,7 @@ static void write_bits(struct bit_writer *writer, uint64_t value, unsigned count
 static void write_ordered_decimal(struct pl_buf *out, struct pl_value value)
 {
     struct bit_writer writer = { .out = out };
-    uint8_t digits[PL_NUMBER_DIGITS_MAX + 2] = { 0 };
+    uint8_t digits[PL_NUMBER_DIGITS_MAX + INTEGER_DIGITS_MAX + 2] = { 0 };
     int first = PL_NUMBER_DIGITS_MAX, count, exponent;
     struct pl_number number;
 
@@ -437,6 +449,8 @@ static void write_ordered_decimal(struct pl_buf *out, struct pl_value value)
         digits[--first] = (uint8_t)(number.coefficient % 10);
     count = PL_NUMBER_DIGITS_MAX - first;
     exponent = number.exponent + count;
+    if (number.exponent > 0) /* as in write_number() */
+        count = exponent;
     writer.invert = number.negative ? UINT64_MAX : 0;
     if (exponent >= -HEAD_EXPONENT_LIMIT && exponent < HEAD_EXPONENT_LIMIT) {
         write_bits(&writer, (unsigned)(HEAD_BIAS + exponent), 8);
@@ -444,7 +458,7 @@ static void write_ordered_decimal(struct pl_buf *out, struct pl_value value)
         write_bits(&writer, exponent < 0 ? HEAD_TINY : HEAD_HUGE, 8);
         write_bits(&writer, (uint64_t)((int64_t)exponent - INT32_MIN), 32);
     }
-    for (int i = first; i < PL_NUMBER_DIGITS_MAX; i += 3)
+    for (int i = first; i < first + count; i += 3)
         write_bits(&writer, digits[i] * 100U + digits[i + 1] * 10U + digits[i + 2] + GROUP_BIAS, GROUP_BITS);
     write_bits(&writer, (unsigned)(count - 1) % 3, GROUP_BITS);
     writer.invert = 0;

@@ -140,8 +140,9 @@ export const STEPS = {
   ],
 };
 
-/** One spelling for each value. @param {string} text */
+/** Clients print a fraction below 0.000001 with an exponent. All other numbers must be spelled as over HTTP. @param {string} text */
 function canonicalNumber(text) {
+  if (!(Math.abs(Number(text)) < 1e-6)) return text;
   const [, sign, whole, fraction = "", exponent = "0"] = /^(-?)(\d*)(?:\.(\d*))?(?:e(.*))?$/i.exec(text) ?? [];
   const digits = (whole + fraction).replace(/^0+/, ""), significant = digits.replace(/0+$/, "");
   return significant === "" ? "0" : `${sign}${significant}e${Number(exponent) - fraction.length + digits.length - significant.length}`;
