@@ -361,7 +361,6 @@ static void note_database(struct pl_cache_watch *watch, const struct pl_watch_re
     snprintf(watch->database, sizeof watch->database, "%s", reply->database);
     if (!is_first)
         check_tables(watch, NULL, request->serial, now_ns);
-    watch->events.database_found(watch->events.state, pl_str(watch->database));
 }
 
 static void invalidate(struct pl_cache_watch *watch, const struct pl_watch_group *group,

@@ -19,11 +19,11 @@ struct pl_cache_watch;
 struct pl_cache_watch_events {
     /** There is work for pl_cache_watch_next(). Called on any thread, under a lock. */
     void (*wake)(void *state);
-    /* These two are called within pl_cache_watch_reply(). */
-    /** The table was dropped or altered, so its definition must be read again. Until then, its reads are passed through. */
+    /**
+     * The table was dropped or altered, so its definition must be read again. Until then, its reads are passed through.
+     * Called within pl_cache_watch_reply().
+     */
     void (*table_changed)(void *state, struct pl_bytes name);
-    /** The origin's id, as in the reply to HELLO: when it is first known, and when it changes. */
-    void (*database_found)(void *state, struct pl_bytes id);
     void *state;
 };
 

@@ -3,10 +3,12 @@ add_library(pl_daemon_proxy STATIC
   credentials.c
   fetch.c
   health.c
+  identity.c
   line_origin.c
   line_read.c
   line_request.c
   origin.c
+  origin_reply.c
   origin_watcher.c
   proxy.c
   reads.c

@@ -157,6 +157,7 @@ struct pl_origin_probe *pl_origin_probe_open(struct pl_proxy_thread *thread)
     thread->holds++;
     uv_timer_init(&thread->loop->uv, &probe->timer);
     uv_timer_start(&probe->timer, ticked, 0, PROBE_MS);
+    pl_origin_survey(thread->origin);
     for (uint32_t i = 0; line_count > 1 && i < line_count; i++)
         open_witness(probe, i);
     return probe;

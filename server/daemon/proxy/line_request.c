@@ -90,19 +90,6 @@ static struct pl_bytes database_of(struct pl_proxy *proxy, char memory[PL_PROXY_
     return pl_bytes(memory, len);
 }
 
-static void learn_database(struct pl_proxy *proxy, struct pl_bytes hello)
-{
-    static const char name[] = "\"database\":\"";
-    const char *id = memmem(hello.data, hello.len, name, sizeof name - 1), *end;
-
-    if (id == NULL)
-        return;
-    id += sizeof name - 1;
-    end = memchr(id, '"', (size_t)(hello.data + hello.len - id));
-    if (end != NULL && end > id)
-        (void)pl_proxy_check_database(proxy, pl_bytes(id, (size_t)(end - id)));
-}
-
 static void write_hello(struct pl_request *request, struct pl_bytes database)
 {
     struct pl_connection *c = request->owner;
@@ -111,7 +98,7 @@ static void write_hello(struct pl_request *request, struct pl_bytes database)
         c->heartbeat_ms = uv_now(&request->loop->uv);
 }
 
-/* Clients keep the first identity that they see, and refuse another. So a cache that has just started asks for it. */
+/* Clients keep the first identity that they see, and refuse another. So a cache that has just started asks the origin, whose connection brings it. */
 static bool hello(struct pl_request *request)
 {
     struct pl_proxy *proxy = thread_of(request)->proxy;
@@ -125,12 +112,11 @@ static bool hello(struct pl_request *request)
 }
 
 /* Even if the origin is down, so that the shell can connect and ask for STATS. */
-static void answer_hello(struct pl_request *request, struct pl_bytes of_origin)
+static void answer_hello(struct pl_request *request)
 {
     struct pl_proxy *proxy = thread_of(request)->proxy;
     char memory[PL_PROXY_DATABASE_ID_MAX];
 
-    learn_database(proxy, of_origin);
     write_hello(request, database_of(proxy, memory));
 }
 
@@ -177,7 +163,7 @@ static void passed(struct pl_origin_request *sent, const struct pl_origin_reply 
                       pl_proxy_wrote(sent->thread, &request->op, outcome_of(reply), &passage->after_write);
 
     if (verb_of(request) == PL_VERB_HELLO)
-        answer_hello(request, reply->lines);
+        answer_hello(request);
     else
         pl_line_request_append(request, reply->lines);
     if (verb_of(request) == PL_VERB_TABLES && request->authenticated != NULL)

@@ -3,8 +3,8 @@
 
 #include "daemon/proxy/credentials.h"
 #include "daemon/proxy/health.h"
+#include "daemon/proxy/origin_reply.h"
 #include "daemon/proxy/urls.h"
-#include "protocol/dynamo/replies.h"
 #include "protocol/http/http_response.h"
 #include "protocol/net/tls.h"
 
@@ -16,12 +16,12 @@ enum {
     TICK_MS = 100,
     CONNECT_MS_MAX = 3000,
     CHECK_AFTER_MS = 500,
-    CHECK_TICKS = 10,    /* not a time, so that a pause of this process does not count */
-    IDLE_MS_MAX = 50000, /* balancers commonly close an idle connection after a minute */
+    IDENTIFIED_MS = 1000, /* for an origin that closes each connection after one reply */
+    CHECK_TICKS = 10,     /* not a time, so that a pause of this process does not count */
+    IDLE_MS_MAX = 50000,  /* balancers commonly close an idle connection after a minute */
     WAITING_MAX = 10000,
     WAITING_BYTES_MAX = 64 << 20,
     REPLY_BYTES_MAX = 64 << 20,
-    QUOTED_BYTES_MAX = 200,
 };
 
 struct connection {
@@ -38,7 +38,8 @@ struct connection {
     uint64_t deadline_ms; /* for connecting; once it has answered, for staying idle */
     uint64_t sent_ms;     /* of its call; before the first one, when it was opened */
     bool has_answered;
-    bool is_check; /* it never gets a call */
+    bool has_identified; /* it has answered a fill, from the origin's database */
+    enum purpose { FOR_CALLS, FOR_CHECK, FOR_SURVEY } purpose; /* a survey takes no slot */
     uint32_t check_ticks;
     struct pl_origin_call *call; /* NULL: it is free */
     struct pl_http_response response;
@@ -53,8 +54,12 @@ struct pl_origin {
     uint32_t url;      /* that new connections go to */
     uint32_t failures; /* of URLs, since the last reply */
     uint64_t pause_until_ms;
-    uint64_t heard_ms[PL_ADDRESS_LIST_MAX]; /* the last sign of life of each URL */
-    uint64_t last_silence;                  /* the proxy's, as far as this thread has followed it */
+    uint64_t heard_ms[PL_ADDRESS_LIST_MAX];      /* the last sign of life of each URL */
+    uint64_t identified_ms[PL_ADDRESS_LIST_MAX]; /* its last reply to a fill; 0: none is to be trusted */
+    unsigned replacements;                       /* the proxy's, as far as this thread has followed it */
+    struct pl_origin_call
+        greeting;          /* the fill that other calls wait for. Without `call`: none is under way */
+    uint64_t last_silence; /* the proxy's, as far as this thread has followed it */
     struct pl_origin_call *waiting, **waiting_end;
     uint32_t waiting_count;
     struct pl_sigv4_signer signer;
@@ -62,6 +67,8 @@ struct pl_origin {
     struct pl_arena scratch;
     bool is_closing;
 };
+
+static const char list_one_table[] = "{\"Limit\":1}";
 
 static void ticked(uv_timer_t *timer);
 static void connect_to_next(struct connection *c, const char *last_failure);
@@ -158,6 +165,12 @@ static struct pl_origin_call *dequeue(struct pl_origin *origin, struct pl_origin
     return call;
 }
 
+static void start_ticking(struct pl_origin *origin)
+{
+    if (!uv_is_active((uv_handle_t *)&origin->timer))
+        uv_timer_start(&origin->timer, ticked, TICK_MS, TICK_MS);
+}
+
 int pl_origin_send(struct pl_origin *origin, struct pl_origin_call *call)
 {
     struct pl_proxy *proxy = origin->thread->proxy;
@@ -169,8 +182,7 @@ int pl_origin_send(struct pl_origin *origin, struct pl_origin_call *call)
     call->deadline_ms = now_ms(origin) + timeout_ms(origin);
     call->repeats = 0;
     enqueue(origin, origin->waiting_end, call);
-    if (!uv_is_active((uv_handle_t *)&origin->timer))
-        uv_timer_start(&origin->timer, ticked, TICK_MS, TICK_MS);
+    start_ticking(origin);
     return 0;
 }
 
@@ -278,7 +290,8 @@ static void break_off(struct connection *c, const char *sentence)
 
     if (c->phase == CLOSING)
         return;
-    if (c->is_check) { /* even a refusal is a sign of life: a node that stops still finishes its calls */
+    /* Even a refusal is a sign of life: a node that stops still finishes its calls. */
+    if (c->purpose != FOR_CALLS) {
         origin->heard_ms[c->url] = now_ms(origin);
         close_connection(c);
         return;
@@ -313,78 +326,15 @@ struct pl_cache_value pl_origin_failure_of(int rc)
 
 /* --- replies --- */
 
-enum verdict { USABLE, UNREADABLE, MISCONFIGURED, KEY_REFUSED };
-
-static bool contains(struct pl_bytes text, const char *part)
+/* Connections to a replaced database must not vouch for their URL. */
+static void follow_replacements(struct pl_origin *origin)
 {
-    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
-}
+    unsigned replacements = origin->thread->proxy->replacements;
 
-/* A database may deny or throttle a ListTables. Any other complaint about it comes from something else. */
-static bool answers_probe(const struct pl_origin_answer *reply)
-{
-    if (reply->status == 200)
-        return contains(reply->text, "\"TableNames\"");
-    return reply->status >= 500 || reply->error == PL_EDENIED || contains(reply->text, "Throttling") ||
-           contains(reply->text, "Exceeded");
-}
-
-static enum verdict check_body(struct connection *c, struct pl_origin_answer *reply, struct pl_reason *why)
-{
-    struct pl_dynamo_remote_error error;
-    char sentence[64];
-
-    if (reply->status == 200 && (reply->text.len == 0 || pl_dynamo_input_is_json(reply->text)))
-        return USABLE;
-    pl_arena_reset(&c->origin->scratch);
-    if (reply->status < 400 || pl_dynamo_reply_error(reply->text, &c->origin->scratch, &error) != 0) {
-        snprintf(sentence, sizeof sentence, "the reply, with status %u, is not DynamoDB's JSON",
-                 reply->status);
-        explain(c, sentence, why);
-        return UNREADABLE;
-    }
-    reply->error = error.rc == PL_EINVALID && reply->status >= 500 ? PL_EIO : error.rc;
-    if (c->tls == NULL && pl_bytes_has_prefix(error.message, pl_str("this port requires TLS"))) {
-        explain(c, "it requires TLS, so --origin must begin with https://", why);
-        return MISCONFIGURED;
-    }
-    if (error.rc != PL_EAUTH)
-        return USABLE;
-    /* The origin's message may quote the signed request, with the session token. */
-    error.type = pl_bytes_shortened(error.type, QUOTED_BYTES_MAX);
-    pl_reason_set(why, 0, "the origin refuses the cache's access key (%.*s)", (int)error.type.len,
-                  error.type.data);
-    return KEY_REFUSED;
-}
-
-static enum verdict check_reply(struct connection *c, struct pl_origin_answer *reply, struct pl_reason *why)
-{
-    const struct pl_http_response *response = &c->response;
-    enum verdict verdict;
-
-    if (response->is_from_cache) {
-        explain(c, "it is a cache, and --origin must name the database itself", why);
-        return MISCONFIGURED;
-    }
-    if (response->database_id[0] != '\0' &&
-        !pl_proxy_check_database(c->origin->thread->proxy, pl_str(response->database_id))) {
-        explain(c, "it is another database than before", why);
-        return MISCONFIGURED;
-    }
-    if (response->database_id[0] == '\0' && c->call->is_fill && reply->status == 200 &&
-        pl_proxy_is_watching(c->origin->thread->proxy)) {
-        explain(
-            c,
-            "it does not know fills, so it is not Perilune, or a release without WATCH: omit --origin-line",
-            why);
-        return MISCONFIGURED;
-    }
-    verdict = check_body(c, reply, why);
-    if (verdict != USABLE || !c->call->is_probe || answers_probe(reply))
-        return verdict;
-    pl_reason_set(why, 0, "the origin %s: it answers ListTables with status %u and no list of tables",
-                  c->origin->urls->hosts[c->url], reply->status);
-    return MISCONFIGURED;
+    if (replacements == origin->replacements)
+        return;
+    origin->replacements = replacements;
+    memset(origin->identified_ms, 0, sizeof origin->identified_ms);
 }
 
 /* A write that meets the origin's closing of an idle connection has an unknown outcome, so the cache closes first. */
@@ -401,7 +351,9 @@ static void conclude(struct connection *c)
     struct pl_origin_call *call = c->call;
     struct pl_origin_answer reply = { .status = c->response.status, .text = pl_buf_view(&c->response.body) };
     struct pl_reason why;
-    enum verdict verdict = check_reply(c, &reply, &why);
+    struct pl_origin_exchange exchange = { origin->thread->proxy, c->url, call, &c->response,
+                                           &origin->scratch };
+    enum pl_origin_verdict verdict = pl_origin_check_reply(&exchange, &reply, &why);
     struct pl_buf reworded = { 0 };
     bool is_unavailable = reply.status >= 502 && reply.status <= 504;
 
@@ -412,16 +364,25 @@ static void conclude(struct connection *c)
     origin->thread->loop->touched = true;
     if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || owes_slot(origin))
         close_connection(c);
-    if (is_unavailable || verdict != USABLE)
+    if (is_unavailable || verdict != PL_ORIGIN_USABLE)
         leave_url(origin, c->url);
-    if (is_unavailable && repeat(origin, call, origin->urls->addresses.count - 1))
+    follow_replacements(origin);
+    if (verdict == PL_ORIGIN_OTHER_DATABASE)
+        origin->identified_ms[c->url] = 0;
+    if (verdict == PL_ORIGIN_USABLE && call->is_fill &&
+        (c->response.database_id[0] != '\0' || call == &origin->greeting)) {
+        c->has_identified = true;
+        origin->identified_ms[c->url] = now_ms(origin);
+    }
+    if ((is_unavailable || verdict == PL_ORIGIN_OTHER_DATABASE) &&
+        repeat(origin, call, origin->urls->addresses.count - 1))
         return;
-    if (verdict == KEY_REFUSED)
+    if (verdict == PL_ORIGIN_KEY_REFUSED)
         origin->thread->proxy->is_key_refused = true;
-    if (verdict == MISCONFIGURED || verdict == KEY_REFUSED)
+    if (verdict != PL_ORIGIN_USABLE && verdict != PL_ORIGIN_UNREADABLE)
         pl_origin_report_failure(origin->thread->proxy, &why);
-    if (verdict != USABLE) {
-        fail(origin, call, verdict == UNREADABLE || reply.status == 200, &why);
+    if (verdict != PL_ORIGIN_USABLE) {
+        fail(origin, call, verdict == PL_ORIGIN_UNREADABLE || reply.status == 200, &why);
         return;
     }
     if (reply.status >= 500)
@@ -446,13 +407,29 @@ static void flush(struct pl_link *link)
         break_off(of_link(link), "the connection broke");
 }
 
+static void hear_survey(struct connection *c, struct pl_bytes bytes)
+{
+    struct pl_origin_exchange exchange = { .proxy = c->origin->thread->proxy,
+                                           .url = c->url,
+                                           .response = &c->response };
+    struct pl_reason why;
+    int rc = pl_http_response_read(&c->response, bytes, &why);
+
+    if (rc == 0 && c->response.is_complete)
+        (void)pl_origin_check_database(&exchange, &why);
+    if (rc != 0 || c->response.is_complete)
+        close_connection(c);
+}
+
 static void received(struct pl_link *link, struct pl_bytes bytes)
 {
     struct connection *c = of_link(link);
     struct pl_reason why;
 
     c->origin->heard_ms[c->url] = now_ms(c->origin);
-    if (c->call == NULL)
+    if (c->purpose == FOR_SURVEY)
+        hear_survey(c, bytes);
+    else if (c->call == NULL)
         break_off(c, "it sends without being asked");
     else if (pl_http_response_read(&c->response, bytes, &why) != 0)
         break_off(c, why.text);
@@ -485,7 +462,9 @@ static void free_connection(struct connection *c)
     *c->link_to = c->next;
     if (c->next != NULL)
         c->next->link_to = c->link_to;
-    return_slot(c->origin);
+    if (c->purpose != FOR_SURVEY)
+        return_slot(c->origin);
+    pl_proxy_note_attempt(c->origin->thread->proxy, c->url);
     pl_proxy_release(c->origin->thread);
     uv_freeaddrinfo(c->found);
     pl_tls_free(c->tls);
@@ -536,9 +515,10 @@ static void connected(uv_connect_t *connect, int status)
         return;
     }
     c->phase = OPEN;
-    if (c->is_check)
-        write_call(
-            c, &(struct pl_origin_call){ .call = &pl_dynamo_list_tables, .body = pl_str("{\"Limit\":1}") });
+    if (c->purpose != FOR_CALLS)
+        write_call(c, &(struct pl_origin_call){ .call = &pl_dynamo_list_tables,
+                                                .body = pl_str(list_one_table),
+                                                .is_fill = c->purpose == FOR_SURVEY });
     origin->thread->loop->touched = true;
     flush(&c->link);
 }
@@ -590,8 +570,8 @@ static void resolved(uv_getaddrinfo_t *lookup, int status, struct addrinfo *foun
     connect_to_next(c, status != 0 ? uv_strerror(status) : "its name has no address");
 }
 
-/* In a slot that was taken. */
-static bool open_connection(struct pl_origin *origin, uint32_t url, bool is_check)
+/* In a slot that was taken, unless it is a survey. */
+static bool open_connection(struct pl_origin *origin, uint32_t url, enum purpose purpose)
 {
     const struct pl_address *address = &origin->urls->addresses.each[url];
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
@@ -602,12 +582,13 @@ static bool open_connection(struct pl_origin *origin, uint32_t url, bool is_chec
     if (c == NULL ||
         uv_getaddrinfo(&origin->thread->loop->uv, &c->lookup, resolved, address->host, port, &hints) != 0) {
         free(c);
-        return_slot(origin);
+        if (purpose != FOR_SURVEY)
+            return_slot(origin);
         return false;
     }
     c->origin = origin;
     c->url = url;
-    c->is_check = is_check;
+    c->purpose = purpose;
     c->sent_ms = now_ms(origin);
     c->deadline_ms = connect_deadline_ms(origin);
     pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
@@ -618,6 +599,15 @@ static bool open_connection(struct pl_origin *origin, uint32_t url, bool is_chec
     origin->connections = c;
     origin->thread->holds++;
     return true;
+}
+
+void pl_origin_survey(struct pl_origin *origin)
+{
+    uint32_t count = origin->urls->addresses.count;
+
+    for (uint32_t url = 0; count > 1 && url < count; url++)
+        if (open_connection(origin, url, FOR_SURVEY))
+            start_ticking(origin);
 }
 
 /* --- sending --- */
@@ -648,6 +638,65 @@ static void send_call(struct connection *c, struct pl_origin_call *call)
     flush(&c->link);
 }
 
+/* A connection that is still open shows that the same process listens at the URL. */
+static bool is_identified(const struct pl_origin *origin, uint32_t url)
+{
+    const struct connection *c = origin->connections;
+    uint64_t identified_ms = origin->identified_ms[url];
+
+    if (identified_ms == 0 || now_ms(origin) - identified_ms < IDENTIFIED_MS)
+        return identified_ms != 0;
+    while (c != NULL && !(c->url == url && c->phase == OPEN && c->has_identified))
+        c = c->next;
+    return c != NULL;
+}
+
+static bool needs_greeting(struct connection *c, const struct pl_origin_call *call)
+{
+    struct pl_proxy *proxy = c->origin->thread->proxy;
+    char id[PL_PROXY_DATABASE_ID_MAX];
+
+    if (call->is_fill || proxy->identity.address_count == 1)
+        return false;
+    if (is_identified(c->origin, c->url)) {
+        c->has_identified = true;
+        return false;
+    }
+    pl_proxy_database_id(proxy, id);
+    return id[0] != '\0' || pl_proxy_is_watching(proxy); /* other origins have no identity */
+}
+
+static void greeted(struct pl_origin_call *greeting, const struct pl_origin_answer *reply)
+{
+    struct pl_reason why;
+
+    greeting->call = NULL;
+    if (reply->rc == 0)
+        return;
+    pl_reason_set(&why, 0, "%.*s", (int)reply->text.len, reply->text.data);
+    fail_waiting(pl_container_of(greeting, struct pl_origin, greeting), &why);
+}
+
+/* Give a free connection the first waiting call. False: that call must wait for the greeting. */
+static bool send_first(struct connection *c)
+{
+    struct pl_origin *origin = c->origin;
+
+    if (!needs_greeting(c, origin->waiting)) {
+        send_call(c, dequeue(origin, &origin->waiting));
+        return true;
+    }
+    if (origin->greeting.call != NULL)
+        return false;
+    origin->greeting = (struct pl_origin_call){ .call = &pl_dynamo_list_tables,
+                                                .body = pl_str(list_one_table),
+                                                .is_fill = true,
+                                                .done = greeted,
+                                                .deadline_ms = now_ms(origin) + timeout_ms(origin) };
+    send_call(c, &origin->greeting);
+    return false;
+}
+
 void pl_origin_flush(struct pl_origin *origin)
 {
     uint64_t silence = origin->thread->proxy->last_silence;
@@ -656,17 +705,20 @@ void pl_origin_flush(struct pl_origin *origin)
     if (silence != origin->last_silence)
         leave_url(origin, (uint32_t)(silence % PL_ADDRESS_LIST_MAX));
     origin->last_silence = silence;
+    follow_replacements(origin);
     for (struct connection *c = origin->connections; c != NULL && origin->waiting != NULL; c = c->next)
-        if (c->is_check)
+        if (c->purpose != FOR_CALLS)
             continue;
         else if (c->phase < OPEN)
             coming += c->url == origin->url;
         else if (c->phase == OPEN && c->call == NULL && c->url != origin->url)
             close_connection(c);
         else if (c->phase == OPEN && c->call == NULL)
-            send_call(c, dequeue(origin, &origin->waiting));
+            coming += !send_first(c);
+        else if (c->call == &origin->greeting)
+            coming++;
     while (coming < origin->waiting_count && now_ms(origin) >= origin->pause_until_ms && take_slot(origin) &&
-           open_connection(origin, origin->url, false))
+           open_connection(origin, origin->url, FOR_CALLS))
         coming++;
 }
 
@@ -680,11 +732,11 @@ static void check_if_quiet(const struct connection *waiter, uint64_t now)
         now - origin->heard_ms[waiter->url] < CHECK_AFTER_MS)
         return;
     for (const struct connection *c = origin->connections; c != NULL; c = c->next)
-        if (c->is_check && c->url == waiter->url && c->phase != CLOSING)
+        if (c->purpose == FOR_CHECK && c->url == waiter->url && c->phase != CLOSING)
             return;
     origin->connection_count++; /* all slots may be stuck at that node */
     origin->thread->proxy->spare_connections--;
-    open_connection(origin, waiter->url, true);
+    open_connection(origin, waiter->url, FOR_CHECK);
 }
 
 static void abandon_url(struct pl_origin *origin, uint32_t url, const struct pl_reason *why)
@@ -731,10 +783,12 @@ static void check_connection(struct connection *c, uint64_t now)
     struct pl_origin *origin = c->origin;
     struct pl_reason why;
 
-    if (c->is_check) {
+    if (c->purpose == FOR_CHECK)
         await_check(c);
+    else if (c->purpose == FOR_SURVEY && now >= c->deadline_ms)
+        close_connection(c);
+    if (c->purpose != FOR_CALLS)
         return;
-    }
     if (c->call != NULL || c->phase == CONNECTING)
         check_if_quiet(c, now);
     if (!c->has_answered && !is_established(c)) {

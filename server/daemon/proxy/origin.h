@@ -15,6 +15,9 @@
  *
  * With several URLs, one that keeps a call waiting gets a *check*: a ListTables on a connection of its own, beyond the limit. That
  * tells a slow call from a silent node. All threads leave a silent node, and its reads are sent again.
+ *
+ * Only the reply to a fill names the database. So if the origin has several addresses, any other call waits until its URL has
+ * answered a fill, which is a ListTables if need be. That holds while the connection lasts.
  */
 struct pl_origin_answer {
     /**
@@ -47,6 +50,9 @@ int pl_origin_open(struct pl_proxy_thread *thread, struct pl_origin **out); /* P
 
 /** After 0, `done` is called exactly once, later, within --origin-timeout. PL_EOVERLOAD, PL_ECLOSED. */
 int pl_origin_send(struct pl_origin *origin, struct pl_origin_call *call);
+
+/** With several URLs, ask each one once for its database's identity. */
+void pl_origin_survey(struct pl_origin *origin);
 
 /** At the end of each turn: give the waiting calls to connections. */
 void pl_origin_flush(struct pl_origin *origin);

@@ -216,6 +216,7 @@ static void take_reply(struct group *group, const struct pl_watch_request *reque
     if (group->is_failing)
         pl_log(watcher->proxy->options.logger, PL_LOG_INFO, "watching the origin again", "g%u",
                group->state.id);
+    pl_proxy_note_reply(watcher->proxy);
     group->is_failing = false;
     group->retry_ms = 0;
     pl_cache_watch_tick(watcher->watch, pl_proxy_now_ns());
@@ -419,16 +420,9 @@ static void table_changed(void *state, struct pl_bytes name)
     pl_proxy_tables_expire(((struct pl_origin_watcher *)state)->proxy, name);
 }
 
-static void database_found(void *state, struct pl_bytes id)
-{
-    pl_proxy_check_database(((struct pl_origin_watcher *)state)->proxy, id);
-}
-
 static bool start(struct pl_origin_watcher *watcher)
 {
-    struct pl_cache_watch_events events = {
-        .wake = wake, .table_changed = table_changed, .database_found = database_found, .state = watcher
-    };
+    struct pl_cache_watch_events events = { .wake = wake, .table_changed = table_changed, .state = watcher };
 
     if (uv_async_init(&watcher->uv, &watcher->wake, woken) != 0 ||
         uv_async_init(&watcher->uv, &watcher->stop, stopped) != 0)

@@ -26,15 +26,6 @@ uint64_t pl_proxy_now_ns(void)
 
 /* --- the origin's identity --- */
 
-void pl_proxy_give_up(struct pl_proxy *proxy, const struct pl_reason *why)
-{
-    pthread_mutex_lock(&proxy->lock);
-    if (proxy->failure == 0)
-        proxy->failure_reason = *why;
-    proxy->failure = PL_ECONFIG;
-    pthread_mutex_unlock(&proxy->lock);
-}
-
 int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why)
 {
     int rc;
@@ -49,29 +40,58 @@ int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why)
 void pl_proxy_database_id(struct pl_proxy *proxy, char id[PL_PROXY_DATABASE_ID_MAX])
 {
     pthread_mutex_lock(&proxy->lock);
-    memcpy(id, proxy->database_id, PL_PROXY_DATABASE_ID_MAX);
+    memcpy(id, proxy->identity.id, PL_PROXY_DATABASE_ID_MAX);
     pthread_mutex_unlock(&proxy->lock);
 }
 
-bool pl_proxy_check_database(struct pl_proxy *proxy, struct pl_bytes id)
+static void forget_database(struct pl_proxy *proxy)
 {
-    struct pl_reason why;
-    bool is_same;
+    proxy->replacements++;
+    pl_proxy_tables_forget(proxy);
+    pl_cache_invalidate_table(proxy->cache, NULL, pl_proxy_now_ns());
+}
+
+bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const char *name, struct pl_bytes id,
+                             struct pl_reason *why)
+{
+    char known[PL_IDENTITY_BYTES];
+    enum pl_identity_verdict verdict;
 
     pthread_mutex_lock(&proxy->lock);
-    if (proxy->database_id[0] == '\0' || !pl_proxy_is_watching(proxy))
-        snprintf(proxy->database_id, sizeof proxy->database_id, "%.*s", (int)id.len, id.data);
-    is_same = pl_bytes_equal(id, pl_str(proxy->database_id));
-    if (!is_same)
-        pl_reason_set(&why, 0,
-                      "replies came from the databases %s and %.*s: if the origin's data was replaced, "
-                      "restart the cache; "
-                      "otherwise --origin and --origin-line must name one database",
-                      proxy->database_id, (int)id.len, id.data);
+    memcpy(known, proxy->identity.id, sizeof known);
+    verdict = pl_identity_check(&proxy->identity, address, id, pl_proxy_now_ns() / 1000000);
+    if (verdict == PL_IDENTITY_MISCONFIGURED && proxy->failure == 0)
+        proxy->failure = pl_reason_set(&proxy->failure_reason, PL_ECONFIG,
+                                       "%s is the database %.*s, and another address is %s: --origin and "
+                                       "--origin-line must name one database",
+                                       name, (int)id.len, id.data, known);
+    if (verdict == PL_IDENTITY_REPLACED)
+        forget_database(proxy); /* under the lock, so that no other thread uses the new one before */
     pthread_mutex_unlock(&proxy->lock);
-    if (!is_same)
-        pl_proxy_give_up(proxy, &why);
-    return is_same;
+    if (verdict == PL_IDENTITY_SAME)
+        return true;
+    pl_reason_set(why, 0, "it is another database (%.*s) than the cache has used (%s)", (int)id.len, id.data,
+                  known);
+    if (verdict == PL_IDENTITY_REPLACED)
+        pl_log(proxy->options.logger, PL_LOG_WARN, "the origin was replaced", "%s: %s", name, why->text);
+    if (verdict == PL_IDENTITY_NEWLY_OTHER)
+        pl_log(proxy->options.logger, PL_LOG_WARN, "left an address of another database", "%s: %s", name,
+               why->text);
+    return verdict == PL_IDENTITY_REPLACED;
+}
+
+void pl_proxy_note_attempt(struct pl_proxy *proxy, uint32_t address)
+{
+    pthread_mutex_lock(&proxy->lock);
+    proxy->identity.addresses[address].was_tried = true;
+    pthread_mutex_unlock(&proxy->lock);
+}
+
+void pl_proxy_note_reply(struct pl_proxy *proxy)
+{
+    pthread_mutex_lock(&proxy->lock);
+    proxy->identity.heard_ms = pl_proxy_now_ns() / 1000000;
+    pthread_mutex_unlock(&proxy->lock);
 }
 
 bool pl_proxy_reword_denial(struct pl_bytes reply, struct pl_buf *out)
@@ -98,6 +118,32 @@ static int prove(void *state, struct pl_bytes nonce, struct pl_buf *out, struct 
     return 0;
 }
 
+static uint32_t number_of(const struct pl_proxy *proxy, const struct pl_address *address)
+{
+    const struct pl_address_list *listed = &proxy->options.settings.origin_line;
+
+    for (uint32_t i = 0; i < listed->count; i++)
+        if (pl_address_equal(address, &listed->each[i]))
+            return PL_IDENTITY_LINES + i;
+    return PL_IDENTITY_UNLISTED;
+}
+
+static bool accepts(void *state, const struct pl_address *address, struct pl_bytes id, struct pl_reason *why)
+{
+    struct pl_proxy *proxy = ((struct pl_proxy_dialer *)state)->proxy;
+    char name[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(address, name);
+    return pl_proxy_check_database(proxy, number_of(proxy, address), name, id, why);
+}
+
+static void left(void *state, const struct pl_address *address)
+{
+    struct pl_proxy *proxy = ((struct pl_proxy_dialer *)state)->proxy;
+
+    pl_proxy_note_attempt(proxy, number_of(proxy, address));
+}
+
 static void line_closed(void *state)
 {
     struct pl_proxy_dialer *dialer = state;
@@ -121,6 +167,9 @@ struct pl_line_client_options pl_proxy_line_options(struct pl_proxy_dialer *dial
                                             .reply_bytes_max = LINE_REPLY_BYTES_MAX,
                                             .prove = prove,
                                             .proof_names_user = true,
+                                            .accepts = accepts,
+                                            .left = left,
+                                            .replacements = &proxy->replacements,
                                             .closed = line_closed,
                                             .state = dialer };
 }
@@ -266,6 +315,8 @@ static int open_parts(struct pl_proxy *proxy, struct pl_reason *why)
     if (proxy->urls == NULL || proxy->tables == NULL)
         return PL_ENOMEM;
     rc = pl_origin_urls_parse(settings->origin, proxy->urls, why);
+    if (rc == 0)
+        proxy->identity.address_count = proxy->urls->addresses.count + settings->origin_line.count;
     if (rc == 0 && settings->origin_ca != NULL && !proxy->urls->is_tls)
         rc = pl_reason_set(why, PL_ECONFIG, "--origin-ca needs an --origin that begins with https://");
     if (rc == 0 && proxy->urls->is_tls)

@@ -4,6 +4,7 @@
 
 #include "daemon/cache/cache.h"
 #include "daemon/loop/loop.h"
+#include "daemon/proxy/identity.h"
 #include "protocol/line/line_client.h"
 
 /**
@@ -12,11 +13,12 @@
  *     call.c            a call of DynamoDB's API: a hit, a fill, or passed through
  *     line_*.c          the same for the line protocol
  *     reads.c           reads of items, for all protocols; fetch.c asks the origin for them
- *     origin.c          the HTTP connections of one thread
+ *     origin.c          the HTTP connections of one thread; origin_reply.c checks what they receive
  *     tables.c          the origin's tables, as far as they were used
  *     writes.c          what a write invalidates
  *     credentials.c     the cache's own access key
  *     health.c          whether the origin answers
+ *     identity.c        which database is the origin
  *     origin_watcher.c  the thread that keeps the cache leases
  *
  * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
@@ -29,7 +31,7 @@ struct pl_proxy_lines;
 struct pl_proxy_tables;
 struct pl_origin_watcher;
 
-enum { PL_PROXY_DATABASE_ID_MAX = 64 };
+enum { PL_PROXY_DATABASE_ID_MAX = PL_IDENTITY_BYTES };
 
 struct pl_proxy_settings {
     PL_CACHE_SETTINGS(PL_SETTING_FIELD, PL_SETTING_SKIP)
@@ -67,11 +69,12 @@ struct pl_proxy {
     atomic_bool wants_probe;
     atomic_bool is_key_refused; /* by the origin, since its last good reply */
     atomic_uint silent_lines;   /* a bit for each address of --origin-line (protocol/line/line_client.h) */
+    atomic_uint replacements;   /* how often another database has become the origin */
     _Atomic uint64_t
         last_silence; /* when a URL was found silent, times PL_ADDRESS_LIST_MAX, plus its index */
 
-    pthread_mutex_t lock;                       /* of what follows */
-    char database_id[PL_PROXY_DATABASE_ID_MAX]; /* empty: no reply has named it yet */
+    pthread_mutex_t lock; /* of what follows */
+    struct pl_identity identity;
     int failure;
     struct pl_reason failure_reason, health_reason;
     uint64_t bridged_until_ns;    /* how long a cache lease may hide the origin's failure */
@@ -88,7 +91,7 @@ void pl_proxy_stop(struct pl_proxy *proxy);
 /** After the loops have ended. NULL is allowed. */
 void pl_proxy_close(struct pl_proxy *proxy);
 
-/** 0, or the reason why the process must end. */
+/** 0, or PL_ECONFIG and the reason why the process must end. */
 int pl_proxy_failure(struct pl_proxy *proxy, struct pl_reason *why);
 
 /* --- for the proxy's parts, on any thread --- */
@@ -99,14 +102,21 @@ static inline bool pl_proxy_is_watching(const struct pl_proxy *proxy)
     return proxy->options.settings.origin_line.count > 0;
 }
 
-/** The settings turn out to be wrong: the process ends with status 78. */
-void pl_proxy_give_up(struct pl_proxy *proxy, const struct pl_reason *why);
-
 /** The origin's id, as in its reply to HELLO. Empty: no reply has named it yet. */
 void pl_proxy_database_id(struct pl_proxy *proxy, char id[PL_PROXY_DATABASE_ID_MAX]);
 
-/** A reply of the origin has named its database. False: another reply has named another one, and the proxy gives up. */
-bool pl_proxy_check_database(struct pl_proxy *proxy, struct pl_bytes id);
+/**
+ * `address` (identity.h), which is called `name`, has answered with the identity `id`. False, with a message: it must not be
+ * used. If the database was replaced, the cache forgets its entries and tables.
+ */
+bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const char *name, struct pl_bytes id,
+                             struct pl_reason *why);
+
+/** A connection to `address` has ended. Whatever answers there later is no mistake at the start. */
+void pl_proxy_note_attempt(struct pl_proxy *proxy, uint32_t address);
+
+/** The origin has answered on a connection whose identity was checked before. */
+void pl_proxy_note_reply(struct pl_proxy *proxy);
 
 /**
  * The options of a connection to --origin-line: addresses, TLS, key and limits. The result points to `dialer`, which

@@ -124,6 +124,19 @@ void pl_proxy_tables_expire(struct pl_proxy *proxy, struct pl_bytes name)
     pthread_mutex_unlock(&tables->lock);
 }
 
+void pl_proxy_tables_forget(struct pl_proxy *proxy)
+{
+    struct pl_proxy_tables *tables = proxy->tables;
+    struct pl_tables *none = pl_tables_new();
+
+    pthread_mutex_lock(&tables->lock);
+    tables->expirations++;
+    replace(tables, &tables->current, NULL);
+    if (none != NULL)
+        replace(tables, &tables->known, none);
+    pthread_mutex_unlock(&tables->lock);
+}
+
 static bool has_same_keys(const struct pl_key_schema *a, const struct pl_key_schema *b)
 {
     return a->sort_count == b->sort_count && pl_bytes_equal(a->partition[0].name, b->partition[0].name) &&

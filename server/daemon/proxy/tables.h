@@ -37,6 +37,9 @@ void pl_proxy_tables_doubt(struct pl_proxy_thread *thread, const struct pl_table
 /** From any thread: the table has or may have changed, so it is current no longer. An empty name stands for all. */
 void pl_proxy_tables_expire(struct pl_proxy *proxy, struct pl_bytes name);
 
+/** From any thread: another database has become the origin, and may use the same ids. The caller voids all entries afterwards. */
+void pl_proxy_tables_forget(struct pl_proxy *proxy);
+
 /* --- for proxy.c --- */
 
 struct pl_proxy_tables *pl_proxy_tables_new(void); /* NULL: no memory */

@@ -49,6 +49,7 @@ struct pl_line_client {
     bool is_held, is_closing;
 
     uint32_t address;              /* the index of the one in use */
+    unsigned replacements;         /* of the options, when this connection was accepted */
     uint32_t failures;             /* of addresses, in this round */
     struct addrinfo *found, *next; /* what it resolves to, and the next of these to try */
     uint64_t pause_ms, resume_ms, ready_ms, heard_ms, pinged_ms, ticked_ms;
@@ -271,6 +272,8 @@ static void leave_address(struct pl_line_client *c)
 {
     bool was_ready = c->phase == READY;
 
+    if (c->options.left != NULL)
+        c->options.left(c->options.state, address_of(c));
     uv_freeaddrinfo(c->found);
     c->found = c->next = NULL;
     c->phase = PAUSING;
@@ -326,7 +329,7 @@ static void become_ready(struct pl_line_client *c)
 static void greet(struct pl_line_client *c)
 {
     c->phase = GREETING;
-    pl_buf_append_bytes(pl_link_out(&c->link), pl_str("PING\n"));
+    pl_buf_append_bytes(pl_link_out(&c->link), pl_str(c->options.accepts != NULL ? "HELLO\n" : "PING\n"));
 }
 
 static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
@@ -342,12 +345,40 @@ static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
     return pl_reason_set(why, PL_ECLOSED, "%s: %s", what, text);
 }
 
+/* The value of a member of an OK's JSON, which needs no escapes. Empty: there is none. `head` ends with the opening quote. */
+static struct pl_bytes text_after(const struct pl_reply_line *reply, const char *head)
+{
+    const char *end = reply->text.data + reply->text.len;
+    const char *start = memmem(reply->text.data, reply->text.len, head, strlen(head));
+
+    if (reply->kind != PL_REPLY_OK || start == NULL)
+        return pl_str("");
+    start += strlen(head);
+    end = memchr(start, '"', (size_t)(end - start));
+    return end == NULL ? pl_str("") : pl_bytes(start, (size_t)(end - start));
+}
+
+static int hear_greeting(struct pl_line_client *c, struct pl_bytes line, struct pl_reason *why)
+{
+    struct pl_reply_line reply = pl_reply_line_read(line);
+    struct pl_bytes id = text_after(&reply, "\"database\":\"");
+
+    if (reply.kind != PL_REPLY_OK)
+        return quote(line, "it answers", why);
+    if (c->options.accepts != NULL && id.len > 0 &&
+        !c->options.accepts(c->options.state, address_of(c), id, why))
+        return PL_ECLOSED;
+    if (c->options.replacements != NULL)
+        c->replacements = *c->options.replacements;
+    become_ready(c);
+    return 0;
+}
+
 static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_reason *why)
 {
-    static const char head[] = "{\"nonce\":\"";
     struct pl_reply_line reply = pl_reply_line_read(line);
+    struct pl_bytes nonce = text_after(&reply, "{\"nonce\":\"");
     struct pl_buf *out = pl_link_out(&c->link);
-    const char *nonce, *end;
     int rc;
 
     if (pl_reply_line_has_code(&reply, PL_EINVALID) &&
@@ -355,18 +386,14 @@ static int hear_nonce(struct pl_line_client *c, struct pl_bytes line, struct pl_
         greet(c);
         return 0;
     }
-    if (reply.kind != PL_REPLY_OK || !pl_bytes_has_prefix(reply.text, pl_str(head)))
-        return quote(line, "it answers AUTH with", why);
-    nonce = reply.text.data + sizeof head - 1;
-    end = memchr(nonce, '"', reply.text.len - (sizeof head - 1));
-    if (end == NULL)
+    if (nonce.len == 0)
         return quote(line, "it answers AUTH with", why);
     c->phase = PROVING;
     if (c->options.proof_names_user)
         pl_buf_append_bytes(out, pl_str("AUTH "));
     else
         pl_buf_append_format(out, "AUTH %s ", c->options.user);
-    rc = c->options.prove(c->options.state, pl_bytes(nonce, (size_t)(end - nonce)), out, why);
+    rc = c->options.prove(c->options.state, nonce, out, why);
     pl_buf_append_byte(out, '\n');
     return rc;
 }
@@ -422,10 +449,7 @@ static int hear_line(struct pl_line_client *c, struct pl_bytes line, struct pl_r
         greet(c);
         return 0;
     case GREETING:
-        if (pl_reply_line_read(line).kind != PL_REPLY_OK)
-            return quote(line, "it answers", why);
-        become_ready(c);
-        return 0;
+        return hear_greeting(c, line, why);
     default:
         return hear_reply(c, line, why);
     }
@@ -588,7 +612,9 @@ static void watch_silence(struct pl_line_client *c)
 
     if (c->phase == READY && c->is_held)
         return;
-    if (should_avoid_address(c)) {
+    if (c->phase == READY && c->options.replacements != NULL && *c->options.replacements != c->replacements) {
+        break_off(c, "its database was replaced");
+    } else if (should_avoid_address(c)) {
         break_off(c, "it does not answer");
     } else if (c->phase == PROVING) {
         if (silent_ms > c->options.silence_ms + PROOF_DELAY_MS)

@@ -11,7 +11,7 @@
  * One connection of the line protocol to another database, on a libuv loop. Nothing in it blocks. Requests get tags, so
  * any number may be open, and each reply is handed over in one piece.
  *
- *     pause ─▸ resolve ─▸ connect ─▸ TLS, AUTH ─▸ PING ─▸ ready
+ *     pause ─▸ resolve ─▸ connect ─▸ TLS, AUTH ─▸ greet ▸ ready
  *       ▴         │          │           │          │       │
  *       └─────────┴──────────┴───────────┴──────────┴───────┘  after a failure, the next address
  *
@@ -42,6 +42,15 @@ struct pl_line_client_options {
     int (*prove)(void *state, struct pl_bytes nonce, struct pl_buf *out, struct pl_reason *why);
     bool
         proof_names_user; /* `prove` appends the key's id and a space first, so that the key can be replaced */
+    /**
+     * NULL, or each connection asks for the database's identity before it carries a request. False, with a message: the
+     * connection is refused. It is not called for a server that reports none.
+     */
+    bool (*accepts)(void *state, const struct pl_address *address, struct pl_bytes id, struct pl_reason *why);
+    /** NULL, or a counter that other threads raise when `accepts` must be asked again. That ends the connection. */
+    const atomic_uint *replacements;
+    /** Optional: a connection to `address`, or an attempt at one, has ended. */
+    void (*left)(void *state, const struct pl_address *address);
     /** The last call after pl_line_client_close(). The client is freed already. */
     void (*closed)(void *state);
     void *state;

@@ -94,6 +94,19 @@ describe("perilune cache", () => {
     assert.equal(status, 78);
   });
 
+  it("ends with status 78 when one flag lists different databases", async (t) => {
+    const other = await startNode();
+    t.after(() => other.stop());
+    for (const flags of [
+      ["--origin", `${origin.endpoint},${other.endpoint}`],
+      ["--origin", origin.endpoint, "--origin-line", `${origin.line},${other.line}`],
+    ]) {
+      const { status, stderr } = runToEnd(flags, KEY);
+      assert.match(stderr, /must name one database/);
+      assert.equal(status, 78);
+    }
+  });
+
   it("signs with the environment's key and session token, and advises --origin-line", async (t) => {
     const relay = await startRelay(origin);
     t.after(relay.stop);

@@ -13,6 +13,7 @@ import { call, startDoor, startRelay } from "./relay.js";
 /** @typedef {import("node:test").TestContext} Test */
 
 const get = (at, p) => call(at, "GetItem", { TableName: "Things", Key: { p: { S: p } } });
+const put = (at, p) => call(at, "PutItem", { TableName: "Things", Item: { p: { S: p } } });
 const warm = (cache, p) => until(async () => (await get(cache, p)).cache === "hit");
 
 /** @template {{ stop: () => Promise<unknown> }} T @param {Test} t @param {Promise<T>} starting */
@@ -90,4 +91,41 @@ describe("a cache in front of Perilune", () => {
       await cache.stop(); // before the origin, because the relay cannot do without it
       assert.equal(reads("Metered"), 0);
     });
+
+  for (const watches of [true, false]) {
+    const how = `${watches ? "with" : "without"} --origin-line`;
+    const named = ({ endpoint, line }) => ({ endpoint, line: watches ? line : undefined });
+
+    it(`forgets its entries and goes on when its database is replaced, ${how}`, async (t) => {
+      const [old, restored] = await Promise.all([startOrigin(t), startOrigin(t)]), doors = await startDoors(t, old);
+      assert.equal(await ask(restored, 'PUT Things {"p":"a"}'), "OK");
+      const cache = await own(t, startCache(named(doors), "--max-stale-ms", "600000"));
+      await warm(cache, "a");
+      doors.leadTo(restored);
+      await until(async () => (await get(cache, "missed")).status === 200);
+      assert.deepEqual((await get(cache, "a")).json, { Item: { p: { S: "a" } } });
+      await warm(cache, "a");
+      assert.equal((await put(cache, "b")).status, 200);
+      assert.equal(await ask(restored, 'GET Things {"p":"b"}'), 'OK {"p":"b"}');
+      assert.match(cache.said.join(""), /the origin was replaced/);
+    });
+
+    it(`never uses an address that turns out to be another database, ${how}`, async (t) => {
+      const [ours, other, closed] = await Promise.all([startOrigin(t), startOrigin(t), startClosed(t)]);
+      const first = await startDoors(t, ours), second = await startDoors(t, closed);
+      const cache = await own(t, startCache([first, second].map(named)));
+      await warm(cache, "a");
+      first.leadTo(closed); // the cache now tries all addresses, so the second one has failed once
+      await until(async () => (await get(cache, "missed")).status === 503);
+      if (watches) await until(async () => /^ERR ServiceUnavailable/.test(await ask(cache, "TABLES")));
+      second.leadTo(other);
+      await until(async () => (await put(cache, "b"), /left an address of another database/.test(cache.said.join(""))));
+      assert.notEqual((await put(cache, "b")).status, 200);
+      assert.match(await ask(cache, 'PUT Things {"p":"b"}'), /^ERR/);
+      assert.equal(await ask(other, 'GET Things {"p":"b"}'), "OK");
+      first.leadTo(ours);
+      await until(async () => (await put(cache, "b")).status === 200);
+      assert.equal(await ask(ours, 'GET Things {"p":"b"}'), 'OK {"p":"b"}');
+    });
+  }
 });

@@ -17,18 +17,12 @@ struct reply {
 static struct pl_cache_watch *watch;
 static struct pl_watch_group group;
 static char line[256];
-static int changed_tables, found_databases, position;
+static int changed_tables, position;
 
 static void table_changed(void *state, struct pl_bytes name)
 {
     (void)state;
     changed_tables += pl_bytes_equal(name, users.name);
-}
-
-static void database_found(void *state, struct pl_bytes id)
-{
-    (void)state;
-    found_databases += id.len > 0;
 }
 
 /* The request's number is 0 if none is due. */
@@ -76,10 +70,9 @@ static bool fills(struct pl_cache_key key)
 static void begin(void)
 {
     open_cache(1 << 20, 1000);
-    watch = pl_cache_watch_start(
-        cache, &(struct pl_cache_watch_events){ do_nothing, table_changed, database_found });
+    watch = pl_cache_watch_start(cache, &(struct pl_cache_watch_events){ do_nothing, table_changed });
     group = (struct pl_watch_group){ 0 };
-    changed_tables = found_databases = 0;
+    changed_tables = 0;
     CHECK(!fills(item("a", "1")) && metrics().partitions_without_lease == 1);
     EXCHANGE(.gap = true);
     CHECK(fills(item("a", "1")) && metrics().partitions_without_lease == 0 && metrics().gaps == 0);
@@ -169,7 +162,6 @@ static void a_table_that_was_dropped_replaced_or_altered_is_not_served(void)
     expect_that_the_table_is_read_again((struct reply){ .tables = "\"Users\":{\"version\":1,\"ids\":[9]}" });
     expect_that_the_table_is_read_again((struct reply){ .tables = "\"Users\":{\"version\":2,\"ids\":[5]}" });
     expect_that_the_table_is_read_again((struct reply){ .database = "d2" });
-    CHECK(found_databases == 2);
 }
 
 static void a_procedure_waits_for_a_request_that_was_sent_after_it(void)

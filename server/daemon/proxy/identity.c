@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/proxy/identity.h"
+
+#include <stdio.h>
+
+enum {
+    SEARCH_MS = 1000,    /* for each address: the time in which the origin would be found there */
+    LATE_REPLY_MS = 500, /* another thread may still be reading a reply of the replaced database */
+};
+
+static bool was_replaced(const struct pl_identity *identity, const struct pl_identity_address *at,
+                         uint64_t now_ms)
+{
+    if (identity->address_count == 1)
+        return true;
+    return identity->heard_ms <= at->differs_since_ms + LATE_REPLY_MS &&
+           now_ms >= at->differs_since_ms + (uint64_t)identity->address_count * SEARCH_MS;
+}
+
+static void accept_reply(struct pl_identity *identity, struct pl_identity_address *at, struct pl_bytes id,
+                         uint64_t now_ms)
+{
+    snprintf(identity->id, sizeof identity->id, "%.*s", (int)id.len, id.data);
+    identity->heard_ms = now_ms;
+    *at = (struct pl_identity_address){ .was_tried = true, .has_led_to_origin = true };
+}
+
+enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_t address, struct pl_bytes id,
+                                           uint64_t now_ms)
+{
+    struct pl_identity_address *at = &identity->addresses[address];
+    bool is_listed = address != PL_IDENTITY_UNLISTED, is_new = at->differs_since_ms == 0;
+
+    id = pl_bytes_shortened(id, PL_IDENTITY_BYTES - 1);
+    if (identity->id[0] == '\0' || pl_bytes_equal(id, pl_str(identity->id))) {
+        accept_reply(identity, at, id, now_ms);
+        return PL_IDENTITY_SAME;
+    }
+    if (is_listed && !at->was_tried)
+        return PL_IDENTITY_MISCONFIGURED;
+    if (is_new)
+        at->differs_since_ms = now_ms;
+    if (!is_listed || !at->has_led_to_origin || !was_replaced(identity, at, now_ms))
+        return is_new ? PL_IDENTITY_NEWLY_OTHER : PL_IDENTITY_STILL_OTHER;
+    for (int i = 0; i <= PL_IDENTITY_UNLISTED; i++)
+        identity->addresses[i] = (struct pl_identity_address){ .was_tried = true };
+    accept_reply(identity, at, id, now_ms);
+    return PL_IDENTITY_REPLACED;
+}

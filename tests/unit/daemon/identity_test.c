@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: MIT */
+#include "daemon/proxy/identity.h"
+
+#include "test.h"
+
+enum { A = 0, B = 1, LINE = PL_IDENTITY_LINES, LATER_MS = 100000 };
+
+static struct pl_identity identity;
+
+static enum pl_identity_verdict answers(uint32_t address, const char *id, uint64_t now_ms)
+{
+    return pl_identity_check(&identity, address, pl_str(id), now_ms);
+}
+
+static void start(uint32_t address_count)
+{
+    identity = (struct pl_identity){ .address_count = address_count };
+    CHECK(answers(A, "old", 1) == PL_IDENTITY_SAME);
+}
+
+static void two_databases_at_the_start_are_a_mistake(void)
+{
+    start(3);
+    CHECK(answers(LINE, "old", 2) == PL_IDENTITY_SAME);
+    CHECK(answers(B, "other", 3) == PL_IDENTITY_MISCONFIGURED);
+}
+
+static void an_address_that_comes_up_as_another_database_is_never_used(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(answers(B, "other", 10) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(answers(B, "other", LATER_MS) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(PL_IDENTITY_UNLISTED, "old", LATER_MS) == PL_IDENTITY_SAME);
+    CHECK(answers(PL_IDENTITY_UNLISTED, "other", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(answers(PL_IDENTITY_UNLISTED, "other", 2 * LATER_MS) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(B, "old", 2 * LATER_MS) == PL_IDENTITY_SAME);
+}
+
+static void an_address_that_changes_beside_the_origin_is_not_used_when_that_fails(void)
+{
+    start(2);
+    CHECK(answers(B, "old", 2) == PL_IDENTITY_SAME);
+    CHECK(answers(B, "other", 1000) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(answers(A, "old", 2000) == PL_IDENTITY_SAME);
+    CHECK(answers(B, "other", LATER_MS) == PL_IDENTITY_STILL_OTHER);
+}
+
+static void a_replaced_database_becomes_the_origin(void)
+{
+    start(2);
+    CHECK(answers(LINE, "old", 2) == PL_IDENTITY_SAME);
+    CHECK(answers(A, "new", 1000) == PL_IDENTITY_NEWLY_OTHER);
+    identity.heard_ms = 1100; /* a reply that was on its way */
+    CHECK(answers(A, "new", 2999) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(A, "new", 3000) == PL_IDENTITY_REPLACED);
+    CHECK(answers(LINE, "old", 3001) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(answers(LINE, "old", LATER_MS) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(LINE, "new", LATER_MS) == PL_IDENTITY_SAME);
+}
+
+static void a_sole_address_is_believed_at_once(void)
+{
+    start(1);
+    CHECK(answers(A, "new", 2) == PL_IDENTITY_REPLACED);
+    CHECK(answers(A, "new", 3) == PL_IDENTITY_SAME);
+}
+
+int main(void)
+{
+    RUN(two_databases_at_the_start_are_a_mistake);
+    RUN(an_address_that_comes_up_as_another_database_is_never_used);
+    RUN(an_address_that_changes_beside_the_origin_is_not_used_when_that_fails);
+    RUN(a_replaced_database_becomes_the_origin);
+    RUN(a_sole_address_is_believed_at_once);
+    return test_summary();
+}
