@@ -31,6 +31,15 @@ static bool looks_like_sql(const char *path, struct pl_bytes start)
     return pl_path_has_extension(path, ".sql") && !looks_like_json(path, start);
 }
 
+static bool is_csv_file(const struct pl_read_job *job, struct pl_bytes start)
+{
+    if (job->format != PL_FORMAT_DETECT)
+        return job->format == PL_FORMAT_CSV;
+    return !looks_like_json(job->path, start) &&
+           (pl_path_has_extension(job->path, ".csv") || pl_path_has_extension(job->path, ".tsv") ||
+            !pl_json_lines_find_preamble(job->table, start).precedes_row);
+}
+
 static void warn_of_mistakes(const struct pl_read_job *job, const struct pl_input *input)
 {
     struct pl_bytes start = pl_input_buffered(input);
@@ -51,9 +60,7 @@ static int read_file(const struct pl_read_job *job, struct pl_reason *why)
         rc = pl_reason_set(why, PL_EINVALID, "%s is an SQL script: export the table as CSV with a header",
                            input.name);
     if (rc == 0) {
-        bool is_csv =
-            job->format == PL_FORMAT_CSV ||
-            (job->format == PL_FORMAT_DETECT && !looks_like_json(job->path, pl_input_buffered(&input)));
+        bool is_csv = is_csv_file(job, pl_input_buffered(&input));
 
         warn_of_mistakes(job, &input);
         rc = is_csv ? pl_csv_read(job, &input, why) : pl_json_file_read(job, &input, true, why);

@@ -256,6 +256,41 @@ static bool has_row_per_line(struct pl_bytes text, size_t row_len, bool is_compl
     return !is_complete && pl_json_begins_with(pl_json_skip_space(text), '{');
 }
 
+static int reject_line(struct reader *reader)
+{
+    struct pl_row row = { .kind = PL_ROW_REJECTED,
+                          .reason = "the line does not begin with a JSON object",
+                          .file = reader->input->name };
+    int rc = pl_input_next(reader->input, &row.text, reader->why);
+
+    if (rc <= 0)
+        return rc;
+    row.line = reader->input->line;
+    row.text = pl_bytes_trim(pl_input_without_line_end(row.text));
+    return row.text.len == 0 ? 0 : reader->job->row(reader->job->state, &row, reader->why);
+}
+
+/* In JSON lines a bad line costs only itself. It is rejected rather than skipped, because it may be a damaged row. */
+static int read_after_preamble(struct reader *reader)
+{
+    struct pl_input *input = reader->input;
+    struct pl_json_preamble preamble =
+        pl_json_lines_find_preamble(reader->job->table, pl_input_buffered(input));
+    int rc = 0;
+
+    if (preamble.line_count == 0)
+        return pl_reason_set(reader->why, PL_EINVALID,
+                             "%s does not begin with a JSON object: for CSV, add --format csv", input->name);
+    if (!preamble.precedes_row)
+        return pl_reason_set(reader->why, PL_EINVALID,
+                             "%s does not begin with a JSON object: remove the text from line %" PRIu64
+                             " up to the JSON in line %" PRIu64,
+                             input->name, input->line + 1, input->line + 1 + preamble.line_count);
+    for (uint32_t i = 0; rc == 0 && i < preamble.line_count; i++)
+        rc = reject_line(reader);
+    return rc != 0 ? rc : pl_json_lines_read(&reader->rows, reader->why);
+}
+
 static int read_document(struct reader *reader, bool is_first)
 {
     struct pl_bytes object, text, rest;
@@ -264,9 +299,7 @@ static int read_document(struct reader *reader, bool is_first)
     if (is_at(reader, '['))
         return visit_each(reader, "[]", read_row);
     if (!is_at(reader, '{'))
-        return is_first ? pl_reason_set(reader->why, PL_EINVALID,
-                                        "%s does not begin with a JSON object: for CSV, add --format csv",
-                                        reader->input->name)
+        return is_first ? read_after_preamble(reader)
                         : syntax_error(reader, "expected an object or an array");
     is_complete = peek_value(reader, &object);
     if (is_complete < 0)

@@ -167,6 +167,22 @@ describe("perilune import", function()
     end
   end)
 
+  it("rejects the lines before JSON lines, and names those before another document", function()
+    for name, text in pairs {
+      ["in"] = "\n# May\r\n\r\nId,by\r\n<a>\r\n<b>",
+      ["in.jsonl"] = '\n/*\n\n*/\n{"Item":<A>}\n<B>',
+    } do
+      write(text, name)
+      assert.matches(":2: the line does not begin.*:4: the line does not begin.*imported 2 items",
+        at:fails("perilune import $AT Birds " .. name, "2 rows were rejected"))
+      assert.are.equal(BOTH, at:items "Birds")
+    end
+    write("// May\n\n[<a>]", "in.json")
+    at:fails("perilune import $AT Birds in.json", "remove the text from line 1 up to the JSON in line 3")
+    write("Id,V\na,1\n", "in.json")
+    at:fails("perilune import $AT Birds in.json", "for CSV, add --format csv")
+  end)
+
   it("rejects a bad element or a damaged first line, and imports the rest", function()
     for _, text in ipairs { '[<a>,\n{"Id":NaN},<b>]', '\n{"Id":\n<a>\n<b>', '\n{"Id":"x\n<a>\n<b>',
       '\n{"No":1,"Parts":[{"Id":"c"}]}\n<a>\n<b>' } do
