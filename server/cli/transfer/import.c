@@ -19,6 +19,9 @@ struct importer {
     bool is_resumed;
     uint64_t unindexed_count;   /* rows that spell an index's key in another letter case */
     struct pl_reason unindexed; /* about the first of them */
+    uint64_t blank_count;       /* rows in which an index's key is null or empty */
+    struct pl_reason blank;     /* about the first of them */
+    struct pl_buf item;         /* the last such row, without those attributes */
     struct pl_preview preview;
     uint64_t skip_count; /* rows that an earlier attempt has done */
     struct pl_loader loader;
@@ -83,13 +86,54 @@ static void check_index_keys(struct importer *importer, const struct pl_row *row
     }
 }
 
-static int row_read(void *state, const struct pl_row *row, struct pl_reason *why)
+/* The table would refuse such a value. A function may compute its index's key from any value. */
+static bool is_blank_index_key(const struct pl_table *table, struct pl_bytes name, struct pl_value value)
+{
+    if (value.type != PL_TYPE_NULL && !(value.type == PL_TYPE_S && value.payload.len == 0))
+        return false;
+    for (uint32_t i = 0; i < table->index_count; i++)
+        if (table->indexes[i].projection != PL_PROJECT_FUNCTION &&
+            pl_key_schema_has(&table->indexes[i].keys, name))
+            return !pl_key_schema_has(&table->keys, name);
+    return false;
+}
+
+/* Other databases write null or "" where there is no value. Like an empty cell in CSV, that keeps the item out of the index. */
+static int omit_blank_index_keys(struct importer *importer, struct pl_row *row)
+{
+    struct pl_bytes rest = row->item.bytes, name;
+    const char *uncopied = rest.data;
+    struct pl_value value;
+
+    pl_buf_clear(&importer->item);
+    for (const char *start = rest.data; pl_attribute_take(&rest, &name, &value); start = rest.data) {
+        if (!is_blank_index_key(importer->table, name, value))
+            continue;
+        if (importer->blank.text[0] == '\0')
+            (void)pl_reason_set(&importer->blank, 0, "%.*s in %s:%" PRIu64, (int)name.len, name.data,
+                                row->file, row->line);
+        pl_buf_append(&importer->item, uncopied, (size_t)(start - uncopied));
+        uncopied = rest.data;
+    }
+    if (uncopied == row->item.bytes.data)
+        return 0;
+    importer->blank_count++;
+    pl_buf_append(&importer->item, uncopied, (size_t)(rest.data - uncopied));
+    return importer->item.failed ? PL_ENOMEM : pl_item_check(pl_buf_view(&importer->item), &row->item);
+}
+
+static int row_read(void *state, const struct pl_row *read, struct pl_reason *why)
 {
     struct importer *importer = state;
-    int rc;
+    struct pl_row copy = *read, *row = &copy;
+    int rc = 0;
 
-    if (row->kind == PL_ROW_PUT && importer->table->index_count > 0)
+    if (row->kind == PL_ROW_PUT && importer->table->index_count > 0) {
         check_index_keys(importer, row);
+        rc = omit_blank_index_keys(importer, row);
+    }
+    if (rc != 0)
+        return rc;
     if (importer->transfer->is_dry_run)
         return pl_preview_add(&importer->preview, row, why);
     if (importer->skip_count > 0) {
@@ -218,10 +262,16 @@ int pl_transfer_import(const struct pl_transfer *transfer, struct pl_database *d
 
     if (rc == 0)
         rc = transfer->is_dry_run ? preview_file(&importer, why) : import_file(&importer, db, why);
+    if (importer.blank_count > 0)
+        pl_progress_note("left out a null or empty key of an index in %" PRIu64
+                         " %s, such as %s. That index omits such items",
+                         importer.blank_count, importer.blank_count == 1 ? "row" : "rows",
+                         importer.blank.text);
     /* This comes last, so that other messages cannot push it off the screen. */
     if (importer.unindexed_count > 0)
         pl_progress_note("warning: an index leaves out %" PRIu64 " %s: %s", importer.unindexed_count,
                          importer.unindexed_count == 1 ? "row" : "rows", importer.unindexed.text);
+    pl_buf_deinit(&importer.item);
     pl_table_unref(importer.table);
     return rc;
 }

@@ -217,6 +217,16 @@ describe("perilune import", function()
     assert.are.equal(BOTH, at:items "Birds")
   end)
 
+  it("stores a row without a null or empty key of an index, and says so", function()
+    at:ask('DROP Birds\nCREATE Birds {"partition_key":"Id:S","indexes":{' ..
+      '"ByAge":{"partition_key":"Age:N","sort_key":"Id:S"},"ByRing":{"partition_key":"Ring:S"}}}')
+    write('{"Id":"a","Age":null,"Note":null,"Ring":"","V":""}\n{"Id":{"S":"b"},"Age":{"N":"1"},"Ring":{"NULL":true}}')
+    at:run(IMPORT, "null or empty key of an index in 2 rows, such as Age in in:1")
+    assert.are.equal('{"Age":1,"Id":"b"}\n{"Id":"a","Note":null,"V":""}', at:items "Birds")
+    write '{"Id":null}\n{"Ring":null}\n{"Id":"c","Ring":1}'
+    at:fails(IMPORT, "3 rows were rejected")
+  end)
+
   it("names a sort key that JSON spells in another letter case", function()
     at:ask 'DROP Birds\nCREATE Birds {"partition_key":"Id:S","sort_key":"Ring:N"}'
     write '{"Id":"a","ring":1}\n{"Id":"b","ring":1,"Ring":2}'
