@@ -28,7 +28,7 @@ local function comparison(value)
   return format, (debug.getuservalue(value, 1)), (debug.getuservalue(value, 2))
 end
 
----In a request with placeholders, the server rejects reserved words such as Status. The program's own expressions
+---In a request with placeholders, an older server rejects reserved words such as Status. The program's own expressions
 -- must not be affected by placeholders that it did not ask for.
 ---@param where table
 ---@param options table

@@ -32,8 +32,8 @@ local function names_of(field, clause)
   return names
 end
 
----In a request with placeholders, the server rejects reserved words such as Status. The program's own condition must
--- not be affected by placeholders that it did not ask for.
+---In a request with placeholders, an older server rejects reserved words such as Status. The program's own condition
+-- must not be affected by placeholders that it did not ask for.
 ---@param names table<string, string[]> by clause
 ---@param options table
 local function should_avoid_placeholders(names, options)

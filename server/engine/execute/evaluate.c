@@ -149,6 +149,24 @@ static int test_named_condition(struct write *w)
 
 /* ---- the new item ----------------------------------------------------------------------------------- */
 
+static int apply_update(struct write *w)
+{
+    struct pl_evaluator *e = w->evaluator;
+    const struct pl_update *update = w->op->plan.update;
+    struct pl_item old = w->has_old ? w->old : w->op->asked.item;
+    int rc = pl_update_apply(update, old, !w->has_old, &e->arena, &e->new_bytes, &w->new, &e->why);
+    struct pl_bytes attribute;
+    struct pl_reason start;
+
+    if (rc != PL_EINVALID || !pl_prepare_names_causes(w->op))
+        return rc;
+    start = e->why;
+    attribute = pl_update_find_misfit(update, old, !w->has_old, &e->arena, &e->new_bytes);
+    return attribute.len == 0 ? rc
+                              : pl_reason_set(&e->why, rc, "%s (attribute %.*s)", start.text,
+                                              (int)pl_bytes_shortened(attribute, 255).len, attribute.data);
+}
+
 static int make_updated(struct write *w)
 {
     struct pl_operation *op = w->op;
@@ -163,8 +181,7 @@ static int make_updated(struct write *w)
     }
     w->has_new = true;
     pl_buf_clear(&e->new_bytes);
-    return pl_update_apply(op->plan.update, w->has_old ? w->old : op->asked.item, !w->has_old, &e->arena,
-                           &e->new_bytes, &w->new, &w->evaluator->why);
+    return apply_update(w);
 }
 
 static int make_new(struct write *w)

@@ -14,13 +14,13 @@ int pl_prepare_refuse(struct pl_operation *op, const char *sentence)
 
 /* ---- keys ------------------------------------------------------------------------------------------- */
 
+/* DynamoDB's sentence has no blank before 2048. */
+#define HASH_KEY_TOO_LONG  P "Size of hashkey has exceeded the maximum size limit of2048 bytes"
+#define RANGE_KEY_TOO_LONG P "Aggregated size of all range keys has exceeded the size limit of 1024 bytes"
+
 static int length_failure(bool is_sort, struct pl_reason *why)
 {
-    /* DynamoDB's sentence has no blank before 2048. */
-    return pl_reason_set(why, PL_EINVALID, "%s",
-                         is_sort ? P
-                             "Aggregated size of all range keys has exceeded the size limit of 1024 bytes"
-                                 : P "Size of hashkey has exceeded the maximum size limit of2048 bytes");
+    return pl_reason_set(why, PL_EINVALID, "%s", is_sort ? RANGE_KEY_TOO_LONG : HASH_KEY_TOO_LONG);
 }
 
 /* The sentence for a key attribute at fault in an item or a key. */
@@ -363,10 +363,51 @@ static int check_condition_name(struct pl_operation *op)
 
 /* ---- the whole operation ---------------------------------------------------------------------------- */
 
+bool pl_prepare_names_causes(const struct pl_operation *op)
+{
+    return op->asked.params.literals || (op->parent != NULL && op->parent->asked.params.literals);
+}
+
+/* DynamoDB's messages for these errors name neither the table nor its key. */
+static bool is_about_keys(const struct pl_operation *op)
+{
+    const char *message = pl_reason_text(op->reply.why, PL_EINVALID);
+
+    return op->name == PL_OP_QUERY || strstr(message, SCHEMA_MISMATCH) != NULL ||
+           strcmp(message, HASH_KEY_TOO_LONG) == 0 || strcmp(message, RANGE_KEY_TOO_LONG) == 0;
+}
+
+static int name_keys(struct pl_operation *op)
+{
+    const struct pl_index *index = op->plan.index;
+    const struct pl_key_schema *keys = index != NULL ? &index->keys : &op->plan.table->keys;
+    struct pl_reason start;
+    struct pl_buf text = { 0 };
+
+    pl_reason_set(&start, 0, "%s", pl_reason_text(op->reply.why, PL_EINVALID));
+    pl_buf_append_format(&text, "%.*s", NAME(op->plan.table->name));
+    if (index != NULL)
+        pl_buf_append_format(&text, ", index %.*s", NAME(index->name));
+    for (uint32_t i = 0; i < (uint32_t)keys->partition_count + keys->sort_count; i++) {
+        const struct pl_key_attribute *key =
+            i < keys->partition_count ? &keys->partition[i] : &keys->sort[i - keys->partition_count];
+
+        pl_buf_append_format(&text, "%s%.*s:%s", i == 0 ? " has the key " : ", ", NAME(key->name),
+                             pl_type_name(key->type));
+    }
+    if (pl_buf_status(&text) == 0)
+        pl_operation_refuse(op, PL_EINVALID, "%s (table %.*s)", start.text, (int)text.len, text.data);
+    pl_buf_deinit(&text);
+    return PL_EINVALID;
+}
+
 static int find_table(struct pl_operation *op, const struct pl_tables *tables)
 {
     struct pl_table *table = pl_tables_find(tables, op->asked.table_name);
 
+    if (table == NULL && pl_prepare_names_causes(op))
+        return pl_operation_refuse(op, PL_ENOTABLE, "%s (table %.*s)", pl_error_sentence(PL_ENOTABLE),
+                                   NAME(pl_bytes_shortened(op->asked.table_name, PL_TABLE_NAME_MAX)));
     if (table == NULL)
         return PL_ENOTABLE;
     if (table->origin.fill_id != 0)
@@ -408,6 +449,8 @@ int pl_prepare_keys(struct pl_operation *op, uint32_t partition_count)
 {
     int rc = prepare_by_name(op);
 
+    if (rc == PL_EINVALID && pl_prepare_names_causes(op) && is_about_keys(op))
+        return name_keys(op);
     /* A walk finds its place as it starts. */
     return rc != 0 || op->name == PL_OP_QUERY || op->name == PL_OP_SCAN
                ? rc

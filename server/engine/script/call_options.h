@@ -8,7 +8,7 @@
 
 /**
  * The last argument of most methods: a table with DynamoDB's further parameters. Expressions take literals,
- * as in the line protocol. With `names` or `values`, DynamoDB's reserved words cannot be names of attributes.
+ * as in the line protocol.
  *
  * X(NAME, name in Lua)
  */

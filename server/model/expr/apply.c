@@ -20,6 +20,7 @@ struct application {
     struct pl_buf *buf;
     struct pl_value *assigned; /* by action */
     uint32_t size_bytes;       /* the old item's, corrected with every attribute that is rebuilt */
+    struct pl_bytes attribute; /* the top-level one that is being read or written */
     struct pl_reason *why;
 };
 
@@ -106,8 +107,13 @@ static int compute_pair(struct application *a, const struct pl_expr_node *node, 
                         struct pl_value *right)
 {
     int rc = compute(a, node->children[0], left);
+    struct pl_bytes left_attribute = a->attribute;
 
-    return rc != 0 ? rc : compute(a, node->children[1], right);
+    if (rc == 0)
+        rc = compute(a, node->children[1], right);
+    if (rc == 0 && left->type != (node->kind == PL_EXPR_NODE_CALL ? PL_TYPE_L : PL_TYPE_N))
+        a->attribute = left_attribute;
+    return rc;
 }
 
 static int compute(struct application *a, const struct pl_expr_node *node, struct pl_value *out)
@@ -120,6 +126,7 @@ static int compute(struct application *a, const struct pl_expr_node *node, struc
         *out = node->value;
         return 0;
     case PL_EXPR_NODE_PATH:
+        a->attribute = node->path->steps[0].name;
         if (pl_path_find(node->path, &a->old, out))
             return 0;
         return pl_reason_set(
@@ -147,8 +154,10 @@ static int compute_all(struct application *a)
         return PL_ENOMEM;
     for (uint32_t i = 0; i < update->action_count; i++) {
         const struct pl_expr_node *value = update->actions[i].value;
-        int rc = value != NULL ? compute(a, value, &a->assigned[i]) : 0;
+        int rc;
 
+        a->attribute = update->actions[i].path->steps[0].name;
+        rc = value != NULL ? compute(a, value, &a->assigned[i]) : 0;
         if (rc != 0)
             return rc;
     }
@@ -300,6 +309,8 @@ static int rebuild_entry(struct application *a, struct range range, struct pl_by
     size_t mark = a->buf->len, value_start;
     int rc;
 
+    if (range.depth == 1)
+        a->attribute = name;
     pl_buf_append_varint(a->buf, (uint32_t)name.len);
     pl_buf_append_bytes(a->buf, name);
     value_start = a->buf->len;
@@ -427,6 +438,22 @@ static int rebuild(struct application *a, struct range range, const struct pl_va
 }
 
 /* ---- the item ---- */
+
+struct pl_bytes pl_update_find_misfit(const struct pl_update *update, struct pl_item old, bool missing,
+                                      struct pl_arena *arena, struct pl_buf *buf)
+{
+    struct application a = { .update = update,
+                             .old = old,
+                             .missing = missing,
+                             .arena = arena,
+                             .buf = buf,
+                             .size_bytes = old.size_bytes };
+    int rc = compute_all(&a);
+
+    if (rc == 0)
+        rc = rebuild_entries(&a, (struct range){ .end = update->action_count }, old.bytes);
+    return rc == PL_EINVALID ? a.attribute : pl_str("");
+}
 
 int pl_update_apply(const struct pl_update *update, struct pl_item old, bool missing, struct pl_arena *arena,
                     struct pl_buf *buf, struct pl_item *out, struct pl_reason *why)

@@ -31,11 +31,11 @@ struct pl_expr_params {
     struct pl_expr_placeholder **names_sorted, **values_sorted;
     /**
      * Literals may stand where DynamoDB wants placeholders (line protocol): JSON strings, numbers, true, false,
-     * null, [..], {..} in the plain dialect. Without placeholders, DynamoDB's reserved words are allowed as names;
+     * null, [..], {..} in the plain dialect. DynamoDB's reserved words are then allowed as names;
      * only the keywords and literals of the grammar are not.
      */
     bool literals;
-    /** All placeholders were generated for the caller, so they do not make the reserved words apply. */
+    /** All placeholders were generated for the caller, so an older node does not apply the reserved words. */
     bool generated_placeholders;
 };
 
@@ -166,6 +166,9 @@ bool pl_update_creates(const struct pl_update *update);
  */
 int pl_update_apply(const struct pl_update *update, struct pl_item old, bool missing, struct pl_arena *arena,
                     struct pl_buf *buf, struct pl_item *out, struct pl_reason *why);
+/** After PL_EINVALID from that, with the same arguments: the top-level attribute that has caused it. Empty: not known. */
+struct pl_bytes pl_update_find_misfit(const struct pl_update *update, struct pl_item old, bool missing,
+                                      struct pl_arena *arena, struct pl_buf *buf);
 /**
  * UPDATED_OLD and UPDATED_NEW: the values of `item` at exactly the targets, inside the maps and lists that
  * lead to them. For UPDATED_NEW, pass the new item: a REMOVE target is then looked up like the others.

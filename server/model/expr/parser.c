@@ -227,16 +227,9 @@ static bool is_grammar_word(struct pl_expr_token token)
     return is_json_word(token.text);
 }
 
-/* A request with placeholders is written for DynamoDB, where its text must have the same meaning. */
-static bool knows_reserved_words(const struct pl_expr_params *params)
-{
-    return !params->literals ||
-           (!params->generated_placeholders && (params->name_count > 0 || params->value_count > 0));
-}
-
 static void note_reserved(struct pl_expr_parser *p, struct pl_expr_token word)
 {
-    bool reserved = knows_reserved_words(p->params) ? pl_reserved_word(word.text) : is_grammar_word(word);
+    bool reserved = p->params->literals ? is_grammar_word(word) : pl_reserved_word(word.text);
     bool first = p->kind == PL_EXPR_UPDATE || p->kind == PL_EXPR_PROJECTION;
 
     if (reserved)

@@ -54,7 +54,7 @@ describe("a projection", function()
       .. "path one: [Doc, b], path two: [Doc, b, c]" },
     { "Doc.a, Doc[1]", "Two document paths conflict with each other; must remove or rewrite one of these paths; "
       .. "path one: [Doc, a], path two: [Doc, [1]]" },
-    { "Name", "Attribute name is a reserved keyword; reserved keyword: Name" },
+    { "Set", "Attribute name is a reserved keyword; reserved keyword: Set" },
     { "#x", "An expression attribute name used in the document path is not defined; attribute name: #x" },
   } do
     it("is refused: " .. case[1], function()

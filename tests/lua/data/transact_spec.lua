@@ -241,6 +241,7 @@ describe("a transaction", function()
             { put = "Users", item = { Id = "good" } }, item,
             { put = "Users", item = { Id = "fine" } },
           })
+          reasons[2].message = scratch.dynamo_words(reasons[2].message)
           scratch.same({ code = "ValidationError", message = message }, reasons[2])
         end)
       end
@@ -432,6 +433,7 @@ describe("a transaction", function()
         { get = "Users", key = { Id = "a" } }, { get = "Users", key = { Id = "a" }, project = "Age" } })
       local reasons = cancelled({ "None", "ValidationError" }, db:transact {
         { get = "Users", key = { Id = "a" } }, { get = "Users", key = { Id = "a", Age = 1 } } })
+      reasons[2].message = scratch.dynamo_words(reasons[2].message)
       scratch.same({ code = "ValidationError", message = WRONG_KEY }, reasons[2])
       scratch.refused("ResourceNotFoundException", "Requested resource not found",
         db:transact { { get = "Nothing", key = { Id = "a" } } })

@@ -23,15 +23,14 @@ describe("an embedded database", function()
     assert.are.equal(30, db:count "Things")
   end)
 
-  it("allows reserved words in a query whose key is a table, unless the caller gives placeholders", function()
+  it("allows reserved words in a query whose key is a table", function()
     local db = scratch.with_table { table = "Things", partition_key = "Name:S", sort_key = "Order:N" }
     local key = { Name = "a", Order = perilune.gt(0) }
     assert(db:put("Things", { Name = "a", Order = 1, Status = "open" }))
     assert(db:put("Things", { Name = "a", Order = 2, Status = "paid" }))
     assert.are.same({ { Order = 1 } },
       scratch.list(db:query("Things", key, { filter = 'Status = "open"', project = "Order" })))
-    local _, why = db:query_page("Things", key, { filter = "Status = :s", values = { s = "open" } })
-    assert.matches("reserved keyword", why)
+    assert.are.equal(1, db:count("Things", key, { filter = "Status = :s", values = { s = "open" } }))
   end)
 
   it("keeps its sync interval while the program only reads", function()

@@ -83,13 +83,18 @@ function scratch.clean()
   end
 end
 
+--- DynamoDB's words, without the table or attribute that Lua and the line protocol name after them.
+function scratch.dynamo_words(why)
+  return why and (why:gsub(" %(table .*%)$", ""):gsub(" %(attribute .*%)$", ""))
+end
+
 --- Must be what a refusal looks like: nil, this sentence, this code.
 function scratch.refused(code, sentence, ...)
   local result, why, got = ...
   if result ~= nil then
     error("expected " .. code .. ", but it was not refused: " .. tostring(result), 2)
   end
-  if got ~= code or why ~= sentence then
+  if got ~= code or (why ~= sentence and scratch.dynamo_words(why) ~= sentence) then
     error(("expected %s: %s\n     got %s: %s"):format(code, sentence, tostring(got), tostring(why)), 2)
   end
 end
@@ -99,7 +104,7 @@ function scratch.invalid(sentence, ...)
   if result ~= nil then
     error("expected a refusal: " .. sentence .. "\ngot " .. tostring(result), 2)
   end
-  if got ~= "ValidationException" or why ~= sentence then
+  if got ~= "ValidationException" or (why ~= sentence and scratch.dynamo_words(why) ~= sentence) then
     error(("expected: %s\n     got: %s (%s)"):format(sentence, tostring(why), tostring(got)), 2)
   end
 end

@@ -6,6 +6,7 @@ local http = require "ways.http"
 local json = require "ways.json"
 local line = require "ways.line"
 local normal = require "ways.normal"
+local scratch = require "scratch"
 local server = require "server"
 local values = require "ways.values"
 
@@ -102,6 +103,10 @@ local function reconcile(answers, operation)
   local any = answers.embedded
   for i = 1, #(any.pages or {}) do reconcile(page_of(answers, i), operation) end
   if any.pages then return end
+  for _, answer in pairs(answers) do
+    answer.sentence = scratch.dynamo_words(answer.sentence)
+    for _, reason in ipairs(answer.reasons or {}) do reason.message = scratch.dynamo_words(reason.message) end
+  end
   for _, difference in ipairs(differences) do difference.reconcile(answers, operation) end
 end
 
