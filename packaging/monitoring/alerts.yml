@@ -139,7 +139,17 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} is {{ $value | humanizeDuration }} behind"
-          description: It loses records that become older than --stream-retention-ms. STATS of the table has its errors.
+          description: Its records are kept until it handles them. STATS of the table has its errors.
+
+      - alert: PeriluneTriggerBacklog
+        expr: >-
+          max by (job, table, trigger) (perilune_trigger_lag_seconds) > 86400
+          or sum by (job, table, trigger) (perilune_trigger_lag_records) > 1000000
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} of {{ $labels.table }} has an old or large backlog"
+          description: The backlog takes disk space until the trigger has handled it. Resume, fix or remove the trigger.
 
       - alert: PeriluneDeadLetters
         expr: sum by (job, table, trigger) (perilune_trigger_dead_letters) > 0

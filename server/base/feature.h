@@ -23,7 +23,10 @@
     X(INDEX_VERSIONS, 5, "index-versions") /* the index field version */                                     \
     X(GLOBAL_TABLES, 6,                                                                                      \
       "global-tables")         /* versions of items; regions in tables, triggers and stream records */       \
-    X(RECOVERY, 7, "recovery") /* history records, backups in the catalog, and restored tables */
+    X(RECOVERY, 7, "recovery") /* history records, backups in the catalog, and restored tables */            \
+    X(TRIGGER_BACKLOG, 8,                                                                                    \
+      "trigger-backlog") /* trimmed stream records that stay for a trigger; failure times in checkpoints */  \
+    X(STANDARD_LUA, 9, "standard-lua") /* a cluster's modules that name _ENV or require a standard library */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

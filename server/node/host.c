@@ -248,10 +248,11 @@ int pl_host_start_triggers(struct pl_host *host)
         return 0;
     pthread_mutex_lock(&host->start_lock);
     if (atomic_load(&host->may_start)) {
-        rc = pl_triggers_start(host->triggers);
+        uint64_t database_id = pl_get_be64(facts->node != 0 ? facts->cluster : facts->id);
+
+        rc = pl_triggers_start(host->triggers, database_id);
         if (rc == 0)
-            rc = pl_tasks_start(host->tasks, pl_get_be64(facts->node != 0 ? facts->cluster : facts->id),
-                                node->cluster.clock_in_doubt);
+            rc = pl_tasks_start(host->tasks, database_id, node->cluster.clock_in_doubt);
         atomic_store(&host->may_start, rc != 0);
     }
     pthread_mutex_unlock(&host->start_lock);

@@ -726,6 +726,23 @@ return {
       all(say, "SCAN Past/ByMark\nSCAN Early\nSCAN Restored\nSCAN Kept\ncheck")
     end,
   },
+  {
+    name = "backlog", format = 4, scripts = "backlog", -- trimmed records that a trigger keeps, and a failure's time
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      tell(stage, 'PUT Orders {"Id":"a"}\nPUT Orders {"Id":"b"}')
+      stage:stop()
+      stage:serve(BEGIN_MS + 48 * HOUR_MS)
+      await(stage, "TAIL Orders FROM oldest", '"count":0')
+      await(stage, "STATS Orders", '"failures":[6-9]')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + 49 * HOUR_MS)
+      all(say, 'TAIL Orders FROM oldest\nPUT Totals {"Id":"open"}')
+      say.await('GET Totals {"Id":"all"}', '"Orders":2')
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

@@ -357,6 +357,18 @@ void pl_maintenance_note_expiry(struct pl_maintenance *m, struct pl_bytes key)
     pl_expiry_cursors_note(&m->reaper.cursors, key);
 }
 
+bool pl_maintenance_name_backlog(const struct pl_maintenance *m, const struct pl_tables *tables,
+                                 struct pl_reason *out)
+{
+    const struct pl_table *table = pl_tables_find_id(tables, m->trim.holder.table_id);
+    const struct pl_trigger *trigger = pl_table_trigger_by_id(table, m->trim.holder.trigger_id);
+
+    if (trigger != NULL)
+        pl_reason_set(out, 0, "; the trigger %.*s/%.*s keeps old stream records: let it run, or remove it",
+                      (int)table->name.len, table->name.data, (int)trigger->name.len, trigger->name.data);
+    return trigger != NULL;
+}
+
 struct pl_maintenance_stats pl_maintenance_stats(const struct pl_maintenance *m)
 {
     bool is_filling = m->background == PL_BACKGROUND_FILLING;

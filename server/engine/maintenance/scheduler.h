@@ -91,4 +91,8 @@ void pl_maintenance_note_expiry(struct pl_maintenance *m, struct pl_bytes key);
 
 struct pl_maintenance_stats pl_maintenance_stats(const struct pl_maintenance *m);
 
+/** True if a trigger's backlog keeps stream records beyond their retention. `out` then names the trigger, as the end of a message. */
+bool pl_maintenance_name_backlog(const struct pl_maintenance *m, const struct pl_tables *tables,
+                                 struct pl_reason *out);
+
 #endif

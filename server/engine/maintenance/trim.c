@@ -2,14 +2,16 @@
 #include "engine/maintenance/trim.h"
 
 #include "base/deadline.h"
+#include "base/feature.h"
 #include "engine/catalog/catalog.h"
+#include "engine/records/backlog.h"
 #include "engine/records/change.h"
 #include "engine/records/stream.h"
 
 /*
  * Rounds over all partitions of all streams, by stream id and partition. Records older than the retention are
  * deleted, the oldest first. A stream that was closed for that long becomes garbage, and is swept like all
- * garbage.
+ * garbage. Deleting stops at the first record that a trigger has not handled, but the mark for readers moves on.
  *
  *     round due ─▸ partition ─▸ partition ─▸ ... ─▸ no stream is left ─▸ due again after a fraction of the retention
  */
@@ -32,11 +34,14 @@ static bool round_is_due(const struct pl_trim *trim, const struct pl_writer *wri
 
 /* ---- a partition of a stream ---------------------------------------------------------------------------- */
 
-/* How many deletes were appended; `last` is the sequence number of the last one. */
+/* The next change of a partition. */
 struct trimming {
-    struct pl_buf deletes;
-    uint32_t count;
-    uint64_t last;
+    const struct pl_stream_walk *walk;
+    int64_t before_ms;                /* earlier records are past the retention */
+    uint64_t sequences[STEP_RECORDS]; /* of the partition's first such records */
+    uint32_t count;                   /* of those that are deleted */
+    uint32_t hidden;                  /* records that stay, and that `mark` now passes */
+    uint64_t mark;                    /* how far the partition is trimmed for readers */
 };
 
 static bool is_old(const struct pl_stream_record *record, int64_t before_ms)
@@ -44,35 +49,89 @@ static bool is_old(const struct pl_stream_record *record, int64_t before_ms)
     return record->at_ms < before_ms;
 }
 
-static int collect(struct trimming *trimming, const struct pl_stream_walk *walk, int64_t before_ms,
-                   uint32_t most)
+static int collect(struct trimming *t, uint32_t most)
 {
     struct pl_stream_record record;
-    uint8_t key[PL_STREAM_KEY_BYTES];
-    int rc = pl_stream_seek(walk, 1, &record);
+    int rc = pl_stream_seek(t->walk, 1, &record);
 
-    while (rc == 0 && is_old(&record, before_ms) && trimming->count < most) {
-        pl_change_delete(&trimming->deletes,
-                         pl_stream_key(key, walk->partition, walk->stream_id, record.sequence));
-        trimming->count++;
-        trimming->last = record.sequence;
-        rc = pl_stream_next(walk, &record);
+    while (rc == 0 && is_old(&record, t->before_ms) && t->count < most) {
+        t->sequences[t->count++] = record.sequence;
+        rc = pl_stream_next(t->walk, &record);
     }
-    return rc == PL_ENOTFOUND ? pl_buf_status(&trimming->deletes) : rc;
+    return rc == PL_ENOTFOUND ? 0 : rc;
+}
+
+/* NULL: the stream is closed, so it has no triggers. */
+static const struct pl_table *find_table(const struct pl_tables *tables, uint32_t stream_id)
+{
+    for (uint32_t i = 0; i < tables->count; i++)
+        if (tables->tables[i]->stream_id == stream_id)
+            return tables->tables[i];
+    return NULL;
+}
+
+/* Lower `t->count`, so that no backlog loses a record. */
+static int spare_backlogs(struct pl_trim *trim, struct trimming *t, const struct pl_table *table)
+{
+    for (uint32_t i = 0; table != NULL && i < table->trigger_count && t->count > 0; i++) {
+        struct pl_stream_record first;
+        int rc =
+            pl_backlog_find_first(t->walk, table, &table->triggers[i], t->sequences[t->count - 1], &first);
+
+        if (rc == PL_ENOTFOUND)
+            continue;
+        if (rc != 0)
+            return rc;
+        while (t->count > 0 && t->sequences[t->count - 1] >= first.sequence)
+            t->count--;
+        if (trim->next_holder.trigger_id == 0 || first.at_ms < trim->next_holder.oldest_ms)
+            trim->next_holder = (struct pl_trim_holder){ table->id, table->triggers[i].id, first.at_ms };
+    }
+    return 0;
+}
+
+/* Move the mark over at most `most` old records that stay. */
+static int hide(struct trimming *t, uint32_t most)
+{
+    struct pl_stream_record record;
+    int rc = pl_stream_seek(t->walk, t->mark + 1, &record);
+
+    while (rc == 0 && is_old(&record, t->before_ms) && t->hidden < most) {
+        t->mark = record.sequence;
+        t->hidden++;
+        rc = pl_stream_next(t->walk, &record);
+    }
+    return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
 /*
- * How far the partition is trimmed is written before the deletes, so that a reader that misses a record
- * learns of it.
+ * An older release takes a record before the mark for damage. While the feature cannot be enabled, the records stay all
+ * the same, and readers can still see them. This replaces the catalog's tables.
  */
-static int commit(struct pl_writer *writer, const struct pl_stream_walk *walk,
-                  const struct trimming *trimming)
+static bool may_hide(struct pl_writer *writer)
 {
+    struct pl_catalog next;
+    struct pl_buf change = { 0 };
+
+    if ((writer->catalog->features & PL_FEATURE_TRIGGER_BACKLOG) != 0)
+        return true;
+    if (writer->copies_catalog || pl_catalog_copy(writer->catalog, &next) != 0)
+        return false;
+    next.features |= PL_FEATURE_TRIGGER_BACKLOG;
+    return writer->change_catalog(writer, 0, &next, &change) == 0 && writer->renew_view(writer) == 0;
+}
+
+/* The mark is written before the deletes, so that a reader that misses a record learns of it. */
+static int commit(struct pl_writer *writer, const struct trimming *t)
+{
+    const struct pl_stream_walk *walk = t->walk;
+    uint8_t key[PL_STREAM_KEY_BYTES];
     struct pl_buf change = { 0 };
     int rc;
 
-    pl_stream_append_trim(&change, walk->partition, walk->stream_id, trimming->last);
-    pl_buf_append_bytes(&change, pl_buf_view(&trimming->deletes));
+    pl_stream_append_trim(&change, walk->partition, walk->stream_id, t->mark);
+    for (uint32_t i = 0; i < t->count; i++)
+        pl_change_delete(&change, pl_stream_key(key, walk->partition, walk->stream_id, t->sequences[i]));
     rc = pl_buf_status(&change);
     if (rc == 0)
         rc = writer->append(writer, walk->partition, pl_buf_view(&change), PL_JOURNAL_SHRINK);
@@ -81,18 +140,26 @@ static int commit(struct pl_writer *writer, const struct pl_stream_walk *walk,
 }
 
 /* At most `most` records. `*count` is how many there were. */
-static int trim_partition(const struct pl_trim *trim, struct pl_writer *writer,
-                          const struct pl_stream_walk *walk, uint32_t most, uint32_t *count)
+static int trim_partition(struct pl_trim *trim, struct pl_writer *writer, const struct pl_stream_walk *walk,
+                          uint32_t most, uint32_t *count)
 {
-    struct trimming trimming = { .count = 0 };
-    int64_t before_ms = pl_clock_wall_ms(writer->clock) - trim->retention_ms;
-    int rc = collect(&trimming, walk, before_ms, most);
+    struct trimming t = { .walk = walk, .before_ms = pl_clock_wall_ms(writer->clock) - trim->retention_ms };
+    int rc = collect(&t, most);
+    uint32_t old_count = t.count;
 
-    if (rc == 0 && trimming.count > 0)
-        rc = commit(writer, walk, &trimming);
-    pl_buf_deinit(&trimming.deletes);
-    *count = trimming.count;
-    return rc;
+    if (rc != 0 || old_count == 0)
+        return rc;
+    rc = spare_backlogs(trim, &t, find_table(writer->catalog->tables, walk->stream_id));
+    if (rc == 0)
+        rc = pl_stream_trimmed(walk, &t.mark);
+    if (t.count > 0 && t.sequences[t.count - 1] > t.mark)
+        t.mark = t.sequences[t.count - 1];
+    if (rc == 0 && t.count < old_count && may_hide(writer))
+        rc = hide(&t, most - t.count);
+    if (rc != 0)
+        return rc;
+    *count = t.count + t.hidden;
+    return *count > 0 ? commit(writer, &t) : 0;
 }
 
 /* ---- the round -------------------------------------------------------------------------------------- */
@@ -125,6 +192,10 @@ static bool find_stream(struct pl_trim *trim, struct pl_writer *writer)
     if (id != trim->stream_id)
         trim->partition = 0;
     trim->stream_id = id;
+    if (id == 0) {
+        trim->holder = trim->next_holder;
+        trim->next_holder = (struct pl_trim_holder){ 0 };
+    }
     return id != 0;
 }
 

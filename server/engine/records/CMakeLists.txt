@@ -1,4 +1,5 @@
 add_library(pl_engine_records STATIC
+  backlog.c
   change.c
   collection.c
   counters.c

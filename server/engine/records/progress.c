@@ -3,7 +3,8 @@
 
 #include "engine/records/change.h"
 
-enum { FORMAT = 1, VALUE_BYTES = 2 + 8, ID_AT = 3, SEQUENCE_AT = 7, SLOT_AT = 15 };
+enum { FORMAT = 1, VALUE_BYTES = 2 + 8, FAILING_FORMAT = 2, FAILING_VALUE_BYTES = VALUE_BYTES + 8 };
+enum { ID_AT = 3, SEQUENCE_AT = 7, SLOT_AT = 15 };
 
 struct pl_bytes pl_progress_key(uint8_t key[PL_PROGRESS_KEY_BYTES], uint16_t partition, uint32_t trigger_id,
                                 uint8_t slot)
@@ -18,8 +19,11 @@ struct pl_bytes pl_progress_key(uint8_t key[PL_PROGRESS_KEY_BYTES], uint16_t par
 
 int pl_progress_read(struct pl_bytes value, struct pl_progress *out)
 {
-    if (value.len != VALUE_BYTES || value.data[0] != FORMAT)
+    bool is_failing = value.len == FAILING_VALUE_BYTES && value.data[0] == FAILING_FORMAT;
+
+    if (!is_failing && (value.len != VALUE_BYTES || value.data[0] != FORMAT))
         return PL_ECORRUPT;
+    out->failing_since_ms = is_failing ? (int64_t)pl_get_le64(value.data + VALUE_BYTES) : 0;
     out->parallel = (uint8_t)value.data[1];
     out->sequence = pl_get_le64(value.data + 2);
     return 0;
@@ -41,16 +45,19 @@ int pl_progress_get(struct pl_snapshot *snapshot, uint16_t partition, uint32_t t
 void pl_progress_put(struct pl_buf *change, uint16_t partition, uint32_t trigger_id, uint8_t slot,
                      const struct pl_progress *progress)
 {
-    uint8_t key[PL_PROGRESS_KEY_BYTES], value[VALUE_BYTES] = { FORMAT };
+    uint8_t key[PL_PROGRESS_KEY_BYTES], value[FAILING_VALUE_BYTES];
 
     pl_progress_key(key, partition, trigger_id, slot);
     if (progress == NULL) {
         pl_change_delete(change, pl_bytes(key, sizeof key));
         return;
     }
+    value[0] = progress->failing_since_ms != 0 ? FAILING_FORMAT : FORMAT;
     value[1] = progress->parallel;
     pl_put_le64(value + 2, progress->sequence);
-    pl_change_put(change, pl_bytes(key, sizeof key), pl_bytes(value, sizeof value));
+    pl_put_le64(value + VALUE_BYTES, (uint64_t)progress->failing_since_ms);
+    pl_change_put(change, pl_bytes(key, sizeof key),
+                  pl_bytes(value, value[0] == FORMAT ? VALUE_BYTES : FAILING_VALUE_BYTES));
 }
 
 /* ---- a step forward --------------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
  *
  *     key     partition u16 ▸ TRIGGER ▸ trigger id u32 ▸ 0 u64 ▸ slot u8                      (big-endian)
  *     value   01 ▸ parallel u8 ▸ sequence u64                                                 (little-endian)
+ *             02 ▸ parallel u8 ▸ sequence u64 ▸ failing since ms u64           (with PL_FEATURE_TRIGGER_BACKLOG)
  *
  * All of the slot's records up to `sequence` are done: handled, or kept as dead letters (dead_letter.h),
  * which stand behind these records in the same keyspace. Without a record none is done yet. `parallel` is the
@@ -23,6 +24,7 @@ enum { PL_PROGRESS_SLOTS_MAX = 10, PL_PROGRESS_KEY_BYTES = 2 + 1 + 4 + 8 + 1 };
 struct pl_progress {
     uint64_t sequence; /* 0: there is no record */
     uint8_t parallel;
+    int64_t failing_since_ms; /* when the slot's next record first failed; 0: not known */
 };
 
 struct pl_bytes pl_progress_key(uint8_t key[PL_PROGRESS_KEY_BYTES], uint16_t partition, uint32_t trigger_id,

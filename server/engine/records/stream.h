@@ -21,7 +21,7 @@
  * The keys are stored separately only when no image has them. Sequence numbers grow within a partition, with
  * gaps (sequence.h), and begin with 1. Number 0 holds how far a partition has been trimmed, if it was: format
  * u8 (2) ▸ sequence u64. A reader has missed records only when that number is higher than the last record
- * that it saw.
+ * that it saw. Trimmed records stay in the store while they are in a trigger's backlog (backlog.h).
  */
 enum pl_stream_event { PL_STREAM_INSERT = 1, PL_STREAM_MODIFY, PL_STREAM_REMOVE };
 

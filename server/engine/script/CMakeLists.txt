@@ -1,9 +1,11 @@
 add_library(pl_engine_script STATIC
+  bind_copy.c
   bind_db.c
   bind_item.c
   bind_json.c
   bind_log.c
   bind_number.c
+  bind_record.c
   bind_rows.c
   bind_string.c
   bind_table.c
@@ -20,9 +22,11 @@ add_library(pl_engine_script STATIC
   closure_hash.c
   decimal.c
   decimal_format.c
+  diagnostics.c
   environment.c
   files.c
   functions.c
+  globals.c
   imports.c
   library.c
   log.c

@@ -3,6 +3,7 @@
 
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
+#include "engine/script/diagnostics.h"
 #include "engine/script/sandbox.h"
 
 #include <lauxlib.h>
@@ -157,6 +158,31 @@ static const struct pl_call_engine engine = {
 
 /* ---- db --------------------------------------------------------------------------------------------- */
 
+#define ARGUMENTS                                                                                            \
+    "the arguments are run(records, db) in a trigger, deliver(record, db, http), and (db, args) in a "       \
+    "procedure"
+
+/* ipairs(db) would find nothing, so a trigger with swapped arguments would use up its records. */
+static int read_absent_method(lua_State *L)
+{
+    if (lua_type(L, 2) == LUA_TNUMBER) {
+        lua_pushliteral(L, "db is not a list: " ARGUMENTS);
+        return lua_error(L);
+    }
+    if (lua_type(L, 2) == LUA_TSTRING)
+        pl_diagnostics_warn(L, "db has no method or field ", lua_tostring(L, 2),
+                            ": check the name; " ARGUMENTS);
+    return 0;
+}
+
+void pl_db_guard_methods(lua_State *L)
+{
+    lua_createtable(L, 0, 1);
+    lua_pushcfunction(L, read_absent_method);
+    lua_setfield(L, -2, "__index");
+    lua_setmetatable(L, -2);
+}
+
 void pl_bind_db_open(lua_State *L)
 {
     pl_call_engine_set(L, &engine);
@@ -166,6 +192,7 @@ void pl_bind_db_open(lua_State *L)
     luaL_setfuncs(L, pl_page_methods, 0);
     luaL_setfuncs(L, pl_batch_methods, 0);
     luaL_setfuncs(L, pl_transaction_methods, 0);
+    pl_db_guard_methods(L);
     lua_setfield(L, -2, "__index");
     lua_pushboolean(L, 0);
     lua_setfield(L, -2, "__metatable");

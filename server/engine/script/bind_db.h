@@ -44,6 +44,9 @@ void pl_db_deinit(struct pl_db *db);
 /** Make the type of `db`. Call it once for each state. */
 void pl_bind_db_open(lua_State *L);
 
+/** Let the table of `db`'s methods, on top of the stack, notice a function that takes `db` for another argument. May raise. */
+void pl_db_guard_methods(lua_State *L);
+
 /** Push a `db`, good until `loan->call` changes. */
 void pl_db_push(lua_State *L, struct pl_loan *loan, struct pl_db *db);
 

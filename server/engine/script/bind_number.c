@@ -16,6 +16,22 @@ static void push_decimal(lua_State *L, const struct pl_number *number)
     luaL_setmetatable(L, DECIMAL_TYPE);
 }
 
+/* It differs from other decimals by one more byte. */
+static void push_stored(lua_State *L, const struct pl_number *number)
+{
+    char *box = lua_newuserdatauv(L, sizeof *number + 1, 0);
+
+    memcpy(box, number, sizeof *number);
+    box[sizeof *number] = 0;
+    luaL_setmetatable(L, DECIMAL_TYPE);
+}
+
+static bool is_stored(lua_State *L, int index)
+{
+    return lua_type(L, index) == LUA_TUSERDATA && lua_rawlen(L, index) == sizeof(struct pl_number) + 1 &&
+           luaL_testudata(L, index, DECIMAL_TYPE) != NULL;
+}
+
 static bool test_decimal(lua_State *L, int index, struct pl_number *out)
 {
     const void *box = luaL_testudata(L, index, DECIMAL_TYPE);
@@ -40,7 +56,20 @@ void pl_number_push(lua_State *L, const struct pl_number *number)
     if (exact)
         lua_pushnumber(L, real);
     else
-        push_decimal(L, number);
+        push_stored(L, number);
+}
+
+bool pl_number_round_stored(lua_State *L, int index)
+{
+    struct pl_number number;
+    bool exact;
+
+    if (!is_stored(L, index) || !test_decimal(L, index, &number))
+        return false;
+    index = lua_absindex(L, index);
+    lua_pushnumber(L, pl_number_to_double(&number, &exact));
+    lua_replace(L, index);
+    return true;
 }
 
 bool pl_number_is(lua_State *L, int index)
@@ -103,11 +132,32 @@ static int number_decimal(lua_State *L)
 typedef int (*operation_fn)(const struct pl_number *a, const struct pl_number *b, struct pl_number *out,
                             struct pl_reason *why);
 
-static int operate(lua_State *L, operation_fn operation)
+static bool may_be_float(lua_State *L, int arg)
+{
+    return lua_type(L, arg) == LUA_TNUMBER || is_stored(L, arg);
+}
+
+static int operate_on_floats(lua_State *L, int lua_operator)
+{
+    lua_settop(L, 2);
+    pl_number_round_stored(L, 1);
+    pl_number_round_stored(L, 2);
+    lua_arith(L, lua_operator);
+    return 1;
+}
+
+static int operate(lua_State *L, operation_fn operation, int lua_operator)
 {
     struct pl_reason why = { 0 };
     struct pl_number a, b, result;
 
+    if (may_be_float(L, 1) && may_be_float(L, 2)) {
+        if (pl_number_read(L, 1, &a, &why) != 0 || pl_number_read(L, 2, &b, &why) != 0 ||
+            operation(&a, &b, &result, &why) != 0)
+            return operate_on_floats(L, lua_operator);
+        push_stored(L, &result);
+        return 1;
+    }
     check_number(L, 1, &a);
     check_number(L, 2, &b);
     if (operation(&a, &b, &result, &why) != 0)
@@ -118,32 +168,39 @@ static int operate(lua_State *L, operation_fn operation)
 
 static int decimal_add(lua_State *L)
 {
-    return operate(L, pl_number_add);
+    return operate(L, pl_number_add, LUA_OPADD);
 }
 
 static int decimal_sub(lua_State *L)
 {
-    return operate(L, pl_number_subtract);
+    return operate(L, pl_number_subtract, LUA_OPSUB);
 }
 
 static int decimal_mul(lua_State *L)
 {
-    return operate(L, pl_decimal_multiply);
+    return operate(L, pl_decimal_multiply, LUA_OPMUL);
 }
 
 static int decimal_div(lua_State *L)
 {
-    return operate(L, pl_decimal_divide);
+    return operate(L, pl_decimal_divide, LUA_OPDIV);
 }
 
 static int decimal_idiv(lua_State *L)
 {
-    return operate(L, pl_decimal_floor_divide);
+    return operate(L, pl_decimal_floor_divide, LUA_OPIDIV);
 }
 
 static int decimal_mod(lua_State *L)
 {
-    return operate(L, pl_decimal_modulo);
+    return operate(L, pl_decimal_modulo, LUA_OPMOD);
+}
+
+static int decimal_pow(lua_State *L)
+{
+    if (!may_be_float(L, 1) || !may_be_float(L, 2))
+        return luaL_error(L, "attempt to perform arithmetic on a decimal: ^ is not exact");
+    return operate_on_floats(L, LUA_OPPOW);
 }
 
 static int push_rounded_quotient(lua_State *L, const struct pl_number *divisor, int places_arg)
@@ -202,7 +259,7 @@ static int decimal_unm(lua_State *L)
 
     check_number(L, 1, &number);
     number.negative = !number.negative && number.coefficient != 0;
-    push_decimal(L, &number);
+    (is_stored(L, 1) ? push_stored : push_decimal)(L, &number);
     return 1;
 }
 
@@ -292,11 +349,13 @@ static int decimal_concat(lua_State *L)
 }
 
 static const luaL_Reg metamethods[] = {
-    { "__add", decimal_add }, { "__sub", decimal_sub },       { "__mul", decimal_mul },
-    { "__div", decimal_div }, { "__idiv", decimal_idiv },     { "__mod", decimal_mod },
-    { "__unm", decimal_unm }, { "__lt", decimal_lt },         { "__le", decimal_le },
-    { "__eq", decimal_eq },   { "__concat", decimal_concat }, { "__tostring", decimal_tostring },
-    { NULL, NULL },
+    { "__add", decimal_add },       { "__sub", decimal_sub },
+    { "__mul", decimal_mul },       { "__div", decimal_div },
+    { "__idiv", decimal_idiv },     { "__mod", decimal_mod },
+    { "__unm", decimal_unm },       { "__lt", decimal_lt },
+    { "__le", decimal_le },         { "__eq", decimal_eq },
+    { "__concat", decimal_concat }, { "__tostring", decimal_tostring },
+    { "__pow", decimal_pow },       { NULL, NULL },
 };
 
 static const luaL_Reg methods[] = {

@@ -17,12 +17,18 @@
  * error (38 digits). < and <= compare with any number. == compares only decimals, because in Lua values of
  * different types are never equal. tostring(d) has all digits. d:tonumber() is the integer or float that is
  * exactly d, or nil.
+ *
+ * A *stored* decimal is one that the script has not asked for: it was read, or computed from such decimals and Lua's numbers. The
+ * database adds floats exactly, so their sum often is one. Where its exact result would be an error, it computes as a float.
  */
 /** Adds to the library table on top of the stack. */
 void pl_bind_number_open(lua_State *L);
 
 /** Push `number` in the first of these forms that holds it exactly. */
 void pl_number_push(lua_State *L, const struct pl_number *number);
+
+/** If the value at `index` is a stored decimal, replace it by the nearest float, and return true. */
+bool pl_number_round_stored(lua_State *L, int index);
 
 /** True, with `out` set, when the value at `index` is a number of any of the three kinds. */
 bool pl_number_is(lua_State *L, int index);

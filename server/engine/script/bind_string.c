@@ -22,11 +22,6 @@ static int charged(lua_State *L)
     return lua_tocfunction(L, lua_upvalueindex(1))(L);
 }
 
-void pl_charged_push(lua_State *L)
-{
-    lua_pushcclosure(L, charged, 1);
-}
-
 int pl_tostring(lua_State *L)
 {
     luaL_checkany(L, 1);
@@ -191,7 +186,7 @@ void pl_string_library_push(lua_State *L, int stock)
     luaL_newlib(L, own_functions);
     for (size_t i = 0; i < sizeof stock_functions / sizeof stock_functions[0]; i++) {
         lua_getfield(L, stock, stock_functions[i]);
-        pl_charged_push(L);
+        lua_pushcclosure(L, charged, 1);
         lua_setfield(L, -2, stock_functions[i]);
     }
     lua_getfield(L, stock, "format");

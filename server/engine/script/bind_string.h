@@ -13,12 +13,6 @@
 /** Push the library's table; `stock` is the index of Lua's own. */
 void pl_string_library_push(lua_State *L, int stock);
 
-/**
- * Replace the stock C function at the top of the stack by one that first charges the length of its string
- * arguments.
- */
-void pl_charged_push(lua_State *L);
-
 /** tostring() without addresses. */
 int pl_tostring(lua_State *L);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/bind_value.h"
 
+#include "engine/script/bind_copy.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_number.h"
 #include "engine/script/sandbox.h"
@@ -19,19 +20,16 @@ enum {
 /* Metatables that mark a table as a list, map or set. They are in the registry under these addresses. */
 static const char list_mark, map_mark, set_mark;
 
-/* perilune.null is the address of this. */
-static char null_mark;
-
-/* null */
+/* null: the null pointer, as in cjson and nginx, so that it passes between them and the database */
 
 void pl_null_push(lua_State *L)
 {
-    lua_pushlightuserdata(L, &null_mark);
+    lua_pushlightuserdata(L, NULL);
 }
 
 static bool is_null(lua_State *L, int index)
 {
-    return lua_touserdata(L, index) == &null_mark;
+    return lua_islightuserdata(L, index) && lua_touserdata(L, index) == NULL;
 }
 
 /* binary: a userdata that holds a string, so that it differs from a string */
@@ -244,14 +242,6 @@ static void unview(lua_State *L, int arg)
     pl_sandbox_charge(L, view->value.payload.len);
     pl_value_push_copy(L, view->value);
     lua_replace(L, arg);
-}
-
-static int copy(lua_State *L)
-{
-    luaL_checkany(L, 1);
-    lua_settop(L, 1);
-    unview(L, 1);
-    return 1;
 }
 
 /* Mark the given table, or a new one. A table with a metatable of another kind is left unchanged. */
@@ -846,7 +836,7 @@ static const luaL_Reg set_methods[] = {
 
 static const luaL_Reg functions[] = {
     { "binary", new_binary }, { "list", new_list },  { "map", new_map }, { "set", new_set },
-    { "copy", copy },         { "type", type_name }, { NULL, NULL },
+    { "copy", pl_copy },      { "type", type_name }, { NULL, NULL },
 };
 
 static void add_mark(lua_State *L, const char *mark, const luaL_Reg *methods)

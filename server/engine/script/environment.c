@@ -3,9 +3,11 @@
 
 #include "engine/script/bind_db.h"
 #include "engine/script/bind_item.h"
+#include "engine/script/bind_number.h"
 #include "engine/script/bind_string.h"
 #include "engine/script/bind_table.h"
 #include "engine/script/bind_utf8.h"
+#include "engine/script/diagnostics.h"
 #include "engine/script/library.h"
 #include "engine/script/require.h"
 #include "engine/script/sandbox.h"
@@ -214,6 +216,14 @@ static int push_stock(lua_State *L, lua_CFunction open)
     return lua_gettop(L);
 }
 
+static int to_number(lua_State *L)
+{
+    pl_number_round_stored(L, 1);
+    if (lua_type(L, 1) == LUA_TSTRING)
+        pl_sandbox_charge(L, lua_rawlen(L, 1));
+    return lua_tocfunction(L, lua_upvalueindex(1))(L);
+}
+
 static const luaL_Reg own_functions[] = {
     { "pcall", protected_call },       { "xpcall", protected_call_with_handler },
     { "setmetatable", set_metatable }, { "rawset", raw_set },
@@ -230,7 +240,7 @@ static void add_base(lua_State *L, int template)
     copy_fields(L, base, template, stock);
     pl_bind_item_wrap_base(L, template);
     lua_getfield(L, base, "tonumber");
-    pl_charged_push(L);
+    lua_pushcclosure(L, to_number, 1);
     lua_setfield(L, template, "tonumber");
     lua_settop(L, base - 1);
     lua_pushvalue(L, template);
@@ -286,18 +296,30 @@ static void seed_random(lua_State *L, int math)
     lua_call(L, 2, 0);
 }
 
+static int call_with_floats(lua_State *L)
+{
+    for (int arg = lua_gettop(L); arg > 0; arg--)
+        pl_number_round_stored(L, arg);
+    return lua_tocfunction(L, lua_upvalueindex(1))(L);
+}
+
 static void add_math(lua_State *L, int template)
 {
-    static const char *const names[] = { "abs",  "acos",       "asin",  "atan",       "ceil", "cos",
-                                         "deg",  "exp",        "floor", "fmod",       "huge", "log",
-                                         "max",  "maxinteger", "min",   "mininteger", "modf", "pi",
-                                         "rad",  "random",     "sin",   "sqrt",       "tan",  "tointeger",
-                                         "type", "ult",        NULL };
+    static const char *const names[] = { "huge",   "max",       "maxinteger", "min", "mininteger", "pi",
+                                         "random", "tointeger", "type",       "ult", NULL };
+    static const char *const of_floats[] = { "abs", "acos", "asin",  "atan", "ceil", "cos",
+                                             "deg", "exp",  "floor", "fmod", "log",  "modf",
+                                             "rad", "sin",  "sqrt",  "tan",  NULL };
     int stock = push_stock(L, luaopen_math);
 
     seed_random(L, stock);
     lua_newtable(L);
     copy_fields(L, stock, stock + 1, names);
+    for (const char *const *name = of_floats; *name != NULL; name++) {
+        lua_getfield(L, stock, *name);
+        lua_pushcclosure(L, call_with_floats, 1);
+        lua_setfield(L, -2, *name);
+    }
     seal(L);
     lua_setfield(L, template, "math");
     lua_settop(L, stock - 1);
@@ -379,6 +401,7 @@ void pl_environment_open(lua_State *L, const struct pl_log_outlet *outlet)
     add_utf8(L, template);
     add_perilune(L, template);
     add_log(L, template, outlet);
+    pl_diagnostics_open(L, outlet);
     pl_bind_db_open(L);
     lua_rawsetp(L, LUA_REGISTRYINDEX, &template_key);
 }
@@ -386,10 +409,9 @@ void pl_environment_open(lua_State *L, const struct pl_log_outlet *outlet)
 void pl_environment_add_require(lua_State *L, const struct pl_lua_files *files)
 {
     lua_rawgetp(L, LUA_REGISTRYINDEX, &template_key);
-    lua_getfield(L, -1, "perilune");
     pl_require_function_push(L, files, -1);
-    lua_setfield(L, -3, "require");
-    lua_pop(L, 2);
+    lua_setfield(L, -2, "require");
+    lua_pop(L, 1);
 }
 
 void pl_environment_push(lua_State *L)

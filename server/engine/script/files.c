@@ -42,11 +42,13 @@ static int clean_text(struct pl_lua_file *file, struct pl_reason *why)
 
 static int check_text(const struct pl_lua_file *file, struct pl_reason *why)
 {
-    uint32_t line = pl_source_line_of_word(file->text, pl_str("_ENV"));
+    /* Lua 5.4.4 miscompiles a constant _ENV, and then reads beyond its memory (CVE-2022-28805). */
+    uint32_t line = pl_source_line_of_tokens(file->text, pl_str("_ENV"), pl_str("<"));
 
     if (line != 0)
-        return pl_reason_set(why, PL_ECONFIG, "%s:%u: a module may not name _ENV", file->name,
-                             (unsigned)line);
+        return pl_reason_set(why, PL_ECONFIG,
+                             "%s:%u: a module may not name _ENV with an attribute such as <const>",
+                             file->name, (unsigned)line);
     line = pl_source_line_of_chain(file->text, CHAIN_STEPS_MAX);
     if (line != 0)
         return pl_reason_set(why, PL_ECONFIG, "%s:%u: an expression has more than %d fields of fields",

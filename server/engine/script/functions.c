@@ -2,7 +2,9 @@
 #include "engine/script/functions.h"
 
 #include "engine/script/bind_item.h"
+#include "engine/script/bind_record.h"
 #include "engine/script/bind_value.h"
+#include "engine/script/diagnostics.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
@@ -40,13 +42,17 @@ struct call {
 static int run_closure(struct call *call, lua_CFunction body)
 {
     const struct pl_db *db = call->batch != NULL ? call->batch->db : call->db;
-    int rc = pl_program_call(call->functions->definition->program, body, call,
-                             db != NULL ? db->callbacks : NULL, call->why);
+    struct pl_program *program = call->functions->definition->program;
+    int rc;
 
+    program->log = call->functions->log;
+    rc = pl_program_call(program, body, call, db != NULL ? db->callbacks : NULL, call->why);
+    if (rc == PL_ESCRIPT)
+        pl_diagnostics_log_traceback(program->log, call->what, &program->traceback);
     return rc != 0 ? rc : call->rc;
 }
 
-/* Lua gives no line for a lack of memory or for error({}), so name the line at which the function begins. */
+/* Lua gives no line for a lack of memory, so name the line at which the function begins. */
 static void name_function(const struct call *call)
 {
     lua_State *L = pl_sandbox_state(call->functions->sandbox);
@@ -70,11 +76,13 @@ static int run(struct call *call, lua_CFunction body)
     if (f->definition != NULL)
         return run_closure(call, body);
     rc = pl_sandbox_call(f->sandbox, pl_sandbox_limits(f->sandbox)->time_ms, body, call, call->why);
-    if (rc == PL_ESCRIPT && (call->routine != NULL || call->batch != NULL))
+    if (rc != PL_ESCRIPT)
+        return rc != 0 ? rc : call->rc;
+    if (call->routine != NULL || call->batch != NULL)
         name_function(call);
-    if (rc == PL_ESCRIPT)
-        pl_sentence_name_file(call->why, f->file);
-    return rc != 0 ? rc : call->rc;
+    pl_sentence_name_file(call->why, f->file);
+    pl_diagnostics_log_traceback(f->log, call->what, pl_sandbox_traceback(f->sandbox));
+    return rc;
 }
 
 static void push_function(lua_State *L, const struct call *call, int reference)
@@ -291,6 +299,7 @@ int pl_functions_project(const struct pl_functions *functions, uint32_t i, const
 
 /* The stack indexes of a record's field names. They are pushed once for a batch, because finding a string is costly. */
 enum field { FIELD_EVENT = 1, FIELD_BY, FIELD_AT, FIELD_SEQUENCE, FIELD_KEYS, FIELD_NEW, FIELD_OLD };
+enum { RECORD_METATABLE = FIELD_OLD + 1 };
 
 static const char *const field_names[] = {
     [FIELD_EVENT] = "event", [FIELD_BY] = "by",   [FIELD_AT] = "at",   [FIELD_SEQUENCE] = "sequence",
@@ -307,10 +316,8 @@ static void set_item(lua_State *L, const struct call *call, enum field field, co
 static void push_record(lua_State *L, const struct call *call, const struct pl_script_record *record)
 {
     lua_createtable(L, 0, 8);
-    if (record->id != NULL) {
-        lua_pushstring(L, record->id);
-        lua_setfield(L, -2, "id");
-    }
+    if (call->batch->http != NULL)
+        pl_record_set_id(L, call->batch);
     if (record->region.len > 0) {
         lua_pushlstring(L, record->region.data, record->region.len);
         lua_setfield(L, -2, "region");
@@ -336,6 +343,8 @@ static void push_record(lua_State *L, const struct call *call, const struct pl_s
         set_item(L, call, FIELD_NEW, &record->new);
     if (record->has_old)
         set_item(L, call, FIELD_OLD, &record->old);
+    lua_pushvalue(L, RECORD_METATABLE);
+    lua_setmetatable(L, -2);
 }
 
 /* The record is on top. When the result is false, it was removed. */
@@ -348,6 +357,7 @@ static bool passes(lua_State *L, const struct call *call)
     push_function(L, call, call->filter);
     lua_pushvalue(L, -2);
     lua_call(L, 1, 1);
+    pl_sandbox_clean_up(L);
     wanted = lua_toboolean(L, -1);
     lua_pop(L, wanted ? 1 : 2);
     return wanted;
@@ -360,12 +370,14 @@ static void push_records(lua_State *L, struct call *call)
 
     for (int field = FIELD_EVENT; field <= FIELD_OLD; field++)
         lua_pushstring(L, field_names[field]);
+    pl_record_push_metatable(L, batch);
     lua_createtable(L, (int)batch->count, 0);
     for (uint32_t i = 0; i < batch->count; i++) {
         push_record(L, call, &batch->records[i]);
         if (passes(L, call))
             lua_rawseti(L, -2, ++batch->handled);
     }
+    pl_record_guard_list(L);
     lua_replace(L, 1);
     lua_settop(L, 1);
 }
@@ -428,32 +440,6 @@ static void take_task_outcome(lua_State *L, struct call *call, const struct pl_s
         take_outcome(L, call);
 }
 
-/* Both __index and __len. A missing field, such as `old`, is nil as usual. */
-static int refuse_list_access(lua_State *L)
-{
-    if (lua_type(L, 2) == LUA_TSTRING)
-        return 0;
-    luaL_where(L, 1);
-    if (lua_rawlen(L, -1) == 0)
-        luaL_where(L, 2); /* the caller is a C function, such as the iterator of ipairs */
-    lua_pushliteral(L, "deliver gets one record, not a list of records");
-    lua_concat(L, 2);
-    return lua_error(L);
-}
-
-/* Otherwise a loop copied from a `run` function would find nothing, and drop the record on top of the stack. */
-static void guard_record(lua_State *L)
-{
-    static const luaL_Reg methods[] = { { "__index", refuse_list_access },
-                                        { "__len", refuse_list_access },
-                                        { NULL, NULL } };
-
-    luaL_newlib(L, methods);
-    lua_pushboolean(L, false);
-    lua_setfield(L, -2, "__metatable");
-    lua_setmetatable(L, -2);
-}
-
 /* Whether deliver has returned { failed = { record.sequence } }, as run would. It may return any other table. */
 static bool names_record_as_failed(lua_State *L, const struct call *call)
 {
@@ -484,7 +470,6 @@ static int trigger_body(lua_State *L)
     push_db(L, call, call->batch->db);
     if (http != NULL) {
         lua_rawgeti(L, 2, 1);
-        guard_record(L);
         lua_replace(L, 2);
         push_http(L, call, http);
     }
@@ -567,11 +552,13 @@ static int routine_body(lua_State *L)
     return 0;
 }
 
-int pl_functions_routine(struct pl_sandbox *sandbox, const struct pl_routine *routine, struct pl_db *db,
+int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
+                         const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why)
 {
     struct pl_functions functions = { .definition = routine->definition,
                                       .sandbox = sandbox,
+                                      .log = log,
                                       .loan = pl_sandbox_loan(sandbox),
                                       .file = routine->file };
     struct call call = { .functions = &functions,

@@ -10,6 +10,7 @@
 #include <lua.h>
 
 struct pl_sandbox;
+struct pl_script_log;
 
 /**
  * The functions of one table, as references into the registry of the Lua state that owns them, and the
@@ -20,6 +21,7 @@ struct pl_functions {
     const struct pl_program_definition *definition;
     struct pl_sandbox *sandbox; /* the sandbox with the limits */
     struct pl_loan *loan;       /* makes items invalid when the call ends (loan.h) */
+    struct pl_script_log *log;  /* for tracebacks and warnings; may be NULL */
     const char *file;           /* named in sentences */
     int before_write;           /* LUA_NOREF: there is none */
     int *conditions;            /* in the order of pl_table.conditions */
@@ -37,7 +39,6 @@ struct pl_functions {
  *     { event = "insert", keys = {..}, new = {..}, old = {..}, at = seconds, sequence = n, by = "client" }
  */
 struct pl_script_record {
-    const char *id; /* NULL: the record is shown without one */
     const char *event;
     const char *by;
     struct pl_bytes region; /* empty: it is shown without one, as a local table's records are */
@@ -69,10 +70,17 @@ struct pl_routine_call {
     int64_t due_s;
 };
 
+/** Where records come from. With a sequence number, this is a record's `id`. */
+struct pl_script_source {
+    uint64_t database_id;
+    uint32_t stream_id, partition;
+};
+
 /** Some records for a trigger, and the result of its function. */
 struct pl_script_batch {
     const struct pl_script_record *records;
     uint32_t count;
+    struct pl_script_source source;
     struct pl_db *db;                  /* whose `callbacks` run the function's requests */
     const struct pl_script_http *http; /* not NULL: call deliver(record, db, http) with the only record */
     /* Out, with 0. */
@@ -92,7 +100,8 @@ int pl_functions_project(const struct pl_functions *functions, uint32_t i, const
                          struct pl_reason *why);
 int pl_functions_trigger(const struct pl_functions *functions, uint32_t i, struct pl_script_batch *batch,
                          struct pl_reason *why);
-int pl_functions_routine(struct pl_sandbox *sandbox, const struct pl_routine *routine, struct pl_db *db,
+int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,
+                         const struct pl_routine *routine, struct pl_db *db,
                          struct pl_routine_call *arguments, struct pl_reason *why);
 
 #endif

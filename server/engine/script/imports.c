@@ -107,6 +107,11 @@ static bool uses_gated_library(struct pl_bytes text)
     return has_decimal && has_method;
 }
 
+bool pl_imports_is_standard(struct pl_bytes name)
+{
+    return is(name, "string") || is(name, "table") || is(name, "math") || is(name, "os") || is(name, "utf8");
+}
+
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state)
 {
@@ -115,6 +120,7 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
     struct pl_bytes name;
 
     while (slide(&w)) {
+        imports.uses_standard_lua |= is(w.token, "_ENV");
         if (!is(w.token, "require"))
             continue;
         if (redefines_require(&w))
@@ -126,6 +132,7 @@ struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *stat
             imports.requires_files = imports.computes_names = true;
         } else if (!is(name, "perilune")) {
             imports.requires_files = true;
+            imports.uses_standard_lua |= pl_imports_is_standard(name);
             if (found != NULL)
                 found(state, name);
         }

@@ -9,13 +9,17 @@
  * tell, because a function may call require() long after the file was loaded.
  */
 struct pl_imports {
-    bool needs_feature;  /* PL_FEATURE_LIBRARY: it uses require, or a gated part of the library */
-    bool requires_files; /* something other than "perilune" */
-    bool computes_names; /* it may require any file */
+    bool needs_feature;     /* PL_FEATURE_LIBRARY: it uses require, or a gated part of the library */
+    bool requires_files;    /* something other than "perilune" */
+    bool computes_names;    /* it may require any file */
+    bool uses_standard_lua; /* PL_FEATURE_STANDARD_LUA: it names _ENV, or requires a standard library */
 };
 
 /** Calls `found`, unless it is NULL, with each file name that `text` requires as a plain string literal. */
 struct pl_imports pl_imports_scan(struct pl_bytes text, void (*found)(void *state, struct pl_bytes name),
                                   void *state);
+
+/** True for the name of one of Lua's own libraries that scripts have. */
+bool pl_imports_is_standard(struct pl_bytes name);
 
 #endif

@@ -108,12 +108,24 @@ const struct pl_clock *pl_program_running_clock(lua_State *L)
     return program == NULL ? NULL : &program->clock;
 }
 
+struct pl_script_log *pl_program_running_log(lua_State *L)
+{
+    const struct pl_program *program = running_program(L);
+
+    return program == NULL ? NULL : program->log;
+}
+
 /* Test libraries raise tables that have __tostring. */
 static int describe_error(lua_State *L)
 {
-    if (lua_type(L, 1) != LUA_TSTRING &&
-        !(luaL_callmeta(L, 1, "__tostring") && lua_type(L, -1) == LUA_TSTRING))
-        lua_pushfstring(L, "the function raised an error that is a %s, not a string", luaL_typename(L, 1));
+    struct pl_traceback *traceback = &running_program(L)->traceback;
+
+    if (lua_type(L, 1) != LUA_TSTRING && luaL_callmeta(L, 1, "__tostring") && lua_type(L, -1) == LUA_TSTRING)
+        return 1;
+    pl_diagnostics_describe_error(L, traceback);
+    lua_pushstring(L, traceback->position);
+    lua_insert(L, -2);
+    lua_concat(L, 2);
     return 1;
 }
 
@@ -131,6 +143,7 @@ int pl_program_call(struct pl_program *program, lua_CFunction body, void *arg,
     set_running_program(L, program);
     program->callbacks = callbacks;
     program->depth++;
+    program->traceback.calls[0] = '\0';
     lua_pushcfunction(L, describe_error);
     lua_pushcfunction(L, body);
     lua_pushlightuserdata(L, arg);

@@ -3,6 +3,7 @@
 #define PL_ENGINE_SCRIPT_PROGRAM_H
 
 #include "engine/script/bind_db.h"
+#include "engine/script/diagnostics.h"
 #include "engine/script/module.h"
 
 /**
@@ -39,6 +40,9 @@ struct pl_program {
     lua_State *keeper;     /* a thread that never runs: its stack holds the program's values */
     struct pl_clock clock; /* for perilune.now() within those functions */
 
+    struct pl_script_log *log;     /* for warnings about those functions; may be NULL */
+    struct pl_traceback traceback; /* of the last error that one has raised */
+
     uint32_t depth;                          /* how many of them are running */
     const struct pl_db_callbacks *callbacks; /* for the innermost one's requests; NULL: it may make none */
 
@@ -71,6 +75,8 @@ void pl_program_lend(const struct pl_program *program, lua_State *L);
 
 /** The clock of the program whose function is running in this state, or NULL. */
 const struct pl_clock *pl_program_running_clock(lua_State *L);
+/** The same for its `log`. */
+struct pl_script_log *pl_program_running_log(lua_State *L);
 
 /**
  * Read the Lua table at `index` as a module would be read. The result belongs to the program, and is freed by

@@ -2,6 +2,7 @@
 #include "engine/script/require.h"
 
 #include "engine/script/environment.h"
+#include "engine/script/globals.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
 
@@ -74,6 +75,7 @@ static void explain_foreign_character(lua_State *L, const struct pl_lua_file *fi
     lua_pushstring(L, why.text);
 }
 
+/* Push the file's table of globals, and then its code. */
 static void push_chunk(lua_State *L, const struct pl_lua_file *file)
 {
     if (file->problem != NULL) {
@@ -88,8 +90,10 @@ static void push_chunk(lua_State *L, const struct pl_lua_file *file)
     }
     lua_remove(L, -2);
     pl_environment_push(L);
-    if (lua_setupvalue(L, -2, 1) == NULL)
+    lua_pushvalue(L, -1);
+    if (lua_setupvalue(L, -3, 1) == NULL)
         lua_pop(L, 1);
+    lua_insert(L, -2);
 }
 
 /* ---- running ----------------------------------------------------------------------------------------- */
@@ -131,6 +135,10 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
     loader->running = running.outer;
     if (status != LUA_OK)
         lua_error(L);
+    lua_insert(L, -2);
+    pl_globals_add(L, file);
+    if (pl_globals_are_frozen(L) && running.outer == NULL)
+        pl_globals_freeze(L); /* a function has required it, after the modules were loaded */
     if (lua_isnil(L, -1)) {
         lua_pop(L, 1);
         lua_pushboolean(L, 1);
@@ -160,6 +168,7 @@ static int refuse_name(lua_State *L, struct pl_bytes name)
                       name.data, path);
 }
 
+/* Its upvalue has the libraries by name. A file may have the name of a standard library, and then hides that. */
 static int require(lua_State *L)
 {
     const struct pl_lua_files *files = loader_of(L)->files;
@@ -167,23 +176,23 @@ static int require(lua_State *L)
     struct pl_bytes name;
 
     name.data = luaL_checklstring(L, 1, &name.len);
-    if (pl_bytes_equal(name, pl_str("perilune"))) {
-        lua_pushvalue(L, lua_upvalueindex(1));
-        return 1;
-    }
     pl_sandbox_charge(L, (size_t)files->count * LOOKUP_CHARGE_BYTES);
     file = pl_lua_files_find(files, name);
+    if (pl_bytes_equal(name, pl_str("perilune")) || (file == NULL && pl_imports_is_standard(name))) {
+        lua_getfield(L, lua_upvalueindex(1), name.data);
+        return 1;
+    }
     if (file == NULL)
         return refuse_name(L, name);
     push_result(L, file, name.data);
     return 1;
 }
 
-void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int library)
+void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int libraries)
 {
     struct loader *loader;
 
-    lua_pushvalue(L, library);
+    lua_pushvalue(L, libraries);
     lua_pushcclosure(L, require, 1);
     loader = lua_newuserdatauv(L, sizeof *loader, 0);
     *loader = (struct loader){ .files = files };

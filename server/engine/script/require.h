@@ -11,8 +11,8 @@
  * globals of its own. require() only sees the given files, never the disk. All functions may raise.
  */
 
-/** Push the function `require`. `files` outlives the state. require "perilune" gives the value at `library`. */
-void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int library);
+/** Push the function `require`. `files` outlives the state. The table at `libraries` has "perilune" and the standard libraries. */
+void pl_require_function_push(lua_State *L, const struct pl_lua_files *files, int libraries);
 
 /** Push what `file` returns, or true if that is nil. It runs unless it has already run without an error. */
 void pl_require_file(lua_State *L, const struct pl_lua_file *file);

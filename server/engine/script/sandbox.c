@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/sandbox.h"
 
+#include "engine/script/diagnostics.h"
 #include "engine/script/sentence.h"
 #include "engine/script/settings.h"
 
@@ -52,6 +53,8 @@ struct pl_sandbox {
     int64_t credit_bytes;
     int tick;
     char where[128]; /* the script's line at which it ended */
+    struct pl_traceback traceback;
+    lua_CFunction cleanup; /* deferred; NULL: none */
 };
 
 static void hook(lua_State *L, lua_Debug *ar);
@@ -273,9 +276,17 @@ static int report_message(const struct pl_sandbox *s, struct pl_reason *why)
 {
     struct pl_bytes message = pl_bytes(lua_tostring(s->L, -1), lua_rawlen(s->L, -1));
     char redacted[PL_REASON_MAX];
+    struct pl_reason line;
 
-    return pl_sentence_set(why, PL_ESCRIPT,
-                           pl_script_settings_redact(s->limits.settings, message, redacted, sizeof redacted));
+    pl_sentence_set(&line, 0,
+                    pl_script_settings_redact(s->limits.settings, message, redacted, sizeof redacted));
+    return pl_reason_set(why, PL_ESCRIPT, "%s%s", s->traceback.position, line.text);
+}
+
+static int handle_error(lua_State *L)
+{
+    pl_diagnostics_describe_error(L, &pl_sandbox_of(L)->traceback);
+    return 1;
 }
 
 /* Describe the error for a person, without running code of the script. */
@@ -302,7 +313,7 @@ static void begin(struct pl_sandbox *s, uint32_t time_ms)
 {
     s->loan.call++;
     s->ending = RUNNING;
-    s->where[0] = '\0';
+    s->where[0] = s->traceback.position[0] = s->traceback.calls[0] = '\0';
     s->pressed = s->refused = s->capped = false;
     s->time_ms = time_ms;
     s->deadline_ns = pl_clock_monotonic_ns(&s->clock) + (uint64_t)time_ms * 1000000u;
@@ -330,6 +341,38 @@ void pl_sandbox_loaded(struct pl_sandbox *s)
     s->own_bytes = s->used_bytes;
 }
 
+void pl_sandbox_defer(lua_State *L, lua_CFunction cleanup)
+{
+    pl_sandbox_of(L)->cleanup = cleanup;
+}
+
+/* Lua's stack must have room for a function. */
+static void run_cleanup(struct pl_sandbox *s)
+{
+    lua_pushcfunction(s->L, s->cleanup);
+    s->cleanup = NULL;
+    if (lua_pcall(s->L, 0, 0, 0) == LUA_OK)
+        return;
+    lua_pop(s->L, 1);
+    s->worn = true;
+}
+
+void pl_sandbox_clean_up(lua_State *L)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+
+    if (s == NULL || s->cleanup == NULL)
+        return;
+    run_cleanup(s);
+    if (s->worn)
+        pl_sandbox_fail_memory(L);
+}
+
+const struct pl_traceback *pl_sandbox_traceback(const struct pl_sandbox *s)
+{
+    return &s->traceback;
+}
+
 int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, void *arg,
                     struct pl_reason *why)
 {
@@ -338,14 +381,17 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
 
     PL_ASSERT(!s->running);
     begin(s, time_ms);
+    lua_pushcfunction(L, handle_error);
     lua_pushcfunction(L, body);
     lua_pushlightuserdata(L, arg);
-    status = lua_pcall(L, 1, 0, 0);
+    status = lua_pcall(L, 1, 0, 1);
     s->running = false;
     s->loan.call++;
     if (status != LUA_OK || s->ending != RUNNING)
         rc = fail(s, status, why);
     lua_settop(L, 0);
+    if (s->cleanup != NULL && !s->worn)
+        run_cleanup(s);
     notice_hoard(s);
     return rc;
 }

@@ -26,6 +26,7 @@
  * a quarter of the limit.
  */
 struct pl_sandbox;
+struct pl_traceback;
 
 /** An empty state. Zero limits take their defaults. */
 int pl_sandbox_new(const struct pl_script_limits *limits, struct pl_clock clock, struct pl_sandbox **out);
@@ -43,6 +44,18 @@ const struct pl_clock *pl_sandbox_clock(const struct pl_sandbox *sandbox);
  */
 int pl_sandbox_call(struct pl_sandbox *sandbox, uint32_t time_ms, lua_CFunction body, void *arg,
                     struct pl_reason *why);
+
+/** Where the last call has raised its error (diagnostics.h). Empty if it has not. */
+const struct pl_traceback *pl_sandbox_traceback(const struct pl_sandbox *sandbox);
+
+/**
+ * Run `cleanup` once after the running call, however that ends. If it raises, the sandbox is exhausted. There is only one such
+ * function at a time. If it defers itself, it also runs after the next call.
+ */
+void pl_sandbox_defer(lua_State *L, lua_CFunction cleanup);
+
+/** Run that function now, between two functions of a script within one call. Does nothing outside of a sandbox. May raise. */
+void pl_sandbox_clean_up(lua_State *L);
 
 /** The limits in force, defaults filled in. */
 const struct pl_script_limits *pl_sandbox_limits(const struct pl_sandbox *sandbox);

@@ -2,7 +2,9 @@
 #include "engine/script/script.h"
 
 #include "base/feature.h"
+#include "engine/script/diagnostics.h"
 #include "engine/script/environment.h"
+#include "engine/script/globals.h"
 #include "engine/script/module.h"
 #include "engine/script/program.h"
 #include "engine/script/sandbox.h"
@@ -43,6 +45,12 @@ static int open_environment(lua_State *L)
     return 0;
 }
 
+static int freeze_globals(lua_State *L)
+{
+    pl_globals_freeze(L);
+    return 0;
+}
+
 static int run_module(struct pl_table_script *table, struct pl_reason *why)
 {
     struct pl_sandbox *sandbox = table->script->sandbox;
@@ -53,6 +61,7 @@ static int run_module(struct pl_table_script *table, struct pl_reason *why)
         return rc;
     table->functions = (struct pl_functions){ .definition = table->definition,
                                               .sandbox = sandbox,
+                                              .log = table->script->log,
                                               .loan = pl_sandbox_loan(sandbox),
                                               .file = table->file->name,
                                               .before_write = module->before_write,
@@ -106,6 +115,8 @@ static int make_state(struct pl_script *script, struct pl_reason *why)
         if (rc == 0)
             rc = refuse_double(&script->tables[i], why);
     }
+    if (rc == 0)
+        rc = pl_sandbox_call(script->sandbox, UINT32_MAX, freeze_globals, NULL, why);
     if (rc != 0) {
         drop_state(script);
         return rc;
@@ -146,6 +157,21 @@ static int name_module(struct pl_table_script *table, struct pl_reason *why)
     return 0;
 }
 
+/* An attribute may have a name such as "Until:N", so this is no error. */
+static void warn_of_typed_ttl(const struct pl_table_script *table)
+{
+    struct pl_bytes ttl = table->module.table->ttl_attribute;
+    struct pl_reason text;
+
+    if (ttl.len < 3 || ttl.data[ttl.len - 2] != ':' || strchr("SNB", ttl.data[ttl.len - 1]) == NULL)
+        return;
+    pl_reason_set(&text, 0,
+                  "%s:%u: ttl names the attribute \"%.*s\", because it takes no type: write ttl = \"%.*s\"",
+                  table->file->name, (unsigned)pl_table_script_line(table, "ttl"), (int)ttl.len, ttl.data,
+                  (int)ttl.len - 2, ttl.data);
+    pl_diagnostics_log(table->script->log, text.text);
+}
+
 static void add_parts(struct pl_script *script, const struct pl_program_parts *parts)
 {
     for (uint32_t i = 0; i < parts->count; i++)
@@ -183,6 +209,9 @@ static int load(const struct pl_script_limits *limits, struct pl_clock clock, st
     for (uint32_t i = 0; rc == 0 && i < script->file_count; i++)
         if (script->tables[i].module.table != NULL && script->tables[i].definition == NULL)
             rc = name_module(&script->tables[i], why);
+    for (uint32_t i = 0; rc == 0 && first && i < script->file_count; i++)
+        if (script->tables[i].module.table != NULL)
+            warn_of_typed_ttl(&script->tables[i]);
     if (rc != 0) {
         pl_script_free(script);
         return rc;
@@ -299,6 +328,12 @@ uint32_t pl_script_features(const struct pl_script *script)
                 features |= PL_FEATURE_GLOBAL_TABLES;
         if (routines->all != NULL && routines->count == 0)
             features |= PL_FEATURE_PROCEDURES; /* an older release refuses even an empty field */
+    }
+    for (uint32_t i = 0; i < script->files.count; i++) {
+        const struct pl_lua_file *file = &script->files.all[i];
+
+        if (file->imports.uses_standard_lua && (file->is_top_level || file->is_required))
+            features |= PL_FEATURE_STANDARD_LUA;
     }
     return features;
 }
@@ -419,7 +454,7 @@ int pl_script_call_routine(struct pl_script *script, const struct pl_routine *ro
     if (rc != 0)
         return rc;
     script->db.callbacks = callbacks;
-    rc = pl_functions_routine(script->sandbox, routine, &script->db, call, why);
+    rc = pl_functions_routine(script->sandbox, script->log, routine, &script->db, call, why);
     script->db.callbacks = NULL;
     return rc;
 }

@@ -100,11 +100,14 @@ uint32_t pl_source_line_of_field(struct pl_bytes text, struct pl_bytes path)
     return line_at(text, at);
 }
 
-uint32_t pl_source_line_of_word(struct pl_bytes text, struct pl_bytes word)
+uint32_t pl_source_line_of_tokens(struct pl_bytes text, struct pl_bytes first, struct pl_bytes second)
 {
-    size_t at = find_word(text, word, 0);
+    struct pl_bytes before = pl_str(""), token;
 
-    return at == text.len ? 0 : line_at(text, at);
+    for (size_t at = 0; (token = pl_source_next_token(text, &at)).len > 0; before = token)
+        if (pl_bytes_equal(before, first) && pl_bytes_equal(token, second))
+            return line_at(text, (size_t)(before.data - text.data));
+    return 0;
 }
 
 /* The steps of the present chain of field accesses. Nested brackets have their own. */

@@ -16,8 +16,8 @@
  */
 uint32_t pl_source_line_of_field(struct pl_bytes text, struct pl_bytes path);
 
-/** The line where `word` first occurs as a separate word, comments included; 0: nowhere. */
-uint32_t pl_source_line_of_word(struct pl_bytes text, struct pl_bytes word);
+/** The line where the token `first` is followed by the token `second`; 0: nowhere. */
+uint32_t pl_source_line_of_tokens(struct pl_bytes text, struct pl_bytes first, struct pl_bytes second);
 
 /**
  * The line where more than `steps_max` field accesses follow each other in one expression (a.b[c].d...); 0:

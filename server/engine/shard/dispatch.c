@@ -5,6 +5,7 @@
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/schema_request.h"
 #include "engine/execute/admission.h"
+#include "engine/maintenance/scheduler.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/cross_group.h"
@@ -57,11 +58,17 @@ int pl_shard_refresh_table(struct pl_shard *shard, struct pl_operation *op)
     return 0;
 }
 
-int pl_shard_check_room(const struct pl_shard *shard, const struct pl_operation *op)
+int pl_shard_check_room(const struct pl_shard *shard, struct pl_operation *op)
 {
+    struct pl_reason backlog;
     int rc = pl_shard_check_space(shard);
 
-    return rc != 0 && pl_shard_grows(op) ? rc : 0;
+    if (rc == 0 || !pl_shard_grows(op))
+        return 0;
+    if (rc == PL_EFULL &&
+        pl_maintenance_name_backlog(shard->maintenance, pl_shard_catalog(shard)->tables, &backlog))
+        pl_reason_set(pl_operation_why(op), rc, "%s%s", pl_error_sentence(rc), backlog.text);
+    return rc;
 }
 
 /* A write that was refused by its own condition or by before_write has read the item, and pays for that. */

@@ -16,7 +16,7 @@ void pl_shard_evaluate(struct pl_shard *shard, struct pl_operation *op, int rc);
 bool pl_shard_grows(const struct pl_operation *op);
 
 /** 0, or why there is no space for the operation. */
-int pl_shard_check_room(const struct pl_shard *shard, const struct pl_operation *op);
+int pl_shard_check_room(const struct pl_shard *shard, struct pl_operation *op);
 
 /** Give the operation the table's current version. PL_ENOTABLE: the table was dropped. */
 int pl_shard_refresh_table(struct pl_shard *shard, struct pl_operation *op);

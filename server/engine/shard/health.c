@@ -2,7 +2,9 @@
 #include "engine/shard/health.h"
 
 #include "base/deadline.h"
+#include "engine/maintenance/scheduler.h"
 #include "engine/shard/applier.h"
+#include "engine/shard/catalog_state.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/pipeline.h"
@@ -99,6 +101,20 @@ int pl_shard_check_writable(const struct pl_shard *shard)
 
 /* ---- disk space --------------------------------------------------------------------------------------- */
 
+static void log_space(struct pl_shard *shard, bool full, bool full_here, uint64_t free_bytes)
+{
+    struct pl_reason backlog = { .text = "" };
+
+    if (full)
+        pl_maintenance_name_backlog(shard->maintenance, pl_shard_catalog(shard)->tables, &backlog);
+    pl_log(shard->options.logger, PL_LOG_WARN,
+           !full                                 ? "there is room again: puts go on"
+           : !full_here                          ? "other voters have no room: puts stop"
+           : shard->health->starved == PL_ENOMEM ? "memory is short: puts stop"
+                                                 : "the disk is full: puts stop",
+           "%llu bytes free%s", (unsigned long long)free_bytes, backlog.text);
+}
+
 static void measure_space(struct pl_shard *shard)
 {
     struct pl_health *health = shard->health;
@@ -116,12 +132,7 @@ static void measure_space(struct pl_shard *shard)
     pl_group_set_full(shard->group, full_here);
     full = full_here || pl_group_majority_is_full(shard->group, pl_shard_now_ns(shard));
     if (full != health->is_full)
-        pl_log(shard->options.logger, PL_LOG_WARN,
-               !full                          ? "there is room again: puts go on"
-               : !full_here                   ? "other voters have no room: puts stop"
-               : health->starved == PL_ENOMEM ? "memory is short: puts stop"
-                                              : "the disk is full: puts stop",
-               "%llu bytes free", (unsigned long long)room.disk_free_bytes);
+        log_space(shard, full, full_here, room.disk_free_bytes);
     health->is_full = full;
 }
 

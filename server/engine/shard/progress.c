@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/dispatch.h"
 
+#include "base/feature.h"
 #include "engine/records/job_record.h"
 #include "engine/records/progress.h"
 #include "engine/shard/catalog_state.h"
@@ -38,9 +39,12 @@ int pl_shard_check_progress(struct pl_shard *shard, struct pl_operation *op)
 int pl_shard_commit_progress(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_buf *change = &shard->transact.change;
+    struct pl_progress_update update = *op->asked.progress_update;
     int rc;
 
-    pl_progress_update_append(op->asked.progress_update, op->plan.partition, change);
+    if ((pl_shard_catalog(shard)->features & PL_FEATURE_TRIGGER_BACKLOG) == 0)
+        update.to.failing_since_ms = 0;
+    pl_progress_update_append(&update, op->plan.partition, change);
     rc = check_size(change);
     if (rc == 0 && change->len > 0)
         rc = pl_shard_append(shard, op->plan.partition, pl_buf_view(change),

@@ -44,7 +44,7 @@ struct pl_count pl_verify_counted(const struct pl_verify *verify, uint32_t id);
 /** Count a fault, and describe it unless there are enough descriptions. */
 void pl_verify_fault(struct pl_verify *verify, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/** Every record of every stream, the closed ones too: readable, past what was trimmed, in its item's partition. */
+/** Every record of every stream, the closed ones too: readable, and in its item's partition. */
 int pl_verify_streams(struct pl_verify *verify);
 
 /** A global table: each item has one live version, and each version one entry in the list of changes. */

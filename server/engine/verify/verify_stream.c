@@ -58,15 +58,12 @@ static int is_in_its_partition(struct part *part, const struct pl_stream_record 
            part->walk.partition;
 }
 
-static int check_record(struct part *part, const struct pl_stream_record *record, uint64_t trimmed)
+static int check_record(struct part *part, const struct pl_stream_record *record)
 {
     unsigned long long sequence = record->sequence;
     int rc;
 
     part->verify->stream_records++;
-    if (record->sequence <= trimmed)
-        pl_verify_fault(part->verify, "%.*s: stream record %u:%llu is there, and %llu was trimmed",
-                        NAME(part->table), part->walk.partition, sequence, (unsigned long long)trimmed);
     if (!parts_are_sound(record) || !parts_fit(record)) {
         pl_verify_fault(part->verify, "%.*s: stream record %u:%llu is malformed", NAME(part->table),
                         part->walk.partition, sequence);
@@ -90,7 +87,7 @@ static int check_partition(struct part *part)
     if (rc == 0)
         rc = pl_stream_seek(&part->walk, 1, &record);
     while (rc == 0) {
-        rc = check_record(part, &record, trimmed);
+        rc = check_record(part, &record);
         if (rc == 0)
             rc = pl_stream_next(&part->walk, &record);
     }

@@ -311,6 +311,17 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     }
 }
 
+static void warn(const struct pl_runner *runner, const struct pl_operation *request, int rc,
+                 struct pl_call_site site)
+{
+    struct pl_reason message;
+
+    if (pl_write_is_blind(request) || request->name == PL_OP_TRANSACT_WRITE)
+        return; /* its error can still fail the run, through the callback `refused` */
+    pl_commit_explain(pl_commit_find_refused(request, rc), site, cause_of(request, rc), &message);
+    runner->options.warn(runner->options.state, message.text);
+}
+
 /* A function could mistake these errors for an absent item or a failed condition, so they fail its run. */
 static void note_error(void *state, const struct pl_operation *request, int rc, struct pl_call_site site)
 {
@@ -323,6 +334,9 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
         fail_run(runner, request, rc, site);
     else if (pl_runner_is_transient(cause))
         runner->transient_error = cause;
+    else if ((cause == PL_EINVALID || cause == PL_ENOTABLE) && runner->options.warn != NULL &&
+             runner->failure == 0)
+        warn(runner, request, rc, site);
 }
 
 static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)

@@ -39,6 +39,8 @@ struct pl_runner_options {
      * and name different items. Any other request calls this to commit them, and then runs by itself.
      */
     int (*flush)(void *state, struct pl_reason *why);
+    /* Gets the message of an invalid request whose error the function may overlook. May be NULL. */
+    void (*warn)(void *state, const char *message);
     void *state;
 };
 

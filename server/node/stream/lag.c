@@ -17,15 +17,27 @@ static int count_record(const struct pl_trigger_source *source, const struct pl_
     uint8_t slot;
     int rc = 0;
 
-    if (!pl_lane_wants(&source->trigger, record))
+    if (!pl_backlog_wants(&source->trigger, record))
         return 0;
-    rc = pl_trigger_slot(source, record, scratch, &slot);
+    rc = pl_backlog_slot(source->table, source->trigger.parallel, record, scratch, &slot);
     if (rc != 0 || record->sequence <= positions[slot])
         return rc;
     lag->records++;
     if (lag->oldest_ms == 0 || record->at_ms < lag->oldest_ms)
         lag->oldest_ms = record->at_ms;
     return 0;
+}
+
+/* The rest of the partition is taken to be as dense as the `counted` records from `first` to just before `next`. */
+static int estimate_rest(const struct pl_stream_walk *walk, uint64_t first, uint64_t next, uint64_t counted,
+                         struct pl_lag *lag)
+{
+    uint64_t last;
+    int rc = pl_stream_last(walk, &last);
+
+    if (rc == 0 && next > first && last >= next)
+        lag->estimated += (uint64_t)((double)(last - next + 1) * (double)counted / (double)(next - first));
+    return rc;
 }
 
 int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *source, uint16_t partition,
@@ -37,6 +49,7 @@ int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *sou
     struct pl_stream_record record;
     struct pl_buf scratch = { 0 };
     int rc = pl_stream_seek(&walk, least(positions, source->trigger.parallel) + 1, &record);
+    uint64_t first = rc == 0 ? record.sequence : 0, before = lag->records;
 
     while (rc == 0 && lag->records < lag->records_max) {
         rc = count_record(source, &record, positions, &scratch, lag);
@@ -44,5 +57,7 @@ int pl_lag_add(struct pl_snapshot *snapshot, const struct pl_trigger_source *sou
             rc = pl_stream_next(&walk, &record);
     }
     pl_buf_deinit(&scratch);
+    if (rc == 0)
+        rc = estimate_rest(&walk, first, record.sequence, lag->records - before, lag);
     return rc == PL_ENOTFOUND ? 0 : rc;
 }

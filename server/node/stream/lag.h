@@ -9,6 +9,7 @@
 struct pl_lag {
     uint64_t records;
     uint64_t records_max; /* counting ends there */
+    uint64_t estimated;   /* further records, judged by the sequence numbers that counting did not reach */
     int64_t oldest_ms;    /* the time of the oldest of them; 0: there is none */
 };
 

@@ -29,23 +29,9 @@ struct pl_trigger pl_lane_rules(const struct pl_trigger *trigger, struct pl_byte
     return rules;
 }
 
-bool pl_lane_wants(const struct pl_trigger *rules, const struct pl_stream_record *record)
+bool pl_lane_has_unsaved(const struct pl_lane *lane)
 {
-    if (record->at_ms < rules->created_ms)
-        return false;
-    /* The lost write was made here, whatever kind of write has won. */
-    if (record->origin.is_conflict && rules->on_conflict)
-        return true;
-    if (record->actor == PL_ACTOR_RAW || (record->origin.is_remote && !rules->from_all))
-        return false;
-    switch (record->event) {
-    case PL_STREAM_INSERT:
-        return rules->on_insert;
-    case PL_STREAM_MODIFY:
-        return rules->on_modify;
-    default:
-        return rules->on_remove;
-    }
+    return lane->skipped > 0 && lane->position > lane->saved;
 }
 
 bool pl_lane_has_room(const struct pl_lane *lane)
@@ -103,12 +89,13 @@ void pl_lane_looked(struct pl_lane *lane, uint64_t sequence, uint64_t skipped)
 {
     if (sequence > lane->looked)
         lane->looked = sequence;
-    lane->outdated = false;
     lane->skipped += skipped;
     if (lane->first < lane->count)
         return;
     lane->position = lane->looked;
-    lane->pauses = 0; /* reading works again */
+    if (skipped > 0)
+        lane->failing_since_ms = 0; /* the trigger no longer wants the record that has failed */
+    lane->pauses = 0;               /* reading works again */
 }
 
 /* All held records are passed, so their memory is freed. */
@@ -149,12 +136,6 @@ static void forget_error(struct pl_lane *lane)
 {
     free(lane->error);
     lane->error = NULL;
-}
-
-void pl_lane_lost(struct pl_lane *lane)
-{
-    lane->attempts = 0;
-    forget_error(lane);
 }
 
 const char *pl_lane_error(const struct pl_lane *lane)
@@ -247,10 +228,9 @@ static bool waits_for_more(struct pl_lane *lane, uint64_t now_ns)
 
 static enum pl_lane_step idle_step(const struct pl_lane *lane)
 {
-    /* A checkpoint before the oldest kept record would look like a loss after a restart. */
-    bool is_far = lane->skipped >= PL_LANE_SKIPPED_MAX || lane->trimmed > lane->saved;
+    bool is_due = lane->must_save || lane->skipped >= PL_LANE_SKIPPED_MAX;
 
-    return is_far && lane->position > lane->saved ? PL_LANE_SAVE : PL_LANE_IDLE;
+    return is_due && pl_lane_has_unsaved(lane) ? PL_LANE_SAVE : PL_LANE_IDLE;
 }
 
 enum pl_lane_step pl_lane_next(struct pl_lane *lane, uint64_t applied, uint64_t now_ns, int64_t wall_ms)
@@ -260,8 +240,9 @@ enum pl_lane_step pl_lane_next(struct pl_lane *lane, uint64_t applied, uint64_t 
     if (lane->pauses > 0 && now_ns < lane->due_ns)
         return PL_LANE_WAIT;
     /* Once a batch has begun to run, it gets no more records. */
-    if ((applied > lane->looked || (lane->outdated && empty)) && lane->first == 0 && lane->end_count == 0 &&
-        (lane->attempts == 0 || empty) && pl_lane_has_room(lane) && idle_step(lane) == PL_LANE_IDLE)
+    if (applied > lane->looked && lane->first == 0 && lane->end_count == 0 &&
+        (lane->attempts == 0 || empty) && pl_lane_has_room(lane) &&
+        (!empty || idle_step(lane) == PL_LANE_IDLE))
         return PL_LANE_READ;
     if (empty)
         return idle_step(lane);
@@ -280,6 +261,7 @@ static void pass(struct pl_lane *lane, uint32_t end)
     lane->position = pl_lane_sequence(lane, end);
     lane->first = end;
     lane->attempts = lane->pauses = 0;
+    lane->failing_since_ms = 0;
     lane->due_ns = 0;
     lane->lost = 0;
     forget_error(lane);
@@ -293,6 +275,7 @@ void pl_lane_done(struct pl_lane *lane, uint32_t end, uint64_t saved)
 {
     lane->saved = saved;
     lane->skipped = 0;
+    lane->must_save = false;
     if (lane->first < lane->count)
         pass(lane, end);
     else
@@ -337,28 +320,30 @@ void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns)
 }
 
 static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64_t now_ns, int64_t wall_ms,
-                       uint64_t chance)
+                       int64_t retention_ms, uint64_t chance)
 {
     const struct pl_stream_record *record = &lane->records[lane->first].record;
     int64_t retries = lane->rules->retries;
 
     lane->attempts++;
+    if (lane->failing_since_ms == 0)
+        lane->failing_since_ms = wall_ms;
     pl_reason_set(keep_error(lane), 0, "%s", why->text);
     if ((retries >= 0 && lane->attempts > retries) || is_too_old(lane, record, wall_ms) ||
-        wall_ms - record->at_ms > PL_LANE_KEPT_MS)
+        wall_ms - lane->failing_since_ms >= retention_ms)
         lane->lost = 1;
     else
         pause_for(lane, now_ns, chance);
 }
 
 void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *why, uint64_t now_ns,
-                    int64_t wall_ms, uint64_t chance)
+                    int64_t wall_ms, int64_t retention_ms, uint64_t chance)
 {
     uint32_t count = pl_lane_end(lane) - lane->first;
 
     lane->pauses = lane->attempts == 0 ? 0 : lane->pauses;
     if (count == 1)
-        fail_alone(lane, why, now_ns, wall_ms, chance);
+        fail_alone(lane, why, now_ns, wall_ms, retention_ms, chance);
     else
         cut(lane, lane->first + (first ? 1 : count / 2));
 }

@@ -3,7 +3,7 @@
 #define PL_NODE_STREAM_LANE_H
 
 #include "base/clock.h"
-#include "engine/records/stream.h"
+#include "engine/records/backlog.h"
 #include "model/table.h"
 
 /**
@@ -17,7 +17,8 @@
  *
  * Failures: a failed window of several records is halved, and its halves run in order, until a single record
  * fails. That one is run again after a pause, which doubles each time. After `retries` times, or when it is
- * too old, it becomes a dead letter. Records after it wait; other lanes do not.
+ * older than `max_age_s`, or has failed for as long as the stream's retention, it becomes a dead letter. Records
+ * after it wait; other lanes do not.
  *
  *     8 fail ─▸ first 4 pass ─▸ next 2 fail ─▸ 1 passes ─▸ 1 fails, again, again ─▸ dead letter ─▸ last 2 pass
  */
@@ -30,7 +31,6 @@ enum {
     PL_LANE_DEPTH_MAX = 16, /* of a cascade: triggers whose writes run other triggers */
     PL_LANE_ENDS_MAX = 64,
 };
-#define PL_LANE_KEPT_MS (INT64_C(24) * 3600 * 1000) /* how long a stream keeps a record */
 
 /** Views into the lane's own memory, until it has passed them. */
 struct pl_lane_record {
@@ -41,8 +41,7 @@ struct pl_lane_record {
 struct pl_lane {
     const struct pl_trigger *rules; /* outlive the lane */
     uint64_t saved, position, looked;
-    uint64_t trimmed; /* the last sequence that had been trimmed at the last look */
-    bool outdated;    /* there was a trimming since */
+    bool must_save;   /* the checkpoint is moved for the skipped records, however few they are */
     uint64_t skipped; /* records since `saved` that were passed without being run */
 
     /* Held: records[first] up to records[count], in `arena`. */
@@ -54,15 +53,16 @@ struct pl_lane {
 
     uint32_t ends[PL_LANE_ENDS_MAX]; /* of the windows that a failed one was cut into, innermost last */
     uint32_t end_count;
-    uint32_t attempts;       /* of the record alone at the front */
-    uint32_t pauses;         /* failures in a row: each pause is longer */
-    uint64_t due_ns;         /* the error of the record at the front, or of the window; NULL: none */
-    uint32_t lost;           /* records at the front that become dead letters next */
-    struct pl_reason *error; /* ours: of the record at the front, or of the window; NULL: none */
+    uint32_t attempts;        /* of the record alone at the front */
+    int64_t failing_since_ms; /* when that record first failed, perhaps before a restart; 0: it has not */
+    uint32_t pauses;          /* failures in a row: each pause is longer */
+    uint64_t due_ns;          /* the error of the record at the front, or of the window; NULL: none */
+    uint32_t lost;            /* records at the front that become dead letters next */
+    struct pl_reason *error;  /* ours: of the record at the front, or of the window; NULL: none */
 };
 
 enum pl_lane_step {
-    PL_LANE_IDLE,        /* until more is applied than `looked`, or the stream is trimmed */
+    PL_LANE_IDLE,        /* until more is applied than `looked`, or `must_save` is set */
     PL_LANE_WAIT,        /* until `due_ns`, whatever is applied meanwhile */
     PL_LANE_READ,        /* records after `looked`, while pl_lane_has_room() */
     PL_LANE_RUN,         /* records[first] up to pl_lane_end() */
@@ -80,11 +80,8 @@ enum pl_lane_step pl_lane_next(struct pl_lane *lane, uint64_t applied, uint64_t 
 /** The trigger as it runs in `region`: without events if it belongs to another. Empty: the database is in no region. */
 struct pl_trigger pl_lane_rules(const struct pl_trigger *trigger, struct pl_bytes region);
 
-/**
- * False when the trigger does not handle this kind of record, or was declared after it, and for a raw write. Also false for
- * another region's write, unless the trigger asks for those, or for the conflict that the write has caused.
- */
-bool pl_lane_wants(const struct pl_trigger *rules, const struct pl_stream_record *record);
+/** True if a restart would read records again that the lane has passed. */
+bool pl_lane_has_unsaved(const struct pl_lane *lane);
 bool pl_lane_has_room(const struct pl_lane *lane);
 /** Hold a copy of the record, whose views are into `value`. PL_ENOMEM: it is not held. */
 int pl_lane_hold(struct pl_lane *lane, const struct pl_stream_record *record, struct pl_bytes value,
@@ -111,9 +108,12 @@ const char *pl_lane_error(const struct pl_lane *lane);
 void pl_lane_shorten(struct pl_lane *lane, uint32_t end);
 /** The records passed without writing anything, so the checkpoint may stay where it is for a while. */
 void pl_lane_passed(struct pl_lane *lane, uint32_t end);
-/** The function failed on the window. `first`: it named the first record as the cause. `chance` is a random number. */
+/**
+ * The function failed on the window. `first`: it named the first record as the cause. A record that has failed for
+ * `retention_ms` becomes a dead letter. `chance` is a random number.
+ */
 void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *why, uint64_t now_ns,
-                    int64_t wall_ms, uint64_t chance);
+                    int64_t wall_ms, int64_t retention_ms, uint64_t chance);
 /**
  * Free the held records while the lane pauses. They are read again from the stream, behind `position`.
  * Attempts are remembered: the record that they belong to is then run alone. Not while records wait to become
@@ -122,8 +122,6 @@ void pl_lane_failed(struct pl_lane *lane, bool first, const struct pl_reason *wh
 void pl_lane_give_back(struct pl_lane *lane);
 /** There is no memory for reading: wait a little. */
 void pl_lane_wait(struct pl_lane *lane, uint64_t now_ns);
-/** The record that the attempts belong to was trimmed from the stream, so the next record begins without any. */
-void pl_lane_lost(struct pl_lane *lane);
 /** The memory that its records take. */
 size_t pl_lane_held_bytes(const struct pl_lane *lane);
 /** The function is not the cause (no room, no memory, throttled): do the same again after a pause. */

@@ -12,6 +12,7 @@ struct slot {
     bool busy;
     uint64_t trims;         /* of the partition, when the lane was last given out */
     uint64_t rest_until_ns; /* it stays idle at least until then */
+    uint64_t save_ns;       /* when it saves the records that it has passed; 0: no time is set */
     /* Copies for reports, because a lane that a worker has must not be read. */
     uint64_t position;
     bool paused;
@@ -140,7 +141,42 @@ static void copy_stats(struct pl_trigger_stats *to, struct pl_trigger_stats *fro
     atomic_store(&to->autocommit_runs, atomic_load(&from->autocommit_runs));
     atomic_store(&to->failures, atomic_load(&from->failures));
     atomic_store(&to->dead_letters, atomic_load(&from->dead_letters));
-    atomic_store(&to->trimmed, atomic_load(&from->trimmed));
+}
+
+/* A changed trigger must not get the records that it has passed before the change, even if no checkpoint says so yet. */
+static int inherit_place(struct place *place, const struct place *before, uint16_t partition,
+                         uint32_t parallel)
+{
+    if (before->slots == NULL)
+        return 0;
+    place->slots = calloc(parallel, sizeof *place->slots);
+    if (place->slots == NULL)
+        return PL_ENOMEM;
+    place->epoch = before->epoch;
+    for (uint32_t i = 0; i < parallel; i++)
+        place->slots[i] = (struct slot){
+            .lane = { .partition = partition,
+                      .slot = (uint8_t)i,
+                      .epoch = place->epoch,
+                      .passed = before->slots[i].position },
+            .last = PL_LANE_READ,
+            .position = before->slots[i].position,
+        };
+    return 0;
+}
+
+static int inherit(const struct pl_schedule *schedule, struct pl_schedule_entry *entry,
+                   struct pl_schedule_entry *before)
+{
+    uint32_t parallel = entry->source.trigger.parallel;
+    int rc = 0;
+
+    copy_stats(&entry->stats, &before->stats);
+    if (parallel != before->source.trigger.parallel)
+        return 0;
+    for (uint32_t p = 0; p < schedule->options.partition_count && rc == 0; p++)
+        rc = inherit_place(&entry->places[p], &before->places[p], (uint16_t)p, parallel);
+    return rc;
 }
 
 static int add_entry(struct pl_schedule *schedule, struct pl_table *table, const struct pl_trigger *trigger,
@@ -153,15 +189,17 @@ static int add_entry(struct pl_schedule *schedule, struct pl_table *table, const
         return PL_ENOMEM;
     entry->source.table = pl_table_ref(table);
     entry->source.trigger = *trigger;
+    entry->source.retention_ms = (int64_t)schedule->options.settings->stream_retention_ms;
     entry->source.stats = &entry->stats;
     entry->budget.max_bytes = DELIVER_HELD_BYTES_MAX;
     entry->source.budget = trigger->deliver ? &entry->budget : &schedule->budget;
     entry->was_named = true;
-    if (before != NULL)
-        copy_stats(&entry->stats, &before->stats);
     entry->next = schedule->entries;
     schedule->entries = entry;
-    return 0;
+    if (before == NULL || inherit(schedule, entry, before) == 0)
+        return 0;
+    free_entry(schedule, entry);
+    return PL_ENOMEM;
 }
 
 /* Until its first copy is complete, a global table refuses all requests, and its triggers would only fail. */
@@ -222,6 +260,13 @@ static void note_due(uint64_t *due_ns, uint64_t when_ns)
         *due_ns = when_ns;
 }
 
+/* Trimming cannot delete the records that a lane has passed until it has saved its position. */
+static bool must_save(const struct slot *slot, uint64_t trims, uint64_t now_ns)
+{
+    return pl_lane_has_unsaved(&slot->lane.lane) &&
+           (trims != slot->trims || (slot->save_ns != 0 && now_ns >= slot->save_ns));
+}
+
 static bool is_ready(const struct slot *slot, uint64_t applied, uint64_t trims, uint64_t now_ns,
                      uint64_t *due_ns)
 {
@@ -229,8 +274,11 @@ static bool is_ready(const struct slot *slot, uint64_t applied, uint64_t trims, 
 
     if (slot->busy)
         return false;
-    if (slot->last == PL_LANE_IDLE && applied <= lane->looked && trims == slot->trims)
+    if (slot->last == PL_LANE_IDLE && applied <= lane->looked && !must_save(slot, trims, now_ns)) {
+        if (slot->save_ns != 0)
+            note_due(due_ns, slot->save_ns);
         return false;
+    }
     if (now_ns < slot->rest_until_ns) {
         note_due(due_ns, slot->rest_until_ns);
         return false;
@@ -278,7 +326,7 @@ static bool take_lane(struct pl_schedule_entry *entry, struct place *place, uint
         if (!is_ready(slot, out->applied, trims, now_ns, due_ns))
             continue;
         slot->busy = true;
-        slot->lane.lane.outdated = slot->lane.lane.outdated || trims != slot->trims;
+        slot->lane.lane.must_save |= must_save(slot, trims, now_ns);
         slot->trims = trims;
         out->lane = &slot->lane;
         return true;
@@ -386,7 +434,8 @@ static void note_state(struct slot *slot)
 {
     const struct pl_lane *lane = &slot->lane.lane;
 
-    slot->position = lane->position;
+    if (slot->lane.loaded)
+        slot->position = lane->position;
     slot->paused = lane->pauses > 0;
 }
 
@@ -421,12 +470,39 @@ void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedul
 
         if (step == PL_LANE_IDLE && task->source->trigger.deliver)
             slot->rest_until_ns = now_ns + schedule->options.rest_ns;
+        if (!pl_lane_has_unsaved(&slot->lane.lane))
+            slot->save_ns = 0;
+        else if (slot->save_ns == 0 && schedule->options.save_ns != 0)
+            slot->save_ns = now_ns + schedule->options.save_ns * task->source->trigger.parallel;
         slot->last = step;
         slot->busy = false;
         note_state(slot);
     }
     task->entry->taken--;
     release(schedule, task->entry);
+}
+
+static bool save_entry(const struct pl_schedule *schedule, struct pl_schedule_entry *entry,
+                       struct pl_trigger_context *context, uint64_t deadline_ns)
+{
+    for (uint32_t p = 0; p < schedule->options.partition_count; p++) {
+        struct place *place = &entry->places[p];
+
+        if (place->slots == NULL || place->epoch != schedule->epochs[p])
+            continue;
+        for (uint32_t i = 0; i < entry->source.trigger.parallel; i++)
+            if (pl_clock_monotonic_ns(&context->clock) >= deadline_ns ||
+                pl_trigger_save(context, &entry->source, &place->slots[i].lane) != 0)
+                return false;
+    }
+    return true;
+}
+
+void pl_schedule_save(struct pl_schedule *schedule, struct pl_trigger_context *context, uint64_t deadline_ns)
+{
+    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next)
+        if (!entry->retired && !save_entry(schedule, entry, context, deadline_ns))
+            return;
 }
 
 /* ---- reports ---------------------------------------------------------------------------------------- */
@@ -481,8 +557,7 @@ bool pl_schedule_report(struct pl_schedule *schedule, uint32_t trigger_id, struc
                                         .conflicts = atomic_load(&entry->stats.conflicts),
                                         .autocommit_runs = atomic_load(&entry->stats.autocommit_runs),
                                         .failures = atomic_load(&entry->stats.failures),
-                                        .dead_letters = atomic_load(&entry->stats.dead_letters),
-                                        .trimmed = atomic_load(&entry->stats.trimmed) };
+                                        .dead_letters = atomic_load(&entry->stats.dead_letters) };
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
         out->waiting += count_paused(&entry->places[p], entry->source.trigger.parallel);
     return true;

@@ -23,6 +23,8 @@ struct pl_schedule_options {
     const struct pl_engine_settings *settings;
     uint32_t deliveries_max; /* tasks of one `deliver` trigger that may be taken at the same time */
     uint64_t rest_ns; /* an idle lane of such a trigger rests this long, so that it skips records in bulk */
+    uint64_t
+        save_ns; /* an idle lane saves what it has passed after this time for each slot; 0: only after trimming */
 };
 
 int pl_schedule_new(const struct pl_schedule_options *options, struct pl_schedule **out);
@@ -61,6 +63,12 @@ bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_n
 void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedule_task *task, int rc,
                            enum pl_lane_step step, uint64_t now_ns);
 
+/**
+ * Save what all lanes have passed, so that the next start repeats nothing. No task may be taken. It gives up at
+ * `deadline_ns` and at the first failure, which leaves the checkpoints as a crash would.
+ */
+void pl_schedule_save(struct pl_schedule *schedule, struct pl_trigger_context *context, uint64_t deadline_ns);
+
 /** Hold a trigger, by its id, so that it does not end. NULL: there is none. */
 struct pl_schedule_entry *pl_schedule_hold(struct pl_schedule *schedule, uint32_t trigger_id,
                                            const struct pl_trigger_source **source);
@@ -68,7 +76,7 @@ void pl_schedule_release(struct pl_schedule *schedule, struct pl_schedule_entry 
 
 /** The state of a trigger. */
 struct pl_schedule_report {
-    uint64_t runs, records, failures, dead_letters, trimmed, conflicts, autocommit_runs; /* since the start */
+    uint64_t runs, records, failures, dead_letters, conflicts, autocommit_runs; /* since the start */
     uint64_t waiting;  /* lanes that pause after a failure */
     int64_t oldest_ms; /* the time of the oldest record that is held and not done; 0: there is none */
 };

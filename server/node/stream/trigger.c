@@ -2,6 +2,7 @@
 #include "node/stream/trigger_internal.h"
 
 #include "engine/records/change.h"
+#include "model/json/json.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +29,9 @@ struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const stru
     bool is_in_region = settings->regions != NULL || table->global != NULL;
 
     return (struct pl_trigger_source){
-        .table = table, .trigger = pl_lane_rules(trigger, is_in_region ? settings->region : pl_str(""))
+        .table = table,
+        .trigger = pl_lane_rules(trigger, is_in_region ? settings->region : pl_str("")),
+        .retention_ms = (int64_t)settings->stream_retention_ms,
     };
 }
 
@@ -49,32 +52,15 @@ static int64_t wall_ms(const struct pl_trigger_context *context)
     return pl_clock_wall_ms(&context->clock);
 }
 
+static bool is_past_retention(const struct pl_trigger_context *context,
+                              const struct pl_trigger_source *source, const struct pl_stream_record *record)
+{
+    return wall_ms(context) - record->at_ms > source->retention_ms;
+}
+
 static void count(atomic_uint_fast64_t *figure, uint64_t more)
 {
     atomic_fetch_add_explicit(figure, more, memory_order_relaxed);
-}
-
-int pl_trigger_slot(const struct pl_trigger_source *source, const struct pl_stream_record *record,
-                    struct pl_buf *scratch, uint8_t *out)
-{
-    struct pl_buf pk = { 0 }, tail = { 0 };
-    struct pl_item keys;
-    int rc;
-
-    *out = 0;
-    if (source->trigger.parallel == 1)
-        return 0;
-    pl_buf_clear(scratch);
-    rc = pl_stream_record_keys(record, &source->table->keys, scratch, &keys);
-    if (rc == 0) {
-        pl_key_schema_encode(&source->table->keys, keys, &pk, &tail, NULL);
-        rc = pl_buf_status(&pk) != 0 ? PL_ENOMEM : pl_buf_status(&tail);
-    }
-    if (rc == 0)
-        *out = (uint8_t)(pl_key_hash(pl_buf_view(&pk)) % source->trigger.parallel);
-    pl_buf_deinit(&pk);
-    pl_buf_deinit(&tail);
-    return rc;
 }
 
 /* ---- logging ---------------------------------------------------------------------------------------- */
@@ -95,6 +81,27 @@ static void tell_trouble(struct pl_trigger_context *context, const struct pl_tri
 {
     if (rc != PL_ENOTFOUND && rc != PL_ENOTLEADER && rc != PL_EMOVED && !context->is_ending(context->state))
         pl_trigger_log(context, source, PL_LOG_WARN, "a trigger waits", pl_reason_text(why, rc));
+}
+
+/* The error itself is logged once for all records that fail in the same place. */
+static void name_record(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                        const struct pl_stream_record *record)
+{
+    struct pl_reason key, redacted;
+    struct pl_buf json = { 0 };
+    struct pl_item keys;
+
+    pl_buf_clear(&context->scratch);
+    if (pl_stream_record_keys(record, &source->table->keys, &context->scratch, &keys) == 0)
+        pl_json_write_item(&json, PL_JSON_PLAIN, keys);
+    pl_reason_set(&key, 0, "%.*s", (int)json.len, json.len > 0 ? json.data : "");
+    pl_log(context->logger, PL_LOG_WARN, "a trigger retries a record",
+           "trigger %.*s/%.*s, record %u-%llu, key %s", (int)source->table->name.len,
+           source->table->name.data, (int)source->trigger.name.len, source->trigger.name.data,
+           record->partition, (unsigned long long)record->sequence,
+           context->script_log == NULL ? key.text
+                                       : pl_script_log_redact(context->script_log, key.text, &redacted));
+    pl_buf_deinit(&json);
 }
 
 /* ---- moving ----------------------------------------------------------------------------------------- */
@@ -128,8 +135,25 @@ static int move_lane(struct pl_trigger_context *context, const struct pl_trigger
     progress_update.from = at->lane.saved;
     progress_update.to =
         (struct pl_progress){ .sequence = to, .parallel = (uint8_t)source->trigger.parallel };
+    if (to == at->lane.position)
+        progress_update.to.failing_since_ms = at->lane.failing_since_ms;
     progress_update.effects = pl_buf_view(&context->effects);
     return pl_trigger_move(context, at->partition, &progress_update, why);
+}
+
+/* Write the checkpoint alone. The lane keeps its records and its pause. */
+static int save_position(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                         struct pl_trigger_lane *at, struct pl_reason *why)
+{
+    int rc;
+
+    pl_buf_clear(&context->effects);
+    rc = move_lane(context, source, at, at->lane.position, why);
+    if (rc == 0)
+        at->lane.saved = at->lane.position;
+    else if (rc == PL_EINUSE || rc == PL_EUNSURE)
+        at->loaded = false;
+    return rc;
 }
 
 /* ---- loading ---------------------------------------------------------------------------------------- */
@@ -183,10 +207,10 @@ static int pass_done(struct pl_trigger_context *context, const struct pl_trigger
     if (rc == 0)
         rc = pl_stream_seek(&walk, *done + 1, &record);
     for (int i = 0; rc == 0 && i < PIECE_RECORDS; i++) {
-        bool wanted = pl_lane_wants(&before->trigger, &record);
+        bool wanted = pl_backlog_wants(&before->trigger, &record);
 
         if (wanted)
-            rc = pl_trigger_slot(before, &record, &context->scratch, &slot);
+            rc = pl_backlog_slot(before->table, before->trigger.parallel, &record, &context->scratch, &slot);
         if (rc == 0 && wanted && record.sequence > slots[slot].sequence)
             rc = 1;
         if (rc != 0)
@@ -250,6 +274,17 @@ static int cut_anew(struct pl_trigger_context *context, const struct pl_trigger_
     return pl_trigger_move(context, partition, &progress_update, NULL);
 }
 
+static void start_lane(const struct pl_trigger_source *source, struct pl_trigger_lane *at,
+                       const struct pl_progress *checkpoint)
+{
+    pl_lane_init(&at->lane, &source->trigger, checkpoint->sequence);
+    if (at->passed > checkpoint->sequence)
+        pl_lane_looked(&at->lane, at->passed, 1);
+    else
+        at->lane.failing_since_ms = checkpoint->failing_since_ms;
+    at->loaded = true;
+}
+
 int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                     uint16_t partition, struct pl_trigger_lane *lanes)
 {
@@ -266,8 +301,7 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
     for (uint8_t i = 0; rc == 0 && i < parallel; i++) {
         lanes[i].partition = partition;
         lanes[i].slot = i;
-        lanes[i].loaded = true;
-        pl_lane_init(&lanes[i].lane, &source->trigger, slots[i].sequence);
+        start_lane(source, &lanes[i], &slots[i]);
     }
     return rc;
 }
@@ -282,7 +316,7 @@ static int load_again(struct pl_trigger_context *context, const struct pl_trigge
     if (rc != 0)
         return rc;
     pl_lane_deinit(&at->lane);
-    pl_lane_init(&at->lane, &source->trigger, slots[at->slot].sequence);
+    start_lane(source, at, &slots[at->slot]);
     return 0;
 }
 
@@ -298,6 +332,21 @@ static void wait_out(struct pl_trigger_context *context, const struct pl_trigger
     pl_lane_troubled(&at->lane, now_ns(context), pl_random_next(&context->random));
 }
 
+/*
+ * A record is retried for one retention period. Once it is that old, the time of its first failure is stored, because
+ * otherwise restarts could keep it at the front for ever. If storing fails, the next failure tries again.
+ */
+static void note_retry(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                       struct pl_trigger_lane *at)
+{
+    const struct pl_stream_record *record = &at->lane.records[at->lane.first].record;
+
+    if (at->lane.attempts == 1)
+        name_record(context, source, record);
+    if (is_past_retention(context, source, record))
+        (void)save_position(context, source, at, NULL);
+}
+
 static void fail(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                  struct pl_trigger_lane *at, int rc, bool first, struct pl_reason *why)
 {
@@ -308,8 +357,10 @@ static void fail(struct pl_trigger_context *context, const struct pl_trigger_sou
     } else {
         pl_script_redact(context->script, why); /* it may be stored in a dead letter */
         pl_trigger_log(context, source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
-        pl_lane_failed(&at->lane, first, why, now_ns(context), wall_ms(context),
+        pl_lane_failed(&at->lane, first, why, now_ns(context), wall_ms(context), source->retention_ms,
                        pl_random_next(&context->random));
+        if (at->lane.attempts > 0 && at->lane.lost == 0)
+            note_retry(context, source, at);
     }
     if (source->stats != NULL && pl_trigger_is_failure(rc))
         count(&source->stats->failures, 1);
@@ -334,6 +385,8 @@ static int finish_records(struct pl_trigger_context *context, const struct pl_tr
 
     if (context->runner.buffer.count == 0 && context->runner.reads.item_count == 0 && !had_effects) {
         pl_runner_end(&context->runner);
+        if (is_past_retention(context, source, &at->lane.records[at->lane.first].record))
+            at->lane.must_save = true;  /* only then can trimming delete it */
         pl_lane_passed(&at->lane, end); /* it did not use the database, so a second run would do no harm */
         return 0;
     }
@@ -483,18 +536,24 @@ static void write_dead_letters(struct pl_trigger_context *context, const struct 
 static void save(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                  struct pl_trigger_lane *at)
 {
-    uint64_t to = at->lane.position;
     struct pl_reason why = { .text = "" };
-    int rc;
+    int rc = save_position(context, source, at, &why);
 
-    pl_buf_clear(&context->effects);
-    rc = move_lane(context, source, at, to, &why);
     if (rc == 0)
-        pl_lane_done(&at->lane, at->lane.first, to);
-    else if (rc == PL_EINUSE || rc == PL_EUNSURE)
-        at->loaded = false;
-    else
+        pl_lane_done(&at->lane, at->lane.first, at->lane.position);
+    else if (at->loaded)
         wait_out(context, source, at, rc, &why);
+}
+
+int pl_trigger_save(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                    struct pl_trigger_lane *at)
+{
+    int rc = at->loaded ? 0 : load_again(context, source, at);
+
+    if (rc != 0 || !pl_lane_has_unsaved(&at->lane))
+        return rc;
+    rc = pl_trigger_check_owner(context, at);
+    return rc != 0 ? rc : save_position(context, source, at, NULL);
 }
 
 /* ---- a step ----------------------------------------------------------------------------------------- */
@@ -563,7 +622,6 @@ static enum pl_lane_step take_step(struct pl_trigger_context *context, const str
 
     if (rc != 0)
         return pause_reading(context, source, at, rc);
-    at->loaded = true;
     step = read_on(context, source, at, applied);
     if (step == PL_LANE_RUN || step == PL_LANE_DEAD_LETTER || step == PL_LANE_SAVE)
         rc = pl_trigger_check_owner(context, at);

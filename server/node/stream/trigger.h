@@ -27,7 +27,6 @@
 /** What a trigger has done since the server started. */
 struct pl_trigger_stats {
     atomic_uint_fast64_t runs, records, failures, dead_letters, conflicts, autocommit_runs;
-    atomic_uint_fast64_t trimmed; /* sequence numbers that were trimmed before a slot came to them */
 };
 
 /**
@@ -45,6 +44,7 @@ struct pl_trigger_budget {
 struct pl_trigger_source {
     struct pl_table *table;           /* a reference; its name, keys and stream are used */
     struct pl_trigger trigger;        /* the name is in `table` */
+    int64_t retention_ms;             /* of the stream */
     struct pl_trigger_stats *stats;   /* outlives this; may be NULL in tests */
     struct pl_trigger_budget *budget; /* outlives this */
 };
@@ -56,6 +56,7 @@ struct pl_trigger_source pl_trigger_source_of(struct pl_table *table, const stru
 /** What a worker lends to its steps. All of it belongs to the worker, or may be used by any thread. */
 struct pl_trigger_context {
     struct pl_snapshot *snapshot; /* renewed and reset within a step */
+    uint64_t database_id;         /* for the ids of a `run` function's records */
     uint32_t partition_count;
     bool is_member; /* of a cluster: then `group` may own only some partitions */
     uint16_t group;
@@ -88,8 +89,9 @@ struct pl_trigger_lane {
     struct pl_lane lane;
     uint16_t partition;
     uint8_t slot;
-    uint32_t epoch; /* in which the group owns the partition. In any other, the lane does nothing */
-    bool loaded;    /* it knows its checkpoint */
+    uint32_t epoch;  /* in which the group owns the partition. In any other, the lane does nothing */
+    bool loaded;     /* it knows its checkpoint */
+    uint64_t passed; /* how far the lane of the trigger's previous definition had come, saved or not */
     uint32_t
         window_max; /* records in a run: halved by a conflict or limit, doubled by a success. 0: no limit */
     uint32_t conflicts; /* in a row */
@@ -113,6 +115,10 @@ int pl_trigger_load(struct pl_trigger_context *context, const struct pl_trigger_
 enum pl_lane_step pl_trigger_step(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                                   struct pl_trigger_lane *at, uint64_t applied);
 
+/** Move the checkpoint over the records that the lane has passed without a write, if there are any. */
+int pl_trigger_save(struct pl_trigger_context *context, const struct pl_trigger_source *source,
+                    struct pl_trigger_lane *at);
+
 /** True for an error that the function or the record has caused: not transient, no unknown outcome, no lost race. */
 bool pl_trigger_is_failure(int rc);
 
@@ -129,9 +135,5 @@ void pl_trigger_delete_dead_letter(struct pl_buf *effects, const struct pl_trigg
 /** Make the change of `context->effects`, on dead letters of one partition. PL_EINUSE: one of them is gone. */
 int pl_trigger_change(struct pl_trigger_context *context, const struct pl_trigger_source *source,
                       uint16_t partition, struct pl_reason *why);
-
-/** The slot of `parallel` that a record belongs to, by its partition key. PL_ENOMEM. */
-int pl_trigger_slot(const struct pl_trigger_source *source, const struct pl_stream_record *record,
-                    struct pl_buf *scratch, uint8_t *out);
 
 #endif

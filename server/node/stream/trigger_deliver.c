@@ -3,11 +3,6 @@
 
 #include "node/task/task.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-enum { ID_BYTES = 64 };
-
 /* A replay can reach a worker without `task` if a reload has just turned `run` into `deliver`. */
 static struct pl_table_script *find_script(const struct pl_trigger_context *context,
                                            const struct pl_trigger_source *source)
@@ -38,7 +33,6 @@ int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigg
     struct pl_table_script *script = find_script(context, source);
     struct pl_script_record shown;
     struct pl_script_batch batch = { .records = &shown, .count = 1 };
-    char id[ID_BYTES];
     int rc;
 
     if (script == NULL)
@@ -47,9 +41,8 @@ int pl_trigger_deliver(struct pl_trigger_context *context, const struct pl_trigg
     rc = pl_trigger_show_record(source, record, &context->scratch, &shown);
     if (rc != 0)
         return rc;
-    snprintf(id, sizeof id, "%016" PRIx64 "-%u-%u-%" PRIu64, context->task->options.database_id,
-             source->table->stream_id, record->partition, record->sequence);
-    shown.id = id;
+    batch.source = (struct pl_script_source){ context->task->options.database_id, source->table->stream_id,
+                                              record->partition };
     rc = call_deliver(context->task, script, source->trigger.name, (uint8_t)(record->cascade_depth + 1),
                       &batch, why);
     *delivered = batch.handled > 0;

@@ -60,6 +60,14 @@ static int flush(void *state, struct pl_reason *why)
     return pl_trigger_move(run->context, run->partition, &progress_update, why);
 }
 
+static void warn(void *state, const char *message)
+{
+    struct pl_trigger_run *run = state;
+
+    pl_trigger_log(run->context, run->source, PL_LOG_WARN, "a trigger's request is invalid, and returns nil",
+                   message);
+}
+
 static int call_function(struct pl_trigger_run *run, struct pl_script_batch *batch,
                          const struct pl_db_callbacks *db, struct pl_reason *why)
 {
@@ -83,13 +91,17 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                          .history = &run->history,
                                          .fails_on_error = run->source->trigger.atomic,
                                          .flush = run->autocommit ? flush : NULL,
+                                         .warn = warn,
                                          .state = run };
     struct pl_db_callbacks db = pl_runner_begin(runner, &options);
     struct pl_buf keys = { 0 };
     int rc = shown == NULL ? PL_ENOMEM : show_records(run->source, records, record_count, &keys, shown);
 
     why->text[0] = '\0';
-    *batch = (struct pl_script_batch){ .records = shown, .count = record_count };
+    *batch = (struct pl_script_batch){ .records = shown,
+                                       .count = record_count,
+                                       .source = { run->context->database_id, run->source->table->stream_id,
+                                                   run->partition } };
     if (rc == 0)
         rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
     if (rc != 0)

@@ -20,6 +20,7 @@
  */
 
 enum { LAG_RECORDS_MAX = 10000, LEARN_PAUSE_NS = 200 * 1000 * 1000, ROUND_NS = 10 * 1000 * 1000 };
+enum { LAG_SAMPLE_RECORDS = 64, SAVE_MS = 1000, LAST_SAVE_MS_MAX = 5000 };
 
 struct worker {
     struct pl_triggers *triggers;
@@ -513,7 +514,7 @@ void pl_triggers_run_dead_letters(struct pl_triggers *triggers, struct pl_operat
         do_next(&triggers->workers[0], &due_ns);
 }
 
-static int attach(struct pl_triggers *triggers, struct worker *worker)
+static int attach(struct pl_triggers *triggers, struct worker *worker, uint64_t database_id)
 {
     int rc;
 
@@ -526,6 +527,7 @@ static int attach(struct pl_triggers *triggers, struct worker *worker)
         rc = pl_triggers_init_context(worker->base, &worker->context);
     if (rc != 0)
         return rc;
+    worker->context.database_id = database_id;
     worker->watch.notified = notified;
     pl_attachment_watch(worker->base->attachment, &worker->watch);
     return 0;
@@ -539,19 +541,20 @@ int pl_triggers_open(struct pl_triggers *triggers)
                                            .sequences = replica->sequences,
                                            .settings = pool->settings,
                                            .deliveries_max = (uint32_t)pool->settings->task_threads,
-                                           .rest_ns = pool->threads ? ROUND_NS : 0 };
+                                           .rest_ns = pool->threads ? ROUND_NS : 0,
+                                           .save_ns = pool->threads ? SAVE_MS * PL_MS_NS : 0 };
     int rc = pl_schedule_new(&options, &triggers->schedule);
 
     triggers->sequences = replica->sequences;
     return rc != 0 || replica->lease == NULL ? rc : pl_snapshot_open(replica->state, &triggers->snapshot);
 }
 
-int pl_triggers_start(struct pl_triggers *triggers)
+int pl_triggers_start(struct pl_triggers *triggers, uint64_t database_id)
 {
     int rc = 0;
 
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count; i++)
-        rc = attach(triggers, &triggers->workers[i]);
+        rc = attach(triggers, &triggers->workers[i], database_id);
     for (uint32_t i = 0; rc == 0 && i < triggers->pool.count && triggers->pool.options.threads; i++)
         if (!triggers->pool.all[i].has_thread)
             rc = pl_worker_start(&triggers->pool.all[i], "pl-trigger", work, &triggers->workers[i]);
@@ -583,6 +586,18 @@ static void detach(struct worker *worker)
     pl_trigger_context_deinit(&worker->context);
 }
 
+/* The workers have ended, so the calling thread can use the first one's context. */
+static void save_positions(struct pl_triggers *triggers)
+{
+    struct worker *worker = &triggers->workers[0];
+    uint64_t now_ns = pl_clock_monotonic_ns(&triggers->pool.options.clock);
+
+    if (worker->watch.notified == NULL || !holds_lease(triggers) || !learn(triggers))
+        return;
+    worker->base->term = triggers->term;
+    pl_schedule_save(triggers->schedule, &worker->context, now_ns + LAST_SAVE_MS_MAX * PL_MS_NS);
+}
+
 void pl_triggers_stop(struct pl_triggers *triggers)
 {
     if (triggers == NULL)
@@ -593,6 +608,7 @@ void pl_triggers_stop(struct pl_triggers *triggers)
     pthread_mutex_unlock(&triggers->lock);
     pl_workers_join(&triggers->pool);
     refuse_requests(triggers);
+    save_positions(triggers);
     for (uint32_t i = 0; i < triggers->pool.count; i++)
         detach(&triggers->workers[i]);
     pl_workers_detach(&triggers->pool);
@@ -621,16 +637,19 @@ static int find_positions(struct pl_triggers *triggers, struct pl_snapshot *snap
     return rc;
 }
 
+/* Once many records are counted, each further partition adds an estimate from a sample. */
 static int find_lag(struct pl_triggers *triggers, struct pl_snapshot *snapshot,
                     const struct pl_trigger_source *source, struct pl_span span, struct pl_lag *lag)
 {
     uint64_t positions[PL_PROGRESS_SLOTS_MAX];
     int rc = pl_snapshot_renew(snapshot);
 
-    for (uint32_t p = span.first; rc == 0 && p <= span.last && lag->records < lag->records_max; p++) {
+    for (uint32_t p = span.first; rc == 0 && p <= span.last; p++) {
         if (pl_sequences_applied(triggers->sequences, (uint16_t)p) == 0)
             continue;
         rc = find_positions(triggers, snapshot, source, (uint16_t)p, positions);
+        if (lag->records_max < lag->records + LAG_SAMPLE_RECORDS)
+            lag->records_max = lag->records + LAG_SAMPLE_RECORDS;
         if (rc == 0)
             rc = pl_lag_add(snapshot, source, (uint16_t)p, positions, lag);
     }
@@ -646,7 +665,7 @@ static void add_lag(struct pl_triggers *triggers, const struct pl_trigger_source
 
     if (snapshot == NULL || find_lag(triggers, snapshot, source, span, &lag) != 0)
         return; /* the figures that are known are added */
-    pl_json_add_number(json, "lag_records", lag.records);
+    pl_json_add_number(json, "lag_records", lag.records + lag.estimated);
     pl_json_add_number(json, "lag_ms",
                        lag.oldest_ms == 0 || lag.oldest_ms > now_ms ? 0 : (uint64_t)(now_ms - lag.oldest_ms));
 }
@@ -663,7 +682,7 @@ static void add_work(struct pl_triggers *triggers, const struct pl_trigger_sourc
     pl_json_add_number(json, "records", report.records);
     pl_json_add_number(json, "failures", report.failures);
     pl_json_add_number(json, "waiting", report.waiting);
-    pl_json_add_number(json, "trimmed", report.trimmed);
+    pl_json_add_number(json, "trimmed", 0);
     pl_json_add_number(json, "conflicts", report.conflicts);
     pl_json_add_number(json, "autocommit_runs", report.autocommit_runs);
     add_lag(triggers, source, span, snapshot, json);

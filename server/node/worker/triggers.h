@@ -25,7 +25,7 @@ int pl_triggers_new(const struct pl_workers_options *options, struct pl_triggers
 /** Call this once the workers' replica is open. PL_ENOMEM, PL_EIO. */
 int pl_triggers_open(struct pl_triggers *triggers);
 /** Start the workers. After a failure some may run, and it may be called again. Not during pl_triggers_stop(). */
-int pl_triggers_start(struct pl_triggers *triggers);
+int pl_triggers_start(struct pl_triggers *triggers, uint64_t database_id);
 /**
  * Stop all workers. Running functions are ended, and requests for dead letters fail with PL_ECLOSED (in a cluster those that have not begun with PL_ENOTLEADER). NULL is
  * allowed, and so is a second call.

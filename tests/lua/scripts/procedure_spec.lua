@@ -102,7 +102,7 @@ describe("a procedure", function()
   local OWN_WRITES = "cannot see the transaction's own writes"
   for _, case in ipairs {
     { 'error "boom"', "ScriptErrorException", "p.lua:2: boom" },
-    { "error {}", "ScriptErrorException", "p.lua:1: the function raised an error that is a table" },
+    { "error {}", "ScriptErrorException", "p.lua:2: the function raised an error that is a table" },
     { 'perilune.random(1 << 30)', "ScriptErrorException", "p.lua:1: the function used more than" },
     { 'return nil, "no"', REJECTED, "no" },
     { "return false", REJECTED, "p returned false" },

@@ -71,7 +71,7 @@ describe("require", function()
     { "require '/other'", "lib/a.lua:1: cannot require '/other': only files inside" },
     { "require 'lib.a\\0'", "lib/a.lua:1: bad argument #1 to 'require'" },
     { "\n\nreturn {", "lib/a.lua:3: unexpected symbol" },
-    { "return _ENV", "lib/a.lua:1: a module may not name _ENV" },
+    { "local _ENV <const> = 1", "lib/a.lua:1: a module may not name _ENV" },
     { "return io.stdin", "lib/a.lua:1: attempt to index a nil value (global 'io')" },
     { "return “a”", "lib/a.lua:1: Lua reads only ASCII" },
     { "while true do end", "lib/a.lua:1: the function ran longer" },

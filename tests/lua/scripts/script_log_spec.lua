@@ -2,7 +2,7 @@
 -- out, tables whose modules are missing.
 local polling = require "polling"
 local server = require "server"
-local scratch = require "tests.lua.scratch"
+local scratch = require "scratch"
 
 local folder, log, running
 

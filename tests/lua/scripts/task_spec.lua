@@ -2,7 +2,7 @@
 local perilune = require "perilune"
 local polling = require "polling"
 local receiver = require "receiver"
-local scratch = require "tests.lua.scratch"
+local scratch = require "scratch"
 
 local db, scripts, web
 

@@ -1,5 +1,5 @@
 --- What a trigger asks to be written and is refused: its batch fails, unless the function asked to hear of it.
-local scratch = require "tests.lua.scratch"
+local scratch = require "scratch"
 
 local modules = {
   ["copies.lua"] = [[ return { table = "Copies", partition_key = "id:S" } ]],

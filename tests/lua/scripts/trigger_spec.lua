@@ -1,5 +1,5 @@
 --- Triggers, in a program of their own: what is due runs inside the call that wrote.
-local scratch = require "tests.lua.scratch"
+local scratch = require "scratch"
 
 local modules = {
   ["copies.lua"] = [[ return { table = "Copies", partition_key = "id:S", stream = "new_and_old_images" } ]],
@@ -280,7 +280,7 @@ describe("a trigger", function()
     for i = 1, 5 do assert.are.equal(1, db:get("Counts", { id = "k" .. i }).n, "k" .. i) end
   end)
 
-  it("tells what it came too late for, and goes on behind it", function()
+  it("gets the records that were trimmed before it came", function()
     local text = [[ t = { batch = 1, run = function(records, db)
       for _, r in ipairs(records) do
         if not db:get("Copies", { id = "open" }) then error("not now") end
@@ -305,10 +305,12 @@ describe("a trigger", function()
       if db:get("Copies", { id = "new" }) then break end
       os.execute "sleep 0.02"
     end
-    assert.is_truthy(db:get("Copies", { id = "k1" })) -- it was held
-    assert.is_nil(db:get("Copies", { id = "k3" }))
+    for i = 1, 5 do
+      local letters = db:dead_letters("Things/t").items
+      assert.is_truthy(db:get("Copies", { id = "k" .. i }) or letters[i] and letters[i].keys.id == "k" .. i)
+    end
     assert.is_truthy(db:get("Copies", { id = "new" }))
-    assert.is_true(db:stats("Things").triggers.t.trimmed > 0)
+    assert.are.equal(0, db:stats("Things").triggers.t.trimmed)
   end)
 
   it("has lost nothing when records are trimmed that it does not handle", function()

@@ -23,7 +23,8 @@ static int load(struct fixture *f, const char *body)
     int rc;
 
     snprintf(text, sizeof text,
-             "return { table = 'Test', partition_key = 'K:S', before_write = function(old, new) %s end,\n"
+             "local kept return { table = 'Test', partition_key = 'K:S', before_write = function(old, new) "
+             "%s end,\n"
              " conditions = { check = function(old, new, args) return new.A == args.A end },\n"
              " indexes = { ByA = { partition_key = 'A:S', project = function(item) return { A = item.A } end "
              "} } }",

@@ -378,8 +378,7 @@ static void the_check_finds_what_no_write_leaves(void)
     pl_buf_clear(&f.change);
     pl_stream_append_trim(&f.change, home, STREAM, 5);
     apply(&f);
-    snprintf(sentence, sizeof sentence, "Tab: stream record %u:5 is there, and 5 was trimmed\n", home);
-    check_says(&f, 1, sentence);
+    check_says(&f, 1, ""); /* a trimmed record may stay for a trigger */
     CHECK(pl_state_set(f.state, pl_stream_key(key, home, STREAM, 0), pl_str("x"), false) == 0);
     snprintf(sentence, sizeof sentence, "Tab: partition %u: its stream cannot be read\n", home);
     check_says(&f, 0, sentence);

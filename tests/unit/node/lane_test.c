@@ -5,6 +5,8 @@
 
 #define MS UINT64_C(1000000)
 
+enum { RETENTION_MS = 3600 * 1000 };
+
 /* A lane with a clock that only the test moves. Records are numbered from 1, one a sequence number. */
 struct rig {
     struct pl_trigger rules;
@@ -78,7 +80,7 @@ static void fail(struct rig *rig)
     struct pl_reason why;
 
     pl_reason_set(&why, 0, "it failed");
-    pl_lane_failed(&rig->lane, false, &why, rig->now_ns, rig->wall_ms, 0);
+    pl_lane_failed(&rig->lane, false, &why, rig->now_ns, rig->wall_ms, RETENTION_MS, 0);
 }
 
 static void wait_out(struct rig *rig)
@@ -213,7 +215,7 @@ static void chance_makes_a_pause_longer_but_never_twice_as_long(void)
         begin(&rig);
         rig.applied = 1;
         CHECK(next(&rig) == PL_LANE_RUN);
-        pl_lane_failed(&rig.lane, false, &why, rig.now_ns, rig.wall_ms,
+        pl_lane_failed(&rig.lane, false, &why, rig.now_ns, rig.wall_ms, RETENTION_MS,
                        chance * UINT64_C(0x9E3779B97F4A7C15));
         pause_ns = rig.lane.due_ns - rig.now_ns;
         CHECK(pause_ns >= PL_LANE_PAUSE_FIRST_MS * MS / 2 && pause_ns <= PL_LANE_PAUSE_FIRST_MS * MS);
@@ -221,19 +223,21 @@ static void chance_makes_a_pause_longer_but_never_twice_as_long(void)
     }
 }
 
-static void without_a_limit_a_record_is_retried_as_long_as_the_stream_keeps_it(void)
+static void without_a_limit_a_record_is_retried_for_one_retention_period(void)
 {
     struct rig rig;
 
     begin(&rig);
     rig.applied = 1;
+    CHECK(next(&rig) == PL_LANE_RUN);
+    rig.wall_ms += INT64_C(10) * RETENTION_MS; /* the time in the backlog does not count */
     for (int i = 0; i < 100; i++) {
         CHECK(next(&rig) == PL_LANE_RUN);
         fail(&rig);
         CHECK(next(&rig) == PL_LANE_WAIT);
         rig.now_ns = rig.lane.due_ns;
     }
-    rig.wall_ms += PL_LANE_KEPT_MS + 1;
+    rig.wall_ms += RETENTION_MS;
     CHECK(next(&rig) == PL_LANE_RUN);
     fail(&rig);
     CHECK(next(&rig) == PL_LANE_DEAD_LETTER && rig.lane.attempts == 101);
@@ -331,7 +335,7 @@ static void the_record_that_was_named_is_cut_out(void)
     rig.applied = 8;
     CHECK(next(&rig) == PL_LANE_RUN);
     pl_lane_done(&rig.lane, 5, pl_lane_sequence(&rig.lane, 5)); /* 1 to 5 passed, 6 was named */
-    pl_lane_failed(&rig.lane, true, &why, rig.now_ns, rig.wall_ms, 0);
+    pl_lane_failed(&rig.lane, true, &why, rig.now_ns, rig.wall_ms, RETENTION_MS, 0);
     CHECK(next(&rig) == PL_LANE_RUN && window_is(&rig, 6, 6));
     fail(&rig);
     CHECK(next(&rig) == PL_LANE_DEAD_LETTER && window_is(&rig, 6, 6));
@@ -369,14 +373,14 @@ static void records_of_others_are_passed_over(void)
     rig.rules.on_modify = false;
     rig.rules.created_ms = rig.wall_ms;
     record = record_of(&rig, 1);
-    CHECK(pl_lane_wants(&rig.rules, &record));
+    CHECK(pl_backlog_wants(&rig.rules, &record));
     record.event = PL_STREAM_REMOVE;
-    CHECK(pl_lane_wants(&rig.rules, &record));
+    CHECK(pl_backlog_wants(&rig.rules, &record));
     record.event = PL_STREAM_MODIFY;
-    CHECK(!pl_lane_wants(&rig.rules, &record));
+    CHECK(!pl_backlog_wants(&rig.rules, &record));
     record.event = PL_STREAM_INSERT;
     record.at_ms--;
-    CHECK(!pl_lane_wants(&rig.rules, &record));
+    CHECK(!pl_backlog_wants(&rig.rules, &record));
     pl_lane_looked(&rig.lane, 7, 7);
     rig.applied = 7;
     CHECK(rig.lane.position == 7 && next(&rig) == PL_LANE_IDLE);
@@ -388,17 +392,17 @@ static void a_write_of_another_region_is_wanted_only_on_request(void)
     struct pl_trigger rules = { .on_modify = true, .region = pl_str("us") }, elsewhere;
     struct pl_stream_record record = { .event = PL_STREAM_MODIFY, .origin.is_remote = true };
 
-    CHECK(!pl_lane_wants(&rules, &record));
+    CHECK(!pl_backlog_wants(&rules, &record));
     rules.from_all = true;
-    CHECK(pl_lane_wants(&rules, &record));
+    CHECK(pl_backlog_wants(&rules, &record));
     elsewhere = pl_lane_rules(&rules, pl_str("eu"));
-    CHECK(!pl_lane_wants(&elsewhere, &record));
+    CHECK(!pl_backlog_wants(&elsewhere, &record));
     CHECK(pl_lane_rules(&rules, pl_str("us")).on_modify && pl_lane_rules(&rules, pl_str("")).on_modify);
 
     record.actor = PL_ACTOR_RAW;
     record.origin.is_conflict = true;
-    CHECK(!pl_lane_wants(&rules, &record));
-    CHECK(pl_lane_wants(&(struct pl_trigger){ .on_conflict = true }, &record));
+    CHECK(!pl_backlog_wants(&rules, &record));
+    CHECK(pl_backlog_wants(&(struct pl_trigger){ .on_conflict = true }, &record));
 }
 
 static void a_batch_is_bounded_in_bytes(void)
@@ -512,7 +516,7 @@ int main(void)
     RUN(records_are_not_read_behind_a_batch_that_was_begun);
     RUN(one_record_is_retried_after_pauses_that_double);
     RUN(chance_makes_a_pause_longer_but_never_twice_as_long);
-    RUN(without_a_limit_a_record_is_retried_as_long_as_the_stream_keeps_it);
+    RUN(without_a_limit_a_record_is_retried_for_one_retention_period);
     RUN(what_is_too_old_is_not_run);
     RUN(a_cascade_too_deep_is_buried_by_itself);
     RUN(trouble_in_reading_is_over_when_all_is_read);

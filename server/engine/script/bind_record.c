@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_record.h"
+
+#include "engine/script/diagnostics.h"
+
+#include <inttypes.h>
+#include <lauxlib.h>
+#include <stdio.h>
+
+static const char list_key; /* in the registry: the metatable of lists */
+
+/* Unlike the metatables of other values of the database, a script may replace this one. */
+static void set_index_function(lua_State *L)
+{
+    lua_setfield(L, -2, "__index");
+    lua_pushboolean(L, false);
+    lua_setfield(L, -2, "__metatable");
+    lua_pushboolean(L, true);
+    lua_setfield(L, -2, "replaceable");
+}
+
+static void push_id(lua_State *L, const struct pl_script_source *source, uint64_t sequence)
+{
+    char id[64];
+
+    snprintf(id, sizeof id, "%016" PRIx64 "-%u-%u-%" PRIu64, source->database_id, source->stream_id,
+             source->partition, sequence);
+    lua_pushstring(L, id);
+}
+
+void pl_record_set_id(lua_State *L, const struct pl_script_batch *batch)
+{
+    push_id(L, &batch->source, batch->records[0].sequence);
+    lua_setfield(L, -2, "id");
+}
+
+/* Otherwise a loop copied from a `run` function would find nothing, and drop the record. */
+static int refuse_list_access(lua_State *L)
+{
+    luaL_where(L, 1);
+    if (lua_rawlen(L, -1) == 0)
+        luaL_where(L, 2); /* the caller is a C function, such as the iterator of ipairs */
+    lua_pushliteral(L, "deliver gets one record, not a list of records");
+    lua_concat(L, 2);
+    return lua_error(L);
+}
+
+static void check_image(lua_State *L, const char *name)
+{
+    lua_pushliteral(L, "event");
+    if (lua_rawget(L, 1) == LUA_TSTRING &&
+        strcmp(lua_tostring(L, -1), name[0] == 'o' ? "insert" : "remove") != 0)
+        pl_diagnostics_warn(
+            L, "the record's field ", name,
+            " is nil because the stream does not keep it: use stream = \"new_and_old_images\"");
+}
+
+/* Upvalues: the batch's source, and whether it is for `deliver`. */
+static int read_absent_field(lua_State *L)
+{
+    const char *name = lua_type(L, 2) == LUA_TSTRING ? lua_tostring(L, 2) : NULL;
+
+    if (name == NULL)
+        return lua_toboolean(L, lua_upvalueindex(2)) ? refuse_list_access(L) : 0;
+    if (strcmp(name, "old") == 0 || strcmp(name, "new") == 0) {
+        check_image(L, name);
+    } else if (strcmp(name, "id") == 0) {
+        lua_pushliteral(L, "sequence");
+        lua_rawget(L, 1);
+        push_id(L, lua_touserdata(L, lua_upvalueindex(1)), (uint64_t)lua_tointeger(L, -1));
+        return 1;
+    } else if (strcmp(name, "region") != 0 && strcmp(name, "conflict") != 0) {
+        pl_diagnostics_warn(L, "a record has no field ", name,
+                            ": the item's attributes are in its fields new, old and keys");
+    }
+    return 0;
+}
+
+void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch)
+{
+    lua_createtable(L, 0, 4);
+    memcpy(lua_newuserdatauv(L, sizeof batch->source, 0), &batch->source, sizeof batch->source);
+    lua_pushboolean(L, batch->http != NULL);
+    lua_pushcclosure(L, read_absent_field, 2);
+    set_index_function(L);
+    if (batch->http == NULL)
+        return;
+    lua_pushcfunction(L, refuse_list_access);
+    lua_setfield(L, -2, "__len");
+}
+
+static int read_absent_element(lua_State *L)
+{
+    if (lua_type(L, 2) == LUA_TSTRING)
+        pl_diagnostics_warn(L, "the list of records has no field ", lua_tostring(L, 2),
+                            ": a trigger is called as run(records, db), and loops over ipairs(records)");
+    return 0;
+}
+
+void pl_record_guard_list(lua_State *L)
+{
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &list_key) == LUA_TNIL) {
+        lua_pop(L, 1);
+        lua_newtable(L);
+        lua_pushcfunction(L, read_absent_element);
+        set_index_function(L);
+        lua_pushvalue(L, -1);
+        lua_rawsetp(L, LUA_REGISTRYINDEX, &list_key);
+    }
+    lua_setmetatable(L, -2);
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SCRIPT_BIND_RECORD_H
+#define PL_ENGINE_SCRIPT_BIND_RECORD_H
+
+#include "engine/script/functions.h"
+
+/** Metatables for a trigger's arguments. They notice reads that are likely mistakes. These functions may raise. */
+
+/** Push the metatable of the batch's records. It also computes a record's `id` when that is read. */
+void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch);
+
+/** Give the record on top of the stack its `id` as a field. */
+void pl_record_set_id(lua_State *L, const struct pl_script_batch *batch);
+
+/** Set the metatable of the list of records on top of the stack. */
+void pl_record_guard_list(lua_State *L);
+
+#endif

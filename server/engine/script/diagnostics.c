@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/diagnostics.h"
+
+#include "engine/script/bind_json.h"
+#include "engine/script/program.h"
+#include "engine/script/sandbox.h"
+
+#include <lauxlib.h>
+#include <stdio.h>
+
+enum { LEVELS_MAX = 20, WARNINGS_MAX = 256 };
+
+/* In the registry. The warnings that were logged are keys of a table, which has their number at index 1. */
+static const char outlet_key, warned_key;
+
+/* The next line of Lua code on the call stack, from `*level` outwards. */
+static bool find_line(lua_State *L, int *level, lua_Debug *out)
+{
+    while (*level < LEVELS_MAX && lua_getstack(L, (*level)++, out))
+        if (lua_getinfo(L, "Sl", out) != 0 && out->currentline > 0)
+            return true;
+    return false;
+}
+
+/* ---- warnings --------------------------------------------------------------------------------------- */
+
+void pl_diagnostics_open(lua_State *L, const struct pl_log_outlet *outlet)
+{
+    lua_pushlightuserdata(L, (void *)outlet);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &outlet_key);
+}
+
+void pl_diagnostics_log(struct pl_script_log *log, const char *text)
+{
+    pl_script_log_failure(log, PL_LOG_WARN, "a script has a likely mistake", pl_str(""), pl_str("Lua"), text);
+}
+
+static struct pl_script_log *find_log(lua_State *L)
+{
+    const struct pl_log_outlet *outlet;
+
+    if (pl_sandbox_of(L) == NULL)
+        return pl_program_running_log(L);
+    lua_rawgetp(L, LUA_REGISTRYINDEX, &outlet_key);
+    outlet = lua_touserdata(L, -1);
+    lua_pop(L, 1);
+    return outlet == NULL ? NULL : outlet->log;
+}
+
+/* A script can compute names, so the table begins again when it is full. */
+static bool is_first_warning(lua_State *L, const char *text)
+{
+    int top = lua_gettop(L);
+    lua_Integer count = WARNINGS_MAX;
+
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &warned_key) == LUA_TTABLE) {
+        if (lua_getfield(L, top + 1, text) != LUA_TNIL) {
+            lua_settop(L, top);
+            return false;
+        }
+        lua_rawgeti(L, top + 1, 1);
+        count = lua_tointeger(L, -1);
+    }
+    if (count == WARNINGS_MAX) {
+        count = 0;
+        lua_newtable(L);
+        lua_copy(L, -1, top + 1);
+        lua_rawsetp(L, LUA_REGISTRYINDEX, &warned_key);
+    }
+    lua_pushinteger(L, count + 1);
+    lua_rawseti(L, top + 1, 1);
+    lua_pushboolean(L, true);
+    lua_setfield(L, top + 1, text);
+    lua_settop(L, top);
+    return true;
+}
+
+void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after)
+{
+    struct pl_script_log *log = find_log(L);
+    struct pl_reason text;
+    lua_Debug line;
+    int level = 1;
+
+    if (log == NULL || !find_line(L, &level, &line))
+        return;
+    pl_reason_set(&text, 0, "%s:%d: %s%s%s", line.short_src, line.currentline, before, name, after);
+    if (is_first_warning(L, text.text))
+        pl_diagnostics_log(log, text.text);
+}
+
+/* ---- errors ----------------------------------------------------------------------------------------- */
+
+static bool has_position(const char *message)
+{
+    for (const char *colon = strchr(message, ':'); colon != NULL; colon = strchr(colon + 1, ':')) {
+        size_t digits = strspn(colon + 1, "0123456789");
+
+        if (digits > 0 && colon[1 + digits] == ':' && colon[2 + digits] == ' ')
+            return true;
+    }
+    return false;
+}
+
+/* error(message, 0) asks for a message without a position. */
+static bool is_raised_by_error(lua_State *L)
+{
+    lua_Debug raiser;
+
+    return lua_getstack(L, 1, &raiser) && lua_getinfo(L, "n", &raiser) != 0 && raiser.name != NULL &&
+           strcmp(raiser.name, "error") == 0;
+}
+
+static int encode(lua_State *L)
+{
+    pl_lua_json_encode(L, 1);
+    return 1;
+}
+
+static void push_contents(lua_State *L)
+{
+    const char *text =
+        lua_pushfstring(L, "the function raised an error that is a %s, not a string", luaL_typename(L, 1));
+
+    lua_pushcfunction(L, encode);
+    lua_pushvalue(L, 1);
+    if (lua_pcall(L, 1, 1, 0) == LUA_OK && !lua_isnil(L, 1))
+        lua_pushfstring(L, "%s: %s", text, lua_tostring(L, -1));
+    else
+        lua_pop(L, 1);
+}
+
+void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
+{
+    bool is_text = lua_type(L, 1) == LUA_TSTRING;
+    int level = 1, lines = 0;
+    size_t len = 0;
+    lua_Debug line;
+
+    out->position[0] = '\0';
+    for (; len < sizeof out->calls && find_line(L, &level, &line); lines++) {
+        if (lines == 0 && (!is_text || (!has_position(lua_tostring(L, 1)) && !is_raised_by_error(L))))
+            snprintf(out->position, sizeof out->position, "%s:%d: ", line.short_src, line.currentline);
+        len += (size_t)snprintf(out->calls + len, sizeof out->calls - len, "%s%s:%d",
+                                lines == 0   ? ""
+                                : lines == 1 ? ": called from "
+                                             : ", from ",
+                                line.short_src, line.currentline);
+    }
+    if (lines < 2)
+        out->calls[0] = '\0';
+    lua_settop(L, 1);
+    if (!is_text && !pl_sandbox_has_ended(L))
+        push_contents(L);
+}
+
+void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,
+                                  const struct pl_traceback *traceback)
+{
+    if (traceback->calls[0] != '\0')
+        pl_script_log_failure(log, PL_LOG_ERROR, "traceback of an error", pl_str(""), pl_str(function),
+                              traceback->calls);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SCRIPT_DIAGNOSTICS_H
+#define PL_ENGINE_SCRIPT_DIAGNOSTICS_H
+
+#include "engine/script/bind_log.h"
+
+/** Helps a script's author to find a mistake: warnings about likely ones, and the origin of an error. */
+
+/** Send the warnings of a sandbox to `outlet`, which may be NULL. May raise. */
+void pl_diagnostics_open(lua_State *L, const struct pl_log_outlet *outlet);
+
+/** Log a likely mistake. `text` begins with file and line. */
+void pl_diagnostics_log(struct pl_script_log *log, const char *text);
+
+/**
+ * Warn of a likely mistake at the running line of a module or closure, once for each state. The message is the three texts
+ * in a row. May raise.
+ */
+void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after);
+
+/** Where an error was raised. */
+struct pl_traceback {
+    char position[LUA_IDSIZE + 16]; /* "orders.lua:12: " if the message lacks its line; otherwise empty */
+    char calls[512]; /* "money.lua:3: called from orders.lua:12"; empty if there is only one line */
+};
+
+/**
+ * For a message handler, with the error at index 1: fill `out`, and leave a string on top of the stack. An error that is not
+ * a string is shown as JSON. No code of the script runs.
+ */
+void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out);
+
+/** Log the calls of `traceback`, if it has any. */
+void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,
+                                  const struct pl_traceback *traceback);
+
+#endif

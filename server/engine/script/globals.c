@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/globals.h"
+
+#include "engine/script/diagnostics.h"
+#include "engine/script/sandbox.h"
+#include "engine/script/source.h"
+
+#include <lauxlib.h>
+
+/*
+ * Lua calls __newindex only for a key that a table lacks. So the globals that a file's functions may assign are moved
+ * to a second table behind __index. Then every assignment is noticed, and a call without one costs nothing:
+ *
+ *     globals   pairs, string, helper ... ─ __index, __newindex ─▸ variables   count, user    saved   count
+ *
+ * A file that gets hold of the table itself, through _G or _ENV, could see that move or go around it. Its table stays
+ * as it is, and is compared with the saved values after every call.
+ */
+
+/* In the registry, under these addresses. */
+static const char added_key;   /* table of globals ─▸ its file, until it is frozen */
+static const char changed_key; /* variables ─▸ saved values, if this call has assigned one */
+static const char exposed_key; /* table of globals ─▸ saved values; absent before the first freeze */
+
+static void push_registry_table(lua_State *L, const char *key)
+{
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, key) == LUA_TTABLE)
+        return;
+    lua_pop(L, 1);
+    lua_newtable(L);
+    lua_pushvalue(L, -1);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, key);
+}
+
+/* ---- restoring -------------------------------------------------------------------------------------- */
+
+/* Give each key of the table `keys` the value in `to` that it has in `from`. If `keys` is `to`, no key is added. */
+static void copy_values(lua_State *L, int keys, int from, int to)
+{
+    for (lua_pushnil(L); lua_next(L, keys) != 0;) {
+        lua_pop(L, 1);
+        lua_pushvalue(L, -1);
+        lua_pushvalue(L, -1);
+        lua_rawget(L, from);
+        lua_rawset(L, to);
+    }
+}
+
+/* Returns false if the registry's table under `key` is empty. */
+static bool restore_each(lua_State *L, const char *key, bool forgets)
+{
+    bool has_any = false;
+
+    lua_settop(L, 0);
+    push_registry_table(L, key);
+    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_pop(L, 1)) {
+        has_any = true;
+        copy_values(L, 2, 3, 2);
+        copy_values(L, 3, 3, 2);
+        if (!forgets)
+            continue;
+        lua_pushvalue(L, 2);
+        lua_pushnil(L);
+        lua_rawset(L, 1);
+    }
+    return has_any;
+}
+
+static int restore(lua_State *L)
+{
+    restore_each(L, &changed_key, true);
+    if (restore_each(L, &exposed_key, false))
+        pl_sandbox_defer(L, restore);
+    return 0;
+}
+
+/* __newindex of a table of globals. Its upvalues are the variables and their saved values. */
+static int assign(lua_State *L)
+{
+    int variables = lua_upvalueindex(1), saved = lua_upvalueindex(2);
+
+    lua_pushvalue(L, 2);
+    lua_rawget(L, variables);
+    lua_pushvalue(L, 2);
+    lua_rawget(L, saved);
+    if (lua_rawequal(L, -1, -2)) {
+        push_registry_table(L, &changed_key);
+        lua_pushvalue(L, variables);
+        lua_pushvalue(L, saved);
+        lua_rawset(L, -3);
+        pl_sandbox_defer(L, restore);
+        if (lua_type(L, 2) == LUA_TSTRING)
+            pl_diagnostics_warn(L, "the global variable ", lua_tostring(L, 2),
+                                " is reset after each call: declare it with local");
+    }
+    lua_settop(L, 3);
+    lua_rawset(L, variables);
+    return 0;
+}
+
+/* ---- reading a file's text -------------------------------------------------------------------------- */
+
+/* A token with its neighbours, and whether it is inside a function. */
+struct scan {
+    struct pl_bytes text;
+    size_t at;
+    struct pl_bytes before, token, after;
+    uint32_t depth; /* of blocks, counted from the outermost function; 0: the file's own code */
+};
+
+static bool is(struct pl_bytes token, const char *text)
+{
+    return pl_bytes_equal(token, pl_str(text));
+}
+
+static struct scan begin_scan(struct pl_bytes text)
+{
+    struct scan scan = { .text = text, .token = pl_str("") };
+
+    scan.after = pl_source_next_token(text, &scan.at);
+    return scan;
+}
+
+static bool advance(struct scan *s)
+{
+    s->before = s->token;
+    s->token = s->after;
+    s->after = pl_source_next_token(s->text, &s->at);
+    if (is(s->token, "function") || (s->depth > 0 && (is(s->token, "do") || is(s->token, "if"))))
+        s->depth++;
+    else if (s->depth > 0 && is(s->token, "end"))
+        s->depth--;
+    return s->token.len > 0;
+}
+
+/* `local _ENV = nil` is harmless, and so is `_G.name` while the file loads. */
+static bool exposes_globals(struct pl_bytes text)
+{
+    for (struct scan s = begin_scan(text); advance(&s);)
+        if ((is(s.token, "_G") || is(s.token, "_ENV")) && !is(s.after, "=") &&
+            (s.depth > 0 || !(is(s.after, ".") || is(s.after, "["))))
+            return true;
+    return false;
+}
+
+/* Moving a global that is never assigned only makes reading it a little slower. */
+static void move_assigned(lua_State *L, struct pl_bytes text, int globals, int variables)
+{
+    for (struct scan s = begin_scan(text); advance(&s);) {
+        if (s.depth == 0 || !(is(s.after, "=") || is(s.after, ",") || is(s.before, "function")))
+            continue;
+        lua_pushlstring(L, s.token.data, s.token.len);
+        lua_pushvalue(L, -1);
+        if (lua_rawget(L, globals) == LUA_TNIL) {
+            lua_pop(L, 2);
+            continue;
+        }
+        lua_pushvalue(L, -2);
+        lua_pushnil(L);
+        lua_rawset(L, globals);
+        lua_rawset(L, variables);
+    }
+}
+
+/* ---- freezing --------------------------------------------------------------------------------------- */
+
+static void push_copy(lua_State *L, int table)
+{
+    lua_newtable(L);
+    copy_values(L, table, table, lua_gettop(L));
+}
+
+static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
+{
+    int metatable = lua_gettop(L) + 1, variables = metatable + 1;
+
+    /* The way back must exist before a global is moved, because moving can run out of memory. */
+    lua_newtable(L);
+    lua_newtable(L);
+    lua_pushvalue(L, variables);
+    lua_setfield(L, metatable, "__index");
+    lua_pushvalue(L, metatable);
+    lua_setmetatable(L, globals);
+    move_assigned(L, text, globals, variables);
+    push_copy(L, variables);
+    lua_pushcclosure(L, assign, 2);
+    lua_setfield(L, metatable, "__newindex");
+    lua_pop(L, 1);
+}
+
+static void compare_after_calls(lua_State *L, int globals)
+{
+    push_registry_table(L, &exposed_key);
+    lua_pushvalue(L, globals);
+    push_copy(L, globals);
+    lua_rawset(L, -3);
+    lua_pop(L, 1);
+    pl_sandbox_defer(L, restore);
+}
+
+void pl_globals_add(lua_State *L, const struct pl_lua_file *file)
+{
+    push_registry_table(L, &added_key);
+    lua_insert(L, -2);
+    lua_pushlightuserdata(L, (void *)file);
+    lua_rawset(L, -3);
+    lua_pop(L, 1);
+}
+
+void pl_globals_freeze(lua_State *L)
+{
+    int top = lua_gettop(L), added = top + 3, globals = added + 1;
+
+    luaL_checkstack(L, 16, NULL);
+    push_registry_table(L, &exposed_key);
+    push_registry_table(L, &changed_key);
+    push_registry_table(L, &added_key);
+    for (lua_pushnil(L); lua_next(L, added) != 0; lua_settop(L, globals)) {
+        const struct pl_lua_file *file = lua_touserdata(L, -1);
+
+        if (exposes_globals(file->text) || lua_getmetatable(L, globals))
+            compare_after_calls(L, globals);
+        else
+            watch_assignments(L, file->text, globals);
+        lua_pushvalue(L, globals);
+        lua_pushnil(L);
+        lua_rawset(L, added);
+    }
+    lua_settop(L, top);
+}
+
+bool pl_globals_are_frozen(lua_State *L)
+{
+    bool are_frozen = lua_rawgetp(L, LUA_REGISTRYINDEX, &exposed_key) == LUA_TTABLE;
+
+    lua_pop(L, 1);
+    return are_frozen;
+}

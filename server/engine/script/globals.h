@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_SCRIPT_GLOBALS_H
+#define PL_ENGINE_SCRIPT_GLOBALS_H
+
+#include "engine/script/files.h"
+
+#include <lua.h>
+
+/**
+ * After each call in a sandbox, every global variable has the value that it had after loading. So a forgotten `local`
+ * cannot pass one caller's data to the next. These functions may raise.
+ */
+
+/** `file` has run with the table of globals on top of the stack, which is popped. The file must outlive the state. */
+void pl_globals_add(lua_State *L, const struct pl_lua_file *file);
+
+/** Loading is over: keep the present values of all tables that were added since the last call. */
+void pl_globals_freeze(lua_State *L);
+
+/** True once pl_globals_freeze() has been called. */
+bool pl_globals_are_frozen(lua_State *L);
+
+#endif

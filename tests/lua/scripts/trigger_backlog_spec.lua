@@ -1,0 +1,122 @@
+--- A trigger loses no record and repeats none, however long it is behind. The clock is the test's own.
+local scratch = require "scratch"
+
+local DAY = 86400
+
+---@type perilune.database
+local db
+---@type string?
+local path
+---@type number
+local now
+---@type string[] what the trigger has handled
+local seen
+
+local function open()
+  if path then db:close() end
+  db, path = scratch.open { path = path, partitions = 2, sync = "never", log = "off",
+    clock = function() return now end }
+end
+
+---@param trigger table its `run` is added here, and fails for the item "bad"
+local function define(trigger)
+  function trigger.run(records)
+    for _, r in ipairs(records) do assert(r.keys.Id ~= "bad", "no good") end
+    for _, r in ipairs(records) do seen[#seen + 1] = r.event .. " " .. r.keys.Id end
+  end
+  assert(db:define { table = "Things", partition_key = "P:N", sort_key = "Id:S", stream = "keys_only",
+    triggers = { t = trigger } })
+end
+
+---@param seconds number
+local function pass(seconds)
+  now = now + seconds
+  while db:run_due() == 0 do end
+end
+
+local function metrics() return db:stats("Things").triggers.t end
+
+describe("a trigger's backlog", function()
+  before_each(function()
+    now, seen, path = 1800000000, {}, nil
+    open()
+  end)
+  after_each(scratch.clean)
+
+  for _, parallel in ipairs { 1, 3 } do
+    it(("outlasts ten retention periods with %d slots, unseen by readers"):format(parallel), function()
+      define { paused = true, parallel = parallel }
+      local position = assert(db:tail("Things", { from = "latest" })):position()
+      for i = 1, 1200 do assert(db:put("Things", { P = i, Id = "old" })) end
+      for _ = 1, 10 do pass(DAY + 1) end
+      assert(db:put("Things", { P = 0, Id = "new" }))
+      assert.are.equal(1, #scratch.list(db:tail("Things", { from = "oldest" })))
+      assert.are.equal("TrimmedDataAccessException", (select(3, db:tail("Things", { from = position }))))
+      assert.are.equal(1201, metrics().lag_records)
+      assert.is_true(metrics().lag_ms > 10 * DAY * 1000)
+      assert.are.same({}, db:check().faults)
+      open()
+      pass(DAY + 1) -- without its function
+      define { parallel = parallel }
+      for _ = 1, 3 do pass(61) end
+      assert.are.equal(1201, #seen)
+      assert.are.equal(0, db:check().stream_records)
+    end)
+  end
+
+  it("is deleted with its trigger", function()
+    define { paused = true }
+    assert(db:put("Things", { P = 1, Id = "a" }))
+    pass(2 * DAY)
+    assert.are.equal(1, db:check().stream_records)
+    assert(db:define { table = "Things", partition_key = "P:N", sort_key = "Id:S", stream = "keys_only" })
+    pass(61)
+    assert.are.equal(0, db:check().stream_records)
+  end)
+
+  it("goes on when a record has itself failed for a retention period, across restarts", function()
+    define { paused = true }
+    for _, id in ipairs { "bad", "good" } do assert(db:put("Things", { P = 1, Id = id })) end
+    pass(3 * DAY)
+    for _ = 1, 2 do
+      define {}
+      pass(1)
+      assert.are.same({ 0, 0 }, { metrics().dead_letters, #seen })
+      now = now + 0.6 * DAY
+      open()
+    end
+    define {}
+    pass(1)
+    assert.are.equal(1, metrics().dead_letters)
+    assert.are.same({ "insert good" }, seen)
+  end)
+
+  it("has a size, also when it is too large to count", function()
+    define { paused = true }
+    local rows = {}
+    for i = 1, 12000 do rows[i] = { P = i, Id = "a" } end
+    assert(db:load("Things", rows))
+    assert.is_near(12000, metrics().lag_records, 100)
+  end)
+
+  it("does not get handled records back after a clean stop", function()
+    for _, id in ipairs { "a", "b" } do
+      define {}
+      assert(db:put("Things", { P = 1, Id = id }))
+      open()
+    end
+    assert.are.same({ "insert a", "insert b" }, seen)
+  end)
+
+  it("does not get skipped records back when the trigger is changed", function()
+    define { on = { "remove" } }
+    assert(db:put("Things", { P = 1, Id = "a" }))
+    define { on = { "insert", "remove" }, paused = true }
+    open()
+    define { on = { "insert", "remove" }, filter = function(r) return r.keys.Id ~= "b" end }
+    assert(db:put("Things", { P = 1, Id = "b" }))
+    define { on = { "insert" } }
+    assert(db:put("Things", { P = 1, Id = "c" }))
+    assert.are.same({ "insert c" }, seen)
+  end)
+end)
