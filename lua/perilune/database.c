@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "database.h"
 
+#include "engine/script/bind_db.h"
 #include "engine/script/bind_json.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
@@ -470,10 +471,27 @@ static int stats(lua_State *L)
     return pl_lua_json_push_report(L, pl_buf_view(call->rows));
 }
 
+static int identity(lua_State *L)
+{
+    char text[PL_NODE_DATABASE_ID_LEN + 1];
+
+    pl_perilune_identity(pl_database_check_still_open(L, 1), text);
+    lua_pushstring(L, text);
+    return 1;
+}
+
 static const luaL_Reg methods[] = {
-    { "tail", pl_tail_open }, { "close", close },           { "reload", reload },
-    { "check", check },       { "stats", stats },           { "define", define },
-    { "backup", backup },     { "load", pl_database_load }, { "check_reload", check_reload },
+    { "tail", pl_tail_open },
+    { "close", close },
+    { "reload", reload },
+    { "check", check },
+    { "stats", stats },
+    { "define", define },
+    { "backup", backup },
+    { "load", pl_database_load },
+    { "check_reload", check_reload },
+    { "identity", identity },
+    { "pipeline", pl_database_pipeline },
     { NULL, NULL },
 };
 
@@ -503,6 +521,7 @@ void pl_database_register(lua_State *L)
     luaL_setfuncs(L, pl_transaction_methods, 0);
     luaL_setfuncs(L, pl_table_methods, 0);
     luaL_setfuncs(L, pl_dead_letter_methods, 0);
+    pl_db_guard_methods(L);
     lua_setfield(L, -2, "__index");
     lua_pop(L, 1);
 }

@@ -29,6 +29,9 @@ bool pl_database_is_callable(lua_State *L, int index);
 /** db:transact(function), in transaction.c. */
 int pl_database_transact(lua_State *L);
 
+/** db:pipeline, in pipeline.c. */
+int pl_database_pipeline(lua_State *L);
+
 /** db:load, in load.c. */
 int pl_database_load(lua_State *L);
 

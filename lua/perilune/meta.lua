@@ -579,17 +579,15 @@ function database:reload() end
 function database:check_reload() end
 ---@return true
 function database:close() end
-
----A database on a server. A write that fails with UnknownOutcomeException may have been applied.
----@class perilune.client: perilune.database
-local client = {}
-
 ---Send the requests that `fill` makes together. Each result is the list of what its method would have returned.
 ---@param fill fun(pipeline: perilune.database) may call the methods that are one request; they return nothing
 ---@return { n: integer, [integer]: any }[] results
-function client:pipeline(fill) end
+function database:pipeline(fill) end
 ---The identity that all nodes of the database share.
 ---@return string
-function client:identity() end
+function database:identity() end
+
+---A database on a server. A write that fails with UnknownOutcomeException may have been applied.
+---@class perilune.client: perilune.database
 
 return perilune

@@ -78,11 +78,17 @@ function numeral.format(n)
 end
 
 ---@param n perilune.numeral
+---@return number float the nearest one
+function numeral.to_float(n)
+  return (assert(tonumber(("%s0%se%d"):format(n.negative and "-" or "", n.digits, n.exponent))))
+end
+
+---@param n perilune.numeral
 ---@return number? number the integer or float that stands for exactly this numeral, if there is one
 function numeral.to_number(n)
   local integer = n.exponent >= 0 and tonumber(numeral.format(n))
   if integer and math_type(integer) == "integer" then return integer end
-  local float = assert(tonumber(("%s0%se%d"):format(n.negative and "-" or "", n.digits, n.exponent)))
+  local float = numeral.to_float(n)
   local back = numeral.from_number(float)
   return back and numeral.equal(n, back) and float or nil
 end

@@ -83,17 +83,34 @@ bool pl_node_run_timed_work(struct pl_node *node)
     return pl_shard_stats(visit_shard(node)).changes != changes;
 }
 
+static bool has_ttl(struct pl_node *node)
+{
+    struct pl_tables *tables = pl_node_tables(node);
+    bool found = false;
+
+    for (uint32_t i = 0; i < tables->count; i++)
+        found = found || tables->tables[i]->ttl_attribute.len > 0;
+    pl_tables_unref(tables);
+    return found;
+}
+
+void pl_node_delete_expired(struct pl_node *node)
+{
+    while (has_ttl(node) && pl_node_run_timed_work(node))
+        continue;
+}
+
+uint64_t pl_node_expiry_period_ms(const struct pl_node *node)
+{
+    return node->options.settings.ttl_sweep_ms;
+}
+
 uint64_t pl_node_timed_work_ms(struct pl_node *node)
 {
     const struct pl_engine_settings *settings = &node->options.settings;
     struct pl_shard_stats stats = pl_driver_stats(node->host->replica->driver);
-    struct pl_tables *tables = pl_node_tables(node);
-    uint64_t due_ms = UINT64_MAX;
+    uint64_t due_ms = has_ttl(node) ? settings->ttl_sweep_ms : UINT64_MAX;
 
-    for (uint32_t i = 0; i < tables->count; i++)
-        if (tables->tables[i]->ttl_attribute.len > 0)
-            due_ms = settings->ttl_sweep_ms;
-    pl_tables_unref(tables);
     if (settings->sync.mode == PL_SYNC_INTERVAL && stats.journal_durable < stats.journal_end &&
         settings->sync.interval_ms < due_ms)
         return settings->sync.interval_ms;

@@ -22,6 +22,11 @@ int pl_node_sync(struct pl_node *node);
 /** Delete expired items and old stream records now, whatever their periods are. True: something was written. */
 bool pl_node_run_timed_work(struct pl_node *node);
 
+/** Delete all expired items now, as far as writes are possible. */
+void pl_node_delete_expired(struct pl_node *node);
+/** How long an expired item may wait for that. */
+uint64_t pl_node_expiry_period_ms(const struct pl_node *node);
+
 /** Milliseconds until items may expire or the sync interval ends. UINT64_MAX: neither applies. */
 uint64_t pl_node_timed_work_ms(struct pl_node *node);
 

@@ -15,6 +15,21 @@ function cosocket.sleep(ms)
   ngx.sleep(ms / 1000)
 end
 
+local WAITING_PHASES = {
+  server_rewrite = true, rewrite = true, access = true, content = true, preread = true, timer = true,
+  ssl_cert = true, ssl_client_hello = true, ssl_session_fetch = true,
+}
+
+---A cosocket needs a phase that can yield, and no C function such as require() on the stack.
+function cosocket.can_wait()
+  for level = 2, math.huge do
+    local caller = debug.getinfo(level, "Sf")
+    if not caller then break end
+    if caller.what == "C" and caller.func ~= pcall and caller.func ~= xpcall then return false end
+  end
+  return WAITING_PHASES[ngx.get_phase()] == true
+end
+
 ---@class perilune.cosocket.socket: perilune.socket
 ---@field tcp table
 ---@field key string

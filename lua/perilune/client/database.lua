@@ -10,6 +10,7 @@ local Tail = require "perilune.client.tail"
 local failure = require "perilune.client.failure"
 local reply = require "perilune.client.reply"
 local settings = require "perilune.client.settings"
+local transport = require "perilune.client.transport"
 local walk = require "perilune.client.walk"
 
 local database = {}
@@ -178,7 +179,10 @@ end
 
 ---@return string
 function Database:identity()
-  return (assert(session_of(self).connector.identity))
+  local session = session_of(self)
+  local problem = not session.connector.identity and session:open()
+  if problem then raise(problem.message, problem.code) end
+  return (assert(session.connector.identity))
 end
 
 ---@return true
@@ -190,7 +194,8 @@ end
 metatable.__close = Database.close
 
 function metatable.__tostring(db)
-  return ("perilune database (%s)"):format(db.session.is_closed and "closed" or db.session.connector.identity)
+  local state = db.session.is_closed and "closed" or db.session.connector.identity or "not yet connected"
+  return ("perilune database (%s)"):format(state)
 end
 
 ---@param given any
@@ -201,7 +206,8 @@ function database.connect(given)
   local checked, mistake = failure.catch(settings.read, given)
   if mistake then return nil, mistake.message end
   local session = Session.new(checked)
-  local problem = session:open()
+  local is_deferred = transport.can_wait and not transport.can_wait() -- then the first request connects
+  local problem = not is_deferred and session:open()
   if problem then return nil, problem.message, problem.code end
   local db = setmetatable({ session = session }, metatable)
   return db

@@ -12,6 +12,10 @@ local DEPTH_MAX = 100
 local WORDS = { ["true"] = true, ["false"] = false, null = values.null }
 local ESCAPES = { ['"'] = '"', ["\\"] = "\\", ["/"] = "/", b = "\b", f = "\f", n = "\n", r = "\r", t = "\t" }
 
+-- Unlike a decimal that the program has made, one that was read computes as a float where it cannot be exact.
+local stored_decimal = type(values.decimal(0)) == "userdata" and values.json.decode
+  or require("perilune.portable.decimal").stored
+
 -- ---- parsing: each function returns a value and the place after it --------------------------------------
 
 ---@param text string
@@ -20,7 +24,7 @@ local function number_of(text)
   local exact = numeral.parse(text)
   expect(exact, "a number that an item can hold")
   ---@cast exact -?
-  return numeral.to_number(exact) or values.decimal(text)
+  return numeral.to_number(exact) or stored_decimal(text)
 end
 
 local function parse_number(text, at)

@@ -14,6 +14,7 @@
 ---@class perilune.transport
 ---@field now_ms fun(): number
 ---@field sleep fun(ms: number)
+---@field can_wait? fun(): boolean   false where no socket may be used; absent if one always may
 ---@field new_pool fun(size: integer, idle_ms: integer, tls: perilune.tls?): perilune.pool
 local transport = require(package.loaded.ngx and "perilune.client.cosocket" or "perilune.client.luasocket")
 

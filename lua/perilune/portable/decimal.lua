@@ -1,4 +1,5 @@
 --- perilune.decimal: a numeral with operators, each of which is exact or raises an error.
+-- A stored decimal, which the program has read, computes as a float instead of raising (engine/script/bind_number.h).
 local natural = require "perilune.portable.natural"
 local numeral = require "perilune.numeral"
 
@@ -11,6 +12,17 @@ local ONE = { digits = "1", exponent = 0, negative = false }
 local TOO_LONG = "the result needs more than 38 digits"
 local PLACES_MAX = 200
 local QUOTIENT_PLACES = 80 -- a quotient of 38 digits by 38 digits that has not ended by then is too long
+
+-- The key of the flag. JSON has no such key, so cjson refuses a decimal, and does not write its fields as an object.
+local IS_STORED = true
+
+---@param number perilune.numeral
+---@param is_stored boolean
+local function wrap(number, is_stored)
+  local fields = { digits = number.digits, exponent = number.exponent, negative = number.negative }
+  fields[IS_STORED] = is_stored
+  return setmetatable(fields, Decimal)
+end
 
 -- The next two functions are called by the functions that a program calls, so level 3 is the program's line.
 
@@ -31,11 +43,16 @@ end
 ---@param number perilune.numeral?
 ---@param problem string?
 local function result(number, problem)
-  return setmetatable(number or error(problem, 3), Decimal)
+  return (wrap(number or error(problem, 3), false))
 end
 
 function decimal.new(value)
-  return setmetatable(operand(value, true), Decimal)
+  return (wrap(operand(value, true), false))
+end
+
+---@param text string
+function decimal.stored(text)
+  return (wrap(operand(text, true), true))
 end
 
 -- ---- arithmetic on numerals -----------------------------------------------------------------------------
@@ -118,9 +135,36 @@ end
 
 -- ---- operators and methods ------------------------------------------------------------------------------
 
+---@type table<string, fun(a: number, b: number): number>
+local float_operations = {
+  add = function(a, b) return a + b end,
+  sub = function(a, b) return a - b end,
+  mul = function(a, b) return a * b end,
+  div = function(a, b) return a / b end,
+  idiv = function(a, b) return math.floor(a / b) + 0.0 end,
+  mod = function(a, b) return a % b end,
+}
+
+---@return number? float nil unless the value is a Lua number or a stored decimal
+local function as_float(value)
+  if type(value) == "number" then return value end
+  return getmetatable(value) == Decimal and value[IS_STORED] and numeral.to_float(value) or nil
+end
+
 -- Parentheses around a result prevent a tail call, which would lose the program's line.
 for name, operation in pairs(operations) do
-  Decimal["__" .. name] = function(a, b) return (result(operation(operand(a), operand(b)))) end
+  Decimal["__" .. name] = function(a, b)
+    local x, y = as_float(a), as_float(b)
+    if not (x and y) then return (result(operation(operand(a), operand(b)))) end
+    local exact = x - x + y - y == 0 and operation(operand(a), operand(b))
+    return exact and wrap(exact, true) or float_operations[name](x, y)
+  end
+end
+
+function Decimal.__pow(a, b)
+  local x, y = as_float(a), as_float(b)
+  if not (x and y) then error("attempt to perform arithmetic on a decimal: ^ is not exact", 2) end
+  return x ^ y
 end
 
 ---Infinities and NaN are not numerals, but they can be compared with one.
@@ -147,7 +191,7 @@ function Decimal.__eq(a, b)
 end
 
 function Decimal.__unm(a)
-  return setmetatable(negate(a), Decimal)
+  return wrap(negate(a), a[IS_STORED])
 end
 
 function Decimal.__concat(a, b)

@@ -12,17 +12,13 @@ local library = {
   map = types.map,
   set = types.set,
   type = types.type,
+  copy = types.copy,
   decimal = decimal.new,
   number = decimal.new,
 }
 
 for _, name in ipairs { "lt", "le", "gt", "ge", "between", "begins_with" } do
   library[name] = types.range(name)
-end
-
----Only the items of scripts are read-only, so a program has nothing to copy.
-function library.copy(value)
-  return value
 end
 
 ---@param data any

@@ -4,7 +4,16 @@ local decimal = require "perilune.portable.decimal"
 local types = {}
 
 local Null = { __tostring = function() return "null" end, __newindex = function() error("null is read-only", 2) end }
-types.null = setmetatable({}, Null)
+
+---nginx and cjson have the same null, and so has the engine. Pure Lua cannot make that value by itself.
+---@return any
+local function find_null()
+  if package.loaded.ngx then return package.loaded.ngx.null end
+  local has_cjson, cjson = pcall(require, "cjson")
+  return has_cjson and cjson.null
+end
+
+types.null = find_null() or setmetatable({}, Null)
 
 -- ---- binaries -------------------------------------------------------------------------------------------
 
@@ -104,17 +113,38 @@ end
 -- ---- the type of a value --------------------------------------------------------------------------------
 
 local BY_LUA_TYPE = { string = "S", number = "N", boolean = "BOOL" }
-local BY_METATABLE = { [Null] = "NULL", [Binary] = "B", [decimal.metatable] = "N", [List] = "L", [Map] = "M" }
+local BY_METATABLE = { [Binary] = "B", [decimal.metatable] = "N", [List] = "L", [Map] = "M" }
 local SET_OF = { S = "SS", N = "NS", B = "BS" }
 
 ---@param value any
 ---@return string? type nil if the value cannot be stored
 function types.type(value)
+  if rawequal(value, types.null) then return "NULL" end
   local metatable = getmetatable(value)
   local known = BY_LUA_TYPE[type(value)] or BY_METATABLE[metatable]
   if known or type(value) ~= "table" or metatable == Range then return known end
   if metatable == Set then return SET_OF[types.type(value[1])] end
   return type((next(value))) == "number" and "L" or "M"
+end
+
+---A deep copy, in which a table that occurs twice is copied once.
+---@generic T
+---@param value T
+---@return T
+function types.copy(value)
+  local copies, originals = {}, {}
+  local function copy_of(original)
+    local metatable = getmetatable(original)
+    if type(original) ~= "table" or metatable == Null or metatable == Binary then return original end
+    if not copies[original] then copies[original], originals[#originals + 1] = {}, original end
+    return copies[original]
+  end
+  local result = copy_of(value)
+  for _, original in ipairs(originals) do
+    for key, inner in next, original do copies[original][key] = copy_of(inner) end
+    debug.setmetatable(copies[original], debug.getmetatable(original))
+  end
+  return result
 end
 
 return types

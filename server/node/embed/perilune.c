@@ -50,6 +50,8 @@ struct pl_perilune {
     bool has_given_clock;
     uint64_t tick_every_ns; /* 0: there is no sync interval to keep */
     uint64_t next_tick_ns;
+    int64_t expiry_period_ms;
+    int64_t expired_ms; /* the wall clock when a call last deleted all expired items */
 };
 
 /* ---- opening and closing ---------------------------------------------------------------------------- */
@@ -171,6 +173,8 @@ static int open_node(struct pl_perilune *db, const struct pl_perilune_options *o
         rc = pl_node_open(&node, &db->node, why);
     if (db->memory != NULL)
         pl_disk_memory_hide(db->memory);
+    if (rc == 0)
+        db->expiry_period_ms = (int64_t)pl_node_expiry_period_ms(db->node);
     return rc != 0 ? rc : pl_node_attach(db->node, NULL, NULL, &db->attachment);
 }
 
@@ -375,6 +379,18 @@ static void keep_sync_interval(struct pl_perilune *db)
     pl_attachment_tick(db->attachment);
 }
 
+/* No thread deletes expired items, so a call does it if they may have waited longer than they would on a server. */
+static void delete_expired(struct pl_perilune *db)
+{
+    int64_t now_ms = pl_clock_wall_ms(&db->clock);
+
+    if (db->transaction.run != NULL || llabs(now_ms - db->expired_ms) < db->expiry_period_ms)
+        return;
+    db->expired_ms = now_ms;
+    end_snapshot(db);
+    pl_node_delete_expired(db->node);
+}
+
 static bool is_in_program(const struct pl_perilune *db)
 {
     return db->program != NULL && db->program->depth > 0;
@@ -411,6 +427,7 @@ int pl_perilune_run(struct pl_perilune_call *call)
     if (is_in_program(db))
         return db->program->callbacks->run(db->program->callbacks->state, op, call->site);
     keep_sync_interval(db);
+    delete_expired(db);
     if (writes || op->name == PL_OP_TRANSACT_GET)
         end_snapshot(db);
     if (db->transaction.run != NULL)
@@ -478,6 +495,7 @@ int pl_perilune_begin_transaction(struct pl_perilune *db, uint32_t conflicts)
 {
     int rc = pl_node_executor(db->node, &db->runner.executor);
 
+    delete_expired(db);
     end_snapshot(db);
     if (rc == 0)
         db->transaction = pl_runner_begin(
@@ -806,6 +824,11 @@ void pl_perilune_stats(struct pl_perilune *db, struct pl_bytes table, struct pl_
 {
     keep_sync_interval(db);
     pl_node_stats(db->attachment, table, out);
+}
+
+void pl_perilune_identity(struct pl_perilune *db, char out[PL_NODE_DATABASE_ID_LEN + 1])
+{
+    pl_node_database_id(db->node, out);
 }
 
 bool pl_perilune_setting(struct pl_perilune *db, struct pl_bytes name, struct pl_bytes *value)

@@ -157,6 +157,9 @@ uint64_t pl_perilune_run_due(struct pl_perilune *db);
 /** The figures of the database, or of one table when `table` is not empty: a JSON object, appended to `out`. */
 void pl_perilune_stats(struct pl_perilune *db, struct pl_bytes table, struct pl_buf *out);
 
+/** The identity that a server of this data directory would report. */
+void pl_perilune_identity(struct pl_perilune *db, char out[PL_NODE_DATABASE_ID_LEN + 1]);
+
 /** A value from the file `script_settings`, valid until the database is closed. False if there is none. */
 bool pl_perilune_setting(struct pl_perilune *db, struct pl_bytes name, struct pl_bytes *value);
 

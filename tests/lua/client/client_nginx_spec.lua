@@ -120,6 +120,19 @@ describe("the client in nginx #long", function()
       (nginx.request "/-/test"))
   end)
 
+  it("lets a module make the db, and has nginx's null", function()
+    local served <close> = rig.serve()
+    local nginx <close> = start_nginx(served.address, ([[
+      function package.preload.store()
+        return assert(require("perilune").connect { %q, user = %q, secret = %q, timeout_ms = 120000 })
+      end
+      local db = require "store"
+      assert(db:identity() and db:put("Notes", { Id = "a", Text = ngx.null }))
+      ngx.print(db:get("Notes", { Id = "a" }).Text == ngx.null)
+    ]]):format(served.address, rig.USER, rig.SECRET))
+    assert.are.equal("true", (nginx.request "/-/test"))
+  end)
+
   it("reuses a connection across requests, but not one that has failed", function()
     local node <close> = mock { {}, { "OK\n", "OK\n", "NO\n" }, { mock.CLOSE }, { "" }, { "OK\n" } }
     local nginx <close> = start_nginx(node.address, ([[

@@ -47,6 +47,17 @@ describe("a connected database", function()
 
   keeps_the_contract()
 
+  it("has the methods of an embedded database, also in a pipeline", function()
+    local function methods(object)
+      local names = {}
+      for name in pairs(debug.getmetatable(object).__index) do names[name] = not name:find "^__" or nil end
+      return names
+    end
+    local embedded <close> = assert(perilune.open { memory = true })
+    assert.are.same(methods(embedded), methods(db))
+    db:pipeline(function(p) embedded:pipeline(function(q) assert.are.same(methods(q), methods(p)) end) end)
+  end)
+
   it("answers a pipeline in order", function()
     local results = db:pipeline(function(p)
       p:put("Notes", { Id = "p", N = 1 })

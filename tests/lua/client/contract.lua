@@ -179,6 +179,36 @@ case("reads a number as a Lua number only if that is exact", function(db)
   assert(#perilune.binary("\0\1") == 2 and perilune.binary "a" < perilune.binary "\255")
 end)
 
+case("computes with a sum of floats", function(db)
+  for _, hours in ipairs { 8, 0.5, 1 / 3 } do assert(db:update("Things", key(1), { add = { Hours = hours } })) end
+  local sum = db:get("Things", key(1)).Hours
+  same("8.8333333333333333", tostring(sum))
+  assert(math.abs(sum / 3 - 2.9444444444) < 1e-9 and math.floor((-sum + 1) ^ 2) == 61)
+  raises("38 digits", function() return perilune.decimal(sum) / 3 end)
+end)
+
+case("copies any table, deeply", function()
+  local original = { List = perilune.list(), Map = { Tags = perilune.set { "a" } }, Null = perilune.null }
+  original.Self = original
+  local copy = perilune.copy(original)
+  copy.Map.Tags:add "b"
+  assert(copy ~= original and copy.Self == copy and #original.Map.Tags == 1)
+  assert(perilune.type(copy.List) == "L" and copy.Null == perilune.null)
+end)
+
+case("runs a pipeline", function(db)
+  local item, capacity = key(1), {}
+  local results = db:pipeline(function(p)
+    p:put("Things", item, { capacity = capacity })
+    item.N = 2
+    p:get("Things", item)
+    p:put("Things", key(1), { condition = "attribute_not_exists(P)" })
+    p:get("Things", key(1))
+  end)
+  same({ true, FALSE, key(1), 1 }, { results[1][1], results[3][3], results[4][1], capacity.total })
+  assert(results[2][1] == nil and #results == 4 and db:identity():find "^%x+$")
+end)
+
 case("refuses values that cannot be stored, and says where they are", function(db)
   local loop, wide = {}, { "x" }
   loop.self = loop
