@@ -56,6 +56,7 @@ static void release(struct pl_connection *c, struct pl_request *request)
 {
     if (loop_of(c)->options.meter != NULL)
         pl_request_meter_end_line(loop_of(c)->options.meter, request);
+    c->client.running_bytes -= request->line.text.len;
     pl_request_release(request);
     pl_client_release(&c->client);
 }
@@ -345,6 +346,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         request->authenticated = c;
     request->in_order = line->tag.len == 0;
     request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
+    c->client.running_bytes += line->text.len;
     pl_client_hold(&c->client);
     if (!pl_request_run(request)) {
         wait_for_reply(c, request);
@@ -504,6 +506,32 @@ static const char *line_end(struct pl_connection *c, struct pl_bytes rest)
     return memchr(rest.data + known, '\n', rest.len - known);
 }
 
+/* A method and a path. The beginning is enough, because a web page can make the line longer than any limit. */
+static bool begins_as_http(struct pl_bytes line)
+{
+    size_t len = 0;
+
+    while (len < line.len && line.data[len] >= 'A' && line.data[len] <= 'Z')
+        len++;
+    line = pl_bytes(line.data + len, line.len - len);
+    return len > 0 &&
+           (pl_bytes_has_prefix(line, pl_str(" /")) || pl_bytes_has_prefix(line, pl_str(" http://")) ||
+            pl_bytes_has_prefix(line, pl_str(" * HTTP/")));
+}
+
+/* A browser posts to any port for any page, and the lines of the body would run as requests. */
+static void refuse_http(struct pl_connection *c)
+{
+    static const struct pl_reason why = {
+        "this port does not speak HTTP: the DynamoDB API is at the address of --http"
+    };
+
+    pl_log(loop_of(c)->options.logger, PL_LOG_WARN, "closed a connection",
+           "it sent HTTP to the line protocol's port");
+    pl_line_write_error(out(c), pl_str(""), PL_ESYNTAX, &why);
+    pl_client_finish(&c->client);
+}
+
 /* Handle the first line of `rest`. Returns its bytes, or 0 when it is incomplete or must wait (then `blocked`). */
 static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
 {
@@ -519,6 +547,11 @@ static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
         c->scanned_bytes = len;
         return 0;
     }
+    if (!c->has_spoken && begins_as_http(rest)) {
+        refuse_http(c);
+        return rest.len;
+    }
+    c->has_spoken = true;
     if (c->tail != NULL && !c->tail->opening)
         pl_tail_end(c->tail);
     c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) ||

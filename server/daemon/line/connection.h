@@ -20,7 +20,7 @@ enum pl_pipeline { PL_PIPELINE_NONE, PL_PIPELINE_GETS, PL_PIPELINE_WRITES };
  *   - A request with a tag waits for none before it, and may be answered out of turn.
  *   - In a cluster, what this node cannot do is forwarded to the leader (daemon/rpc/link_pool.h), under the same rules.
  *   - In a cache, a backend runs the requests (daemon/loop/backend.h), under the same rules.
- *   - A wrong request gets an ERR and costs nothing else.
+ *   - A wrong request gets an ERR and costs nothing else. Only a first line of HTTP closes the connection.
  *   - On a server with access keys nothing reaches the engine before an AUTH was right, and what follows an AUTH waits for
  *     its verdict. Permissions are checked here, before a request runs or is forwarded (daemon/line/auth.h).
  *   - A TAIL goes on until the next line, which ends it before anything else is done with that line.
@@ -36,6 +36,7 @@ struct pl_connection {
     struct pl_client client;
     size_t scanned_bytes; /* how much of the input's last, unfinished line was searched for its end */
     bool skipping;        /* the line was too long: drop bytes up to its end */
+    bool has_spoken;      /* its first line has come */
     uint64_t read_ns;     /* when the lines that are being consumed were read */
     struct pl_request *first, *last;       /* those without tags, in order */
     struct pl_operation_sequence sequence; /* of all but reads with a tag */
