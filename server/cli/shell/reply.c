@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/shell/reply.h"
 
+#include "base/text.h"
 #include "cli/client/json_member.h"
 #include "cli/shell/pages.h"
 
 static void print_line(struct pl_bytes text, FILE *out)
 {
-    fwrite(text.data, 1, text.len, out);
-    fputc('\n', out);
+    pl_text_print(out, out != stdout, "%.*s\n", (int)text.len, text.data); /* another stream is the pager's */
 }
 
 /* ---- for a person ----------------------------------------------------------------------------------- */
@@ -60,9 +60,10 @@ static void show_end(const struct pl_shell_reply *reply)
         fprintf(reply->out, "%scapacity %.*s", count.len > 0 ? ", " : "", (int)capacity.len, capacity.data);
     fputc('\n', reply->out);
     if (next.len > 0)
-        fprintf(reply->out, "there is more: add  AFTER %.*s\n", (int)next.len, next.data);
+        pl_text_print(reply->out, true, "there is more: add  AFTER %.*s\n", (int)next.len, next.data);
     if (unprocessed.len > 0)
-        fprintf(reply->out, "not processed, send again: %.*s\n", (int)unprocessed.len, unprocessed.data);
+        pl_text_print(reply->out, true, "not processed, send again: %.*s\n", (int)unprocessed.len,
+                      unprocessed.data);
     pl_arena_deinit(&arena);
 }
 
@@ -77,7 +78,7 @@ static void take_for_person(struct pl_shell_reply *reply, const struct pl_reply_
         break;
     case PL_REPLY_ERR:
         show_page(reply);
-        fprintf(reply->out, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
+        pl_text_print(reply->out, true, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
         break;
     case PL_REPLY_ROW:
         if (pl_grid_add_row(&reply->grid, line->text, NULL) != 0)
@@ -97,7 +98,7 @@ static void note(const char *what, struct pl_bytes json)
     if (json.len == 0)
         return;
     fflush(stdout);
-    fprintf(stderr, "%s %.*s\n", what, (int)json.len, json.data);
+    pl_text_print(stderr, false, "%s %.*s\n", what, (int)json.len, json.data);
 }
 
 static void take_for_program(const struct pl_shell_reply *reply, const struct pl_reply_line *line)
@@ -108,7 +109,7 @@ static void take_for_program(const struct pl_shell_reply *reply, const struct pl
         break;
     case PL_REPLY_ERR:
         fflush(stdout);
-        fprintf(stderr, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
+        pl_text_print(stderr, false, "ERR %.*s%s\n", (int)line->text.len, line->text.data, reply->place);
         break;
     case PL_REPLY_ROW:
         print_line(line->text, stdout);

@@ -94,6 +94,16 @@ Id  Text    Zero
     has("Nothing\n{}\n", said)
   end)
 
+  it("stored control characters as escapes, in any reply #uncached", function()
+    prepare('CREATE Marks {"partition_key":"Id:S","stream":"new_image"}', [[PUT Marks {"Id":"a\u009b2J"}]])
+    for _, said in ipairs { look({}, "TAIL Marks FROM oldest", { "2J", CTRL_C, "running" }),
+      look({}, "SCAN Marks LIMIT 1"), look { flags = "-c 'SCAN Marks LIMIT 1'" } } do
+      has("a\\u009b2J", said)
+      has_not("\u{9B}", said)
+    end
+    prepare "DROP Marks"
+  end)
+
   -- A cache refuses TAIL.
   it("times that are the same in every language #uncached", function()
     -- One partition: records of several come in any order.
