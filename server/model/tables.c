@@ -46,6 +46,28 @@ static void insert_closed(struct pl_tables *tables, struct pl_table *table, int6
     tables->closed_streams[at] = (struct pl_closed_stream){ .table = table, .closed_ms = closed_ms };
 }
 
+/* Before insert_sorted(), which counts the table. */
+static void insert_by_id(struct pl_tables *tables, struct pl_table *table)
+{
+    uint32_t at = tables->count;
+
+    for (; at > 0 && tables->by_id[at - 1]->id > table->id; at--)
+        tables->by_id[at] = tables->by_id[at - 1];
+    tables->by_id[at] = table;
+}
+
+/* False: no memory. */
+static bool copy_by_id(struct pl_tables *copy, const struct pl_tables *tables, uint32_t without_id)
+{
+    if (tables->by_id == NULL && tables->count > 0)
+        return true;
+    copy->by_id = calloc(tables->count + 1, sizeof *copy->by_id);
+    for (uint32_t i = 0, kept = 0; i < tables->count && copy->by_id != NULL; i++)
+        if (tables->by_id[i]->id != without_id)
+            copy->by_id[kept++] = tables->by_id[i];
+    return copy->by_id != NULL;
+}
+
 /* A copy without the table or backup and the closed stream of these ids, and with room for one more of each. */
 static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t id, uint32_t stream_id)
 {
@@ -57,7 +79,8 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
     copy->tables = calloc(tables->count + 1, sizeof *copy->tables);
     copy->closed_streams = calloc(tables->closed_stream_count + 1, sizeof *copy->closed_streams);
     copy->backups = calloc(tables->backup_count + 1, sizeof *copy->backups);
-    if (copy->tables == NULL || copy->closed_streams == NULL || copy->backups == NULL) {
+    if (copy->tables == NULL || copy->closed_streams == NULL || copy->backups == NULL ||
+        !copy_by_id(copy, tables, id)) {
         pl_tables_unref(copy);
         return NULL;
     }
@@ -84,10 +107,13 @@ struct pl_tables *pl_tables_with(const struct pl_tables *tables, uint32_t id, st
 
     if (copy == NULL || table == NULL)
         return copy;
-    if (table->backup.kind == PL_BACKUP_NONE)
-        insert_sorted(copy, pl_table_ref(table));
-    else
+    if (table->backup.kind != PL_BACKUP_NONE) {
         insert_backup(copy, pl_table_ref(table));
+        return copy;
+    }
+    if (copy->by_id != NULL)
+        insert_by_id(copy, table);
+    insert_sorted(copy, pl_table_ref(table));
     return copy;
 }
 
@@ -124,6 +150,7 @@ void pl_tables_unref(struct pl_tables *tables)
         pl_table_unref(tables->backups[i]);
     free(tables->backups);
     free(tables->tables);
+    free(tables->by_id);
     free(tables->closed_streams);
     free(tables);
 }
@@ -155,9 +182,20 @@ struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes 
 
 struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id)
 {
-    for (uint32_t i = 0; i < tables->count; i++)
-        if (tables->tables[i]->id == id)
-            return tables->tables[i];
+    struct pl_table *const *all = tables->by_id != NULL ? tables->by_id : tables->tables;
+    uint32_t low = 0, high = tables->count;
+
+    while (tables->by_id != NULL && high - low > 1) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (all[middle]->id <= id)
+            low = middle;
+        else
+            high = middle;
+    }
+    for (; low < high; low++)
+        if (all[low]->id == id)
+            return all[low];
     return NULL;
 }
 

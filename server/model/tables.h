@@ -13,6 +13,8 @@ struct pl_tables {
     uint64_t version;         /* grows with every change */
     uint64_t catalog_version; /* the same on all nodes of a ring; 0 until that has had several groups */
     struct pl_table **tables; /* sorted by name; one reference each */
+    struct pl_table *
+        *by_id; /* the same, sorted by id. NULL in a set that pl_tables_with() has not built up */
     uint32_t count;
     /**
      * Streams that take no more records, because theirs was switched off or their table dropped. They can

@@ -24,6 +24,7 @@ pl_unit_test(item_test pl_model)
 pl_unit_test(key_test pl_model)
 target_link_options(key_test PRIVATE -Wl,--wrap=malloc)
 pl_unit_test(record_test pl_model)
+pl_unit_test(tables_test pl_model)
 pl_unit_test(wire_test pl_node pl_protocol_line pl_protocol_dynamo)
 target_link_options(wire_test PRIVATE ${FAILING_ALLOCATION})
 
