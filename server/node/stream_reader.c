@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "node/internal.h"
+#include "node/replica/stream_watch.h"
 #include "node/stream/record_json.h"
 
 #include <stdlib.h>
@@ -24,7 +25,7 @@ struct pending {
 };
 
 struct pl_stream_reader {
-    struct pl_watch watch;
+    struct pl_stream_watch watch;
     struct pl_attachment *attachment;
     struct pl_node *node;
     struct pl_replica *replica; /* the attachment's; NULL: it was taken away */
@@ -36,7 +37,7 @@ struct pl_stream_reader {
     void *state;
 };
 
-static void notified(struct pl_watch *watch)
+static void notified(struct pl_stream_watch *watch)
 {
     struct pl_stream_reader *reader = pl_container_of(watch, struct pl_stream_reader, watch);
 
@@ -187,20 +188,21 @@ int pl_stream_reader_open(struct pl_attachment *attachment, const struct pl_stre
     rc = begin(reader, options, why);
     if (!newest && may_be_early(rc, options->from))
         rc = begin_pending(reader, options, why);
+    if (rc == 0 && reader->ready != NULL) /* a pending reader does not know its stream yet */
+        rc = pl_stream_watch_add(attachment, reader->table != NULL ? reader->table->stream_id : 0,
+                                 &reader->watch);
     if (rc != 0) {
-        free(reader);
+        pl_stream_reader_close(reader);
         return rc;
     }
-    if (reader->ready != NULL)
-        pl_attachment_watch(attachment, &reader->watch);
     *out = reader;
     return 0;
 }
 
 void pl_stream_reader_close(struct pl_stream_reader *reader)
 {
-    if (reader->ready != NULL)
-        pl_attachment_unwatch(reader->attachment, &reader->watch);
+    if (reader->watch.group != NULL)
+        pl_stream_watch_remove(&reader->watch);
     if (reader->pending != NULL)
         end_pending(reader);
     pl_feed_close(reader->feed);

@@ -7,7 +7,7 @@
 
 int pl_sequences_init(struct pl_sequences *sequences, uint32_t partition_count)
 {
-    atomic_init(&sequences->suspended, false);
+    *sequences = (struct pl_sequences){ 0 };
     sequences->at = calloc(partition_count, sizeof *sequences->at);
     sequences->partition_count = sequences->at == NULL ? 0 : partition_count;
     return sequences->at == NULL ? PL_ENOMEM : 0;
@@ -50,6 +50,7 @@ void pl_sequences_restore(struct pl_sequences *sequences, uint16_t partition, ui
     apply(at, sequence);
     for (uint32_t i = 0; i < PL_SEQUENCE_GROUPS; i++)
         raise_to(&at->grouped[i], sequence);
+    pl_sequences_announce(sequences);
 }
 
 bool pl_sequence_is_in(struct pl_bytes key)
@@ -69,6 +70,7 @@ static void note(struct pl_sequence *at, uint32_t stream_id, uint64_t sequence)
 
 bool pl_sequences_note(struct pl_sequences *sequences, struct pl_bytes key)
 {
+    atomic_uint *news;
     uint16_t partition;
 
     if (!pl_sequence_is_in(key))
@@ -76,6 +78,8 @@ bool pl_sequences_note(struct pl_sequences *sequences, struct pl_bytes key)
     partition = pl_get_be16(key.data);
     if (partition < sequences->partition_count)
         note(&sequences->at[partition], pl_get_be32(key.data + 3), pl_get_be64(key.data + 7));
+    news = &sequences->news[pl_get_be32(key.data + 3) % PL_SEQUENCE_NEWS_SLOTS];
+    atomic_store_explicit(news, atomic_load_explicit(news, memory_order_relaxed) + 1, memory_order_release);
     return true;
 }
 
@@ -98,6 +102,17 @@ uint64_t pl_sequences_applied_of(const struct pl_sequences *sequences, uint16_t 
     return atomic_load_explicit(&at->grouped[stream_id % PL_SEQUENCE_GROUPS], memory_order_acquire);
 }
 
+uint32_t pl_sequences_news(const struct pl_sequences *sequences, uint32_t stream_id)
+{
+    return atomic_load(&sequences->news[stream_id % PL_SEQUENCE_NEWS_SLOTS]) +
+           atomic_load(&sequences->news_for_all);
+}
+
+void pl_sequences_announce(struct pl_sequences *sequences)
+{
+    atomic_fetch_add(&sequences->news_for_all, 1);
+}
+
 uint64_t pl_sequences_trims(const struct pl_sequences *sequences, uint16_t partition)
 {
     return atomic_load_explicit(&((struct pl_sequences *)sequences)->at[partition].trims,
@@ -107,6 +122,7 @@ uint64_t pl_sequences_trims(const struct pl_sequences *sequences, uint16_t parti
 void pl_sequences_suspend(struct pl_sequences *sequences, bool suspended)
 {
     atomic_store(&sequences->suspended, suspended);
+    pl_sequences_announce(sequences);
 }
 
 bool pl_sequences_are_suspended(const struct pl_sequences *sequences)

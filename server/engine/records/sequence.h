@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-enum { PL_SEQUENCE_GROUPS = 8 };
+enum { PL_SEQUENCE_GROUPS = 8, PL_SEQUENCE_NEWS_SLOTS = 1024 };
 
 /**
  * The sequence numbers of stream records. Each partition has its own; its leader draws them while it judges
@@ -31,6 +31,7 @@ struct pl_sequences {
         atomic_uint_fast64_t trims;                       /* how often any of its streams was trimmed */
     } * at;
     atomic_bool suspended;
+    atomic_uint news[PL_SEQUENCE_NEWS_SLOTS], news_for_all; /* see pl_sequences_news() */
 };
 
 int pl_sequences_init(struct pl_sequences *sequences, uint32_t partition_count);
@@ -56,6 +57,15 @@ uint64_t pl_sequences_applied(const struct pl_sequences *sequences, uint16_t par
 /** The same for one stream: no record of it with a higher number is applied. Its last one may have a lower number. */
 uint64_t pl_sequences_applied_of(const struct pl_sequences *sequences, uint16_t partition,
                                  uint32_t stream_id);
+
+/**
+ * Any thread. The answer changes after each record or trim of the stream in any partition, and after pl_sequences_announce().
+ * Streams whose ids differ by a multiple of PL_SEQUENCE_NEWS_SLOTS share it.
+ */
+uint32_t pl_sequences_news(const struct pl_sequences *sequences, uint32_t stream_id);
+
+/** Something has changed that concerns the readers of all streams. */
+void pl_sequences_announce(struct pl_sequences *sequences);
 
 /** Any thread. Another answer than before: ask again how far the streams are trimmed (stream.h). */
 uint64_t pl_sequences_trims(const struct pl_sequences *sequences, uint16_t partition);

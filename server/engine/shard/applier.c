@@ -113,7 +113,7 @@ static void note_put(struct pl_shard *shard, struct pl_bytes key)
     if (pl_expiry_is_in(key))
         pl_maintenance_note_expiry(shard->maintenance, key);
     else if (key.len > 2 && key.data[2] == PL_KIND_OWNER)
-        shard->applier->streamed = true; /* a partition may have left */
+        pl_shard_wake_stream_readers(shard); /* a partition may have left */
     else
         shard->applier->streamed = pl_sequences_note(&shard->sequences, key) || shard->applier->streamed;
 }
@@ -404,6 +404,7 @@ bool pl_shard_take_invalidated(struct pl_shard *shard)
 
 void pl_shard_wake_stream_readers(struct pl_shard *shard)
 {
+    pl_sequences_announce(&shard->sequences);
     shard->applier->streamed = true;
 }
 

@@ -8,5 +8,6 @@ add_library(pl_node_replica STATIC
   replica_set.c
   role.c
   state_sender.c
+  stream_watch.c
   watch.c)
 target_link_libraries(pl_node_replica PUBLIC pl_engine_shard pl_node_router pl_node_stream)

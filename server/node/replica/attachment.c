@@ -381,6 +381,11 @@ void pl_attachment_unwatch(struct pl_attachment *attachment, struct pl_watch *wa
     pl_watcher_remove(&attachment->watcher, watch);
 }
 
+struct pl_watch *pl_attachment_watches(const struct pl_attachment *attachment)
+{
+    return attachment->watcher.watches;
+}
+
 int pl_attachment_feed_source(struct pl_attachment *attachment, struct pl_feed_source *out)
 {
     const struct pl_attachment_source *source = attachment->source;

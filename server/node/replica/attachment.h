@@ -82,6 +82,8 @@ int pl_attachment_feed_source(struct pl_attachment *attachment, struct pl_feed_s
 /** Call `watch` when stream records were applied, or tables changed (watch.h), from within pl_attachment_deliver(). */
 void pl_attachment_watch(struct pl_attachment *attachment, struct pl_watch *watch);
 void pl_attachment_unwatch(struct pl_attachment *attachment, struct pl_watch *watch);
+/** The first of them; NULL: there is none. */
+struct pl_watch *pl_attachment_watches(const struct pl_attachment *attachment);
 
 /** Return operations, linked by `next`, to their attachment, which must be the same for all. Any thread. */
 void pl_attachment_return(struct pl_operation *first, struct pl_operation *last);

@@ -14,6 +14,7 @@ struct replica {
     uint16_t asked; /* the member that was asked last for a state transfer. The shard's thread's */
     atomic_int failed;
     pthread_mutex_t lock; /* of `tables` */
+    atomic_uint tables_published;
     struct pl_tables *tables;
 };
 
@@ -55,6 +56,7 @@ static void publish_tables(void *state, struct pl_tables *tables)
     r->tables = tables;
     pthread_mutex_unlock(&r->lock);
     pl_tables_unref(old);
+    atomic_fetch_add(&r->tables_published, 1);
     r->callbacks.changed(r->callbacks.state);
 }
 
@@ -268,4 +270,10 @@ bool pl_replica_is_newest(const struct pl_replica *replica)
 int pl_replica_failed(const struct pl_replica *replica)
 {
     return atomic_load(&private_part(replica)->failed);
+}
+
+uint32_t pl_replica_stream_news(struct pl_replica *replica, uint32_t stream_id)
+{
+    return atomic_load(&pl_container_of(replica, struct replica, shared)->tables_published) +
+           pl_sequences_news(replica->sequences, stream_id);
 }

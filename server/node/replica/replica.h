@@ -98,4 +98,7 @@ bool pl_replica_is_newest(const struct pl_replica *replica);
 /** 0, or why the shard takes no more writes until the next start. */
 int pl_replica_failed(const struct pl_replica *replica);
 
+/** A number that changes whenever a reader of the stream may find something new, and seldom otherwise. Any thread. */
+uint32_t pl_replica_stream_news(struct pl_replica *replica, uint32_t stream_id);
+
 #endif

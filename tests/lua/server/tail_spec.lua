@@ -56,6 +56,24 @@ describe("TAIL", function()
 
   local CREATE = 'CREATE Things {"partition_key":"P:S","stream":"new_and_old_images"}'
 
+  it("tells each reader of its own table, beside those that come and go", function()
+    local running = start("--io-threads", "1")
+    ask(running, CREATE, (CREATE:gsub("Things", "Others")))
+    local first, other, second = follow(running, "TAIL Things"), follow(running, "TAIL Others"),
+      follow(running, "TAIL Things")
+    for _, pipe in ipairs { first, other, second } do position_in(pipe:read "l") end
+    for n = 1, 3 do
+      ask(running, ('PUT Others {"P":"%d","n":%d}'):format(n, n))
+      assert.are.equal("insert " .. n, next_event(other))
+    end
+    ask(running, "DROP Others")
+    assert.is_nil(next_event(other))
+    ask(running, 'PUT Things {"P":"a","n":7}')
+    assert.are.same({ "insert 7", "insert 7" }, { next_event(first), next_event(second) })
+    ask(running, "DROP Things")
+    for _, pipe in ipairs { first, other, second } do assert.is_true(pipe:read "a" and pipe:close()) end
+  end)
+
   it("tells what happens as it happens, and ends with its table", function()
     local running = start()
     ask(running, CREATE)

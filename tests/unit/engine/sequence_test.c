@@ -110,8 +110,26 @@ static void other_keys_are_not_taken_for_records(void)
     pl_sequences_deinit(&sequences);
 }
 
+static void a_record_is_news_only_for_its_own_stream(void)
+{
+    static const char record_of_7[] = { 0, 1, PL_KIND_STREAM, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 5 };
+    struct pl_sequences sequences;
+    uint32_t own, other;
+
+    CHECK(pl_sequences_init(&sequences, 4) == 0);
+    own = pl_sequences_news(&sequences, 7);
+    other = pl_sequences_news(&sequences, 7 + PL_SEQUENCE_GROUPS);
+    CHECK(pl_sequences_note(&sequences, pl_bytes(record_of_7, sizeof record_of_7)));
+    CHECK(pl_sequences_news(&sequences, 7) != own &&
+          pl_sequences_news(&sequences, 7 + PL_SEQUENCE_GROUPS) == other);
+    pl_sequences_suspend(&sequences, false);
+    CHECK(pl_sequences_news(&sequences, 7 + PL_SEQUENCE_GROUPS) != other);
+    pl_sequences_deinit(&sequences);
+}
+
 int main(void)
 {
+    RUN(a_record_is_news_only_for_its_own_stream);
     RUN(each_partition_has_its_own_numbers);
     RUN(what_is_drawn_is_not_applied_until_it_is_noted);
     RUN(readers_of_a_stream_need_not_look_when_others_are_written);
