@@ -202,6 +202,10 @@ static int find_header(const struct pl_read_job *job, struct pl_csv_records *rec
                                (found.first_line == best.first_line && found.width > best.width)))
             best = found;
     }
+    if (best.line == 0 && records->too_wide_line != 0)
+        return pl_reason_set(
+            why, PL_EINVALID, "%s: line %llu has more than %d columns, which is the limit for CSV",
+            records->input->name, (unsigned long long)records->too_wide_line, PL_COLUMNS_MAX);
     if (best.line == 0)
         return no_header(&job->table->keys, records->input, why);
     records->delimiter = best.delimiter;

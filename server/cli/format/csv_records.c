@@ -55,6 +55,8 @@ static void take_cell(void *text, size_t len, void *state)
 
     if (records->count == PL_COLUMNS_MAX) {
         records->fault = "the row has too many cells";
+        if (records->too_wide_line == 0)
+            records->too_wide_line = records->line;
         return;
     }
     if (len > 0)

@@ -26,6 +26,8 @@ struct pl_csv_records {
     struct pl_buf text;
     const char *fault; /* why its cells cannot be used; NULL: they can */
 
+    uint64_t too_wide_line; /* of the first record that had too many cells; 0: none had */
+
     struct csv_parser parser;
     struct pl_buf cell_list;
     struct pl_arena arena;

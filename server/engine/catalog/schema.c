@@ -9,7 +9,7 @@
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
-enum { DEFINITION_BYTES_MAX = 1 << 20 };
+enum { DEFINITION_BYTES_MAX = 1 << 20, PATCH_FIELDS_MAX = 10000 };
 
 static int merge(cJSON *target, cJSON *patch);
 
@@ -75,6 +75,16 @@ static int merge(cJSON *target, cJSON *patch)
     return rc;
 }
 
+/* The merge looks each of these up among its neighbours, while no table can be written. Lists are replaced whole. */
+static size_t count_fields(const cJSON *patch)
+{
+    size_t count = 0;
+
+    for (const cJSON *field = cJSON_IsObject(patch) ? patch->child : NULL; field != NULL; field = field->next)
+        count += 1 + count_fields(field);
+    return count;
+}
+
 int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct pl_table **out,
                     struct pl_reason *why)
 {
@@ -83,6 +93,11 @@ int pl_schema_patch(const struct pl_table *table, struct pl_bytes patch, struct 
 
     if (rc != 0)
         return rc;
+    if (count_fields(changes) > PATCH_FIELDS_MAX) {
+        cJSON_Delete(changes);
+        return pl_reason_set(why, PL_EINVALID, "a change of a definition has at most %d fields",
+                             PATCH_FIELDS_MAX);
+    }
     whole = pl_table_to_json(table);
     if (whole == NULL) {
         cJSON_Delete(changes);

@@ -6,7 +6,7 @@
 #include <lauxlib.h>
 #include <stdio.h>
 
-enum { SEGMENTS_MAX = 1000000 };
+enum { SEGMENTS_MAX = 1000000, PLACEHOLDER_BYTES_MAX = 2 << 20 };
 
 /* ---- placeholders ----------------------------------------------------------------------------------- */
 
@@ -115,11 +115,35 @@ static int add_given_value(lua_State *L, struct pl_call *call, struct pl_bytes n
                                (int)name.len, name.data);
 }
 
+/* During lua_next() over the table at `index`: does the key lack its sign, and does the table have `name` too? */
+static bool is_also_signed(lua_State *L, int index, struct pl_bytes name)
+{
+    bool is_there;
+
+    if (lua_rawlen(L, -2) == name.len)
+        return false;
+    lua_pushlstring(L, name.data, name.len);
+    is_there = lua_rawget(L, index) != LUA_TNIL;
+    lua_pop(L, 1);
+    return is_there;
+}
+
+static size_t size_of_last(const struct pl_expr_params *params, char sign)
+{
+    const struct pl_expr_placeholder *last =
+        sign == '#' ? &params->names[params->name_count - 1] : &params->values[params->value_count - 1];
+
+    return last->name.len + (sign == '#' ? last->attribute.len : pl_value_size_bytes(last->value));
+}
+
+/* A table that names one long string many times is small in Lua, so the copies are counted as they are made. */
 static int read_placeholders(lua_State *L, struct pl_call *call, char sign)
 {
     const char *list = sign == '#' ? "ExpressionAttributeNames" : "ExpressionAttributeValues";
     struct pl_expr_params *params = &call->op->asked.params;
     struct pl_bytes name;
+    uint32_t earlier_count = sign == '#' ? params->name_count : params->value_count;
+    size_t size_bytes = 0;
     bool any = false;
     int rc = 0, top = lua_gettop(L);
 
@@ -129,12 +153,17 @@ static int read_placeholders(lua_State *L, struct pl_call *call, char sign)
     for (lua_pushnil(L); rc == 0 && lua_next(L, top) != 0; lua_pop(L, 1)) {
         any = true;
         rc = take_placeholder(L, -2, call, sign, list, &name);
-        if (rc == 0 && is_given(sign == '#' ? params->names : params->values,
-                                sign == '#' ? params->name_count : params->value_count, name))
+        if (rc == 0 && (is_also_signed(L, top, name) ||
+                        is_given(sign == '#' ? params->names : params->values, earlier_count, name)))
             luaL_error(L, "%s: '%s' is given with and without its sign", sign == '#' ? "names" : "values",
                        lua_tostring(L, -2));
         if (rc == 0)
             rc = sign == '#' ? add_given_name(L, call, name) : add_given_value(L, call, name);
+        size_bytes += rc == 0 ? size_of_last(params, sign) : 0;
+        if (size_bytes > PLACEHOLDER_BYTES_MAX)
+            rc = pl_operation_refuse(call->op, PL_EINVALID,
+                                     "%s has exceeded the maximum allowed size of %d bytes", list,
+                                     PLACEHOLDER_BYTES_MAX);
     }
     lua_settop(L, top);
     if (rc == 0 && !any)

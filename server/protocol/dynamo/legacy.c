@@ -166,9 +166,33 @@ int pl_dynamo_legacy_expected(struct pl_dynamo_request *request, const struct pl
     return make_condition(request, structure, "Expected", take_expected, op, &op->plan.condition);
 }
 
+/*
+ * Unlike an expression, these filters have no limit. So a page with a long one ends after fewer items, and takes no longer than
+ * with the longest expression.
+ */
+enum { SHORT_FILTER_TERMS_MAX = 300, PAGE_TERMS_MAX = 1000000 };
+
+static void shorten_page(const struct pl_dynamo_node *filter, struct pl_operation *op)
+{
+    uint32_t terms = 0, items_max;
+
+    for (const struct pl_dynamo_node *at = filter->first; at != NULL; at = at->next) {
+        const struct pl_dynamo_node *values = pl_dynamo_get(at, "AttributeValueList");
+
+        terms += values != NULL && values->count > 0 ? values->count : 1;
+    }
+    if (terms <= SHORT_FILTER_TERMS_MAX)
+        return;
+    items_max = PAGE_TERMS_MAX / terms + 1;
+    if (op->asked.walk.limit == 0 || op->asked.walk.limit > items_max)
+        op->asked.walk.limit = items_max;
+}
+
 int pl_dynamo_legacy_filter(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                             const char *member, struct pl_operation *op)
 {
+    if (pl_dynamo_get(structure, member) != NULL)
+        shorten_page(pl_dynamo_get(structure, member), op);
     return make_condition(request, structure, member, take_condition, op, &op->plan.filter);
 }
 

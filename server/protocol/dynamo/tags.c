@@ -99,6 +99,8 @@ static int refuse_many(struct pl_dynamo_request *request)
 
 int pl_dynamo_tags_check(struct pl_dynamo_request *request, const struct pl_dynamo_node *tags)
 {
+    if (tags->count > PL_DYNAMO_TAGS_MAX) /* first, because each tag is compared with all before it */
+        return refuse_many(request);
     for (const struct pl_dynamo_node *at = tags->first; at != NULL; at = at->next) {
         struct pl_bytes key = pl_dynamo_get_text(at, "Key");
         int rc = check_tag(request, at);
@@ -109,7 +111,7 @@ int pl_dynamo_tags_check(struct pl_dynamo_request *request, const struct pl_dyna
             return pl_dynamo_invalid(
                 request, "Duplicate Tag Keys provided as input: Duplicate Tag Key found %.*s", NAME(key));
     }
-    return tags->count > PL_DYNAMO_TAGS_MAX ? refuse_many(request) : 0;
+    return 0;
 }
 
 /* ---- the resource ----------------------------------------------------------------------------------- */

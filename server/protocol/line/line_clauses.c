@@ -2,6 +2,7 @@
 #include "protocol/line/line_parser.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 /*
@@ -229,18 +230,30 @@ static int count_members(struct pl_line_parser *p, const char *argument, uint32_
     return pl_line_in_argument(p, argument, rc);
 }
 
-static bool is_named(const struct pl_expr_placeholder *list, uint32_t count, struct pl_bytes name)
+static int compare_names(const void *a, const void *b)
 {
-    for (uint32_t i = 0; i < count; i++)
-        if (pl_bytes_equal(list[i].name, name))
-            return true;
-    return false;
+    return pl_bytes_compare(*(const struct pl_bytes *)a, *(const struct pl_bytes *)b);
 }
 
-/*
- * DynamoDB limits placeholders by their bytes. This limit is far below that: comparing each name with all
- * others takes quadratic time.
- */
+/* The list keeps its order, in which errors name its entries. */
+static int check_distinct(struct pl_line_parser *p, const char *argument,
+                          const struct pl_expr_placeholder *list, uint32_t count)
+{
+    struct pl_bytes *names = pl_arena_zalloc(&p->op->arena, count, sizeof *names);
+
+    if (names == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = 0; i < count; i++)
+        names[i] = list[i].name;
+    qsort(names, count, sizeof *names, compare_names);
+    for (uint32_t i = 1; i < count; i++)
+        if (pl_bytes_equal(names[i - 1], names[i]))
+            return pl_reason_set(p->why, PL_EINVALID, "%s: expected distinct names, found \"%.*s\" twice",
+                                 argument, pl_line_quotable(names[i], 64), names[i].data);
+    return 0;
+}
+
+/* An expression of 4 KB cannot use more. */
 enum { PLACEHOLDERS_MAX = 4096 };
 
 /* An invalid value is refused in DynamoDB's words, text that is no JSON in ours. */
@@ -292,9 +305,6 @@ int pl_line_take_placeholders(struct pl_line_parser *p, const char *argument, ch
         rc = pl_json_take_name(&r, &placeholder.name, p->why);
         if (rc != 0)
             break;
-        if (is_named(*list, *count, placeholder.name))
-            return pl_reason_set(p->why, PL_EINVALID, "%s: expected distinct names, found \"%.*s\" twice",
-                                 argument, pl_line_quotable(placeholder.name, 64), placeholder.name.data);
         if (sign == '#')
             rc = pl_json_peek(&r) == PL_JSON_STRING
                      ? pl_json_take_string(&r, &placeholder.attribute, p->why)
@@ -307,6 +317,8 @@ int pl_line_take_placeholders(struct pl_line_parser *p, const char *argument, ch
         rc = pl_json_next(&r, '}', &more, p->why);
     }
     p->at = r.at;
+    if (rc == 0 && *count > 1)
+        return check_distinct(p, argument, *list, *count);
     return pl_line_in_argument(p, argument, rc);
 }
 

@@ -38,6 +38,14 @@ describe("65,000 legacy", () => {
     assert.match((await ask("Query", { IndexName: "ByG", KeyConditions, QueryFilter: forEachName(ABSENT) })).message, /filter attributes: \[a0, a1, /);
   });
 
+  it("conditions end a page early, and the next one continues", async () => {
+    await db.makeTable("Many");
+    for (let i = 0; i < 20; i++) await ask("PutItem", { TableName: "Many", Item: { p: S(`${i}`) } });
+    const input = { TableName: "Many", ScanFilter: forEachName(ABSENT) };
+    const first = await ask("Scan", input), second = await ask("Scan", { ...input, ExclusiveStartKey: first.LastEvaluatedKey });
+    assert.deepEqual([first.Count, second.Count, second.LastEvaluatedKey], [16, 4, undefined]);
+  });
+
   it("expectations guard a write", async () => assert.deepEqual(await ask("UpdateItem", { Key, Expected: forEachName({ Exists: false }) }), {}));
 
   it("updates make a write", async () => assert.deepEqual(await ask("UpdateItem", { Key, AttributeUpdates: forEachName({ Action: "DELETE" }) }), {}));

@@ -138,8 +138,30 @@ static void streams_of_one_table_are_named_apart(void)
     end();
 }
 
+static void a_patch_has_at_most_10000_fields(void)
+{
+    struct pl_buf patch = { 0 };
+    struct pl_table *table = NULL;
+    struct pl_reason why;
+
+    start("{\"table\":\"Things\",\"partition_key\":\"p:S\"}");
+    pl_buf_append_bytes(&patch, pl_str("{\"dynamodb\":{\"kept\":1"));
+    for (int i = 2; i < 10000; i++)
+        pl_buf_append_format(&patch, ",\"%d\":null", i);
+    pl_buf_append_bytes(&patch, pl_str("}}"));
+    CHECK(pl_schema_patch(find(), pl_buf_view(&patch), &table, &why) == 0);
+    pl_table_unref(table);
+    patch.len--;
+    pl_buf_append_bytes(&patch, pl_str(",\"ttl\":null}"));
+    CHECK(pl_schema_patch(find(), pl_buf_view(&patch), &table, &why) == PL_EINVALID);
+    CHECK(strstr(why.text, "at most 10000 fields") != NULL);
+    pl_buf_deinit(&patch);
+    end();
+}
+
 int main(void)
 {
+    RUN(a_patch_has_at_most_10000_fields);
     RUN(a_module_that_takes_over_a_table_leaves_its_notes);
     RUN(notes_change_by_patches);
     RUN(notes_have_a_size);
