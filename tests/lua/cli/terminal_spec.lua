@@ -14,7 +14,8 @@ local function look(options, ...)
   for i, step in ipairs { ... } do steps[i] = type(step) == "table" and step or { PROMPT, step .. "\n" } end
   if not options.flags then steps[#steps + 1] = { PROMPT, CTRL_D } end
   steps = json.list(steps, function(step) return json.list(step, json.quote) end)
-  local line = "HOME=%s TERM=xterm %s timeout 100 python3 tests/lua/support/terminal.py %d %d %s %s shell --connect %s %s"
+  local line = "HOME=%s TERM=xterm %s timeout 100 python3 tests/lua/support/terminal.py %d %d %s %s \z
+    shell --connect %s %s"
   local said, code = server.execute(line:format(folder, options.environment or "", options.columns or 80,
     options.lines or 50, server.quote(steps), server.quote(server.program), options.address or running.address,
     options.flags or ""))
