@@ -181,8 +181,9 @@ static int check_set_operands(struct pl_expr_parser *p, struct pl_update *update
         type = action->value->value.type;
         if (!is_set(type) && !(action->kind == PL_ACTION_ADD && type == PL_TYPE_N))
             return pl_expr_parser_fail(
-                p, "Incorrect operand type for operator or function; operator: %s, operand type: %s",
-                keywords[action->kind], pl_type_long_name(type));
+                p, "Incorrect operand type for operator or function; operator: %s, operand type: %s%s",
+                keywords[action->kind], pl_type_long_name(type),
+                action->kind == PL_ACTION_ADD ? ", typeSet: ALLOWED_FOR_ADD_OPERAND" : "");
     }
     return 0;
 }

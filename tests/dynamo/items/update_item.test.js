@@ -72,7 +72,7 @@ describe("UpdateItem", () => {
     ["a reserved word", counted("Invalid UpdateExpression: Attribute name is a reserved keyword; reserved keyword: size"), "SET size = :a", { ":a": { S: "x" } }],
     ["an unknown value", counted("Invalid UpdateExpression: An expression attribute value used in expression is not defined; attribute value: :b"), "SET a = :b", { ":a": { S: "x" } }],
     ["an unknown name", counted("Invalid UpdateExpression: An expression attribute name used in the document path is not defined; attribute name: #a"), "SET #a = :a", { ":a": { S: "x" } }],
-    ["a string added", counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING"), "ADD a :a", { ":a": { S: "x" } }],
+    ["a string added", counted("Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING, typeSet: ALLOWED_FOR_ADD_OPERAND"), "ADD a :a", { ":a": { S: "x" } }],
     ["an unused value", counted("Value provided in ExpressionAttributeValues unused in expressions: keys: {:b}"), "SET a = :a", { ":a": { S: "x" }, ":b": { S: "x" } }],
     ["nothing at all", counted("Invalid UpdateExpression: The expression can not be empty;"), "", undefined],
     ["an unknown function", counted("Invalid UpdateExpression: Invalid function name; function: moon"), "SET a = moon(:a)", { ":a": { S: "x" } }],

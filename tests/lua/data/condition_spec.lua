@@ -271,8 +271,8 @@ describe("an update expression", function()
       .. "list_append, operand type: N", one },
     { "SET Num = Num + :v", "Incorrect operand type for operator or function; operator or function: +, operand type: S",
       { v = "x" } },
-    { "ADD Num :v", "Incorrect operand type for operator or function; operator: ADD, operand type: STRING",
-      { v = "x" } },
+    { "ADD Num :v", "Incorrect operand type for operator or function; operator: ADD, operand type: STRING, "
+      .. "typeSet: ALLOWED_FOR_ADD_OPERAND", { v = "x" } },
     { "DELETE Num :v", "Incorrect operand type for operator or function; operator: DELETE, operand type: NUMBER", one },
     { "SET Num = :v, Num = :v", "Two document paths overlap with each other; must remove or rewrite one of these "
       .. "paths; path one: [Num], path two: [Num]", one },

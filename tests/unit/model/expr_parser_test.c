@@ -218,9 +218,10 @@ static void an_update_is_checked_in_dynamodbs_order(void)
                                              "rewrite one of these paths; path one: [a, "
                                              "b], path two: [a, [1]]" },
         { "SET a.b = :n, #dot = :n, a.c = :n", NULL },
-        { "ADD a :s",
-          "Incorrect operand type for operator or function; operator: ADD, operand type: STRING" },
-        { "ADD a :l", "Incorrect operand type for operator or function; operator: ADD, operand type: LIST" },
+        { "ADD a :s", "Incorrect operand type for operator or function; operator: ADD, operand type: STRING, "
+                      "typeSet: ALLOWED_FOR_ADD_OPERAND" },
+        { "ADD a :l", "Incorrect operand type for operator or function; operator: ADD, operand type: LIST, "
+                      "typeSet: ALLOWED_FOR_ADD_OPERAND" },
         { "DELETE a :n",
           "Incorrect operand type for operator or function; operator: DELETE, operand type: NUMBER" },
         { "DELETE a :yes",
@@ -249,7 +250,8 @@ static void an_update_is_checked_in_dynamodbs_order(void)
                                        "one of these paths; path one: [a, "
                                        "b], path two: [a]" },
         { "SET b = if_not_exists(:n, :n) ADD a :s",
-          "Incorrect operand type for operator or function; operator: ADD, operand type: STRING" },
+          "Incorrect operand type for operator or function; operator: ADD, operand type: STRING, typeSet: "
+          "ALLOWED_FOR_ADD_OPERAND" },
     };
 
     CHECK_REFUSALS(PL_EXPR_UPDATE, refusals);
