@@ -294,9 +294,7 @@ end
 
 local explained = { "server/daemon/proxy" }
 for part in lfs.dir("server") do
-  if lfs.attributes("server/" .. part .. "/README.md", "mode") and part ~= ".." then
-    explained[#explained + 1] = "server/" .. part
-  end
+  if not part:find("%.") then explained[#explained + 1] = "server/" .. part end
 end
 
 for _, folder in ipairs(explained) do
