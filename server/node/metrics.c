@@ -79,6 +79,21 @@ static void read_membership(struct pl_node *node, uint32_t replica_count, double
     values[PL_METRIC_NODE_copies_under_way] =
         cluster->roster.copies == NULL ? NAN : (double)cluster->roster.copies(cluster->roster.state);
     values[PL_METRIC_NODE_damaged] = pl_node_is_corrupt(node);
+    values[PL_METRIC_NODE_any_node_may_stop] =
+        cluster->any_node_may_stop == NULL ? NAN : (double)atomic_load(cluster->any_node_may_stop);
+}
+
+static double scrub_age_ms(const struct pl_node *node, struct pl_host *const *hosts, uint32_t count)
+{
+    uint64_t now_ns = pl_clock_monotonic_ns(&node->options.clock), oldest_ns = now_ns;
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t ns = atomic_load(&hosts[i]->scrubbed_ns);
+
+        ns = ns != 0 ? ns : hosts[i]->replica->opened_ns;
+        oldest_ns = ns < oldest_ns ? ns : oldest_ns;
+    }
+    return floor((double)(now_ns - oldest_ns) / 1e6);
 }
 
 static void read_ring(struct pl_node *node, uint32_t replica_count, double *values)
@@ -112,8 +127,10 @@ struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host 
     } };
 
     read_disk(node, replica_count > 0 ? hosts[0]->replica->store : NULL, values.of);
-    if (node->options.cluster != NULL)
+    if (node->options.cluster != NULL) {
         read_membership(node, replica_count, values.of);
+        values.of[PL_METRIC_NODE_scrub_age_ms] = scrub_age_ms(node, hosts, replica_count);
+    }
     if (node->options.cluster != NULL && pl_role_is_ring(&node->role))
         read_ring(node, replica_count, values.of);
     clear_others(node, false, values.of);

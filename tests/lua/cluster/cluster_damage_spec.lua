@@ -77,6 +77,13 @@ describe("a node with damaged files", function()
     local former = number_of "n3"
     cluster.start("n3", { "--scrub-every-s", "1" })
     cluster.wait_for_list(cluster.ALL_VOTE)
+    cluster.wait_until("n3 has scrubbed its replica, and calls the cluster sound", function()
+      local stats = cluster.ask("n3", "STATS")
+      return stats.uptime_ms > 3000 and stats.scrub_age_ms < stats.uptime_ms - 1000 and stats.any_node_may_stop
+    end)
+    cluster.stop "n2"
+    cluster.wait_until("no node may stop", function() return cluster.ask("n3", "STATS").any_node_may_stop == false end)
+    cluster.start "n2"
     damage "n3/data"
     wait_for_rebuild("n3", former)
     wait_for_item "n3"
