@@ -105,7 +105,7 @@ const char *pl_transfer_read_time(const char *text, int64_t *at_ms)
 struct target {
     bool is_of_source; /* it is restored from the requested table */
     bool is_requested; /* and to the requested time, if there is one */
-    bool is_restoring;
+    bool is_restoring, lacks_space;
     int64_t at_ms;
     uint64_t item_count;
 };
@@ -129,6 +129,7 @@ static int describe(const struct pl_transfer *transfer, struct pl_database *db, 
     out->is_requested =
         out->is_of_source && (transfer->at_ms == PL_TRANSFER_LATEST || transfer->at_ms == out->at_ms);
     out->is_restoring = strcmp(pl_json_get_text(description, "state", ""), "restoring") == 0;
+    out->lacks_space = cJSON_HasObjectItem(description, "waits_for");
     out->item_count = (uint64_t)pl_json_get_number(description, "items", 0);
     cJSON_Delete(description);
     return 0;
@@ -181,9 +182,14 @@ static int start(const struct pl_transfer *transfer, struct pl_database *db, str
 static int wait_until_complete(const struct pl_transfer *transfer, struct pl_database *db,
                                struct pl_progress_meter *meter, struct target *target, struct pl_reason *why)
 {
+    bool has_told = false;
     int rc;
 
     while ((rc = describe(transfer, db, target, why)) == 0 && target->is_requested && target->is_restoring) {
+        if (target->lacks_space && !has_told)
+            pl_progress_note("the restore waits for disk space: free some, or cancel it with DROP %s",
+                             transfer->new_name);
+        has_told = has_told || target->lacks_space;
         rc = pl_progress_show(meter, target->item_count, why);
         if (rc != 0)
             break;

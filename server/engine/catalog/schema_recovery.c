@@ -3,6 +3,7 @@
 
 #include "base/timestamp.h"
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_region.h"
 #include "engine/records/history.h"
 
 #include <stdio.h>
@@ -93,6 +94,12 @@ static void begin_history(struct pl_catalog *catalog, struct pl_table *table, ui
             (struct pl_table_history){ .id = pl_catalog_draw_id(catalog, change), .since_version = version };
 }
 
+void pl_schema_end_copy(struct pl_table_history *history, int64_t now_ms)
+{
+    if (history->id != 0)
+        raise_start(history, now_ms);
+}
+
 static bool has_unused_history(const struct pl_catalog *catalog, const struct pl_table *table)
 {
     return table->history.id != 0 && table->recovery_days == 0 &&
@@ -172,7 +179,8 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
     struct pl_table *backup;
     int rc;
 
-    if (table->recovery_days == 0)
+    /* A part of a first copy is no backup. */
+    if (table->recovery_days == 0 || pl_schema_lacks_copy(table))
         return erase_when_unread(catalog, table, change);
     rc = copy_for_backup(table, &backup);
     if (rc != 0)
@@ -348,6 +356,8 @@ static int create_backup(const struct recovery *r)
     if (rc != 0 || source == NULL)
         return rc != 0 ? rc : refuse_table(r);
     rc = pl_schema_check_restored(source, pl_operation_why(r->op));
+    if (rc == 0)
+        rc = pl_schema_check_copied(source, pl_operation_why(r->op));
     if (rc == 0)
         rc = check_backup_count(r);
     if (rc == 0)
@@ -563,7 +573,9 @@ static int restore(const struct recovery *r)
         return rc;
     if (source == NULL)
         return r->request->backup_id != 0 ? refuse_backup(r) : refuse_table(r);
-    rc = check_time(r, source);
+    rc = pl_schema_check_copied(source, pl_operation_why(r->op));
+    if (rc == 0)
+        rc = check_time(r, source);
     if (rc == 0 && r->request->has_time)
         rc = check_gaps(r, source);
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)

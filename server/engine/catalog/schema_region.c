@@ -50,7 +50,7 @@ void pl_schema_detach(struct pl_table *table, bool lacks_copy)
 
 /* `global` is NULL for a local table. Appends nothing if the table has that state. */
 static int set_global(struct pl_catalog *next, const struct pl_table *current, const struct pl_global *global,
-                      struct pl_buf *change)
+                      int64_t now_ms, struct pl_buf *change)
 {
     struct pl_table *table;
     bool is_same = true;
@@ -61,6 +61,8 @@ static int set_global(struct pl_catalog *next, const struct pl_table *current, c
     rc = pl_schema_copy_global(table, global);
     if (rc == 0 && global != NULL && global->state == PL_GLOBAL_DETACHED)
         pl_schema_detach(table, pl_schema_lacks_copy(current));
+    if (rc == 0 && pl_schema_lacks_copy(current) && current->global->own != 0 && !pl_schema_lacks_copy(table))
+        pl_schema_end_copy(&table->history, now_ms);
     if (global == NULL)
         table->versions_id = 0;
     else if (table->versions_id == 0)
@@ -95,7 +97,7 @@ int pl_schema_leave_regions(struct pl_catalog *next, const struct pl_table *tabl
             list[i].is_removed = true;
     }
     global.incarnations = list;
-    rc = set_global(next, table, &global, change);
+    rc = set_global(next, table, &global, table->changed_ms, change);
     free(list);
     return rc;
 }
@@ -177,7 +179,7 @@ int pl_schema_await_regions(struct pl_catalog *next, uint32_t first_id, struct p
         const struct pl_table *table = before->tables[i];
 
         if (table->id >= first_id && names_region(table, own) && table->global == NULL)
-            rc = set_global(next, table, &undecided, change);
+            rc = set_global(next, table, &undecided, table->changed_ms, change);
     }
     pl_tables_unref(before);
     return rc;
@@ -197,7 +199,7 @@ struct alteration {
 static int finish(struct alteration *a)
 {
     struct pl_table *table = pl_table_ref(pl_tables_find(a->next->tables, a->request.table));
-    int rc = set_global(a->next, table, a->request.global, a->change);
+    int rc = set_global(a->next, table, a->request.global, a->now_ms, a->change);
 
     pl_table_unref(table);
     return rc;
@@ -302,7 +304,7 @@ int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int
     if (pl_schema_check_restored(table, a.why) != 0)
         return PL_EINUSE;
     if (a.request.kind == PL_REGION_KEEP)
-        return set_global(next, table, NULL, change);
+        return set_global(next, table, NULL, now_ms, change);
     if (a.request.kind == PL_REGION_DROP)
         return pl_schema_discard(next, table, now_ms, change);
     return a.request.kind == PL_REGION_SET ? set(&a, table) : empty(&a, table);

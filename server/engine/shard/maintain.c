@@ -58,6 +58,24 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .state = shard };
 }
 
+/* A restore or backup stops before the disk is full, so that clients can still write. */
+static bool lacks_space(const struct pl_shard *shard)
+{
+    const struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+    const struct pl_table *table;
+
+    if (pl_shard_check_space(shard) != 0)
+        return true;
+    if (!pl_maintenance_is_pending(shard->maintenance))
+        return false;
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->origin.fill_id != 0)
+            return pl_state_spare_bytes(shard->state) <=
+                   PL_FLUSH_FACTOR *
+                       (pl_state_active_bytes(shard->state) + pl_state_frozen_bytes(shard->state));
+    return false;
+}
+
 static struct pl_maintenance_conditions conditions_of(const struct pl_shard *shard,
                                                       bool has_queued_operations)
 {
@@ -66,7 +84,7 @@ static struct pl_maintenance_conditions conditions_of(const struct pl_shard *sha
     return (struct pl_maintenance_conditions){
         .newest_batch = pl_batch_is_empty(gathering) ? gathering->number - 1 : gathering->number,
         .applied_batch = pl_shard_applied_batch(shard),
-        .is_full = pl_shard_check_space(shard) != 0,
+        .is_full = lacks_space(shard),
         .has_memory = pl_shard_memory_has_room(shard),
         .allows_timed_work = pl_shard_memory_has_slack(shard) && !pl_shard_doubts_clock(shard),
         .has_clients = has_queued_operations || gathering->operation_count > 0 ||
@@ -102,7 +120,7 @@ bool pl_shard_has_background_work(const struct pl_shard *shard)
 {
     return pl_maintenance_is_pending(shard->maintenance) && pl_shard_leads(shard) &&
            !pl_shard_has_failed(shard) &&
-           (pl_shard_check_space(shard) == 0 || pl_shard_catalog(shard)->garbage_count > 0) &&
+           (!lacks_space(shard) || pl_shard_catalog(shard)->garbage_count > 0) &&
            pl_shard_memory_has_room(shard);
 }
 

@@ -106,6 +106,8 @@ static void add_state(cJSON *to, const struct pl_description *d)
     add_recovery(to, d);
     if (table->global != NULL)
         add_global(pl_json_add_object(to, "global"), table->global);
+    if (d->lacks_space)
+        pl_json_add_text(to, "waits_for", "disk space");
     pl_json_add_if_true(to, "counts_incomplete", d->is_incomplete);
     if (table->index_count == 0 || table->backup.kind != PL_BACKUP_NONE)
         return;

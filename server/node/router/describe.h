@@ -9,6 +9,7 @@ struct pl_description {
     const struct pl_table *table;
     const struct pl_keyspace_size *sizes; /* of the table, and then of its indexes */
     bool is_incomplete;                   /* they lack a group that could not be reached */
+    bool lacks_space;                     /* its restore waits for that */
     /** How far a backfill has come ("items_done"). May be NULL. */
     uint64_t (*filled)(void *state, uint32_t id);
     void *state;
@@ -30,7 +31,8 @@ struct pl_description {
  *       "restored_from": { "table": "Orders", "at_ms": ..., "backup": 12 },     (no "backup" if none was named)
  *       "backup": { as in the list below }
  *
- * Until a restore is complete the state is "restoring", and "items" shows its progress. Appended to `out`; PL_ENOMEM.
+ * Until a restore is complete the state is "restoring", and "items" shows its progress. One that is paused has
+ * "waits_for": "disk space". Appended to `out`; PL_ENOMEM.
  */
 int pl_describe_table(const struct pl_description *description, struct pl_buf *out);
 

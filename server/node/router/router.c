@@ -341,6 +341,7 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
     op->plan.table = pl_table_ref(table);
     rc = measure(router, op, table);
     description.sizes = op->reply.keyspace_sizes;
+    description.lacks_space = table->origin.fill_id != 0 && pl_state_spare_bytes(router->replica.state) == 0;
     return rc != 0 || op->asked.run.epochs.len > 0 ? rc : pl_describe_table(&description, &op->bytes);
 }
 

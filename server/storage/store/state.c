@@ -80,6 +80,13 @@ void pl_state_publish(struct pl_state *state)
     atomic_store_explicit(&state->published, state->version, memory_order_release);
 }
 
+uint64_t pl_state_spare_bytes(const struct pl_state *state)
+{
+    struct pl_store_room room;
+
+    return pl_store_room(state->store, &room) == 0 ? room.spare_bytes : UINT64_MAX;
+}
+
 size_t pl_state_active_bytes(const struct pl_state *state)
 {
     return pl_memtable_size_bytes(state->active) - (state->frozen == NULL ? 0 : state->reserved_bytes);

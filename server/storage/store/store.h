@@ -206,6 +206,7 @@ struct pl_store_room {
     uint64_t disk_free_bytes; /* usable by us, on the file's disk */
     uint64_t headroom_bytes;  /* allocated by pl_store_keep_headroom(), and so not free */
     uint64_t reusable_bytes;  /* free pages in the file; 0 while there is room without them */
+    uint64_t spare_bytes;     /* that copies of tables may add, so that other writes still have room */
     bool low;                 /* stop puts now, so that deletes still find room */
 };
 

@@ -26,6 +26,14 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+/* The journal's next segment, and some writes. */
+enum { WRITERS_BYTES = 80 << 20 };
+
+static uint64_t without(uint64_t bytes, uint64_t part)
+{
+    return bytes - smaller(part, bytes);
+}
+
 /* Pages that deletes gave back, and that no reader sees any more or will see much longer. */
 static uint64_t free_list_bytes(struct pl_store *store)
 {
@@ -98,6 +106,9 @@ int pl_store_room(struct pl_store *store, struct pl_store_room *out)
     pl_store_leave(store);
     /* The file never shrinks, so its free pages are room too. They count half, because readers may still hold some. */
     room.low = room.used_bytes >= most || room.disk_free_bytes + room.reusable_bytes / 2 < reserve;
+    room.spare_bytes = smaller(without(room.disk_free_bytes + without(room.file_bytes, room.live_bytes) / 2,
+                                       reserve + WRITERS_BYTES),
+                               without(most / 10 * 9, room.live_bytes));
     *out = room;
     return 0;
 }

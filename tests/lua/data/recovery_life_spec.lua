@@ -224,6 +224,16 @@ describe("recovery", function()
       expect_space()
     end)
 
+    it("pauses a restore that does not fit, which says so, and keeps taking writes", function()
+      serve_with_history()
+      for id = 1, 1000 do db:must('PUT Things {"Id":%d,"V":"new","W":"%s"}', id, PADDING) end
+      for copy = 1, 20 do db:must("RECOVERY RESTORE Things AS Copy%d", copy) end
+      db:wait_for("DESCRIBE Copy20", '"waits_for":"disk space"')
+      for id = 1, 20 do db:must('PUT Other {"Id":%d,"W":"%s"}', id, PADDING) end
+      for copy = 1, 19 do db:must("DROP Copy%d", copy) end
+      db:wait_for("COUNT Copy20", '"count":1000')
+    end)
+
     it("frees the space of a dropped table when its system backup is deleted", function()
       serve_with_history()
       fill_disk()

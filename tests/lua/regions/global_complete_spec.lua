@@ -53,9 +53,22 @@ describe("a global table", function()
     for _, next_step in ipairs { "REGION REMOVE Late eu FORCE", "DROP Late" } do
       fails("has no complete copy here", server.run("export", at, "Late", folder .. "/late.jsonl"))
       fails("has no complete copy here", server.run("backup", at, folder .. "/backup"))
+      for _, request in ipairs { "RECOVERY BACKUP Late nightly", "RECOVERY RESTORE Late AS Part" } do
+        says(ask("eu", request), "has no complete copy here")
+      end
       must("eu", next_step)
     end
     assert.are.equal(0, select(2, server.run("backup", at, folder .. "/backup")))
+  end)
+
+  it("cannot be restored to a time before its copy was complete", function()
+    must("us", 'CREATE Copied {"partition_key":"P:S"}')
+    must("eu", 'CREATE Copied {"partition_key":"P:S","recovery_days":1}')
+    local empty_ms = must("eu", "DESCRIBE Copied"):match '"earliest_ms":(%d+)'
+    must("us", 'PUT Copied {"P":"first"}')
+    wait_for("us", "REGION ADD Copied eu", "OK")
+    wait_for("eu", "COUNT Copied", '"count":1')
+    says(ask("eu", "RECOVERY RESTORE Copied AS Part AT %s", empty_ms), "InvalidRestoreTimeException")
   end)
 
   it("fails wait while a named region is removed", function()
