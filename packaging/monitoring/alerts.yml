@@ -103,11 +103,11 @@ groups:
 
       - alert: PeriluneClockInDoubt
         expr: perilune_clock_in_doubt == 1
-        for: 10m
+        for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The other nodes do not confirm the clock of {{ $labels.instance }}"
-          description: Correct the clock that is wrong. Expiry and trimming wait while this node leads.
+          summary: "Expiry and trimming are paused on {{ $labels.instance }}, because its clock is in doubt"
+          description: STATS says why, in clock_problem. Correct the clock that is wrong, or send NODE CONFIRM CLOCK.
 
       - alert: PeriluneCertificateExpires
         expr: perilune_tls_expiry_timestamp_seconds - time() < 7 * 86400

@@ -26,7 +26,9 @@
     X(RECOVERY, 7, "recovery") /* history records, backups in the catalog, and restored tables */            \
     X(TRIGGER_BACKLOG, 8,                                                                                    \
       "trigger-backlog") /* trimmed stream records that stay for a trigger; failure times in checkpoints */  \
-    X(STANDARD_LUA, 9, "standard-lua") /* a cluster's modules that name _ENV or require a standard library */
+    X(STANDARD_LUA, 9,                                                                                       \
+      "standard-lua") /* a cluster's modules that name _ENV or require a standard library */                 \
+    X(HISTORY_GAPS, 10, "history-gaps") /* times to which a table cannot be restored */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

@@ -25,11 +25,12 @@
  *     recovery    recovery_days u8 ▸ the members of `history`, `origin` and `backup` (recovery.h), in their order
  *
  * A table that needs PL_FEATURE_GLOBAL_TABLES has format 5, with `regions` before `builds`. One that needs
- * PL_FEATURE_RECOVERY has format 6, or 7 with regions, and `recovery` just before `builds`.
+ * PL_FEATURE_RECOVERY has format 6, or 7 with regions, and `recovery` just before `builds`. PL_FEATURE_HISTORY_GAPS
+ * adds 8 to the format, and after `recovery` the gaps of the history: count u8 ▸ for each: after_ms u64 ▸ before_ms u64.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
-enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2 };
+enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2, WITH_GAPS = 8 };
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
@@ -55,6 +56,8 @@ uint32_t pl_table_features(const struct pl_table *table)
 
     if (uses_recovery(table))
         features |= PL_FEATURE_RECOVERY;
+    if (table->history.gap_count > 0)
+        features |= PL_FEATURE_HISTORY_GAPS;
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
             features |= PL_FEATURE_TASKS;
@@ -207,10 +210,20 @@ static void put_recovery(struct pl_buf *out, const struct pl_table *table)
     put_u64(out, (uint64_t)table->backup.expires_ms);
 }
 
+static void put_gaps(struct pl_buf *out, const struct pl_table_history *history)
+{
+    pl_buf_append_byte(out, (uint8_t)history->gap_count);
+    for (uint32_t i = 0; i < history->gap_count; i++) {
+        put_u64(out, (uint64_t)history->gaps[i].after_ms);
+        put_u64(out, (uint64_t)history->gaps[i].before_ms);
+    }
+}
+
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
     pl_buf_append_byte(out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) |
-                                (uses_recovery(table) ? WITH_RECOVERY : 0));
+                                (uses_recovery(table) ? WITH_RECOVERY : 0) |
+                                (table->history.gap_count > 0 ? WITH_GAPS : 0));
     put_text(out, table->name);
     put_u32(out, table->id);
     put_u64(out, table->version);
@@ -240,6 +253,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
         put_regions(out, table);
     if (uses_recovery(table))
         put_recovery(out, table);
+    if (table->history.gap_count > 0)
+        put_gaps(out, &table->history);
 }
 
 void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
@@ -542,11 +557,29 @@ static void take_recovery(struct decoder *d, struct pl_table *table)
         fail(d, PL_ECORRUPT);
 }
 
+static void take_gaps(struct decoder *d, struct pl_table_history *history)
+{
+    int64_t last_ms = 0;
+
+    history->gap_count = take_u8(d, PL_HISTORY_GAPS_MAX);
+    if (history->gap_count == 0 || history->id == 0)
+        fail(d, PL_ECORRUPT);
+    for (uint32_t i = 0; i < history->gap_count; i++) {
+        struct pl_history_gap *gap = &history->gaps[i];
+
+        gap->after_ms = (int64_t)take_u64(d);
+        gap->before_ms = (int64_t)take_u64(d);
+        if (gap->after_ms < last_ms || gap->before_ms <= gap->after_ms)
+            fail(d, PL_ECORRUPT);
+        last_ms = gap->before_ms;
+    }
+}
+
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY);
+    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS);
 
-    if (format < FORMAT)
+    if ((format & FORMAT) == 0)
         fail(d, PL_ECORRUPT);
     table->name = take_text(d);
     table->id = take_u32(d);
@@ -573,6 +606,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
         take_regions(d, table);
     if ((format & WITH_RECOVERY) != 0)
         take_recovery(d, table);
+    if ((format & WITH_GAPS) != 0)
+        take_gaps(d, &table->history);
     if (d->in.len > 0)
         take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))

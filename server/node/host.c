@@ -178,7 +178,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .shrinks_journal = node->options.shrinks_journal,
                                         .clock = node->options.clock,
                                         .logger = node->options.logger,
-                                        .clock_in_doubt = node->cluster.clock_in_doubt,
+                                        .trust = &node->trust,
                                         .founders = node->cluster.founders,
                                         .feature_check = node->cluster.feature_check,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,
@@ -252,7 +252,7 @@ int pl_host_start_triggers(struct pl_host *host)
 
         rc = pl_triggers_start(host->triggers, database_id);
         if (rc == 0)
-            rc = pl_tasks_start(host->tasks, database_id, node->cluster.clock_in_doubt);
+            rc = pl_tasks_start(host->tasks, database_id, &host->node->trust);
         atomic_store(&host->may_start, rc != 0);
     }
     pthread_mutex_unlock(&host->start_lock);

@@ -93,7 +93,6 @@ static void init_clock(struct pl_node *node)
 
     pl_trusted_clock_init(&node->trust, &options);
     node->options.clock = pl_trusted_clock_view(&node->trust);
-    node->cluster.clock_in_doubt = &node->trust.is_in_doubt;
 }
 
 /* Only a server stores doubt, and a program that embeds the engine could never clear the file. */

@@ -65,7 +65,6 @@ struct pl_node_cluster {
 
     struct pl_clock
         clock; /* corrected by the others, see pl_node_trust(); zeroes: that of the node's options */
-    const atomic_bool *clock_in_doubt;    /* see struct pl_shard_options */
     const atomic_bool *any_node_may_stop; /* the roster's verdict, for the metrics; NULL: there is none */
     struct pl_node_roster roster;
     struct pl_feature_check feature_check;

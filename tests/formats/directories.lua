@@ -743,6 +743,29 @@ return {
       say.await('GET Totals {"Id":"all"}', '"Orders":2')
     end,
   },
+  {
+    name = "history_gap", format = 4, -- a write by a clock that was an hour ahead
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Kept {"partition_key":"Id:N","recovery_days":7}
+        PUT Kept {"Id":1}
+      ]])
+      stage:serve(BEGIN_MS + HOUR_MS)
+      tell(stage, 'PUT Kept {"Id":2}')
+      stage:serve(BEGIN_MS + MINUTE_MS)
+      server.execute(("timeout 60 sh -c 'until grep -q \"has a gap\" %s/log; do sleep 0.1; done'"):format(stage.folder))
+      tell(stage, 'PUT Kept {"Id":3}')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + 2 * HOUR_MS)
+      say("RECOVERY RESTORE Kept AS Within AT " .. BEGIN_MS + 2 * MINUTE_MS)
+      say("RECOVERY RESTORE Kept AS After AT " .. BEGIN_MS + HOUR_MS)
+      say.await("SCAN After", "^END")
+      say "check"
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

@@ -336,6 +336,11 @@ void pl_maintenance_stop(struct pl_maintenance *m)
     m->is_stopped = true;
 }
 
+bool pl_maintenance_is_stopped(const struct pl_maintenance *m)
+{
+    return m->is_stopped;
+}
+
 void pl_maintenance_reset(struct pl_maintenance *m)
 {
     end_background_work(m);

@@ -78,6 +78,7 @@ int pl_maintenance_conclude(struct pl_maintenance *m, struct pl_writer *writer);
 
 /** Run no more steps. The next start continues the work. */
 void pl_maintenance_stop(struct pl_maintenance *m);
+bool pl_maintenance_is_stopped(const struct pl_maintenance *m);
 
 /** Forget all progress, because it may rest on changes that were lost, on a state that was replaced, or on other
  * partitions. */

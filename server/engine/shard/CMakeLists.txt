@@ -14,6 +14,7 @@ add_library(pl_engine_shard STATIC
   features.c
   heads.c
   health.c
+  history_gaps.c
   leadership.c
   maintain.c
   memory.c

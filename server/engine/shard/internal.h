@@ -10,6 +10,7 @@
 #include "engine/execute/transact.h"
 #include "engine/records/counters.h"
 #include "engine/shard/heads.h"
+#include "engine/shard/history_gaps.h"
 #include "engine/shard/memory.h"
 
 /**
@@ -53,6 +54,7 @@ struct pl_shard {
     struct pl_shard_stats stats; /* only the counters of events are kept up to date */
 
     /* The parts. */
+    struct pl_gap_watch gap_watch;
     struct pl_turn_queue *queue;            /* turn.h */
     struct pl_pipeline *pipeline;           /* pipeline.h */
     struct pl_applier *applier;             /* applier.h */
@@ -75,8 +77,7 @@ uint64_t pl_shard_now_ns(const struct pl_shard *shard);
 
 static inline bool pl_shard_doubts_clock(const struct pl_shard *shard)
 {
-    return pl_trusted_clock_is_in_doubt(shard->options.trust) ||
-           (shard->options.clock_in_doubt != NULL && atomic_load(shard->options.clock_in_doubt));
+    return pl_trusted_clock_is_in_doubt(shard->options.trust);
 }
 
 /** Let the evaluator see what is applied. PL_ENOMEM, PL_EIO. */

@@ -162,7 +162,7 @@ struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_MESSAGES);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_HISTORY_GAP);
     uint16_t from = pl_fields_take_u16(&in);
 
     if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
@@ -177,6 +177,8 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_send_catalog(shard, from);
     else if (kind == PL_GROUP_RPC_CATALOG)
         pl_shard_take_catalog(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_HISTORY_GAP)
+        pl_shard_take_history_gap(shard, in.rest);
 }
 
 /* ---- members, and the report -------------------------------------------------------------------------- */

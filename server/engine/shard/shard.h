@@ -72,7 +72,6 @@ struct pl_shard_options {
     struct pl_trusted_clock *trust; /* of which `clock` is the view; NULL: that is always believed */
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
-    const atomic_bool *clock_in_doubt; /* timed work rests, every known token is alive; NULL: never */
     struct pl_limiters *limiters; /* the node's, which outlive the shard; NULL: it has its own allowances */
     uint16_t member_id;           /* of its replica; 0: the number of the directory's node */
     struct pl_members founders;   /* when it begins a log; none: this node alone */

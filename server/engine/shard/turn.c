@@ -162,6 +162,7 @@ void pl_shard_tick(struct pl_shard *shard)
     }
     pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
+    pl_shard_watch_history_gaps(shard, now_ns);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);
     pl_maintenance_tick(shard->maintenance, now_ns);

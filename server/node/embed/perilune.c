@@ -2,6 +2,7 @@
 #include "node/embed/perilune.h"
 
 #include "base/deadline.h"
+#include "base/trusted_clock.h"
 #include "engine/script/program.h"
 #include "node/embed/given_clock.h"
 #include "node/embedded.h"
@@ -161,6 +162,7 @@ static int open_node(struct pl_perilune *db, const struct pl_perilune_options *o
                                     .program = options->program,
                                     .http = options->http,
                                     .clock = db->clock,
+                                    .clock_settle_ms = db->has_given_clock ? 0 : PL_CLOCK_SETTLE_MS,
                                     .random = pl_random_system(),
                                     .disk = &disk,
                                     .logger = options->logger,

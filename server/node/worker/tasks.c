@@ -32,7 +32,7 @@ struct pl_tasks {
     struct pl_task_pool *pool;
     bool runs_jobs;
     struct pl_jobs jobs;
-    const atomic_bool *clock_in_doubt;
+    struct pl_trusted_clock *trust;
     atomic_bool has_tasks, has_deliveries, stopping;
     pthread_t dispatcher;
     bool has_dispatcher;
@@ -104,7 +104,7 @@ static uint64_t dispatch(struct pl_tasks *tasks)
 {
     uint64_t term = lead_term(tasks), wait_ms = UINT64_MAX;
 
-    if (term != 0 && (tasks->clock_in_doubt == NULL || !atomic_load(tasks->clock_in_doubt)))
+    if (term != 0 && !pl_trusted_clock_is_in_doubt(tasks->trust))
         wait_ms = pl_jobs_dispatch(&tasks->jobs, term, pl_clock_wall_ms(&tasks->options.clock));
     return atomic_load(&tasks->has_deliveries) ? sooner(wait_ms, dispatch_delivery(tasks, term)) : wait_ms;
 }
@@ -351,11 +351,11 @@ int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *t
     return 0;
 }
 
-int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, const atomic_bool *clock_in_doubt)
+int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, struct pl_trusted_clock *trust)
 {
     int rc;
 
-    tasks->clock_in_doubt = clock_in_doubt;
+    tasks->trust = trust;
     pl_task_pool_start(tasks->pool, database_id);
     if (!tasks->options.threads)
         return 0;

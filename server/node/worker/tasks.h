@@ -2,6 +2,7 @@
 #ifndef PL_NODE_WORKER_TASKS_H
 #define PL_NODE_WORKER_TASKS_H
 
+#include "base/trusted_clock.h"
 #include "node/worker/triggers.h"
 
 /**
@@ -20,8 +21,8 @@ struct pl_tasks;
 /** `triggers` must outlive the tasks. PL_ECONFIG for a bad --script-hosts or --script-ca; PL_ENOMEM. */
 int pl_tasks_new(const struct pl_workers_options *options, struct pl_triggers *triggers, bool runs_jobs,
                  struct pl_tasks **out, struct pl_reason *why);
-/** Call this after pl_triggers_start(). No scheduled job starts while `*clock_in_doubt`; NULL means never. */
-int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, const atomic_bool *clock_in_doubt);
+/** Call this after pl_triggers_start(). No scheduled job starts while `trust` is in doubt. */
+int pl_tasks_start(struct pl_tasks *tasks, uint64_t database_id, struct pl_trusted_clock *trust);
 /** Abort running tasks and wait for them. NULL is allowed, and so is a second call. */
 void pl_tasks_stop(struct pl_tasks *tasks);
 /** The tasks must be stopped, or never have been started. NULL is allowed. */

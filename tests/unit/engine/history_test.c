@@ -370,6 +370,78 @@ static void a_time_stays_refused_while_the_clock_passes_the_wrong_times(void)
     finish();
 }
 
+/* The boot clock goes on too, so this is no step. */
+static void wait_for(int64_t ms)
+{
+    r.now_ns += (uint64_t)ms * 1000000;
+    pass_time(ms);
+}
+
+static void a_gap_outlives_its_wrong_times_and_a_crash(void)
+{
+    begin(RECOVERABLE);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_time(60000);
+    CHECK(write_item(2, 1) == 0);
+    pass_time(-59000);
+    CHECK(write_item(3, 1) == 0);
+    dump(&dumps[1]);
+    wait_for(HOUR_MS);
+    crash();
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 11) == PL_ERESTORETIME);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 60009) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + 10, &dumps[0]) && restores_to(0, BEGIN_MS + 60010, &dumps[1]));
+    wait_for(3 * PL_DAY_MS);
+    CHECK(table("Things")->history.gap_count == 0);
+    finish();
+}
+
+static void a_clock_that_was_behind_leaves_no_gap(void)
+{
+    begin(RECOVERABLE);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_time(2 * (int64_t)HOUR_MS);
+    CHECK(write_item(2, 1) == 0);
+    pass_time(-HOUR_MS);
+    CHECK(table("Things")->history.gap_count == 1);
+    pass_time(HOUR_MS);
+    CHECK(restores_to(0, BEGIN_MS + HOUR_MS, &dumps[0]));
+    finish();
+}
+
+static void gaps_are_joined_and_never_lost(void)
+{
+    struct pl_table_history history = { 0 };
+
+    for (int64_t i = PL_HISTORY_GAPS_MAX; i > 0; i--)
+        CHECK(pl_recovery_add_gap(&history, (struct pl_history_gap){ i * 100, i * 100 + 10 }));
+    CHECK(!pl_recovery_add_gap(&history, (struct pl_history_gap){ 102, 110 }));
+    CHECK(pl_recovery_add_gap(&history, (struct pl_history_gap){ 320, 330 }));
+    CHECK(history.gap_count == PL_HISTORY_GAPS_MAX &&
+          pl_recovery_find_gap(&history, 315) == &history.gaps[2]);
+    CHECK(pl_recovery_add_gap(&history, (struct pl_history_gap){ 105, 405 }));
+    CHECK(history.gaps[0].after_ms == 100 && history.gaps[0].before_ms == 410);
+    CHECK(history.gap_count == PL_HISTORY_GAPS_MAX - 3 && pl_recovery_find_gap(&history, 410) == NULL);
+}
+
+static void the_earliest_time_can_still_be_restored_a_moment_later(void)
+{
+    int64_t earliest_ms;
+
+    begin(RECOVERABLE);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    for (int minutes = 0; minutes < 12; minutes++) {
+        pass_time(minutes == 0 ? 3 * PL_DAY_MS : 0);
+        earliest_ms = pl_recovery_window(table("Things"), r.wall_ms).earliest_ms;
+        pass_time(60000);
+        CHECK(restores_to(0, earliest_ms - 999, &dumps[0]));
+    }
+    finish();
+}
+
 static void no_later_write_gets_a_time_that_was_restored(void)
 {
     begin(RECOVERABLE);
@@ -676,6 +748,10 @@ int main(void)
     RUN(times_do_not_go_back_with_the_clock_even_after_a_crash);
     RUN(a_time_that_would_omit_writes_after_a_wrong_clock_is_refused);
     RUN(a_time_stays_refused_while_the_clock_passes_the_wrong_times);
+    RUN(a_gap_outlives_its_wrong_times_and_a_crash);
+    RUN(a_clock_that_was_behind_leaves_no_gap);
+    RUN(gaps_are_joined_and_never_lost);
+    RUN(the_earliest_time_can_still_be_restored_a_moment_later);
     RUN(no_later_write_gets_a_time_that_was_restored);
     RUN(a_restore_continues_after_crashes_while_the_source_changes);
     RUN(an_old_item_that_a_newer_index_cannot_take_is_restored_without_an_entry);

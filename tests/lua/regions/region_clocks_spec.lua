@@ -1,0 +1,61 @@
+--- Two regions, one of which has a wrong clock.
+local cluster = require "cluster"
+local regions = require "regions"
+
+---@param name string
+---@param id integer
+local function has(name, id) return regions.ask(name, 'GET Things {"Id":%d}', id) ~= "OK" end
+
+--- Stop a region, and start it with its clock so far ahead.
+---@param name string
+---@param ahead_s integer
+local function restart(name, ahead_s)
+  cluster.stop(name)
+  regions.set_clock(name, ahead_s)
+  assert(regions.start_node(name))
+end
+
+describe("a region whose clock is ahead", function()
+  before_each(function()
+    regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
+    regions.set_clock("us", 0)
+    regions.set_clock("eu", 0)
+    regions.start("--ttl-sweep-ms", "20")
+    regions.ask("us", 'CREATE Things {"partition_key":"Id:N","ttl":"Until"}')
+    regions.wait_for("us", "REGION ADD Things eu", "OK")
+    regions.wait_for("eu", "DESCRIBE Things", '"global":{"state":"active"')
+    regions.wait_for("us", ('PUT Things {"Id":1,"Until":%d}'):format(os.time() + 3600), "OK")
+    regions.wait_for("eu", 'GET Things {"Id":1}', "Until")
+  end)
+  after_each(regions.close)
+
+  it("stays in doubt through a cut and a restart, and expires again when the clocks agree", function()
+    regions.set_clock("eu", 7200)
+    regions.wait_for("eu", "STATS", "the last comparison with other regions disagreed")
+    regions.set_links("cut", "eu")
+    restart("eu", 7200)
+    assert.matches('"clock_in_doubt":true.*other regions disagreed', (regions.ask("eu", "STATS")))
+    regions.set_clock("eu", 0)
+    regions.set_links("up", "eu")
+    regions.wait_for("eu", "STATS", '"clock_in_doubt":false')
+    regions.wait_for("eu", ('PUT Things {"Id":2,"Until":%d}'):format(os.time() - 60), "OK")
+    cluster.wait_until("an item expires", function() return not has("eu", 2) end)
+    assert.is_true(has("us", 1) and has("eu", 1))
+  end)
+
+  it("waits for a comparison after a start, and cannot expire items in the other region", function()
+    regions.set_links("cut", "eu")
+    restart("eu", 7200)
+    regions.wait_for("eu", "STATS", "the regions have not compared their clocks yet")
+    assert.is_true(has("eu", 1))
+    assert.are.equal("OK", (regions.ask("eu", "NODE CONFIRM CLOCK")))
+    cluster.wait_until("the item expires", function() return not has("eu", 1) end)
+    regions.ask("eu", 'PUT Things {"Id":2}')
+    regions.set_links("up", "eu")
+    regions.wait_for("us", 'GET Things {"Id":2}', "Id")
+    assert.is_true(has("us", 1))
+    cluster.wait_for("us", "another region expired items early")
+    regions.set_clock("us", 7200)
+    cluster.wait_until("it expires in its time", function() return not has("us", 1) end)
+  end)
+end)

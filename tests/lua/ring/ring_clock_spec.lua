@@ -1,0 +1,43 @@
+--- A ring whose clocks were all ahead.
+local cluster = require "cluster"
+local recovery = require "recovery"
+local ring = require "ring"
+local surroundings = require "surroundings"
+
+it("refuses a restore that would omit the writes of a further group, also after their times have passed", function()
+  local folder, nodes = ring.open("--voters", "1", "--partitions", "2", "--clock-settle-s", "0")
+  finally(ring.close)
+  ---@param ahead_s integer
+  local function set_clock(ahead_s) surroundings.set_clock(folder .. "/n1.clock", ahead_s) end
+  local function now_ms() return tonumber(ring.must("n1", "DESCRIBE Things"):match '"latest_ms":(%d+)') end
+  set_clock(0)
+  ring.start_in_zones(1)
+  cluster.wait_until("the ring is on", function() return select(2, nodes.n1:shell("-c", "RING GROUPS 2")) == 0 end)
+  cluster.wait_until("it has two groups", function()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == 2, now.step
+  end)
+  ring.must("n1", 'CREATE Things {"partition_key":"Id:N","recovery_days":1}')
+  local id = 0
+  cluster.wait_until("a key is in the further group", function()
+    id = id + 1
+    return cluster.ask("n1", ('RING WHERE Things {"Id":%d}'):format(id)).group == "g1"
+  end)
+
+  set_clock(600)
+  cluster.wait_until("the clock is ahead", function() return now_ms() > (os.time() + 500) * 1000 end)
+  ring.must("n1", ('PUT Things {"Id":%d}'):format(id))
+  set_clock(0)
+  cluster.wait_for("n1", "a history has a gap")
+  local request = recovery.restore_request("Things", "Back", "AT " .. now_ms())
+  assert.matches("a clock was wrong", (nodes.n1:shell("-c", request)))
+
+  cluster.stop "n1"
+  set_clock(1200)
+  ring.start "n1"
+  ring.must("n1", 'GET Things {"Id":0} CONSISTENT')
+  cluster.wait_until("the gap is still known", function()
+    local said = nodes.n1:shell("-c", request)
+    return said:find "a clock was wrong", said
+  end)
+end)

@@ -1,0 +1,98 @@
+--- A single server whose clock steps, or is wrong at the start.
+local recovery = require "recovery"
+local server = require "server"
+local surroundings = require "surroundings"
+
+local YEAR_S = 365 * 86400
+local folder, db
+
+---@param settle_s? integer
+local function serve(settle_s)
+  if db then db:stop() end
+  db = recovery.serve(folder, "data", "--ttl-sweep-ms 20 --clock-settle-s " .. (settle_s or 3600))
+end
+
+---@param ahead_s integer
+local function set_clock(ahead_s) surroundings.set_clock(folder .. "/clock", ahead_s) end
+
+--- Expiry has made a round since this call, at least up to the present time.
+local function wait_for_expiry()
+  db:must('PUT Things {"Id":0,"Until":%d}', os.time() - 60)
+  db:wait_for('GET Things {"Id":0}', "^OK$")
+end
+
+describe("a server with a wrong clock", function()
+  before_each(function()
+    folder, db = server.new_folder(), nil
+    set_clock(0)
+    serve()
+    db:must 'CREATE Things {"partition_key":"Id:N","ttl":"Until","recovery_days":1}'
+    db:must('PUT Things {"Id":1,"Until":%d}', os.time() + 3600)
+  end)
+
+  after_each(function()
+    db:stop()
+    server.remove(folder)
+  end)
+
+  for _, step_s in ipairs { YEAR_S, -YEAR_S } do
+    it(("deletes nothing during a step of %d s, which leaves no trace"):format(step_s), function()
+      set_clock(step_s)
+      db:wait_for("STATS", '"clock_in_doubt":true.*"clock_problem":"expiry.* paused: the clock has stepped by')
+      db:must 'PUT Things {"Id":2}'
+      local during = db:moment "Things"
+      db:must 'PUT Things {"Id":3}'
+      db:restore("Things", "InDoubt", "AT " .. during)
+      set_clock(0)
+      wait_for_expiry()
+      db:restore("Things", "Later", "AT " .. during)
+      assert.are.same({ 2, 2, 3 }, { #db:rows "InDoubt", #db:rows "Later", #db:rows "Things" })
+      assert.is_nil(db:must "STATS":find "clock_problem")
+      assert.matches("the clock is in doubt.*the clock is trusted again", (server.execute("cat " .. folder .. "/log")))
+    end)
+  end
+
+  it("restores to a time that only the stepped clock has reached", function()
+    set_clock(7200)
+    db:restore("Things", "Then", "AT " .. (os.time() + 7000) * 1000)
+    set_clock(0)
+    db:must 'PUT Things {"Id":2}'
+    db:restore("Things", "Now", "AT " .. db:moment "Things")
+    assert.are.same({ 1, 2 }, { #db:rows "Then", #db:rows "Now" })
+  end)
+
+  it("stays in doubt over a restart, until an operator confirms the clock", function()
+    set_clock(7200)
+    db:wait_for("STATS", '"clock_in_doubt":true')
+    serve()
+    assert.matches("had stepped forward before the start", db:must "STATS")
+    assert.are.equal(1, #db:rows "Things")
+    assert.matches("expected CLOCK", db:ask "NODE CONFIRM")
+    db:must "NODE CONFIRM CLOCK"
+    db:wait_for('GET Things {"Id":1}', "^OK$")
+    serve()
+    assert.matches('"clock_in_doubt":false', db:must "STATS")
+  end)
+
+  it("believes a step that has held", function()
+    serve(1)
+    set_clock(7200)
+    db:wait_for('GET Things {"Id":1}', "^OK$")
+  end)
+
+  it("keeps histories and dropped tables after a start, so that expired items can be restored", function()
+    db:must 'CREATE Gone {"partition_key":"Id:N","recovery_days":1}'
+    db:must "DROP Gone"
+    local before = db:moment "Things"
+    db:stop()
+    set_clock(YEAR_S)
+    db = nil
+    serve()
+    db:wait_for("STATS", '"clock_problem":"old histories and dropped tables are kept')
+    db:wait_for('GET Things {"Id":1}', "^OK$")
+    set_clock(0)
+    db:restore("Things", "Back", "AT " .. before)
+    assert.are.equal(1, #db:rows "Back")
+    db:restore("Gone", "Gone")
+  end)
+end)
