@@ -105,6 +105,7 @@ add_executable(region_simulator region_test.c region_run.c region_nodes.c region
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
 add_test(NAME simulator/regions COMMAND region_simulator)
+add_test(NAME simulator/region_clocks COMMAND region_simulator --clocks)
 
 # Errors in the replication of global tables.
 function(pl_region_simulator_mutant name)
@@ -132,6 +133,8 @@ pl_region_simulator_mutant(trigger_on_received)
 pl_region_simulator_mutant(position_without_page)
 pl_region_simulator_mutant(pull_during_cleanup)
 pl_mutant(page_passes_lock cross_group_test)
+pl_mutant_program(regions_clock_steps_unseen region_simulator $<TARGET_OBJECTS:planted_clock_steps_unseen>)
+pl_must_fail(clock_steps_unseen regions_clock_steps_unseen --clocks 2000 1)
 pl_mutant(history_clock_not_loaded history_test)
 pl_mutant(history_floor_ignored history_test)
 pl_mutant(history_trimmed_under_restore history_test)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "machines.h"
 
+#include "base/trusted_clock.h"
 #include "engine/records/counters.h"
 #include "engine/shard/applier.h"
 #include "engine/shard/internal.h"
@@ -204,7 +205,8 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
         .checkpoint_interval_ms = machines->checkpoint_ms != 0 ? machines->checkpoint_ms : CHECKPOINT_MS,
         .purge_period_ms = machines->purge_period_ms,
         .checkpoint_journal_bytes = 128 << 10,
-        .clock = machine->clock,
+        .clock = machine->trust != NULL ? pl_trusted_clock_view(machine->trust) : machine->clock,
+        .trust = machine->trust,
         .dir = machine->dir,
         .routing = &machine->routing,
         .member_id = holding->wanted,
@@ -317,6 +319,8 @@ void machine_start(struct machine *machine)
     struct machines *machines = machine->all;
     int rc = PL_EIO;
 
+    if (machines->before_start != NULL)
+        machines->before_start(machine);
     for (int i = 0; i < ATTEMPTS && rc != 0 && !machines_failed(machines); i++) {
         struct pl_reason why = { 0 };
 

@@ -53,14 +53,16 @@ struct machine {
     struct pl_routing_table routing;
     struct replica meta; /* of group 0, which is the only one outside a ring. The others follow it */
     struct pl_clock clock;
-    uint64_t rate; /* of its clock, in 1000 */
+    struct pl_trusted_clock *trust; /* whose source is `clock`; NULL: that is always believed */
+    uint64_t rate;                  /* of its clock, in 1000 */
     uint64_t paused_until_ms, slow_until_ms, full_until_ms, failing_until_ms;
 };
 
 struct machines {
     uint16_t count;
     uint64_t random, now_ms;
-    int64_t wall_ms; /* at the beginning */
+    int64_t wall_ms;                               /* at the beginning */
+    void (*before_start)(struct machine *machine); /* may be NULL */
     struct pl_members founders;
     uint32_t partition_count; /* 0: 4 */
     struct pl_engine_settings settings;

@@ -64,7 +64,8 @@ struct region_key {
 struct region_node {
     struct region *region;
     struct ring_node *ring_node;
-    struct pl_regions *regions; /* NULL: it is down */
+    struct pl_regions *regions;    /* NULL: it is down */
+    struct pl_trusted_clock trust; /* only with `steps_clocks` */
 };
 
 struct region {
@@ -107,6 +108,8 @@ struct region_trip {
     struct pl_operation *origin;
 };
 
+#define REGION_NEW_YEAR_MS INT64_C(1767225600000)
+
 struct region_world {
     struct region regions[REGION_COUNT];
     uint32_t count;
@@ -126,7 +129,9 @@ struct region_world {
     } writes[REGION_WRITES_MAX];
     uint32_t write_count;
     struct region_key handed_over[REGION_KEYS]; /* by regions that have left */
-    bool may_lose_writes;                       /* a region was removed by force, or restored */
+    bool steps_clocks;    /* the last region's, by up to a year. Nodes then have trusted clocks */
+    bool is_time_true;    /* REGION_NEW_YEAR_MS + `now_ms` is the right time */
+    bool may_lose_writes; /* a region was removed by force, or restored */
     uint64_t events[REGION_EVENTS];
     char failure[512];
 };
@@ -172,6 +177,7 @@ void region_check_end(struct region_world *world);
 /* region_run.c */
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */
-void region_run(uint64_t seed, const char *folder, uint64_t events[REGION_EVENTS], char failure[512]);
+void region_run(uint64_t seed, bool steps_clocks, const char *folder, uint64_t events[REGION_EVENTS],
+                char failure[512]);
 
 #endif

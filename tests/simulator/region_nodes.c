@@ -503,6 +503,7 @@ void region_node_begin(struct region_node *node)
                                           node->ring_node->machine->clock,
                                           { next_random, region->world },
                                           .limits = region->world->limits,
+                                          .trust = node->ring_node->machine->trust,
                                           .driver = { tables_of_node, leads, leads_meta, run, send_request,
                                                       ask_nodes, answer, node } };
 

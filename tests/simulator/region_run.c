@@ -23,7 +23,7 @@ enum fault {
     FAULTS
 };
 
-#define NEW_YEAR_2026_MS INT64_C(1767225600000)
+#define YEAR_MS (365 * PL_DAY_MS)
 
 struct run {
     struct region_world world;
@@ -63,13 +63,15 @@ static uint16_t build_item(struct region *region, struct pl_operation *op, uint3
 {
     const struct region_write *write = &region->world->writes[id];
     const struct machines *machines = &region->ring.machines;
+    int64_t at_ms = machines->wall_ms + (int64_t)machines->now_ms;
     char attributes[96] = "";
 
+    if (region->world->steps_clocks)
+        at_ms = REGION_NEW_YEAR_MS + (int64_t)region->world->now_ms + (id % 2 == 0 ? 0 : 30000);
     op->name = write->kind == DELETE ? PL_OP_DELETE : PL_OP_PUT;
     if (write->kind != DELETE)
         snprintf(attributes, sizeof attributes, ",\"Id\":%u,\"G\":%u,\"%s\":%lld", id, id % 5,
-                 write->kind == EXPIRING ? "E" : "F",
-                 (long long)(machines->wall_ms + (int64_t)machines->now_ms) / 1000);
+                 write->kind == EXPIRING ? "E" : "F", (long long)at_ms / 1000);
     return region_read_item(region, op, write->key, attributes);
 }
 
@@ -207,7 +209,9 @@ static void give_orders(struct run *run, struct region *region, struct region *o
         world->events[REGION_RESTORES]++;
     }
     if (strikes(run, ALTER)) {
-        region_submit(region, build_schema, FIRST_PATCH + (uint32_t)chance(run, PATCHES));
+        /* An item that is kept after another region's expiry stays for good if its table loses the TTL. */
+        region_submit(region, build_schema,
+                      FIRST_PATCH + (world->steps_clocks ? 0 : (uint32_t)chance(run, PATCHES)));
         world->events[REGION_SCHEMA_CHANGES]++;
     }
     if (strikes(run, INSPECT))
@@ -215,6 +219,32 @@ static void give_orders(struct run *run, struct region *region, struct region *o
 }
 
 /* ---- faults ------------------------------------------------------------------------------------------- */
+
+/* It takes over what the data directory would keep. No step ever holds for long enough to be believed. */
+static void start_clock(struct machine *machine)
+{
+    struct region *region = pl_container_of(machine->all, struct region, ring.machines);
+    struct pl_clock_suspicion suspicion = { 0 };
+
+    if (machine->trust != NULL) {
+        suspicion = pl_trusted_clock_suspicion(machine->trust);
+        pl_trusted_clock_deinit(machine->trust);
+    }
+    machine->trust = &region->nodes[machine->place].trust;
+    pl_trusted_clock_init(machine->trust, &(struct pl_trusted_clock_options){
+                                              machine->clock, PL_DAY_MS, { [PL_WITNESS_REGIONS] = true } });
+    if (region_chance(region->world, 2) == 0) /* a crash may come before the file is written */
+        pl_trusted_clock_inherit(machine->trust, suspicion);
+}
+
+static void step_clock(struct run *run)
+{
+    static const int64_t steps_ms[] = { 0, 0, 0, 1000, 9000, 60000, 7200000, YEAR_MS };
+    int64_t step_ms = steps_ms[chance(run, sizeof steps_ms / sizeof *steps_ms)];
+
+    run->world.regions[run->world.count - 1].ring.machines.wall_ms =
+        REGION_NEW_YEAR_MS + (chance(run, 3) == 0 ? -step_ms : step_ms);
+}
 
 static void strike(struct run *run)
 {
@@ -242,7 +272,11 @@ static void strike(struct run *run)
     if (strikes(run, HAND_OVER) && region_find_owner(region, partition) != NULL)
         (void)pl_shard_leave(region_find_owner(region, partition)->shard);
     if (strikes(run, JUMP)) {
-        ring->machines.wall_ms = NEW_YEAR_2026_MS + (int64_t)chance(run, chance(run, 2) == 0 ? 3000 : 60000);
+        if (world->steps_clocks)
+            step_clock(run);
+        else
+            ring->machines.wall_ms =
+                REGION_NEW_YEAR_MS + (int64_t)chance(run, chance(run, 2) == 0 ? 3000 : 60000);
         world->events[REGION_JUMPS]++;
     }
     if (metadata->group_count > 1 && strikes(run, MOVE))
@@ -288,10 +322,11 @@ static void heal(struct run *run)
     struct region_world *world = &run->world;
 
     run->is_healed = true;
+    world->is_time_true = false;
     world->loss = world->doubled = world->late = 0;
     for (struct region *region = world->regions; region < world->regions + world->count; region++) {
         region->ring.machines.healed = true;
-        region->ring.machines.wall_ms = NEW_YEAR_2026_MS + 100000;
+        region->ring.machines.wall_ms = REGION_NEW_YEAR_MS + (world->steps_clocks ? 2 * YEAR_MS : 100000);
         memset(region->ring.machines.cut_until_ms, 0, sizeof region->ring.machines.cut_until_ms);
     }
 }
@@ -446,7 +481,8 @@ static void open_region(struct run *run, uint32_t place, uint16_t nodes, const c
     for (uint32_t i = 0; i + 1 < REGION_COUNT; i++)
         region->others[i] = pl_str(names[i + (i >= index)]);
     machines->random = chance(run, UINT64_MAX) | 1;
-    machines->wall_ms = NEW_YEAR_2026_MS;
+    machines->wall_ms = REGION_NEW_YEAR_MS;
+    machines->before_start = run->world.steps_clocks ? start_clock : NULL;
     machines->count = nodes;
     machines->founders =
         (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = nodes == 1 ? 1 : RING_VOTERS };
@@ -494,6 +530,15 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     run->global_ms = DRAW(600);
 #undef DRAW
     run->density[MOVE] += 2000;
+    if (world->steps_clocks) {
+        run->density[JUMP] += 100;
+        run->density[ALTER] += 300;
+        run->density[CRASH] += 60;
+        run->density[LEAVE] = run->density[FORCE] = run->density[RESTORE] = 0;
+        world->is_time_true = true;
+        world->may_lose_writes =
+            true; /* a wrong start trims streams, and regions differ while one keeps an item */
+    }
     run->think_ms = 8 + (uint32_t)chance(run, 60);
     run->names_regions = chance(run, 2) == 0;
     large = chance(run, world->count);
@@ -578,13 +623,15 @@ static void end(struct run *run)
     }
 }
 
-void region_run(uint64_t seed, const char *folder, uint64_t events[REGION_EVENTS], char failure[512])
+void region_run(uint64_t seed, bool steps_clocks, const char *folder, uint64_t events[REGION_EVENTS],
+                char failure[512])
 {
     struct run *run = calloc(1, sizeof *run);
     struct region *last;
 
     if (run == NULL)
         abort();
+    run->world.steps_clocks = steps_clocks;
     begin(run, seed, folder);
     last = &run->world.regions[run->world.count - 1];
     while (run->world.now_ms < RUN_MS * (uint64_t)(last->world->regions[0].ring.machines.count > 1 ? 2 : 1) &&
@@ -593,7 +640,7 @@ void region_run(uint64_t seed, const char *folder, uint64_t events[REGION_EVENTS
     heal(run);
     settle(run);
     region_check_end(&run->world);
-    if (!failed(run) && last->ring.machines.count == 1)
+    if (!failed(run) && !steps_clocks && last->ring.machines.count == 1)
         run_last_act(run, last, folder);
     memcpy(failure, run->world.failure, sizeof run->world.failure);
     end(run);

@@ -9,8 +9,9 @@
 /*
  * A global table in simulated disasters:
  *
- *     region_simulator [COUNT [FIRST_SEED]]
+ *     region_simulator [--clocks] [COUNT [FIRST_SEED]]
  *
+ * With --clocks one region's clock steps by up to a year, and no item may expire early.
  * PL_REGION_SEEDS in the environment is the default of COUNT.
  */
 enum { COUNT = 500, ALL_EVENTS_COUNT = 500 };
@@ -23,9 +24,11 @@ static const char *const descriptions[] = {
 
 int main(int argc, char **argv)
 {
-    const char *asked = argc > 1 ? argv[1] : getenv("PL_REGION_SEEDS");
+    bool steps_clocks = argc > 1 && strcmp(argv[1], "--clocks") == 0;
+    const char *asked = argc > 1 + steps_clocks ? argv[1 + steps_clocks] : getenv("PL_REGION_SEEDS");
     uint64_t count = asked != NULL ? strtoull(asked, NULL, 10) : (uint64_t)test_count(15, COUNT);
-    uint64_t first = argc > 2 ? strtoull(argv[2], NULL, 10) : test_seed(), seed = first;
+    uint64_t first = argc > 2 + steps_clocks ? strtoull(argv[2 + steps_clocks], NULL, 10) : test_seed(),
+             seed = first;
     uint64_t events[REGION_EVENTS] = { 0 };
     char failure[512] = "";
     bool well;
@@ -36,7 +39,7 @@ int main(int argc, char **argv)
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
     while (seed - first < count && failure[0] == '\0')
-        region_run(seed++, scratch(), events, failure);
+        region_run(seed++, steps_clocks, scratch(), events, failure);
     well = failure[0] == '\0';
     if (!well)
         fprintf(stderr, "seed %llu: %s\n", (unsigned long long)seed - 1, failure);
@@ -44,7 +47,7 @@ int main(int argc, char **argv)
     /* A long run that lacks one of them tests less than it says. */
     for (int i = 0; i < REGION_EVENTS; i++) {
         printf("%10llu %s\n", (unsigned long long)events[i], descriptions[i]);
-        if (events[i] == 0 && count >= ALL_EVENTS_COUNT && failure[0] == '\0') {
+        if (events[i] == 0 && !steps_clocks && count >= ALL_EVENTS_COUNT && failure[0] == '\0') {
             fprintf(stderr, "there were no %s\n", descriptions[i]);
             well = false;
         }

@@ -58,7 +58,12 @@ static void check_record(struct region *region, const struct pl_stream_record *r
     if (record->actor == PL_ACTOR_EXPIRY && record->has_old && !record->origin.is_remote &&
         !pl_item_find(record->old, pl_str("E"), &old) && pl_item_find(record->old, pl_str("Seen"), &seen))
         REGION_FAIL(world, "an item without a TTL has expired in %s", region->name.data);
-    if (!record->has_new || !pl_item_find(record->new, pl_str("Id"), &new) ||
+    if (world->is_time_true && record->actor == PL_ACTOR_EXPIRY && record->has_old &&
+        !record->origin.is_remote && pl_item_find(record->old, pl_str("E"), &old) &&
+        pl_number_decode_natural(old.payload, &id) &&
+        id * 1000 > REGION_NEW_YEAR_MS + (int64_t)world->now_ms + PL_CLOCK_STEP_MS)
+        REGION_FAIL(world, "an item has expired early in %s", region->name.data);
+    if (world->steps_clocks || !record->has_new || !pl_item_find(record->new, pl_str("Id"), &new) ||
         !pl_number_decode_natural(new.payload, &id))
         return;
     if (pl_backlog_wants(&by_default, record) && ++world->writes[id].runs > 1)
