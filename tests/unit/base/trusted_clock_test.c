@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/trusted_clock.h"
 
-#include "unit/support/test.h"
+#include "test.h"
 
 #define NOON_MS INT64_C(1767268800000)
 
