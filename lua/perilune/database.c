@@ -519,6 +519,8 @@ void pl_database_register(lua_State *L)
     luaL_setfuncs(L, pl_page_methods, 0);
     luaL_setfuncs(L, pl_batch_methods, 0);
     luaL_setfuncs(L, pl_transaction_methods, 0);
+    lua_pushcfunction(L, pl_call_eval);
+    lua_setfield(L, -2, "eval");
     luaL_setfuncs(L, pl_table_methods, 0);
     luaL_setfuncs(L, pl_dead_letter_methods, 0);
     pl_db_guard_methods(L);

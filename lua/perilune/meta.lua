@@ -371,6 +371,15 @@ function database:transact(items, options) end
 ---@return string? code
 function database:call(name, args, options) end
 
+---Run Lua code as a procedure, in which `db` and `args` are local variables. Modules do not have this method.
+---@param source string
+---@param args? perilune.item
+---@param options? { token?: string }
+---@return any result  true if the code returned nothing; nil if it failed
+---@return string? message
+---@return string? code
+function database:eval(source, args, options) end
+
 ---@class perilune.record           the change of a write; the stream's view decides which images it has
 ---@field event "insert"|"modify"|"remove"
 ---@field shard integer              records of one partition key are in the same shard, in order

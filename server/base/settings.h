@@ -77,6 +77,8 @@
             "keys that clients must use on both ports; without keys anyone has full access")                 \
     CLIENTS(line_access, CHOICE, "line-access", "keys", 0, 0, "keys|open",                                   \
             "whether the line protocol requires an access key when keys are set")                            \
+    CLIENTS(eval, CHOICE, "eval", "auto", 0, 0, "auto|on|off",                                               \
+            "whether clients may use EVAL; auto is off if other machines can connect without a key")         \
     SERVER(keys_file, TEXT, "keys-file", "", 0, 0, "FILE",                                                   \
            "file of access keys with permissions, written by perilune key new; SIGHUP reloads it")           \
     ENGINE(region, NAME, "region", "us-east-1", 0, 64, "NAME",                                               \
@@ -212,6 +214,7 @@ enum { PL_THROUGHPUT_DESCRIBED, PL_THROUGHPUT_ENFORCED };
 
 enum pl_write_policy { PL_WRITE_THROUGH, PL_WRITE_AROUND };
 
+enum pl_eval_setting { PL_EVAL_AUTO, PL_EVAL_ON, PL_EVAL_OFF };
 enum pl_line_access { PL_LINE_ACCESS_KEYS, PL_LINE_ACCESS_OPEN };
 
 /** What a text may be. Bounds count in the unit of the text, a field in the unit that its name ends with. */

@@ -23,10 +23,10 @@ static const struct pl_setting settings[PL_CONFIG_COUNT] = { PL_SETTINGS(
 
 /* The settings of a server that a cache has too. */
 static const char *const shared[] = {
-    "dax",           "advertise-dax", "tls-cert",        "tls-key",          "access-keys",   "line-access",
-    "keys-file",     "region",        "account",         "io-threads",       "log-format",    "log-level",
-    "slow-ms",       "admin",         "max-connections", "max-line-bytes",   "max-in-flight", "idle-timeout",
-    "stall-timeout", "drain-timeout", "http-origins",    "client-memory-mb",
+    "dax",          "advertise-dax", "tls-cert",      "tls-key",         "access-keys",      "line-access",
+    "eval",         "keys-file",     "region",        "account",         "io-threads",       "log-format",
+    "log-level",    "slow-ms",       "admin",         "max-connections", "max-line-bytes",   "max-in-flight",
+    "idle-timeout", "stall-timeout", "drain-timeout", "http-origins",    "client-memory-mb",
 };
 
 static const char PREFIX[] = "PERILUNE_"; /* of variables */

@@ -123,9 +123,14 @@ static int open_request_metrics(struct pl_frontend *f)
 
 struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
 {
+    struct pl_client_settings settings = f->config->clients;
+
+    /* Elsewhere `auto` remains, which allows EVAL only to clients that have authenticated. */
+    if (settings.eval == PL_EVAL_AUTO && pl_address_is_loopback(&f->config->server.listen))
+        settings.eval = PL_EVAL_ON;
     return (struct pl_loop_options){
         .logger = f->logger,
-        .settings = f->config->clients,
+        .settings = settings,
         .keyring = f->keyring,
         .unsent_bytes_max = 1 << 20,
         .budget_bytes = pl_budget_limit_bytes(f->config->clients.memory_bytes, pl_machine_memory_bytes(),

@@ -91,6 +91,7 @@ static void run_line(struct pl_rpc_server *c, uint32_t number, const struct pl_l
     }
     request->line = *line;
     request->modules = modules;
+    request->is_from_node = true;
     request->is_broadcast = pl_rpc_server_term(c) == PL_RPC_ANY_TERM;
     request->link = pl_rpc_server_link(c);
     request->rows = pl_rpc_server_out(c);

@@ -114,7 +114,10 @@ struct pl_asked {
     /* Expressions, where they are text, and the names and values that they use. */
     struct pl_expr_params params;
     struct pl_bytes condition_text;
-    struct pl_bytes update_text;
+    union {
+        struct pl_bytes update_text;
+        struct pl_bytes lua_source; /* CALL: see pl_operation_is_eval() */
+    };
     struct pl_bytes projection_text;
     struct pl_bytes key_condition_text; /* QUERY */
     struct pl_bytes filter_text;        /* QUERY, SCAN */
@@ -288,6 +291,7 @@ struct pl_reply {
     uint32_t epoch;          /* in a ring: in which the group owns the operation's first partition */
     struct pl_item last_key; /* where the next page starts */
     uint32_t unprocessed; /* BATCH_*: children that were left out, with rc PL_ETHROUGHPUT: to be sent again */
+    /* Of an EVAL, also one that has failed, `text` has the lines that it has printed. */
     struct pl_bytes text; /* TABLES, DESCRIBE, CREATE, ALTER, DROP: a JSON object, ready to be sent */
     const struct pl_value *result; /* CALL; NULL: the procedure returned nothing */
     uint64_t position;             /* RECORDS: of the last record given, or the one that was asked for */
@@ -442,5 +446,13 @@ int pl_operation_refuse(struct pl_operation *op, int rc, const char *format, ...
 
 /** Set the reply to a failure, with the sentence in `why` if there is one. Returns `rc`. `why` may be NULL. */
 int pl_operation_fail(struct pl_operation *op, int rc, const struct pl_reason *why);
+
+/** An EVAL is a CALL with `lua_source`. It has this name, which no procedure can have, so an older node finds none. */
+#define PL_EVAL_PROCEDURE "(EVAL)"
+
+static inline bool pl_operation_is_eval(const struct pl_operation *op)
+{
+    return op->name == PL_OP_CALL && op->asked.lua_source.data != NULL;
+}
 
 #endif

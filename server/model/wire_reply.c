@@ -251,7 +251,7 @@ static const struct pl_wire_field result_fields[] = {
       .operations = OP(DESCRIBE) },
     { MEMBER(reply.crosses_groups), .max = 1 },
     { MEMBER(reply.text), PL_WIRE_BYTES,
-      .operations = OP(DESCRIBE) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
+      .operations = OP(DESCRIBE) | OP(CALL) | PL_WIRE_DEAD_LETTERS | PL_WIRE_REGIONS },
     { MEMBER(reply.reads), .put = put_reads, .take = take_reads, .operations = OP(GET) | OP(QUERY) },
     { MEMBER(reply.result), PL_WIRE_VALUE, .operations = OP(CALL) },
 };

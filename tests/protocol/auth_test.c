@@ -291,6 +291,23 @@ static void an_open_line_protocol_asks_for_nothing(void)
     stage_close(&stage);
 }
 
+static void eval_is_off_by_default_for_a_client_without_a_key(void)
+{
+    static const char refusal[] = "ERR AccessDeniedException EVAL is off, because other machines can connect "
+                                  "without an access key: require keys, or start with --eval on\n";
+    struct stage stage;
+    int fd;
+
+    stage_init(&stage);
+    stage_start(&stage);
+    fd = stage_client(&stage);
+    say(fd, "EVAL \"return 1\"\nCALL EVAL \"return 1\"\n");
+    hear(fd, refusal);
+    hear(fd, refusal);
+    close(fd);
+    stage_close(&stage);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -304,5 +321,6 @@ int main(void)
     RUN(a_stranger_holds_no_memory);
     RUN(an_auth_that_cannot_be_read_says_what_it_wants);
     RUN(an_open_line_protocol_asks_for_nothing);
+    RUN(eval_is_off_by_default_for_a_client_without_a_key);
     return test_summary();
 }

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "cli/client/json_member.h"
 #include "cli/shell/pages.h"
+#include "model/json/tree.h"
 
 static void print_line(struct pl_bytes text, FILE *out)
 {
@@ -144,6 +145,24 @@ void pl_shell_reply_open(struct pl_shell_reply *reply, bool pager)
     reply->out = pl_pager_open(&reply->pager, pager);
 }
 
+/* A program gets only the result on stdout. False: the row is shown as it is. */
+static bool show_printed(const struct pl_shell_reply *reply, struct pl_bytes row)
+{
+    cJSON *json = cJSON_ParseWithLength(row.data, row.len);
+    char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "printed"));
+    bool is_shown = text != NULL;
+
+    /* print() puts tabs between its arguments, and they would be shown escaped. */
+    for (char *tab = text; is_shown && (tab = strchr(tab, '\t')) != NULL;)
+        *tab = ' ';
+    if (is_shown && !reply->person)
+        fflush(stdout);
+    if (is_shown)
+        print_line(pl_str(text), reply->person ? reply->out : stderr);
+    cJSON_Delete(json);
+    return is_shown;
+}
+
 static void take_end(struct pl_shell_reply *reply, struct pl_bytes end)
 {
     if (reply->all_pages)
@@ -154,6 +173,9 @@ static void take_end(struct pl_shell_reply *reply, struct pl_bytes end)
 
 int pl_shell_reply_take(struct pl_shell_reply *reply, const struct pl_reply_line *line, struct pl_reason *why)
 {
+    if (reply->verb == &pl_verbs[PL_VERB_EVAL] && line->kind == PL_REPLY_ROW &&
+        show_printed(reply, line->text))
+        return 0;
     reply->row_count += line->kind == PL_REPLY_ROW;
     reply->failed |= line->kind == PL_REPLY_ERR;
     if (reply->person)

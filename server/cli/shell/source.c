@@ -121,15 +121,17 @@ static enum pl_source_state peek_line(struct pl_source *source, bool wait, struc
     return PL_SOURCE_STATEMENT;
 }
 
-/* The line feed in CR LF looks like a line of its own, but does not count. */
-static void take_line(struct pl_source *source, struct pl_bytes line)
+/* The line feed in CR LF looks like a line of its own, but does not count: then it returns false. */
+static bool take_line(struct pl_source *source, struct pl_bytes line)
 {
     bool has_end = source->taken_bytes + line.len < source->input.len;
     char end = has_end ? line.data[line.len] : '\0';
+    bool counts = line.len > 0 || end != '\n' || !source->after_return;
 
     source->taken_bytes += line.len + has_end;
-    source->line += line.len > 0 || end != '\n' || !source->after_return;
+    source->line += counts;
     source->after_return = end == '\r';
+    return counts;
 }
 
 /* ---- statements ------------------------------------------------------------------------------------- */
@@ -154,8 +156,8 @@ enum pl_source_state pl_source_next(struct pl_source *source, bool wait, struct 
         }
         if (found != PL_SOURCE_STATEMENT)
             return found;
-        take_line(source, line);
-        state = pl_statement_add(statement, line, source->line);
+        if (take_line(source, line))
+            state = pl_statement_add(statement, line, source->line);
     }
     if (pl_buf_status(&statement->text) == 0)
         return PL_SOURCE_STATEMENT;

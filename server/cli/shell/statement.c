@@ -2,6 +2,7 @@
 #include "cli/shell/statement.h"
 
 #include "cli/shell/syntax.h"
+#include "model/json/json.h"
 
 #include <strings.h>
 
@@ -78,12 +79,13 @@ static bool takes_json(const struct pl_statement *s)
 
     return verb != NULL &&
            (verb->clauses != 0 || verb->arguments[0] == PL_ARGUMENT_DEFINITION ||
-            verb->arguments[0] == PL_ARGUMENT_CALL || verb->arguments[1] == PL_ARGUMENT_CHANGES);
+            verb->arguments[0] == PL_ARGUMENT_CALL || verb->arguments[0] == PL_ARGUMENT_EVAL ||
+            verb->arguments[1] == PL_ARGUMENT_CHANGES);
 }
 
 bool pl_statement_ends_before(const struct pl_statement *statement, struct pl_bytes line)
 {
-    return statement->depth > 0 && verb_of(verb_word(statement, line)) != NULL;
+    return statement->depth > 0 && !statement->is_lua && verb_of(verb_word(statement, line)) != NULL;
 }
 
 /* ---- a line ----------------------------------------------------------------------------------------- */
@@ -153,11 +155,39 @@ static void drop_semicolons(struct pl_statement *s)
         s->text.len--;
 }
 
+static bool begins_lua(const struct pl_statement *s)
+{
+    struct pl_bytes word = verb_word(s, pl_buf_view(&s->text));
+
+    return word.data + word.len == s->text.data + s->text.len && verb_of(word) == &pl_verbs[PL_VERB_EVAL];
+}
+
+/* The JSON string stays open until the dot. So if the input ends early, the server runs nothing. */
+static enum pl_statement_state add_lua(struct pl_statement *s, struct pl_bytes line)
+{
+    struct pl_buf quoted = { 0 };
+
+    if (pl_bytes_equal(trim(line), pl_str("."))) {
+        pl_buf_append_byte(&s->text, '"');
+        s->depth = 0;
+        return PL_STATEMENT_WHOLE;
+    }
+    pl_json_write_string(&quoted, line);
+    s->text.failed |= quoted.failed;
+    if (!quoted.failed)
+        pl_buf_append(&s->text, quoted.data + 1, quoted.len - 2);
+    pl_buf_append_bytes(&s->text, pl_str("\\n"));
+    pl_buf_deinit(&quoted);
+    return PL_STATEMENT_OPEN;
+}
+
 enum pl_statement_state pl_statement_add(struct pl_statement *s, struct pl_bytes line, uint64_t number)
 {
     size_t from = s->text.len;
     bool exact;
 
+    if (s->is_lua)
+        return add_lua(s, line);
     line = trim(line);
     if (line.len == 0 || is_comment(s, line))
         return s->depth > 0 ? PL_STATEMENT_OPEN : PL_STATEMENT_NOTHING;
@@ -168,6 +198,12 @@ enum pl_statement_state pl_statement_add(struct pl_statement *s, struct pl_bytes
         return PL_STATEMENT_WHOLE;
     if (from == 0)
         s->line = number;
+    if (begins_lua(s)) {
+        pl_buf_append_bytes(&s->text, pl_str(" \""));
+        s->is_lua = true;
+        s->depth = 1;
+        return PL_STATEMENT_OPEN;
+    }
     exact = is_exact(s);
     if (!exact)
         read_line(s, from);
@@ -194,6 +230,7 @@ void pl_statement_spell(struct pl_statement *s)
 void pl_statement_clear(struct pl_statement *s)
 {
     pl_buf_clear(&s->text);
+    s->is_lua = false;
     s->depth = 0;
 }
 

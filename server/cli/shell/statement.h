@@ -13,12 +13,15 @@
  *       "Name": "Ada"         open
  *     }                       whole: PUT People {   "Name": "Ada" }
  *
+ * EVAL alone on a line begins Lua mode: the next lines become its source, unchanged, up to one that has only a dot.
+ *
  * Unusual spaces, such as no-break ones, become plain ones, except in strings. Zeroed memory is an empty statement.
  */
 struct pl_statement {
     struct pl_buf text;
     uint64_t line;  /* where it begins, counted from 1 */
     uint32_t depth; /* braces and brackets that are open */
+    bool is_lua;    /* in Lua mode, where `depth` is 1 */
     bool tags;      /* a line may begin with a tag, such as #7: only "# " makes a comment */
 };
 

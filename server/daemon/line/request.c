@@ -327,6 +327,28 @@ static bool travels_unparsed(struct pl_request *request)
             pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
 }
 
+/* A leader of an older release closes the link for a verb that it does not know, but only refuses a wrong CALL. */
+static int admit_eval(struct pl_request *request)
+{
+    unsigned setting = request->loop->options.settings.eval;
+    struct pl_buf *text = &request->text;
+
+    if (request->is_from_node)
+        return 0;
+    if (setting == PL_EVAL_OFF)
+        return pl_operation_refuse(&request->op, PL_EDENIED, "EVAL is turned off by --eval off");
+    if (setting == PL_EVAL_AUTO && request->authenticated == NULL)
+        return pl_operation_refuse(&request->op, PL_EDENIED,
+                                   "EVAL is off, because other machines can connect without an access key: "
+                                   "require keys, or start with --eval on");
+    if (request->loop->role == NULL || !is_verb(request, PL_VERB_EVAL))
+        return 0;
+    pl_buf_append_bytes(text, request->line.tag);
+    pl_buf_append_bytes(text, pl_str(request->line.tag.len > 0 ? " CALL EVAL" : "CALL EVAL"));
+    pl_buf_append_bytes(text, request->line.rest);
+    return pl_buf_status(text);
+}
+
 static bool run(struct pl_request *request)
 {
     if (!ends_at_once(request) && keep_line(request) != 0)
@@ -338,6 +360,8 @@ static bool run(struct pl_request *request)
     if (request->authenticated != NULL &&
         !pl_auth_was_allowed(&request->authenticated->auth, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
+        return true;
+    if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
         return true;
     if (request->loop->options.backend != NULL)
         return request->loop->options.backend->lines->run(request);
@@ -444,6 +468,8 @@ void pl_request_forward(struct pl_request *request, struct pl_retry_queue *queue
     forward->is_eventual = false;
     forward->kind = kind_of(request);
     forward->request = (struct pl_rpc_request){ .protocol = PL_RPC_LINE, .head = request->line.text };
+    if (is_verb(request, PL_VERB_EVAL))
+        forward->request.head = pl_buf_view(&request->text);
     if (is_verb(request, PL_VERB_RELOAD))
         forward->request.body = pl_buf_view(&request->answer);
     pl_rpc_client_add(&request->loop->meta->rpc_client, queue, forward);

@@ -22,6 +22,7 @@ struct pl_request {
     const struct pl_link *link; /* once it is closing, nobody waits for the reply */
     struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
     struct pl_connection *authenticated;    /* whose key must allow the request; NULL: nothing is checked */
+    bool is_from_node;                      /* which has checked what its client may do */
     bool is_broadcast;                      /* another node has sent it to all (broadcast.h) */
     bool deferrable;                        /* a GET may wait for the end of the turn */
     bool may_park;                          /* it may wait for the disk elsewhere (node/router/parking.h) */
@@ -50,7 +51,7 @@ struct pl_request {
     bool is_rpc;       /* it is refused before any router has seen it, and travels as an operation */
     bool kept;         /* the line is a copy */
     struct pl_request *next_counting; /* in the loop's list of COUNTs */
-    struct pl_buf text;               /* COUNT: the line, which is read again for each page */
+    struct pl_buf text; /* COUNT: the line, which is read again for each page. EVAL: as it is forwarded */
     /* COUNT: the key where the next page starts. A RELOAD that is refused: the modules. An RPC: the operation. TABLES:
  * the reply. Other verbs: the reply's JSON. */
     struct pl_buf answer;

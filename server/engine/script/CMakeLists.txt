@@ -24,6 +24,7 @@ add_library(pl_engine_script STATIC
   decimal_format.c
   diagnostics.c
   environment.c
+  eval.c
   files.c
   functions.c
   globals.c

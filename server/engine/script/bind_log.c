@@ -118,22 +118,41 @@ static const char *push_place(lua_State *L)
     return lua_pushliteral(L, "?: ");
 }
 
+static void keep(struct pl_buf *printed, struct message *message)
+{
+    bool is_text = pl_bytes_is_utf8(pl_str(message->text));
+
+    if (printed->len >= PL_PRINTED_BYTES_MAX)
+        return;
+    for (char *c = message->text; !is_text && *c != '\0'; c++)
+        if ((*c & 0x80) != 0)
+            *c = '?';
+    pl_buf_append_format(printed, "%s\n", message->text);
+    if (printed->len >= PL_PRINTED_BYTES_MAX)
+        pl_buf_append_bytes(printed, pl_str("...\n"));
+}
+
 static int log_message(lua_State *L)
 {
     const struct pl_log_outlet *outlet = lua_touserdata(L, lua_upvalueindex(1));
     enum pl_log_level level = (enum pl_log_level)lua_tointeger(L, lua_upvalueindex(2));
     struct message message = { .hidden = pl_sandbox_limits(pl_sandbox_of(L))->settings };
+    struct pl_buf *printed = outlet == NULL ? NULL : outlet->printed;
     int count = lua_gettop(L);
 
     luaL_checkstack(L, 4, NULL);
-    add(&message, pl_str(push_place(L)));
+    if (printed == NULL)
+        add(&message, pl_str(push_place(L)));
     for (int arg = 1; arg <= count && !message.cut; arg++) {
         if (arg > 1)
             add(&message, pl_str("\t"));
         add_argument(L, &message, arg);
     }
     finish(&message);
-    pl_script_log_message(outlet == NULL ? NULL : outlet->log, level, message.text);
+    if (printed != NULL)
+        keep(printed, &message);
+    else
+        pl_script_log_message(outlet == NULL ? NULL : outlet->log, level, message.text);
     pl_sandbox_charge(L, message.len);
     return 0;
 }

@@ -15,9 +15,13 @@
  * the line stand before them.
  */
 
+enum { PL_PRINTED_BYTES_MAX = 64 * 1024 };
+
 /** The destination of a Lua state's messages. It must outlive the state, and may be changed. */
 struct pl_log_outlet {
     struct pl_script_log *log; /* NULL: nowhere */
+    /** Not NULL: it gets the messages instead, as lines of UTF-8 without their place. After PL_PRINTED_BYTES_MAX, "..." ends it. */
+    struct pl_buf *printed;
 };
 
 /** Push the function that logs at `level`. `outlet` may be NULL: then messages are dropped. */

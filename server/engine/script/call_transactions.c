@@ -13,6 +13,7 @@
  *     db:transact({ { get = "Users", key = {..}, project = ".." } }, opts)
  *         the items in that order, nil where there is none, and how many were asked for as `n`
  *     db:call(procedure, args, opts)
+ *     db:eval(source, args, opts)
  *         its result, or true if it has none; or nil, a message and a code
  */
 enum { REQUEST = 2, OPTIONS, BOX, ENTRY };
@@ -258,7 +259,7 @@ static int transact(lua_State *L)
     return 1;
 }
 
-static int call_procedure(lua_State *L)
+static int call_or_eval(lua_State *L, bool is_eval)
 {
     struct pl_call *call;
     int rc;
@@ -267,7 +268,9 @@ static int call_procedure(lua_State *L)
     luaL_checktype(L, 2, LUA_TSTRING);
     luaL_argexpected(L, lua_isnil(L, 3) || lua_istable(L, 3) || pl_item_view_test(L, 3) != NULL, 3, "table");
     call = pl_call_begin(L, 1, PL_OP_CALL);
-    rc = pl_call_text(L, 2, call, "procedure's name", &call->op->asked.procedure);
+    call->op->asked.procedure = pl_str(PL_EVAL_PROCEDURE);
+    rc = is_eval ? pl_call_text(L, 2, call, "source", &call->op->asked.lua_source)
+                 : pl_call_text(L, 2, call, "procedure's name", &call->op->asked.procedure);
     if (rc == 0)
         rc = pl_options_read(L, 4, PL_LUA_BIT(TOKEN), call);
     if (rc == 0 && !lua_isnil(L, 3))
@@ -286,6 +289,16 @@ static int call_procedure(lua_State *L)
         pl_value_push_copy(L, *call->op->reply.result);
     pl_call_end(call);
     return 1;
+}
+
+static int call_procedure(lua_State *L)
+{
+    return call_or_eval(L, false);
+}
+
+int pl_call_eval(lua_State *L)
+{
+    return call_or_eval(L, true);
 }
 
 const luaL_Reg pl_transaction_methods[] = {

@@ -9,8 +9,13 @@
 static int prepare_token(struct pl_operation *op, uint32_t partition_count)
 {
     struct pl_bytes name = op->asked.procedure, args = op->asked.item.bytes;
-    XXH128_hash_t hash = XXH3_128bits_withSeed(args.data, args.len, XXH3_64bits(name.data, name.len));
+    struct pl_bytes source = op->asked.lua_source;
+    uint64_t seed = XXH3_64bits(name.data, name.len);
+    XXH128_hash_t hash;
 
+    if (pl_operation_is_eval(op))
+        seed = XXH3_64bits_withSeed(source.data, source.len, seed);
+    hash = XXH3_128bits_withSeed(args.data, args.len, seed);
     op->plan.digest = (struct pl_digest){ .high = hash.high64, .low = hash.low64 };
     op->plan.partition = pl_key_partition(pl_key_hash(op->asked.token), partition_count);
     return pl_transaction_check_token(op->asked.token, pl_operation_why(op));
@@ -25,24 +30,37 @@ int pl_procedure_prepare(struct pl_operation *op, uint32_t partition_count)
     op->plan.commit = &call->commit;
     if (op->asked.item.bytes.len > PL_TRANSACTION_BYTES_MAX)
         return pl_operation_refuse(op, PL_EINVALID, "the arguments of a procedure cannot exceed 4 MB");
+    if (op->asked.lua_source.len > PL_EVAL_SOURCE_BYTES_MAX)
+        return pl_operation_refuse(op, PL_EINVALID, "the source of an EVAL cannot exceed 1 MB");
     return op->asked.token.data != NULL ? prepare_token(op, partition_count) : 0;
 }
 
-static int call_function(struct pl_operation *op, struct pl_script *script, const struct pl_db_callbacks *db,
-                         struct pl_buf *scratch, struct pl_reason *why)
+static int call_named(const struct pl_operation *op, struct pl_script *script,
+                      struct pl_routine_call *arguments, const struct pl_db_callbacks *db,
+                      struct pl_reason *why)
 {
-    struct pl_routine_call arguments = { .args = op->asked.item, .arena = &op->arena, .buf = scratch };
-    struct pl_bytes name = pl_bytes_shortened(op->asked.procedure, PL_TABLE_NAME_MAX), bytes;
+    struct pl_bytes name = pl_bytes_shortened(op->asked.procedure, PL_TABLE_NAME_MAX);
     const struct pl_routine *routine =
         script == NULL ? NULL : pl_script_find_routine(script, PL_ROUTINE_PROCEDURE, name);
-    struct pl_value *result = &pl_procedure_call_of(op)->result;
-    int rc;
 
     if (routine == NULL)
         return pl_reason_set(why, PL_ENOTFOUND, "no module defines a procedure named %.*s", (int)name.len,
                              name.data);
+    return pl_script_call_routine(script, routine, arguments, db, why);
+}
+
+static int call_function(struct pl_operation *op, struct pl_script *script,
+                         const struct pl_eval_options *eval, const struct pl_db_callbacks *db,
+                         struct pl_buf *scratch, struct pl_reason *why)
+{
+    struct pl_routine_call arguments = { .args = op->asked.item, .arena = &op->arena, .buf = scratch };
+    struct pl_value *result = &pl_procedure_call_of(op)->result;
+    struct pl_bytes bytes;
+    int rc;
+
     pl_buf_clear(scratch);
-    rc = pl_script_call_routine(script, routine, &arguments, db, why);
+    rc = pl_operation_is_eval(op) ? pl_eval(eval, op->asked.lua_source, &arguments, db, &op->reply.text, why)
+                                  : call_named(op, script, &arguments, db, why);
     if (rc != 0)
         return rc;
     bytes = pl_arena_copy(&op->arena, arguments.result.whole);
@@ -52,8 +70,8 @@ static int call_function(struct pl_operation *op, struct pl_script *script, cons
     return 0;
 }
 
-int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct pl_runner *runner,
-                     struct pl_buf *scratch)
+int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
+                     struct pl_runner *runner, struct pl_buf *scratch)
 {
     struct pl_runner_options options = { .arena = &op->arena,
                                          .actor = op->asked.actor,
@@ -67,8 +85,9 @@ int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct p
     int rc;
 
     why.text[0] = '\0';
-    rc = pl_runner_outcome(runner, call_function(op, script, &db, scratch, &why), &why);
-    if (runner->failure != 0 && rc != PL_EREJECTED) /* a refusal is meant for the client */
+    rc = pl_runner_outcome(runner, call_function(op, script, eval, &db, scratch, &why), &why);
+    /* A refusal is meant for the client. An EVAL could use the redaction to test its guesses of a setting. */
+    if (runner->failure != 0 && rc != PL_EREJECTED && !pl_operation_is_eval(op))
         pl_script_redact(script, &why);
     if (rc == 0 && op->asked.token.data != NULL)
         op->features |= PL_FEATURE_PROCEDURES;

@@ -2,11 +2,12 @@
 #ifndef PL_NODE_PROCEDURE_CALL_H
 #define PL_NODE_PROCEDURE_CALL_H
 
+#include "engine/script/eval.h"
 #include "engine/script/script.h"
 #include "node/procedure/runner.h"
 
 /**
- * One CALL of a procedure. The client's own operation carries the commit, so no worker waits for the disk:
+ * One CALL of a procedure, or an EVAL. The client's own operation carries the commit, so no worker waits for the disk:
  *
  *     client's thread: prepare ─▸ worker: run ─▸ shard: token, validation, writes ─▸ client's thread
  *                                    ▴                                                     │
@@ -34,8 +35,8 @@ static inline struct pl_procedure_call *pl_procedure_call_of(const struct pl_ope
  * Run the procedure once. `script` may be NULL, and `scratch` is any buffer. With 0 the caller submits `op` to
  * the shard; the only error is PL_ENOMEM. Either way the caller then ends the runner's run.
  */
-int pl_procedure_run(struct pl_operation *op, struct pl_script *script, struct pl_runner *runner,
-                     struct pl_buf *scratch);
+int pl_procedure_run(struct pl_operation *op, struct pl_script *script, const struct pl_eval_options *eval,
+                     struct pl_runner *runner, struct pl_buf *scratch);
 
 /** `op` has come back with PL_ECONFLICT. True: it is ready to run again. False: it has its final reply. */
 bool pl_procedure_retry(struct pl_operation *op);

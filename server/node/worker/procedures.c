@@ -20,6 +20,7 @@ struct worker {
 struct pl_procedures {
     struct pl_workers pool;
     struct pl_procedure_counts *counts;
+    struct pl_eval_options eval;
     atomic_bool awaits_modules;
 
     pthread_mutex_t lock; /* protects the fields below */
@@ -41,6 +42,9 @@ int pl_procedures_new(const struct pl_workers_options *options, struct pl_proced
         return PL_ENOMEM;
     pl_workers_init(&procedures->pool, options, count);
     procedures->counts = counts;
+    procedures->eval = (struct pl_eval_options){ .time_ms = (uint32_t)options->settings->trigger_time_ms,
+                                                 .memory_bytes = options->settings->script_memory_bytes,
+                                                 .clock = pl_workers_script_clock(&procedures->pool) };
     pthread_mutex_init(&procedures->lock, NULL);
     pthread_cond_init(&procedures->wake, NULL);
     *out = procedures;
@@ -101,7 +105,8 @@ static void run(struct worker *worker, struct pl_operation *op)
         rc = pl_operation_refuse(op, PL_EOVERLOAD, "no worker was free to run the procedure for %d seconds",
                                  QUEUE_WAIT_MS / 1000);
     if (rc == 0)
-        rc = pl_procedure_run(op, pl_worker_script(worker->base), &worker->runner, &worker->scratch);
+        rc = pl_procedure_run(op, pl_worker_script(worker->base), &worker->procedures->eval, &worker->runner,
+                              &worker->scratch);
     if (rc == 0)
         rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
     op->next = NULL;
@@ -229,6 +234,8 @@ static void log_failure(struct pl_procedures *procedures, const struct pl_operat
     if (rc != PL_ESCRIPT && rc != PL_ELIMIT && rc != PL_EINVALID && rc != PL_ENOTABLE)
         return;
     atomic_fetch_add(&procedures->counts->failures, 1);
+    if (pl_operation_is_eval(op))
+        return; /* its client is its author */
     snprintf(function, sizeof function, "procedures.%.*s", (int)op->asked.procedure.len,
              op->asked.procedure.data);
     pl_script_log_failure(procedures->pool.options.script_log, PL_LOG_ERROR, "a procedure failed", pl_str(""),

@@ -200,6 +200,8 @@ int pl_access_require_operation(struct pl_access *access, struct pl_operation *o
     case PL_OP_TRANSACT_WRITE:
         return require_children(access, op);
     case PL_OP_CALL:
+        if (pl_operation_is_eval(op))
+            return pl_access_require(access, PL_PERMISSION_ADMIN, PL_EVERYTHING);
         return pl_access_require(access, PL_PERMISSION_CALL, op->asked.procedure);
     case PL_OP_DESCRIBE: /* a backup's id does not tell whose it is */
         return pl_access_require(access, PL_PERMISSION_DESCRIBE,

@@ -25,6 +25,8 @@ enum pl_line_order { PL_LINE_ORDER_ALL, PL_LINE_ORDER_KEY, PL_LINE_ORDER_ITEM };
  * A cancelled transaction has a ROW {"reasons":[..]} before its ERR, in the order of the request. A
  * transaction that reads has a ROW for each item in that order, null where there is none.
  *
+ * An EVAL has a ROW {"printed":".."} for each line that it has printed, before its OK or ERR.
+ *
  * A batch leaves out what a table has no throughput for, and a BATCH GET what exceeds its 16 MB. The END then
  * has "unprocessed":{..}, in the form of a batch's argument. Rows may also be followed by an ERR when reading
  * on failed.

@@ -529,6 +529,8 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         return pl_line_take_transaction(p);
     case PL_ARGUMENT_CALL:
         return pl_line_take_call(p);
+    case PL_ARGUMENT_EVAL:
+        return pl_line_take_eval(p);
     case PL_ARGUMENT_WORD:
         return take_word(p);
     case PL_ARGUMENT_FROM:

@@ -93,6 +93,7 @@ int pl_line_take_batch(struct pl_line_parser *p);
 
 /** Everything after the word CALL. */
 int pl_line_take_call(struct pl_line_parser *p);
+int pl_line_take_eval(struct pl_line_parser *p);
 
 /** Everything after the word RECOVERY. */
 int pl_line_take_recovery(struct pl_line_parser *p);

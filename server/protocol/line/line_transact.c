@@ -357,10 +357,34 @@ int pl_line_take_transaction(struct pl_line_parser *p)
     return rc != 0 ? rc : choose_name(p);
 }
 
+static int take_arguments(struct pl_line_parser *p)
+{
+    int rc = 0;
+
+    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")))
+        rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
+    p->at = pl_line_skip_space(p->at, p->end);
+    return rc != 0 ? rc : take_token(p);
+}
+
+int pl_line_take_eval(struct pl_line_parser *p)
+{
+    struct pl_json_reader r;
+    int rc;
+
+    pl_line_reader_at(p, &r);
+    if (pl_json_peek(&r) != PL_JSON_STRING)
+        return pl_line_expected(p, "Lua source as a JSON string, such as \"return 1\"");
+    rc = pl_line_in_argument(p, "source", pl_json_take_string(&r, &p->op->asked.lua_source, p->why));
+    p->op->asked.procedure = pl_str(PL_EVAL_PROCEDURE);
+    p->at = pl_line_skip_space(r.at, p->end);
+    return rc != 0 ? rc : take_arguments(p);
+}
+
+/* Nodes forward an EVAL as `CALL EVAL "source"`: see daemon/line/request.c. */
 int pl_line_take_call(struct pl_line_parser *p)
 {
     const char *name = p->at;
-    int rc = 0;
 
     while (p->at < p->end && !pl_line_is_space(*p->at) && *p->at != '{' && *p->at != '(')
         p->at++;
@@ -368,8 +392,7 @@ int pl_line_take_call(struct pl_line_parser *p)
         return pl_line_expected(p, "a procedure's name");
     p->op->asked.procedure = pl_bytes(name, (size_t)(p->at - name));
     p->at = pl_line_skip_space(p->at, p->end);
-    if (p->at < p->end && !pl_bytes_equal(pl_line_word_at(p->at, p->end), pl_str("TOKEN")))
-        rc = pl_line_take_object(p, "arguments", &p->op->asked.item);
-    p->at = pl_line_skip_space(p->at, p->end);
-    return rc != 0 ? rc : take_token(p);
+    if (p->at < p->end && *p->at == '"' && pl_bytes_equal(p->op->asked.procedure, pl_str("EVAL")))
+        return pl_line_take_eval(p);
+    return take_arguments(p);
 }

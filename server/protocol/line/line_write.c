@@ -291,10 +291,25 @@ static void write_items(struct pl_buf *out, struct pl_bytes tag, const struct pl
     write_end(out, tag, op);
 }
 
+static void write_printed(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes text)
+{
+    for (const char *stop; text.len > 0 && (stop = memchr(text.data, '\n', text.len)) != NULL;) {
+        size_t len = (size_t)(stop - text.data);
+
+        begin(out, tag, "ROW {\"printed\":");
+        pl_json_write_string(out, pl_bytes(text.data, len));
+        pl_buf_append_byte(out, '}');
+        end(out);
+        text = pl_bytes(stop + 1, text.len - len - 1);
+    }
+}
+
 void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct pl_operation *op)
 {
     const struct pl_reply *reply = &op->reply;
 
+    if (op->name == PL_OP_CALL)
+        write_printed(out, tag, reply->text);
     if (reply->rc == PL_ECANCELLED) {
         write_cancellation(out, tag, op);
         return;
@@ -313,7 +328,7 @@ void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct p
         write_end(out, tag, op);
         return;
     }
-    if (reply->text.len > 0) {
+    if (reply->text.len > 0 && op->name != PL_OP_CALL) {
         pl_line_write_ok(out, tag, reply->text);
         return;
     }

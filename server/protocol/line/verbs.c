@@ -117,6 +117,13 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "run a Lua procedure as one transaction",
         .example = "CALL checkout {\"product\":\"mug\"} TOKEN \"order-17\"",
     },
+    [PL_VERB_EVAL] = {
+        .word = "EVAL", .kind = PL_VERB_OPERATION, .operation = PL_OP_CALL, .arguments = { PL_ARGUMENT_EVAL },
+        .flags = PL_VERB_PASSES_CACHE | PL_VERB_NO_PIPELINE,
+        .grammar = "EVAL \"lua source\" [{arguments}] [TOKEN \"token\"]",
+        .summary = "run Lua code as one transaction, with the variables db and args",
+        .example = "EVAL \"return args.a + 2\" {\"a\":3}",
+    },
     [PL_VERB_TABLES] = {
         .word = "TABLES", .kind = PL_VERB_ADMIN,
         .flags = PL_VERB_PASSES_CACHE | PL_VERB_ANY_KEY, /* its reply is filtered */

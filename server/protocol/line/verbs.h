@@ -20,6 +20,7 @@ enum pl_verb_name {
     PL_VERB_BATCH,
     PL_VERB_TRANSACT,
     PL_VERB_CALL,
+    PL_VERB_EVAL,
     PL_VERB_TABLES,
     PL_VERB_DESCRIBE,
     PL_VERB_CREATE,
@@ -60,6 +61,7 @@ enum pl_argument {
     PL_ARGUMENT_BATCH,        /* GET or WRITE, and a JSON object with a member for each table */
     PL_ARGUMENT_TRANSACTION,  /* [TOKEN "token"] and a JSON array with an object for each item */
     PL_ARGUMENT_CALL,         /* a procedure's name, [a JSON object] and [TOKEN "token"] */
+    PL_ARGUMENT_EVAL,         /* Lua source as a JSON string, and then as for a call */
     PL_ARGUMENT_WORD,         /* a word that may be left out */
     PL_ARGUMENT_FROM,         /* FROM and a word; may be left out */
     PL_ARGUMENT_DEAD_LETTERS, /* FROM id, REPLAY id or PURGE id; may be left out */

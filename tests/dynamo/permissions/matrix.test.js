@@ -79,6 +79,8 @@ const LINES = [
   [transact({ update: "Mine", key, set: "SET n = @" }, { check: "Mine", key: { p: "b" }, if: "attribute_exists(p)" }), [W, R]],
   [transact({ delete: "Mine", key, if: "n = 0", else: "ALL_OLD" }), [W, R], CANCELLED],
   ["CALL MineProc", [CALL]],
+  ['EVAL "return 1"', [SERVER]],
+  ['CALL EVAL "return 1"', [SERVER]],
   ["TABLES", []],
   ["DESCRIBE Mine", [SEE]],
   [`CREATE MineNew ${NEW}`, ["admin MineNew"], { undo: "DROP MineNew" }],

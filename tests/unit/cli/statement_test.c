@@ -51,10 +51,29 @@ static void a_semicolon_may_end_it(void)
     check("SCAN Users FILTER a = \";\";;", "SCAN Users FILTER a = \";\"");
 }
 
+static void lua_mode_keeps_lines_as_they_are(void)
+{
+    static const char *const lines[] = { "eval", "count = { \"a\\n\";", "", "# limit", "put }" };
+    struct pl_statement s = { 0 };
+
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        CHECK(!pl_statement_ends_before(&s, pl_str(lines[i])));
+        CHECK(pl_statement_add(&s, pl_str(lines[i]), 1) == PL_STATEMENT_OPEN);
+    }
+    CHECK(pl_statement_add(&s, pl_str(" . "), 1) == PL_STATEMENT_WHOLE);
+    pl_statement_spell(&s);
+    CHECK(pl_bytes_equal(pl_buf_view(&s.text),
+                         pl_str("EVAL \"count = { \\\"a\\\\n\\\";\\n\\n# limit\\nput }\\n\"")));
+    pl_statement_clear(&s);
+    CHECK(pl_statement_add(&s, pl_str("PING"), 1) == PL_STATEMENT_WHOLE);
+    pl_statement_deinit(&s);
+}
+
 int main(void)
 {
     RUN(verbs_and_clauses_may_be_written_small);
     RUN(names_keep_their_case);
     RUN(a_semicolon_may_end_it);
+    RUN(lua_mode_keeps_lines_as_they_are);
     return test_summary();
 }

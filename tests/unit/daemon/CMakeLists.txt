@@ -19,6 +19,7 @@ pl_unit_test(node_peers_test pl_daemon_peers fault_rig)
 pl_unit_test(peers_memory_test pl_daemon_peers Threads::Threads PkgConfig::TLS)
 target_link_options(peers_memory_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(config_test pl_daemon)
+pl_unit_test(frontend_test pl_daemon)
 pl_unit_test(server_test pl_daemon)
 target_link_options(server_test PRIVATE -Wl,--wrap=pl_address_is_loopback)
 

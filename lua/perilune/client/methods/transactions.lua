@@ -1,4 +1,4 @@
---- db:transact and db:call.
+--- db:transact, db:call and db:eval.
 local clauses = require "perilune.client.clauses"
 local decode = require "perilune.client.decode"
 local encode = require "perilune.client.encode"
@@ -122,15 +122,26 @@ local function call_results(answer)
   return reply.results(result)
 end
 
+---@param head string the verb and its first argument
+---@param args table?
+---@param given table checked options
+---@param results function
+local function call_request(head, args, given, results)
+  local json = args ~= nil and " " .. encode.item(options.table(args, "args")) or ""
+  local line = head .. json .. clauses.token(given)
+  return { line = line, writes = true, has_token = given.token ~= nil, results = results }
+end
+
 function transactions.call(name, args, given)
   given = call_options(given)
-  local json = args ~= nil and " " .. encode.item(options.table(args, "args")) or ""
-  return {
-    line = "CALL " .. syntax.name(name, "procedure's name") .. json .. clauses.token(given),
-    writes = true,
-    has_token = given.token ~= nil,
-    results = call_results,
-  }
+  return call_request("CALL " .. syntax.name(name, "procedure's name"), args, given, call_results)
+end
+
+function transactions.eval(source, args, given)
+  if type(source) ~= "string" then failure.misuse("expected the source as a string, got %s", type(source)) end
+  return call_request("EVAL " .. encode.text(source, "source"), args, call_options(given), function(answer)
+    return call_results { kind = answer.kind, text = answer.text, rows = {} } -- its rows are what it has printed
+  end)
 end
 
 return transactions

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: MIT */
+#include "engine/script/eval.h"
+
+#include "engine/script/environment.h"
+#include "engine/script/sandbox.h"
+
+#include <lauxlib.h>
+
+/* All of it outlives the Lua state. */
+struct eval {
+    struct pl_bytes source;
+    struct pl_lua_files no_files;
+    struct pl_log_outlet outlet;
+    struct pl_routine routine;
+    struct pl_db db;
+};
+
+/* The declaration shares the first line with the source, so errors have the client's line numbers. */
+static int compile(lua_State *L)
+{
+    struct eval *eval = lua_touserdata(L, 1);
+    struct pl_bytes text;
+
+    pl_environment_open(L, &eval->outlet);
+    pl_environment_add_require(L, &eval->no_files);
+    lua_pushliteral(L, "local db, args = ...; ");
+    lua_pushlstring(L, eval->source.data, eval->source.len);
+    lua_concat(L, 2);
+    text.data = lua_tolstring(L, -1, &text.len);
+    if (luaL_loadbufferx(L, text.data, text.len, "@EVAL", "t") != LUA_OK)
+        return lua_error(L);
+    pl_environment_push(L);
+    lua_setupvalue(L, -2, 1);
+    eval->routine.function = luaL_ref(L, LUA_REGISTRYINDEX);
+    return 0;
+}
+
+int pl_eval(const struct pl_eval_options *options, struct pl_bytes source, struct pl_routine_call *call,
+            const struct pl_db_callbacks *callbacks, struct pl_bytes *printed, struct pl_reason *why)
+{
+    struct pl_script_limits limits = { .time_ms = options->time_ms, .memory_bytes = options->memory_bytes };
+    struct pl_buf lines = { 0 };
+    struct eval eval = { .source = source,
+                         .outlet.printed = &lines,
+                         .routine = { .kind = PL_ROUTINE_PROCEDURE, .name = "the chunk", .file = "EVAL" },
+                         .db.callbacks = callbacks };
+    struct pl_sandbox *sandbox;
+    int rc = pl_sandbox_new(&limits, options->clock, &sandbox);
+
+    if (rc != 0)
+        return rc;
+    rc = pl_sandbox_call(sandbox, pl_sandbox_limits(sandbox)->load_time_ms, compile, &eval, why);
+    if (rc == 0) {
+        pl_sandbox_loaded(sandbox);
+        rc = pl_functions_routine(sandbox, NULL, &eval.routine, &eval.db, call, why);
+    }
+    pl_sandbox_free(sandbox);
+    pl_db_deinit(&eval.db);
+    if (lines.len > 0)
+        *printed = pl_arena_copy(call->arena, pl_buf_view(&lines));
+    if (pl_buf_status(&lines) != 0 || (lines.len > 0 && printed->data == NULL)) {
+        *printed = pl_bytes(NULL, 0);
+        rc = pl_reason_set(why, PL_ENOMEM, "%s", pl_error_sentence(PL_ENOMEM));
+    }
+    pl_buf_deinit(&lines);
+    return rc;
+}
