@@ -97,13 +97,18 @@ void pl_text_escape(struct pl_buf *out, struct pl_bytes text)
 void pl_text_print(FILE *out, bool is_for_person, const char *format, ...)
 {
     struct pl_buf escaped = { 0 };
-    char *text = NULL;
+    char usual[1024], *text = usual; /* most rows need no allocation */
     va_list args;
     int len;
 
     va_start(args, format);
-    len = vasprintf(&text, format, args);
+    len = vsnprintf(usual, sizeof usual, format, args);
     va_end(args);
+    if (len >= (int)sizeof usual) {
+        va_start(args, format);
+        len = vasprintf(&text, format, args);
+        va_end(args);
+    }
     if (len < 0) { /* without memory, a program still gets all of its data */
         va_start(args, format);
         vfprintf(out, format, args);
@@ -114,7 +119,8 @@ void pl_text_print(FILE *out, bool is_for_person, const char *format, ...)
         pl_text_escape(&escaped, pl_bytes(text, (size_t)len));
     fwrite(escaped.len > 0 ? escaped.data : text, 1, escaped.len > 0 ? escaped.len : (size_t)len, out);
     pl_buf_deinit(&escaped);
-    free(text);
+    if (text != usual)
+        free(text);
 }
 
 /* ---- typing errors ------------------------------------------------------------------------------------ */
