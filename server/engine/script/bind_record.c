@@ -2,6 +2,7 @@
 #include "engine/script/bind_record.h"
 
 #include "engine/script/diagnostics.h"
+#include "engine/script/sandbox.h"
 
 #include <inttypes.h>
 #include <lauxlib.h>
@@ -9,14 +10,19 @@
 
 static const char list_key; /* in the registry: the metatable of lists */
 
-/* Unlike the metatables of other values of the database, a script may replace this one. */
+/*
+ * Scripts treat records as plain tables, so they may replace this metatable, and pass what getmetatable() shows to
+ * setmetatable(). A sandbox must not show the real one.
+ */
 static void set_index_function(lua_State *L)
 {
     lua_setfield(L, -2, "__index");
-    lua_pushboolean(L, false);
-    lua_setfield(L, -2, "__metatable");
     lua_pushboolean(L, true);
     lua_setfield(L, -2, "replaceable");
+    if (pl_sandbox_of(L) == NULL)
+        return;
+    lua_newtable(L);
+    lua_setfield(L, -2, "__metatable");
 }
 
 static void push_id(lua_State *L, const struct pl_script_source *source, uint64_t sequence)
@@ -108,4 +114,15 @@ void pl_record_guard_list(lua_State *L)
         lua_rawsetp(L, LUA_REGISTRYINDEX, &list_key);
     }
     lua_setmetatable(L, -2);
+}
+
+bool pl_record_is_guarded(lua_State *L, int index)
+{
+    lua_CFunction reader;
+
+    if (luaL_getmetafield(L, index, "__index") == LUA_TNIL)
+        return false;
+    reader = lua_tocfunction(L, -1);
+    lua_pop(L, 1);
+    return reader == read_absent_field || reader == read_absent_element;
 }

@@ -15,4 +15,7 @@ void pl_record_set_id(lua_State *L, const struct pl_script_batch *batch);
 /** Set the metatable of the list of records on top of the stack. */
 void pl_record_guard_list(lua_State *L);
 
+/** True if the value at `index` has one of these metatables. */
+bool pl_record_is_guarded(lua_State *L, int index);
+
 #endif

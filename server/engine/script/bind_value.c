@@ -4,6 +4,7 @@
 #include "engine/script/bind_copy.h"
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_number.h"
+#include "engine/script/bind_record.h"
 #include "engine/script/sandbox.h"
 
 #include <lauxlib.h>
@@ -254,7 +255,7 @@ static int mark_table(lua_State *L, const char *mark)
     }
     unview(L, 1);
     luaL_checktype(L, 1, LUA_TTABLE);
-    if (lua_getmetatable(L, 1)) {
+    if (!pl_record_is_guarded(L, 1) && lua_getmetatable(L, 1)) {
         lua_pop(L, 1);
         luaL_argcheck(L, has_mark(L, 1, &list_mark) || has_mark(L, 1, &map_mark), 1,
                       "the table has a metatable already");

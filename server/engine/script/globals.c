@@ -133,12 +133,22 @@ static bool advance(struct scan *s)
     return s->token.len > 0;
 }
 
-/* `local _ENV = nil` is harmless, and so is `_G.name` while the file loads. */
+/* True if the token is followed by `[name] =`. */
+static bool has_assigned_index(struct scan s)
+{
+    return is(s.after, "[") && advance(&s) && advance(&s) && advance(&s) && is(s.token, "]") &&
+           is(s.after, "=");
+}
+
+/*
+ * `local _ENV = nil` is harmless, and so are `_G.name` and `_G[name] = value` while the file loads. Reading `_G[name]` may
+ * give the table itself.
+ */
 static bool exposes_globals(struct pl_bytes text)
 {
     for (struct scan s = begin_scan(text); advance(&s);)
         if ((is(s.token, "_G") || is(s.token, "_ENV")) && !is(s.after, "=") &&
-            (s.depth > 0 || !(is(s.after, ".") || is(s.after, "["))))
+            (s.depth > 0 || !(is(s.after, ".") || has_assigned_index(s))))
             return true;
     return false;
 }
@@ -179,6 +189,8 @@ static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
     lua_newtable(L);
     lua_pushvalue(L, variables);
     lua_setfield(L, metatable, "__index");
+    lua_pushboolean(L, false);
+    lua_setfield(L, metatable, "__metatable"); /* a script must never get a real metatable */
     lua_pushvalue(L, metatable);
     lua_setmetatable(L, globals);
     move_assigned(L, text, globals, variables);

@@ -133,12 +133,16 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
     loader->running = &running;
     status = lua_pcall(L, name != NULL ? 2 : 0, 1, 0);
     loader->running = running.outer;
+    lua_insert(L, -2);
+    if (status == LUA_OK)
+        pl_globals_add(L, file);
+    else
+        lua_pop(L, 1);
+    /* A function has required it, after the modules were loaded. Even if it has failed, the files that it required stay. */
+    if (pl_globals_are_frozen(L) && running.outer == NULL)
+        pl_globals_freeze(L);
     if (status != LUA_OK)
         lua_error(L);
-    lua_insert(L, -2);
-    pl_globals_add(L, file);
-    if (pl_globals_are_frozen(L) && running.outer == NULL)
-        pl_globals_freeze(L); /* a function has required it, after the modules were loaded */
     if (lua_isnil(L, -1)) {
         lua_pop(L, 1);
         lua_pushboolean(L, 1);

@@ -28,12 +28,16 @@ describe("a global variable", function()
     ["that is a function"] = { "function f() return 1 end", "local was = f(); function f() end", 1 },
     ["set through _G"] = { "x = 5", "local was = x; _G['x'] = nil", 5 },
     ["set through an alias"] = { "local G = _G", "local was = x; rawset(G, 'x', 1)" },
+    ["first set through _G"] = { "_G['x'] = 5", "local was = x; x = 1", 5 },
+    ["set through a computed alias"] = { "local G = _G['_G']", "local was = x; rawset(G, 'x', 1)" },
     ["set through _ENV"] = { "x = 5", "local was = x; _ENV.x = 1", 5 },
     ["of shared code"] = { "local lib = require 'lib.a'; lib(7)", "local was = lib(8)", 7 },
     ["of code that a function requires"] = { "", "local was = require 'lib.a'(8)", 3 },
+    ["of code that a broken file requires"] = { "", "pcall(require, 'lib.broken'); local was = require 'lib.a'(8)", 3 },
   } do
     it(name .. " is reset after each call, also after an error", function()
       local db = open { ["lib/a.lua"] = "x = 3 return function(new) local was = x; x = new; return was end",
+        ["lib/broken.lua"] = "require 'lib.a'; error 'broken'",
         ["a.lua"] = module(("p = function(_, args) %s; assert(not args.fail); return was end"):format(case[2]),
           case[1]) }
       for _ = 1, 2 do
@@ -103,6 +107,30 @@ describe("a script", function()
         return require "lib.a"("a", 2)
       end]] }
     assert.are.equal("aa", db:call "p")
+  end)
+
+  it("cannot reach the metatable that watches its globals", function()
+    local db = open { ["a.lua"] = module("p = function() return not getmetatable(G) end", "local G = _G['_G']") }
+    assert.is_true(db:call "p")
+  end)
+
+  it("may treat its records as plain tables, in a module and in a program", function()
+    local text = [[local perilune = require "perilune"
+      return { table = "Things", partition_key = "P:N", stream = "keys_only", triggers = { t = {
+        run = function(records)
+          for _, plain in ipairs { records, records[1] } do
+            setmetatable({}, getmetatable(plain))
+            setmetatable(perilune.copy(plain), {})
+          end
+          assert(perilune.type(perilune.map(records[1])) == "M" and perilune.type(perilune.list(records)) == "L")
+        end } } }]]
+    local program = scratch.open { memory = true }
+    assert(program:define(assert(load(text))()))
+    for _, db in ipairs { open { ["a.lua"] = text }, program } do
+      assert(db:put("Things", { P = 1 }))
+      local stats = db:stats "Things"
+      assert.are.same({ 1, 0 }, { stats.triggers.t.records, stats.triggers.t.failures }, perilune.json.encode(stats))
+    end
   end)
 
   it("sees the same id of a record in run and in deliver", function()
