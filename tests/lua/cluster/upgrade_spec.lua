@@ -20,6 +20,7 @@ local MODULES = {
   library = [[return { table = "Ids", partition_key = "P:S",
     before_write = function(_, new) return require("perilune").id() and new end }]],
   procedures = "return { procedures = { one = function() return 1 end } }",
+  ["standard-lua"] = [[local _ENV = nil; return { table = "Plain", partition_key = "P:S" }]],
   tasks = [[return { table = "Held", partition_key = "P:S", stream = "keys_only",
     triggers = { held = { paused = true, run = function() end } } }]],
 }

@@ -178,6 +178,29 @@ describe("triggers in a ring", function()
     expect_exact_totals()
   end)
 
+  it("keep a backlog for ten retention periods, through moves and a kill #long", function()
+    local count = [[count = { paused = %s, parallel = 2, run = function(records, db)
+      db:update("Totals", { P = "all" }, { add = { N = #records } })
+    end }]]
+    local modules = { ["totals.lua"] = module "Totals", ["things.lua"] = module("Things", count:format(true)) }
+    found(1, scratch.scripts(modules), "--voters", "1", "--stream-retention-ms", "200")
+    regroup(3)
+    local position = assert(ask("TAIL Things FROM latest\n"):match '"position":"(.-)"') -- the empty line ends it
+    put(1, 100)
+    cluster.wait_until("the backlog is old, and hidden from readers", function()
+      local said = ask(("TAIL Things FROM %s\n"):format(position))
+      return said:find "^ERR TrimmedDataAccess" and cluster.ask("n1", "STATS Things").triggers.count.lag_ms > 2000, said
+    end)
+    regroup(2)
+    cluster.kill "n1"
+    ring.start "n1"
+    regroup(3)
+    reload(count:format(false))
+    settle_without_failures "Things"
+    assert.are.equal(100, total("Totals", "all"))
+    says(must("n1", "CHECK"), '"ok":true')
+  end)
+
   it("wait for a group that is away, without using up their retries #long", function()
     found(2, scratch.scripts { ["totals.lua"] = module "Totals", ["things.lua"] = module("Things", [[
       add = { retries = 0, run = function(records, db)

@@ -1,5 +1,8 @@
---- A trigger loses no record and repeats none, however long it is behind. The clock is the test's own.
+--- A trigger loses no record and repeats none, however long it is behind.
+local mount = require "mount"
+local polling = require "polling"
 local scratch = require "scratch"
+local server = require "server"
 
 local DAY = 86400
 
@@ -7,7 +10,7 @@ local DAY = 86400
 local db
 ---@type string?
 local path
----@type number
+---@type number the embedded database's clock
 local now
 ---@type string[] what the trigger has handled
 local seen
@@ -118,5 +121,35 @@ describe("a trigger's backlog", function()
     define { on = { "insert" } }
     assert(db:put("Things", { P = 1, Id = "c" }))
     assert.are.same({ "insert c" }, seen)
+  end)
+end)
+
+describe("a full disk #long", function()
+  it("names the trigger whose backlog takes space, in the error and in the log", function()
+    local disk, why = mount.new("tmpfs", 640)
+    if not disk then return pending(why) end
+    local scripts = scratch.scripts { ["a.lua"] = [[return { table = "Things", partition_key = "P:N",
+      stream = "keys_only", triggers = { held = { paused = true, run = function() end } } }]] }
+    local running = assert(server.start_by(disk:command(("echo $$; exec %s serve --data %s/data --scripts %s " ..
+      "--stream-retention-ms 1000 --partitions 1 --listen 127.0.0.1:0 --http off 2>>%s/log")
+      :format(server.quote(server.program), disk.path, scripts, disk.folder))))
+    finally(function()
+      running:kill()
+      disk:remove()
+      scratch.clean()
+    end)
+    local function await(request, part)
+      local said
+      for _ in polling() do
+        said = running:shell("-c", request)
+        if said:find(part, 1, true) then break end
+      end
+      assert.matches(part, said, 1, true)
+    end
+    local NAMED = "; the trigger Things/held keeps old stream records"
+    await('PUT Things {"P":1}', "OK")
+    disk:fill()
+    await('PUT Things {"P":1}', NAMED)
+    assert.matches("the disk is full: puts stop[^\n]*" .. NAMED, disk:log())
   end)
 end)

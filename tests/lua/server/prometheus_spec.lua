@@ -35,6 +35,34 @@ local function promtool(words)
   return said
 end
 
+-- The backlog of Old is old, and its trigger paused. That of Large is spread over two nodes. Fine is at both limits.
+local BACKLOG_TEST = [[
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'perilune_trigger_lag_seconds{job="p",table="Old",trigger="t"}', values: 86401x20 }
+      - { series: 'perilune_trigger_paused{job="p",table="Old",trigger="t"}', values: 1x20 }
+      - { series: 'perilune_trigger_lag_records{job="p",table="Large",trigger="t",instance="a"}', values: 600000x20 }
+      - { series: 'perilune_trigger_lag_records{job="p",table="Large",trigger="t",instance="b"}', values: 600000x20 }
+      - { series: 'perilune_trigger_lag_seconds{job="p",table="Fine",trigger="t"}', values: 86400x20 }
+      - { series: 'perilune_trigger_lag_records{job="p",table="Fine",trigger="t"}', values: 1000000x20 }
+    promql_expr_test:
+      - expr: count by (table) (ALERTS{alertname="PeriluneTriggerBacklog",alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{ labels: '{table="Old"}', value: 1 }, { labels: '{table="Large"}', value: 1 }]
+]]
+
+describe("the alert for a trigger's backlog #long #direct", function()
+  it("fires for an old backlog and for a large one", function()
+    local folder = server.new_folder()
+    finally(function() server.remove(folder) end)
+    write(folder .. "/alerts.yml", markdown.read(RULES))
+    write(folder .. "/test.yml", BACKLOG_TEST)
+    promtool(("test rules %s/test.yml"):format(folder))
+  end)
+end)
+
 describe("Prometheus #long #direct", function()
   local scripts, folder, nodes, address, other_region
 
