@@ -6,11 +6,12 @@
 /*
  * Numbers are little-endian, and texts have a length u32:
  *
- *     global        state u8 ▸ own u64 ▸ founder u64 ▸ pauses_expiry u8 ▸ is_dropped u8 ▸ time of the settings u64 ▸
- *                   their incarnation u64 ▸ notes ▸ count u32 ▸ incarnations
+ *     global        state u8 ▸ own u64 ▸ founder u64 ▸ pauses_expiry u8 ▸ flags u8 (1: dropped, 2: old items) ▸
+ *                   time of the settings u64 ▸ their incarnation u64 ▸ notes ▸ count u32 ▸ incarnations
  *     incarnation   id u64 ▸ region ▸ partition count u32 ▸ is_removed u8 ▸ state u8
  */
 enum { NOTES_BYTES_MAX = 1 << 20, PARTITIONS_MAX = 1 << 16 };
+enum { DROPPED = 1, OLD_ITEMS = 2 };
 
 bool pl_region_name_is_valid(struct pl_bytes name)
 {
@@ -67,7 +68,7 @@ void pl_global_encode(const struct pl_global *global, struct pl_buf *out)
     pl_fields_put(out, global->own, 8);
     pl_fields_put(out, global->founder, 8);
     pl_fields_put(out, global->pauses_expiry, 1);
-    pl_fields_put(out, global->is_dropped, 1);
+    pl_fields_put(out, (global->is_dropped ? DROPPED : 0) | (global->has_old_items ? OLD_ITEMS : 0), 1);
     pl_fields_put(out, global->settings_at.time_us, 8);
     pl_fields_put(out, global->settings_at.incarnation, 8);
     pl_fields_put_sized(out, global->notes);
@@ -97,6 +98,7 @@ int pl_global_decode(struct pl_bytes bytes, struct pl_arena *arena, struct pl_gl
     struct pl_global *global = pl_arena_zalloc(arena, 1, sizeof *global);
     struct pl_fields in = { .rest = pl_arena_copy(arena, bytes) };
     struct pl_incarnation *list;
+    uint64_t flags;
 
     if (global == NULL || in.rest.data == NULL)
         return PL_ENOMEM;
@@ -104,7 +106,9 @@ int pl_global_decode(struct pl_bytes bytes, struct pl_arena *arena, struct pl_gl
     global->own = pl_fields_take_u64(&in);
     global->founder = pl_fields_take_u64(&in);
     global->pauses_expiry = pl_fields_take_bool(&in);
-    global->is_dropped = pl_fields_take_bool(&in);
+    flags = pl_fields_take(&in, 1, DROPPED | OLD_ITEMS);
+    global->is_dropped = (flags & DROPPED) != 0;
+    global->has_old_items = (flags & OLD_ITEMS) != 0;
     global->settings_at.time_us = pl_fields_take(&in, 8, PL_TIME_US_MAX);
     global->settings_at.incarnation = pl_fields_take_u64(&in);
     global->notes = pl_fields_take_sized(&in);

@@ -48,7 +48,8 @@ struct pl_incarnation {
     struct pl_bytes region;
     uint32_t partition_count; /* of its database; a power of two */
     bool is_removed;
-    enum pl_global_state state; /* as last heard; the engine only stores it */
+    enum pl_global_state
+        state; /* as last heard. Of the own one, COPYING says that it was detached without a copy */
 };
 
 struct pl_global {
@@ -60,6 +61,11 @@ struct pl_global {
     uint32_t incarnation_count;
     bool pauses_expiry; /* because the clocks of the regions differ */
     bool is_dropped;    /* the table is to be dropped when it has left */
+    /**
+     * It has rejoined without being emptied, so its stream shows only what the copy changes. An item without a version is from
+     * before, and loses to all versions. Clearing this after the copy sets `versions_filling`, which deletes those that are left.
+     */
+    bool has_old_items;
 
     /* The engine only stores these. */
     struct pl_timestamp settings_at; /* of the last change of the settings that regions share */

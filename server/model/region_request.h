@@ -38,9 +38,9 @@ enum pl_region_kind {
      */
     PL_REGION_SET,    /* store `global`, and apply `definition` as a patch. Once `own` is set, it must stay */
     PL_REGION_CREATE, /* create a table from `definition`, with `global` */
-    PL_REGION_EMPTY,  /* replace the table by an empty one with a new id, and with `global` */
-    PL_REGION_KEEP,   /* make it a local table */
-    PL_REGION_DROP,   /* drop it, whatever its state and its deletion protection */
+    PL_REGION_EMPTY, /* replace the table by an empty one with a new id, and with `global`; with `has_old_items` only its versions */
+    PL_REGION_KEEP,  /* make it a local table */
+    PL_REGION_DROP,  /* drop it, whatever its state and its deletion protection */
 };
 
 /** Partition `index` of `count`, which is a power of two. */

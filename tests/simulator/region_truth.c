@@ -105,6 +105,8 @@ static void note_digest(struct region *region, uint32_t key, const struct pl_reg
     struct region_key *had = &region->keys[key], has = { digest->at, digest->hash, digest->at.time_us != 0 };
     int order = pl_timestamp_compare(has.at, had->at);
 
+    if (has.hash != 0 && !has.is_stored)
+        return; /* it is from before a rejoin, and no client sees it */
     if (has.hash != 0 && (order < 0 || (order == 0 && has.hash != had->hash)))
         REGION_FAIL(region->world, "%s shows an older version of key %u than it has had", region->name.data,
                     key);
@@ -187,7 +189,6 @@ void region_look(struct region *region)
         region->incarnation = table->global->own;
         region->state = PL_GLOBAL_JOINING;
         memset(region->keys, 0, sizeof region->keys);
-        memset(region->streamed, 0, sizeof region->streamed);
     }
     if (table->global->state == PL_GLOBAL_COPYING && region->state == PL_GLOBAL_JOINING)
         check_known(region, table->global);

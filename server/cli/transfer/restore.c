@@ -25,21 +25,19 @@ struct restore {
     struct pl_backup_reader reader;
     struct pl_progress_meter meter;
     bool has_modules; /* a file was written to SCRIPTS */
-    bool has_global_tables;
+    struct pl_catalog_restore catalog;
     struct pl_reason *why;
 };
 
-/* A global table is detached, because the other regions may have deleted its items and purged their tombstones since. */
 static int put_record(struct restore *restore, struct pl_txn *txn, struct pl_bytes key, struct pl_bytes value,
                       int64_t now_ms)
 {
-    struct pl_buf detached = { 0 };
-    int rc = pl_catalog_detach_record(key, value, &detached);
+    struct pl_buf changed = { 0 };
+    int rc = pl_catalog_restore_record(key, value, &restore->catalog, &changed);
 
-    restore->has_global_tables = restore->has_global_tables || rc == 1;
     if (rc >= 0)
-        rc = pl_heads_put_restored(txn, key, rc == 1 ? pl_buf_view(&detached) : value, now_ms);
-    pl_buf_deinit(&detached);
+        rc = pl_heads_put_restored(txn, key, rc == 1 ? pl_buf_view(&changed) : value, now_ms);
+    pl_buf_deinit(&changed);
     return rc;
 }
 
@@ -54,6 +52,7 @@ static int put_records(struct restore *restore, struct pl_store *store, struct p
 
     if (rc != 0)
         return rc;
+    restore->catalog.gap = (struct pl_history_gap){ (int64_t)restore->reader.manifest.at_ms, now_ms };
     while (rc == 0 && pl_state_transfer_take_record(&records, &key, &value) == 1)
         if (!pl_catalog_is_of_cluster(key))
             rc = put_record(restore, txn, key, value, now_ms);
@@ -97,6 +96,8 @@ static int make_directory(struct restore *restore, const char *path)
         rc = fill_store(restore, &files);
         pl_recovery_close(&files);
     }
+    if (rc == 0)
+        rc = pl_datadir_add_features(dir, restore->catalog.features, restore->why);
     pl_datadir_close(dir);
     return rc;
 }
@@ -197,7 +198,7 @@ static void tell_result(const struct restore *restore)
     pl_backup_manifest_warn(manifest);
     if (restore->has_modules)
         pl_progress_note("the Lua modules are in %s/" SCRIPTS, restore->transfer->destination);
-    if (restore->has_global_tables)
+    if (restore->catalog.has_global_tables)
         pl_progress_note(
             "global tables are detached and refuse writes: run perilune region rejoin for each, or keep "
             "if all regions are lost");

@@ -329,28 +329,41 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
-int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+static int restore_table_record(struct pl_bytes value, struct pl_catalog_restore *restore, struct pl_buf *out)
 {
     struct pl_table *table;
     uint64_t code_hash;
-    int rc;
+    int rc = read_table(pl_bytes(value.data + 1, value.len - 1), &code_hash, &table);
 
-    if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0 ||
-        value.data[0] != RECORD_TABLE)
-        return 0;
-    rc = read_table(pl_bytes(value.data + 1, value.len - 1), &code_hash, &table);
     if (rc != 0)
         return rc;
     if (table->global != NULL) {
         pl_schema_detach(table, pl_schema_lacks_copy(table));
         table->global->is_dropped = false;
-        pl_buf_append_byte(out, RECORD_TABLE);
-        pl_fields_put(out, code_hash, 8);
-        pl_table_encode_base(table, out);
-        rc = pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+        restore->has_global_tables = true;
     }
+    if (table->recovery_days != 0 && table->backup.kind == PL_BACKUP_NONE)
+        pl_recovery_add_gap(&table->history, restore->gap);
+    restore->features |= pl_table_features(table);
+    pl_buf_append_byte(out, RECORD_TABLE);
+    pl_fields_put(out, code_hash, 8);
+    pl_table_encode_base(table, out);
     pl_table_unref(table);
-    return rc;
+    return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+}
+
+int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_catalog_restore *restore,
+                              struct pl_buf *out)
+{
+    if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0)
+        return 0;
+    if (value.data[0] == RECORD_TABLE)
+        return restore_table_record(value, restore, out);
+    if (value.data[0] != RECORD_FEATURES || value.len != 5)
+        return 0;
+    pl_buf_append_byte(out, RECORD_FEATURES);
+    pl_fields_put(out, pl_get_le32(value.data + 1) | restore->features, 4);
+    return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
 }
 
 int pl_catalog_read_modules(struct pl_snapshot *snapshot, struct pl_bytes *out)

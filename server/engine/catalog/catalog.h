@@ -77,11 +77,20 @@ int pl_catalog_load(struct pl_catalog *catalog, struct pl_snapshot *snapshot, st
 int pl_catalog_load_record(struct pl_catalog *catalog, struct pl_bytes key, struct pl_bytes value,
                            struct pl_reason *why);
 
+struct pl_catalog_restore {
+    struct pl_history_gap gap; /* from the backup to its restore */
+    /* What the records have shown so far. */
+    uint32_t features;
+    bool has_global_tables;
+};
+
 /**
- * For a restore. If the record is a global table, append its value with the state DETACHED and return 1, and otherwise return 0.
- * Its items may have outlived tombstones that the other regions have purged. PL_ENOMEM, PL_ECORRUPT.
+ * Give it the records of a backup in the order of their keys. It returns 1 after appending the value to restore instead, and
+ * otherwise 0. Histories get the gap. Global tables are detached, because their items may have outlived tombstones that the
+ * other regions have purged. PL_ENOMEM, PL_ECORRUPT.
  */
-int pl_catalog_detach_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out);
+int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_catalog_restore *restore,
+                              struct pl_buf *out);
 
 /** Call pl_table_provision() for every table. Do this when the catalog becomes the group's present one. */
 void pl_catalog_provision(const struct pl_catalog *catalog, uint32_t group, bool all_enforced,

@@ -94,10 +94,26 @@ static void begin_history(struct pl_catalog *catalog, struct pl_table *table, ui
             (struct pl_table_history){ .id = pl_catalog_draw_id(catalog, change), .since_version = version };
 }
 
+static bool is_in_gap(const struct pl_table_history *history)
+{
+    return history->gap_count > 0 && history->gaps[history->gap_count - 1].before_ms == INT64_MAX;
+}
+
+void pl_schema_begin_copy(struct pl_table_history *history, int64_t now_ms)
+{
+    if (history->id != 0 && !is_in_gap(history))
+        pl_recovery_add_gap(history, (struct pl_history_gap){ now_ms, INT64_MAX });
+}
+
 void pl_schema_end_copy(struct pl_table_history *history, int64_t now_ms)
 {
-    if (history->id != 0)
+    if (is_in_gap(history)) {
+        history->gap_count--;
+        pl_recovery_add_gap(history,
+                            (struct pl_history_gap){ history->gaps[history->gap_count].after_ms, now_ms });
+    } else if (history->id != 0) {
         raise_start(history, now_ms);
+    }
 }
 
 static bool has_unused_history(const struct pl_catalog *catalog, const struct pl_table *table)
@@ -179,8 +195,8 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
     struct pl_table *backup;
     int rc;
 
-    /* A part of a first copy is no backup. */
-    if (table->recovery_days == 0 || pl_schema_lacks_copy(table))
+    /* A part of a first copy is no backup. A table that is rejoining still has the times before that. */
+    if (table->recovery_days == 0 || (pl_schema_lacks_copy(table) && !is_in_gap(&table->history)))
         return erase_when_unread(catalog, table, change);
     rc = copy_for_backup(table, &backup);
     if (rc != 0)
@@ -467,14 +483,16 @@ static int64_t newest_possible_ms(const struct recovery *r, const struct pl_tabl
 static int refuse_gap(const struct recovery *r, const struct pl_table *source,
                       const struct pl_history_gap *gap)
 {
-    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
+    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES] = "its end";
 
     pl_timestamp_format(gap->after_ms, after);
-    pl_timestamp_format(gap->before_ms, before);
-    return pl_operation_refuse(r->op, PL_ERESTORETIME,
-                               "a clock was wrong, and writes to the table %.*s have times up to %s: restore "
-                               "the latest state, or a time up to %s",
-                               NAME(source->name), before, after);
+    if (gap->before_ms != INT64_MAX)
+        pl_timestamp_format(gap->before_ms, before);
+    return pl_operation_refuse(
+        r->op, PL_ERESTORETIME,
+        "a clock was wrong, the database came from a backup, or the table rejoined its regions, so the "
+        "history of %.*s has a gap up to %s: restore a later time, or a time up to %s",
+        NAME(source->name), before, after);
 }
 
 /* A client that asks for a time beyond a step back does not believe in that step, which is what opened the gap around it. */
@@ -578,6 +596,8 @@ static int restore(const struct recovery *r)
         rc = check_time(r, source);
     if (rc == 0 && r->request->has_time)
         rc = check_gaps(r, source);
+    else if (rc == 0 && is_in_gap(&source->history))
+        rc = refuse_gap(r, source, &source->history.gaps[source->history.gap_count - 1]);
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
         rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
     if (rc == 0)

@@ -47,6 +47,9 @@ int pl_schema_end_restore(struct pl_catalog *catalog, struct pl_table_origin ori
 /** PL_EINUSE while the table is being restored. */
 int pl_schema_check_restored(const struct pl_table *table, struct pl_reason *why);
 
+/** A global table with items begins to rejoin. Its history has a gap without end until pl_schema_end_copy(). */
+void pl_schema_begin_copy(struct pl_table_history *history, int64_t now_ms);
+
 /** The first copy of a global table is complete. The times at which it had only a part of its items cannot be restored. */
 void pl_schema_end_copy(struct pl_table_history *history, int64_t now_ms);
 

@@ -48,10 +48,22 @@ void pl_schema_detach(struct pl_table *table, bool lacks_copy)
         own->state = PL_GLOBAL_COPYING;
 }
 
+/* A founder lists the items that it had before. A table that has rejoined deletes those that its copy has not replaced. */
+static bool fills_versions(const struct pl_table *current, const struct pl_global *global)
+{
+    const struct pl_global *before = current->global;
+
+    if (before == NULL || global == NULL || before->own != global->own)
+        return is_founder(global);
+    return current->versions_filling || (before->has_old_items && !global->has_old_items);
+}
+
 /* `global` is NULL for a local table. Appends nothing if the table has that state. */
 static int set_global(struct pl_catalog *next, const struct pl_table *current, const struct pl_global *global,
                       int64_t now_ms, struct pl_buf *change)
 {
+    bool keeps_versions = global != NULL && (current->global == NULL || current->global->own == 0 ||
+                                             current->global->own == global->own);
     struct pl_table *table;
     bool is_same = true;
     int rc = pl_table_copy(current, &table);
@@ -63,15 +75,18 @@ static int set_global(struct pl_catalog *next, const struct pl_table *current, c
         pl_schema_detach(table, pl_schema_lacks_copy(current));
     if (rc == 0 && pl_schema_lacks_copy(current) && current->global->own != 0 && !pl_schema_lacks_copy(table))
         pl_schema_end_copy(&table->history, now_ms);
-    if (global == NULL)
+    if (global != NULL && global->has_old_items) {
+        next->features |= PL_FEATURE_HISTORY_GAPS; /* it also stands for `has_old_items` */
+        pl_schema_begin_copy(&table->history, now_ms);
+    }
+    if (!keeps_versions)
         table->versions_id = 0;
-    else if (table->versions_id == 0)
+    if (global != NULL && table->versions_id == 0)
         table->versions_id = pl_catalog_draw_id(next, change);
-    table->versions_filling =
-        is_founder(global) && (current->versions_filling || !is_founder(current->global));
+    table->versions_filling = fills_versions(current, global);
     if (rc == 0)
         rc = pl_schema_compare(current, table, &is_same);
-    if (rc == 0 && table->versions_id == 0 && current->versions_id != 0)
+    if (rc == 0 && !keeps_versions && current->versions_id != 0)
         rc = pl_catalog_add_garbage(next, current->versions_id, PL_KIND_VERSION, change);
     table->version++;
     if (rc == 0 && !is_same)
@@ -307,5 +322,7 @@ int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int
         return set_global(next, table, NULL, now_ms, change);
     if (a.request.kind == PL_REGION_DROP)
         return pl_schema_discard(next, table, now_ms, change);
-    return a.request.kind == PL_REGION_SET ? set(&a, table) : empty(&a, table);
+    if (a.request.kind == PL_REGION_SET)
+        return set(&a, table);
+    return a.request.global != NULL && a.request.global->has_old_items ? finish(&a) : empty(&a, table);
 }

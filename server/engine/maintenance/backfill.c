@@ -5,6 +5,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
+#include "engine/execute/region_plan.h"
 #include "engine/maintenance/bookmark.h"
 #include "engine/maintenance/restore.h"
 #include "engine/records/change.h"
@@ -217,7 +218,21 @@ static int count_collection(struct pl_backfill *job, const struct pl_index_work 
     return rc;
 }
 
-/* List an item from before the table was global, unless a write has done that. */
+/* The stream shows another region's delete. The tombstone is older than every version, so it deletes nothing elsewhere. */
+static int delete_old_item(const struct pl_index_work *work, struct pl_evaluator *evaluator,
+                           const struct pl_version_work *key, struct pl_item item)
+{
+    struct pl_received tombstone = {
+        { { .at = { 1, 1 }, .is_deleted = true }, item }, 0, key->pk, key->tail, key->item_place
+    };
+    int rc = pl_evaluate_received(evaluator, &tombstone, work->table, work->script,
+                                  &(struct pl_region_result){ 0 });
+
+    pl_buf_append_bytes(work->change, pl_buf_view(&evaluator->change));
+    return rc != 0 ? rc : pl_buf_status(work->change);
+}
+
+/* An item without a version is from before the table was global, and is listed. After a rejoin it is deleted instead. */
 static int fill_version(const struct pl_index_work *work, struct pl_evaluator *evaluator, struct pl_item item)
 {
     struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena,
@@ -229,6 +244,8 @@ static int fill_version(const struct pl_index_work *work, struct pl_evaluator *e
         rc = pl_version_get(&versions, true, &stored);
     if (rc != 0 || stored.sequence != 0)
         return rc == PL_EINVALID ? PL_ECORRUPT : rc;
+    if (work->table->global->own != work->table->global->founder)
+        return delete_old_item(work, evaluator, &versions, item);
     stored.sequence = pl_sequences_draw(evaluator->sequences, versions.partition);
     return pl_version_replace(&versions, NULL, &stored, 0, work->scratch, work->change);
 }

@@ -81,6 +81,7 @@ int pl_version_read(struct pl_item stored, struct pl_stored_version *out)
 
 int pl_version_get(const struct pl_version_work *work, bool has_item, struct pl_stored_version *out)
 {
+    const struct pl_global *global = work->table->global;
     struct pl_item stored;
     int rc = pl_place_get(&work->place, work->view, &stored);
 
@@ -88,7 +89,9 @@ int pl_version_get(const struct pl_version_work *work, bool has_item, struct pl_
         return pl_version_read(stored, out);
     if (rc != PL_ENOTFOUND || !has_item)
         return rc;
-    *out = (struct pl_stored_version){ .version.at = { 1, work->table->global->founder } };
+    *out = (struct pl_stored_version){ 0 };
+    if (!global->has_old_items && (global->own == global->founder || !work->table->versions_filling))
+        out->version.at = (struct pl_timestamp){ 1, global->founder };
     return 0;
 }
 

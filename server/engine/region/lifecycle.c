@@ -105,6 +105,9 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
     if (rc == 0)
         rc = pl_region_merge_entry(flow, &global, own, &why);
     global.own = own.id;
+    /* Whoever has read the stream must learn only what the copy changes, and also what it removes. */
+    global.has_old_items =
+        kind == PL_REGION_EMPTY && flow->table->stream_id != 0 && flow->table->global->own != 0;
     if (rc == 0)
         pl_flow_change(flow, kind, &global, definition, step);
     else
@@ -344,7 +347,10 @@ static void check_copy(struct pl_flow *flow)
         const struct pl_incarnation *other = &global.incarnations[i];
         bool has_copy = other->id != global.own && has_copy_of(flow, other);
 
-        if (has_copy && has_definition(flow, other))
+        if (has_copy && global.has_old_items)
+            global.has_old_items = false;
+        else if (has_copy && !flow->table->global->has_old_items && !flow->table->versions_filling &&
+                 has_definition(flow, other))
             global.state = PL_GLOBAL_ACTIVE;
         has_source = has_source || has_copy ||
                      (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);

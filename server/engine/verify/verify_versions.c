@@ -91,7 +91,8 @@ static int check_partition(struct part *part)
 {
     const struct pl_table *table = part->work.table;
     /* A table that is joining may still turn out to have items of its own. */
-    bool is_listed = !table->versions_filling && table->global->state != PL_GLOBAL_JOINING;
+    bool is_listed = !table->versions_filling && table->global->state != PL_GLOBAL_JOINING &&
+                     !table->global->has_old_items;
     struct pl_region_head head;
     int rc = pl_region_head_get(part->work.view, table, part->partition, &head);
 

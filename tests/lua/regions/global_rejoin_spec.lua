@@ -1,0 +1,103 @@
+--- A region that rejoins from a backup: what its triggers see, and which times its history has.
+local cluster = require "cluster"
+local regions = require "regions"
+local server = require "server"
+
+local ask, says, wait_for = regions.ask, cluster.says, regions.wait_for
+
+local MODULES = {
+  seen = [[return { table = "Seen", partition_key = "What:S" }]],
+  people = [[return { table = "People", partition_key = "Name:S", stream = "keys_only", recovery_days = 1,
+    regions = { "us", "eu" }, indexes = { ByAge = { partition_key = "Age:N" } },
+    triggers = { note = { from = "all", run = function(records, db)
+      for _, r in ipairs(records) do db:update("Seen", { What = r.event .. " " .. r.keys.Name }, "ADD Times 1") end
+    end } } }]],
+}
+
+describe("a region that rejoins from a backup", function()
+  local folder, nodes, before_backup_ms, after_backup_ms, while_joining_ms
+
+  ---@param name string
+  ---@param request string
+  ---@param ... any
+  ---@return string line
+  ---@return string[] rows
+  local function must(name, request, ...)
+    local line, rows = ask(name, request, ...)
+    assert(line and not line:find "^ERR", request .. ": " .. tostring(line))
+    return line, rows
+  end
+
+  --- A time in us that is after all that has happened so far, and before all that follows.
+  ---@return integer
+  local function time_between()
+    local function now_ms() return tonumber(must("us", "DESCRIBE People"):match '"latest_ms":(%d+)') end
+    local at_ms = now_ms() + 3
+    cluster.wait_until("time passes", function() return now_ms() > at_ms end)
+    return at_ms
+  end
+
+  setup(function()
+    folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "1" } }
+    server.execute(("mkdir %s/tables"):format(folder))
+    for name, text in pairs(MODULES) do
+      assert(io.open(("%s/tables/%s.lua"):format(folder, name), "w")):write(text):close()
+    end
+    regions.start("--scripts", folder .. "/tables", "--tombstone-round-ms", "100")
+    wait_for("us", "COUNT People", '"count":0')
+    for _, name in ipairs { "kept", "changed", "deleted" } do must("eu", 'PUT People {"Name":"%s","Age":1}', name) end
+    wait_for("us", "COUNT Seen", '"count":3')
+
+    regions.set_links("cut", "us")
+    must("us", 'PUT People {"Name":"unsent","Age":1}')
+    wait_for("us", "COUNT Seen", '"count":4')
+    before_backup_ms = time_between()
+    assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
+    after_backup_ms = time_between()
+    cluster.stop "us"
+    server.remove(folder .. "/us")
+    must("eu", 'PUT People {"Name":"changed","Age":2}')
+    must("eu", 'DEL People {"Name":"deleted"}')
+    must("eu", 'PUT People {"Name":"new","Age":1}')
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/us")))
+    assert(regions.start_node "us")
+
+    regions.set_links("up", "us")
+    regions.set_links("cut", "eu", "us", true)
+    wait_for("us", "REGION REJOIN People DISCARD", "OK")
+    while_joining_ms = time_between()
+    says(ask("us", "RECOVERY BACKUP People early"), "has no complete copy here")
+    says(ask("us", "RECOVERY RESTORE People AS Early"), "has no complete copy here")
+    regions.set_links("up", "us")
+    wait_for("us", "COUNT People", '"count":')
+  end)
+  teardown(regions.close)
+
+  it("has the items and index entries of the others", function()
+    says(regions.command("us", "verify", "People"), "People: 3 items, the same in eu and us")
+    says(must("us", "COUNT People/ByAge"), '"count":3')
+    says(must("us", "CHECK"), '"ok":true')
+  end)
+
+  it("gives its triggers only the differences", function()
+    wait_for("us", "COUNT Seen", '"count":8')
+    local seen = {}
+    for _, row in ipairs((select(2, must("us", "SCAN Seen")))) do
+      seen[row:match '"What":"([^"]+)'] = tonumber(row:match '"Times":(%d+)')
+    end
+    assert.are.same({
+      ["insert kept"] = 1, ["insert changed"] = 1, ["insert deleted"] = 1, ["insert unsent"] = 1,
+      ["modify changed"] = 1, ["remove deleted"] = 1, ["remove unsent"] = 1, ["insert new"] = 1,
+    }, seen)
+  end)
+
+  it("restores no time at which it lacked writes, and all others", function()
+    for _, at_ms in ipairs { after_backup_ms, while_joining_ms } do
+      says(ask("us", "RECOVERY RESTORE People AS Wrong AT %d", at_ms), "InvalidRestoreTimeException")
+    end
+    must("us", "RECOVERY RESTORE People AS Before AT %d", before_backup_ms)
+    wait_for("us", "COUNT Before", '"count":4')
+    must("us", "RECOVERY RESTORE People AS After AT %d", time_between())
+    wait_for("us", "COUNT After", '"count":3')
+  end)
+end)
