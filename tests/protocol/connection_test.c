@@ -147,6 +147,28 @@ static void a_line_that_is_too_long_is_refused_once_and_skipped(void)
     stage_close(&stage);
 }
 
+static void the_beginning_of_a_line_does_not_keep_the_buffer_of_a_long_one(void)
+{
+    static char spaces[1000000];
+    struct stage stage;
+    int fd;
+
+    memset(spaces, ' ', sizeof spaces - 1);
+    stage_init(&stage);
+    stage.options.settings.line_bytes_max = 2 * sizeof spaces;
+    stage_start(&stage);
+    fd = stage_client(&stage);
+    say(fd, "PING");
+    say(fd, spaces);
+    say(fd, "\nPI");
+    hear(fd, "OK\n");
+    CHECK(stage.loop->clients->input.capacity < 1024); /* the loop's thread waits for more bytes */
+    say(fd, "NG\n");
+    hear(fd, "OK\n");
+    close(fd);
+    stage_close(&stage);
+}
+
 static void half_a_line_at_the_end_is_not_carried_out(void)
 {
     struct stage stage;
@@ -738,6 +760,7 @@ int main(void)
     RUN(batches_that_write_travel_with_other_writes);
     RUN(a_wrong_request_costs_nothing_else);
     RUN(a_line_that_is_too_long_is_refused_once_and_skipped);
+    RUN(the_beginning_of_a_line_does_not_keep_the_buffer_of_a_long_one);
     RUN(half_a_line_at_the_end_is_not_carried_out);
     RUN(a_client_that_has_said_all_still_gets_every_reply);
     RUN(quit_answers_and_closes_and_hears_no_more);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LINGER_MS = 2000, HANDSHAKE_MS = 10000 };
+enum { LINGER_MS = 2000, HANDSHAKE_MS = 10000, KEPT_INPUT_BYTES_MAX = 128 * 1024 };
 
 /* The time at the beginning of the loop's turn is exact enough: timeouts are seconds. */
 static uint64_t now_ms(const struct pl_client *c)
@@ -418,20 +418,32 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
         choose_reading(c);
 }
 
+/* The budget counts only the bytes that are left, so a few of them must not keep the buffer of a long request. */
+static void drop_input(struct pl_client *c, size_t used)
+{
+    size_t left = c->input.len - used;
+    struct pl_buf rest = { 0 };
+
+    if (left == 0) {
+        pl_buf_deinit(&c->input);
+        return;
+    }
+    if (c->input.capacity > KEPT_INPUT_BYTES_MAX && left < c->input.capacity / 4)
+        pl_buf_append(&rest, c->input.data + used, left);
+    if (rest.len == 0) { /* also without memory for the copy */
+        pl_buf_consume(&c->input, used);
+        return;
+    }
+    pl_buf_deinit(&c->input);
+    c->input = rest;
+}
+
 void pl_client_resume(struct pl_client *c)
 {
-    size_t used;
-
     c->deferred = false;
     if (c->link.closing)
         return;
-    used = consume(c, pl_buf_view(&c->input));
-    if (used == c->input.len) {
-        pl_buf_deinit(&c->input);
-        c->input = (struct pl_buf){ 0 };
-    } else {
-        pl_buf_consume(&c->input, used);
-    }
+    drop_input(c, consume(c, pl_buf_view(&c->input)));
     choose_reading(c);
 }
 
