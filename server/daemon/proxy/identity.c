@@ -8,13 +8,21 @@ enum {
     LATE_REPLY_MS = 500, /* another thread may still be reading a reply of the replaced database */
 };
 
-static bool was_replaced(const struct pl_identity *identity, const struct pl_identity_address *at,
-                         uint64_t now_ms)
+/*
+ * A reply of the origin at the very start of the search may have been a late one. It may also be the only one that an idle cache
+ * has asked for. So the search then begins again.
+ */
+static bool was_replaced(const struct pl_identity *identity, struct pl_identity_address *at, uint64_t now_ms)
 {
     if (identity->address_count == 1)
         return true;
-    return identity->heard_ms <= at->differs_since_ms + LATE_REPLY_MS &&
-           now_ms >= at->differs_since_ms + (uint64_t)identity->address_count * SEARCH_MS;
+    if (identity->heard_ms > at->differs_since_ms + LATE_REPLY_MS ||
+        now_ms < at->differs_since_ms + (uint64_t)identity->address_count * SEARCH_MS)
+        return false;
+    if (identity->heard_ms < at->differs_since_ms)
+        return true;
+    at->differs_since_ms = now_ms;
+    return false;
 }
 
 static void accept_reply(struct pl_identity *identity, struct pl_identity_address *at, struct pl_bytes id,

@@ -51,12 +51,32 @@ static void a_replaced_database_becomes_the_origin(void)
     start(2);
     CHECK(answers(LINE, "old", 2) == PL_IDENTITY_SAME);
     CHECK(answers(A, "new", 1000) == PL_IDENTITY_NEWLY_OTHER);
-    identity.heard_ms = 1100; /* a reply that was on its way */
     CHECK(answers(A, "new", 2999) == PL_IDENTITY_STILL_OTHER);
     CHECK(answers(A, "new", 3000) == PL_IDENTITY_REPLACED);
     CHECK(answers(LINE, "old", 3001) == PL_IDENTITY_NEWLY_OTHER);
     CHECK(answers(LINE, "old", LATER_MS) == PL_IDENTITY_STILL_OTHER);
     CHECK(answers(LINE, "new", LATER_MS) == PL_IDENTITY_SAME);
+}
+
+static void a_late_reply_only_delays_the_replacement(void)
+{
+    start(2);
+    CHECK(answers(A, "new", 1000) == PL_IDENTITY_NEWLY_OTHER);
+    identity.heard_ms = 1100;
+    CHECK(answers(A, "new", 3000) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(A, "new", 4999) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(A, "new", 5000) == PL_IDENTITY_REPLACED);
+}
+
+/* Each I/O thread tries the changed address once, and finds the origin at the other one at once. */
+static void an_idle_cache_keeps_an_origin_that_answers(void)
+{
+    start(2);
+    CHECK(answers(A, "other", 1000) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(answers(B, "old", 1001) == PL_IDENTITY_SAME);
+    CHECK(answers(A, "other", LATER_MS) == PL_IDENTITY_STILL_OTHER);
+    CHECK(answers(B, "old", LATER_MS) == PL_IDENTITY_SAME);
+    CHECK(answers(A, "other", 2 * LATER_MS) == PL_IDENTITY_STILL_OTHER);
 }
 
 static void a_sole_address_is_believed_at_once(void)
@@ -72,6 +92,8 @@ int main(void)
     RUN(an_address_that_comes_up_as_another_database_is_never_used);
     RUN(an_address_that_changes_beside_the_origin_is_not_used_when_that_fails);
     RUN(a_replaced_database_becomes_the_origin);
+    RUN(a_late_reply_only_delays_the_replacement);
+    RUN(an_idle_cache_keeps_an_origin_that_answers);
     RUN(a_sole_address_is_believed_at_once);
     return test_summary();
 }
