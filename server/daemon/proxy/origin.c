@@ -141,6 +141,8 @@ static void enqueue(struct pl_origin *origin, struct pl_origin_call **at, struct
 {
     struct pl_proxy *proxy = origin->thread->proxy;
 
+    if (*at == &origin->greeting) /* it stays first, because the others may wait for it */
+        at = &origin->greeting.next;
     call->next = *at;
     *at = call;
     if (call->next == NULL)
@@ -296,6 +298,7 @@ static void break_off(struct connection *c, const char *sentence)
         close_connection(c);
         return;
     }
+    origin->identified_ms[c->url] = 0; /* another database may listen there next */
     if (!c->has_answered && !is_established(c)) {
         fail_to_connect(c, sentence);
         return;

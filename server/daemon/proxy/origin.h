@@ -17,7 +17,7 @@
  * tells a slow call from a silent node. All threads leave a silent node, and its reads are sent again.
  *
  * Only the reply to a fill names the database. So if the origin has several addresses, any other call waits until its URL has
- * answered a fill, which is a ListTables if need be. That holds while the connection lasts.
+ * answered a fill, which is a ListTables if need be. That holds while the connection lasts, and no other one to that URL breaks.
  */
 struct pl_origin_answer {
     /**

@@ -92,6 +92,31 @@ describe("a cache in front of Perilune", () => {
       assert.equal(reads("Metered"), 0);
     });
 
+  it("sends no write to an address that has just changed to another database", async (t) => {
+    const [ours, other] = await Promise.all([startOrigin(t), startOrigin(t)]), first = await startDoors(t, ours);
+    const cache = await own(t, startCache([{ endpoint: first.endpoint }, { endpoint: ours.endpoint }], "--io-threads", "1"));
+    await warm(cache, "a");
+    first.leadTo(other);
+    await until(async () => (await put(cache, "b")).status === 200);
+    assert.equal(await ask(other, 'GET Things {"p":"b"}'), "OK");
+    assert.equal(await ask(ours, 'GET Things {"p":"b"}'), 'OK {"p":"b"}');
+  });
+
+  it("repeats a read whose connection breaks together with that of the check of identity", async (t) => {
+    const origin = await startOrigin(t), relay = await own(t, startRelay(origin));
+    const cache = await own(t, startCache({ endpoint: relay.endpoint, line: origin.line }, "--io-threads", "1"));
+    const hold = (name) => new Promise((resolve) => relay.next(name, ({ response }) => resolve(response)));
+    const held = hold("DescribeLimits"), replies = [call(cache, "DescribeLimits", {})];
+    const read = await held, check = hold("ListTables");
+    relay.next("DescribeLimits", ({ response }) => response.destroy()); // so the cache checks the address again
+    replies.push(call(cache, "DescribeLimits", {}));
+    (await check).destroy();
+    read.destroy();
+    const statuses = (await Promise.all(replies)).map(({ status }) => status);
+    await cache.stop(); // before the origin, because the relay cannot do without it
+    assert.deepEqual(statuses, [200, 200]);
+  });
+
   for (const watches of [true, false]) {
     const how = `${watches ? "with" : "without"} --origin-line`;
     const named = ({ endpoint, line }) => ({ endpoint, line: watches ? line : undefined });
