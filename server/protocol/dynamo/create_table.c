@@ -91,6 +91,30 @@ static int check_index_keys(struct pl_dynamo_request *request)
     return rc;
 }
 
+static int refuse_many_local(struct pl_dynamo_request *request)
+{
+    return pl_dynamo_invalid(request, P "Number of LocalSecondaryIndexes exceeds per-table limit of %d",
+                             PL_LOCAL_INDEXES_MAX);
+}
+
+static int refuse_many_global(struct pl_dynamo_request *request)
+{
+    return pl_dynamo_invalid(request, P "GlobalSecondaryIndex count exceeds the per-table limit of %d",
+                             PL_GLOBAL_INDEXES_MAX);
+}
+
+/* DynamoDB counts the indexes late. But the checks before that are slow with a list that is far too long. */
+static int check_far_too_many_indexes(struct pl_dynamo_request *request)
+{
+    enum { CHECKED_INDEXES_MAX = 100 };
+    const struct pl_dynamo_node *locals = pl_dynamo_get(request->input, "LocalSecondaryIndexes");
+    const struct pl_dynamo_node *globals = pl_dynamo_get(request->input, "GlobalSecondaryIndexes");
+
+    if (locals != NULL && locals->count > CHECKED_INDEXES_MAX)
+        return refuse_many_local(request);
+    return globals != NULL && globals->count > CHECKED_INDEXES_MAX ? refuse_many_global(request) : 0;
+}
+
 static int check_local_indexes(struct pl_dynamo_request *request)
 {
     const struct pl_dynamo_node *indexes = pl_dynamo_get(request->input, "LocalSecondaryIndexes");
@@ -101,8 +125,7 @@ static int check_local_indexes(struct pl_dynamo_request *request)
     for (const struct pl_dynamo_node *at = indexes->first; rc == 0 && at != NULL; at = at->next)
         rc = pl_dynamo_local_index_check(request, pl_dynamo_get(request->input, "KeySchema"), at);
     if (rc == 0 && indexes->count > PL_LOCAL_INDEXES_MAX)
-        rc = pl_dynamo_invalid(request, P "Number of LocalSecondaryIndexes exceeds per-table limit of %d",
-                               PL_LOCAL_INDEXES_MAX);
+        rc = refuse_many_local(request);
     return rc;
 }
 
@@ -135,8 +158,7 @@ static int check_global_indexes(struct pl_dynamo_request *request)
             rc = pl_dynamo_projection_check(request, at);
     }
     if (rc == 0 && indexes->count > PL_GLOBAL_INDEXES_MAX)
-        rc = pl_dynamo_invalid(request, P "GlobalSecondaryIndex count exceeds the per-table limit of %d",
-                               PL_GLOBAL_INDEXES_MAX);
+        rc = refuse_many_global(request);
     return rc;
 }
 
@@ -298,6 +320,7 @@ static int check_settings(struct pl_dynamo_request *request)
 static int check(struct pl_dynamo_request *request)
 {
     static const pl_dynamo_check_fn checks[] = {
+        check_far_too_many_indexes,
         check_throughput,
         check_keys,
         check_index_keys,

@@ -15,11 +15,9 @@ static const struct pl_dynamo_member attribute_members[] = {
 };
 static const struct pl_dynamo_shape attribute =
     PL_DYNAMO_STRUCTURE_OF("AttributeDefinition", attribute_members);
-/*
- * The checks of a definition compare each element of these lists with the others. So a list that is far too long is refused
- * before them. They report the exact limits, in DynamoDB's words and order.
- */
-enum { ATTRIBUTES_MAX = 1000, INDEXES_MAX = 100 };
+
+/* Later checks compare each element of these lists with the others. No valid request comes near these lengths. */
+enum { ATTRIBUTES_MAX = 1000, INDEX_UPDATES_MAX = 100 };
 
 const struct pl_dynamo_shape pl_dynamo_attribute_definitions = { .kind = PL_DYNAMO_LIST,
                                                                  .max = ATTRIBUTES_MAX,
@@ -86,9 +84,7 @@ static const struct pl_dynamo_member local_members[] = {
     { "Projection", &projection, true },
 };
 static const struct pl_dynamo_shape local = PL_DYNAMO_STRUCTURE_OF("LocalSecondaryIndex", local_members);
-const struct pl_dynamo_shape pl_dynamo_local_indexes = { .kind = PL_DYNAMO_LIST,
-                                                         .max = INDEXES_MAX,
-                                                         .element = &local };
+const struct pl_dynamo_shape pl_dynamo_local_indexes = { .kind = PL_DYNAMO_LIST, .element = &local };
 
 static const struct pl_dynamo_member global_members[] = {
     { "IndexName", &pl_dynamo_index_name, true },
@@ -99,9 +95,7 @@ static const struct pl_dynamo_member global_members[] = {
     { "WarmThroughput", &pl_dynamo_warm_throughput, false },
 };
 static const struct pl_dynamo_shape global = PL_DYNAMO_STRUCTURE_OF("GlobalSecondaryIndex", global_members);
-const struct pl_dynamo_shape pl_dynamo_global_indexes = { .kind = PL_DYNAMO_LIST,
-                                                          .max = INDEXES_MAX,
-                                                          .element = &global };
+const struct pl_dynamo_shape pl_dynamo_global_indexes = { .kind = PL_DYNAMO_LIST, .element = &global };
 
 static const struct pl_dynamo_shape creation =
     PL_DYNAMO_STRUCTURE_OF("CreateGlobalSecondaryIndexAction", global_members);
@@ -124,7 +118,7 @@ static const struct pl_dynamo_member action_members[] = {
 static const struct pl_dynamo_shape action =
     PL_DYNAMO_STRUCTURE_OF("GlobalSecondaryIndexUpdate", action_members);
 const struct pl_dynamo_shape pl_dynamo_global_index_updates = { .kind = PL_DYNAMO_LIST,
-                                                                .max = INDEXES_MAX,
+                                                                .max = INDEX_UPDATES_MAX,
                                                                 .element = &action };
 
 /* ---- stream, encryption ----------------------------------------------------------------------------- */

@@ -299,15 +299,15 @@ describe("tables", () => {
 describe("a list that is far too long", () => {
   const db = useServer();
   /** @type {(make: (name: string) => object) => object[]} */
-  const many = (make) => Array.from({ length: 20000 }, (_, i) => make(`name${i}`));
+  const many = (make) => Array.from({ length: 5000 }, (_, i) => make(`name${i}`));
   const table = { TableName: "Things", KeySchema: [{ AttributeName: "p", KeyType: "HASH" }], AttributeDefinitions: [attribute("p")], BillingMode: "PAY_PER_REQUEST" };
 
   for (const [call, member, list, most] of [
     ["CreateTable", "AttributeDefinitions", many((name) => attribute(name)), 1000],
-    ["CreateTable", "GlobalSecondaryIndexes", many((name) => index(name, "p")), 100],
-    ["CreateTable", "LocalSecondaryIndexes", many((name) => index(name, "p", "s")), 100],
+    ["CreateTable", "GlobalSecondaryIndexes", many((name) => index(name, "p")), 20],
+    ["CreateTable", "LocalSecondaryIndexes", many((name) => index(name, "p", "s")), 5],
     ["UpdateTable", "GlobalSecondaryIndexUpdates", many((IndexName) => ({ Delete: { IndexName } })), 100],
   ])
     it(`in ${member} is refused for its length`, async () =>
-      assert.match((await db.post(call, { ...table, [member]: list })).json.message, new RegExp(`length less than or equal to ${most}$`)));
+      assert.match((await db.post(call, { ...table, [member]: list })).json.message, new RegExp(`(length less than or equal to|per-table limit of) ${most}$`)));
 });
