@@ -434,11 +434,12 @@ static int read_keys(const struct pl_setting *setting, const char *text, struct 
         setting->name);
 }
 
-/* The error of whoever opens the file would quote its name. */
+/* The error of whoever opens the file would quote its name. The file of --dax-names need not exist: it is created. */
 static bool is_secret_for_a_file(const struct pl_setting *setting, const char *text)
 {
-    return strcmp(setting->argument, "FILE") == 0 && text[0] != '/' && text[0] != '.' &&
-           pl_config_looks_secret(pl_str(text)) && access(text, F_OK) != 0;
+    return strcmp(setting->argument, "FILE") == 0 && strcmp(setting->name, "dax-names") != 0 &&
+           text[0] != '/' && text[0] != '.' && pl_config_looks_secret(pl_str(text)) &&
+           access(text, F_OK) != 0;
 }
 
 static int understand(struct pl_config *config, int key, struct pl_reason *why)

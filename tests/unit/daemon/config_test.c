@@ -145,6 +145,12 @@ static void a_secret_in_the_wrong_place_is_not_shown(void)
     CHECK(shows("http-origins = http://[::1]:65535,https://a.example  # flag"));
 }
 
+static void a_file_that_is_yet_to_be_created_may_have_any_name(void)
+{
+    pl_config_deinit(&config);
+    CHECK(pl_config_read_cache(&config, 2, LIST("--dax-names", "cache@eu/names"), NOTHING, &why) == 0);
+}
+
 static void a_key_that_nobody_knows_is_fatal_wherever_it_stands(void)
 {
     char *path = write_file("data = x\nmax-conections = 7\n");
@@ -448,6 +454,7 @@ int main(void)
     RUN(the_environment_may_name_the_file);
     RUN(a_cache_skips_the_settings_of_a_server_only_in_the_file_that_the_environment_names);
     RUN(a_secret_in_the_wrong_place_is_not_shown);
+    RUN(a_file_that_is_yet_to_be_created_may_have_any_name);
     RUN(a_key_that_nobody_knows_is_fatal_wherever_it_stands);
     RUN(a_wrong_value_is_told_with_where_it_stands);
     RUN(the_http_api_may_be_elsewhere_or_off);
