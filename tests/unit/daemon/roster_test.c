@@ -294,10 +294,10 @@ static void a_clock_is_right_only_with_a_majority_of_members(void)
     CHECK(hear(&m, 2, 0) == PL_CLOCK_DISPUTED);
     CHECK(hear(&m, 3, 2 * DAY_MS) == PL_CLOCK_DISPUTED);
     CHECK(hear(&m, 3, 0) == PL_CLOCK_WRONG && error_ms(&m) == 0);
-    m.ahead_ms = PL_CLOCKS_NEAR_MS + 1;
+    m.ahead_ms = PL_CLOCK_STEP_MS + 1;
     CHECK(hear(&m, 3, 0) == PL_CLOCK_WRONG && error_ms(&m) == 0);
-    m.ahead_ms = PL_CLOCKS_NEAR_MS;
-    CHECK(hear(&m, 3, 0) == PL_CLOCK_RIGHT && error_ms(&m) == PL_CLOCKS_NEAR_MS);
+    m.ahead_ms = PL_CLOCK_STEP_MS;
+    CHECK(hear(&m, 3, 0) == PL_CLOCK_RIGHT && error_ms(&m) == PL_CLOCK_STEP_MS);
 }
 
 static void a_jump_is_not_followed_until_others_have_made_it_too(void)
