@@ -55,17 +55,20 @@ bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, st
                        uint64_t now_ms)
 {
     int kind = payload.len == 0 ? -1 : (uint8_t)payload.data[0];
+    uint64_t asked_ms;
 
     if (kind == PL_ROLL_CALL_UNHEARD)
         hear_unheard(roster, from, pl_bytes(payload.data + 1, payload.len - 1), now_ms);
     if (payload.len < TIME_BYTES)
         return false;
-    if (kind == PL_ROLL_CALL_ANSWER && pl_get_le64(payload.data + 1) > from->answered_ms)
-        from->answered_ms = pl_get_le64(payload.data + 1);
+    asked_ms = pl_get_le64(payload.data + 1);
+    /* A time in the future is that of a question from before this machine was restarted. */
+    if (kind == PL_ROLL_CALL_ANSWER && asked_ms > from->answered_ms && asked_ms <= now_ms)
+        from->answered_ms = asked_ms;
     if (kind != PL_ROLL_CALL_QUESTION && kind != PL_ROLL_CALL_PROBE)
         return false;
-    if (pl_get_le64(payload.data + 1) > from->question_ms)
-        from->question_ms = pl_get_le64(payload.data + 1);
+    if (asked_ms > from->question_ms)
+        from->question_ms = asked_ms;
     from->wants_probe = from->wants_probe || kind == PL_ROLL_CALL_PROBE;
     return true;
 }
@@ -136,12 +139,13 @@ static bool has_accepted(const struct pl_roster *roster, uint16_t number, uint64
            (!pl_groups_are_several(roster) || pl_roll_call_has_answered(node, reported_ms));
 }
 
+/* A node that finds this one forgetful closes the link without a word. It gives the reason only when it is dialled again. */
 static bool is_awaited(const struct pl_roll_call_admission *admission, const struct pl_roster *roster,
                        const struct pl_peer_status *link)
 {
     uint64_t waited_ms = roster->now_ms - admission->began_ms;
 
-    if (!link->connected)
+    if (!link->connected && !link->was_cut)
         return waited_ms < DIAL_MS && (link->trouble.text[0] == '\0' || link->was_refused);
     return waited_ms < ANSWER_MS && link->hello.node != 0 &&
            !has_accepted(roster, link->hello.node, admission->reported_ms);

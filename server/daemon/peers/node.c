@@ -473,6 +473,7 @@ void pl_peer_node_lost(struct pl_contact *contact, const struct pl_reason *why)
         memset(&node->beats, 0, sizeof node->beats);
     node->status.trouble = *why;
     node->status.was_refused = contact->refused;
+    node->status.was_cut = contact->settled && !contact->refused;
     contact->node = NULL;
 }
 
@@ -491,6 +492,7 @@ static void cannot_dial(struct pl_peer_node *node, const char *sentence)
 {
     char text[PL_ADDRESS_TEXT_MAX];
 
+    node->status.was_cut = false;
     if (strcmp(node->status.trouble.text, sentence) == 0)
         return;
     pl_reason_set(&node->status.trouble, 0, "%s", sentence);

@@ -295,6 +295,43 @@ static void who_has_come_is_dialled_when_its_link_breaks(void)
     end(&b);
 }
 
+static atomic_bool holds_hellos;
+
+static int admit_when_let(void *state, const struct pl_hello *hello, struct pl_reason *why)
+{
+    (void)state, (void)why;
+    for (int ms = 0; ms < PATIENCE_MS && hello->use == PL_LINK_CONSENSUS && atomic_load(&holds_hellos);
+         ms += 5)
+        usleep(5000);
+    return 0;
+}
+
+static bool has_lost_its_peer(struct member *member, bool was_cut)
+{
+    struct pl_peer_status known[PL_PEERS_MAX];
+
+    return pl_peers_list(member->peers, known) == 1 && !known[0].connected && known[0].was_cut == was_cut;
+}
+
+static void a_link_counts_as_cut_until_dialling_has_failed(void)
+{
+    struct member a, b;
+
+    prepare(&a, 1);
+    a.options.events.admit = admit_when_let;
+    start(&a);
+    begin(&b, 2);
+    dial(&b, &a);
+    wait_for_both(&a, &b);
+    atomic_store(&holds_hellos, true);
+    CHECK(pl_peers_forget(a.peers, 2) == 0);
+    WAIT_UNTIL(has_lost_its_peer(&b, true));
+    atomic_store(&holds_hellos, false);
+    end(&a);
+    WAIT_UNTIL(has_lost_its_peer(&b, false));
+    end(&b);
+}
+
 /* Two that have never heard of each other, and what they post. */
 static void one_address_is_enough_to_find_all_nodes(void)
 {
@@ -552,6 +589,7 @@ int main(void)
     RUN(who_was_away_is_connected_again);
     RUN(a_node_that_came_back_elsewhere_is_reached_there);
     RUN(who_has_come_is_dialled_when_its_link_breaks);
+    RUN(a_link_counts_as_cut_until_dialling_has_failed);
     RUN(one_address_is_enough_to_find_all_nodes);
     RUN(clients_can_be_sent_to_another_node);
     RUN(a_closed_inbox_gets_nothing);

@@ -408,6 +408,34 @@ static void silent_nodes_delay_a_vote_only_for_a_while(void)
     CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
 }
 
+static void a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_peer_status link = { .hello.node = 2, .trouble = { "closed" }, .was_cut = true };
+    struct pl_roll_call_admission admission = { 0 };
+
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    link.was_cut = false;
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    link.was_cut = true;
+    roster->now_ms += 3000;
+    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    roster->now_ms += 7000;
+    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+}
+
+static void an_answer_from_before_a_restart_of_the_machine_does_not_count(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2);
+
+    n2->status.takes_roll_calls = true;
+    hear_answer(roster, 2, BEGAN_MS + 1);
+    CHECK(!pl_roll_call_has_answered(n2, BEGAN_MS));
+    hear_answer(roster, 2, BEGAN_MS);
+    CHECK(pl_roll_call_has_answered(n2, BEGAN_MS));
+}
+
 static void the_marks_of_further_groups_outlive_a_restart(void)
 {
     struct pl_roster *roster = ring_roster();
@@ -463,6 +491,8 @@ int main(void)
     RUN(a_single_voter_waits_a_while_for_the_clocks_of_its_followers);
     RUN(a_node_votes_when_all_that_run_have_accepted_it);
     RUN(silent_nodes_delay_a_vote_only_for_a_while);
+    RUN(a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again);
+    RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     return test_summary();
