@@ -174,6 +174,19 @@ void pl_host_serve_ring(struct pl_host *host, struct pl_shard *shard)
         announce(host->node);
 }
 
+/*
+ * Other nodes check a start by the first report, which may come before the shard's first turn. With zeroes for its health, the
+ * planner would take the replica's disk for full or damaged.
+ */
+static struct pl_replica_report report_at_start(struct pl_host *host)
+{
+    struct pl_shard_stats stats = pl_driver_stats(host->replica->driver);
+
+    return (struct pl_replica_report){ .id = host->replica->member_id,
+                                       .group = host->group,
+                                       .health = pl_shard_replica_health(&stats) };
+}
+
 static struct pl_replica_report report_of(struct pl_host *host)
 {
     struct pl_replica_report report;
@@ -182,9 +195,8 @@ static struct pl_replica_report report_of(struct pl_host *host)
     pthread_mutex_lock(&host->lock);
     report = host->report;
     pthread_mutex_unlock(&host->lock);
-    /* Other nodes check a start by the first report, which may come before the shard's first turn. */
-    report.id = host->replica->member_id;
-    report.group = host->group;
+    if (report.id == 0)
+        report = report_at_start(host);
     /* NODE CHECK compares the followers with this, so it must not be old. */
     if (report.lead.term != 0 && pl_role_applied(host->replica->role) > report.health.applied_entry)
         report.health.applied_entry = pl_role_applied(host->replica->role);

@@ -258,19 +258,26 @@ void pl_shard_measure(struct pl_shard *shard, uint64_t window_ms)
     pl_meter_tick(&shard->rebalance->meter, shard, &shard->rebalance->mover, window_ms);
 }
 
+struct pl_replica_health pl_shard_replica_health(const struct pl_shard_stats *stats)
+{
+    return (struct pl_replica_health){ .is_whole = stats->whole,
+                                       .is_fit = !stats->full && stats->health == PL_SHARD_HEALTHY,
+                                       .lacks_modules = stats->lacks_modules,
+                                       .copied_percent = (uint8_t)stats->copied_percent,
+                                       .applied_entry = stats->applied_entry,
+                                       .safe_entry = stats->safe_entry };
+}
+
 struct pl_replica_report pl_shard_report(struct pl_shard *shard)
 {
     struct pl_shard_stats stats = pl_shard_stats(shard);
+    struct pl_replica_health health = pl_shard_replica_health(&stats);
 
+    health.is_fit = health.is_fit && !pl_shard_has_failed(shard);
     return (struct pl_replica_report){
         .id = shard->options.member_id,
         .group = (uint16_t)shard->options.number,
-        .health = { .is_whole = stats.whole,
-                    .is_fit = !stats.full && stats.health == PL_SHARD_HEALTHY && !pl_shard_has_failed(shard),
-                    .lacks_modules = stats.lacks_modules,
-                    .copied_percent = (uint8_t)stats.copied_percent,
-                    .applied_entry = stats.applied_entry,
-                    .safe_entry = stats.safe_entry },
+        .health = health,
         .lead = pl_shard_report_lead(shard),
         .move_percent = pl_mover_percent(&shard->rebalance->mover),
         .writes = stats.writes,

@@ -55,6 +55,9 @@ int pl_shard_plan(struct pl_shard *shard, struct pl_ring_request *request, struc
 struct pl_replica_report pl_shard_report(struct pl_shard *shard);
 struct pl_group_report pl_shard_report_lead(struct pl_shard *shard);
 
+/** The part of a report that the stats give. Any thread. */
+struct pl_replica_health pl_shard_replica_health(const struct pl_shard_stats *stats);
+
 /** The list is the caller's now. NULL: there are none. */
 struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard);
 

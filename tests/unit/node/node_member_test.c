@@ -276,6 +276,18 @@ static void what_is_no_message_changes_nothing(void)
     free(log);
 }
 
+/* Without the ring the shard makes no report, as before its first turn in a ring. */
+static void a_replica_is_fit_before_its_first_report(void)
+{
+    struct pl_replica_report reports[PL_RING_HELD_MAX];
+    static struct cluster c;
+
+    cluster_start(&c, NULL);
+    CHECK(pl_node_reports(create_things(&c)->node, reports) == 1);
+    CHECK(reports[0].id != 0 && reports[0].health.is_fit && reports[0].health.is_whole);
+    cluster_end(&c);
+}
+
 static void a_follower_reads_and_says_who_leads(void)
 {
     static const char *const refused[] = {
@@ -542,6 +554,7 @@ int main(void)
 {
     RUN_ALONE(founding_changes_nothing_unless_it_can_be_done);
     RUN_ALONE(what_is_no_message_changes_nothing);
+    RUN_ALONE(a_replica_is_fit_before_its_first_report);
     RUN_ALONE(a_follower_reads_and_says_who_leads);
     RUN_ALONE(nothing_acknowledged_is_lost_with_its_leader);
     RUN_ALONE(who_ends_hands_over_first);
