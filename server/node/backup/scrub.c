@@ -11,7 +11,7 @@
 enum {
     STEP_BYTES = 128 << 10, /* read from one snapshot, so that no old pages are kept for long */
     RECORD_BYTES_MIN = 256, /* a small record counts as this much */
-    PAUSE_MS = 16,          /* after each step: at most 8 MiB a second */
+    BYTES_PER_SECOND = 8 << 20,
     LOOK_MS = 1000,
     FIRST_MS_MAX = 3600 * 1000, /* a node that restarts every day must be scrubbed too */
     UNFINISHED = 1,
@@ -24,23 +24,55 @@ static uint64_t now_ns(const struct pl_node *node)
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
 
-static int read_records(struct pl_snapshot *snapshot, struct pl_buf *position)
-{
-    /* No key is empty, or less than a zero byte. */
-    struct pl_bytes key = position->len > 0 ? pl_buf_view(position) : pl_bytes("", 1), value;
-    int rc = pl_snapshot_seek(snapshot, key, &key, &value);
+/* The scrub of one replica. Its host is held only during a step, because closing a replica waits for all who hold it. */
+struct scrub {
+    uint16_t group, id;
+    struct pl_buf position; /* the next key; empty at first */
+    size_t step_bytes;      /* that the last step has read. One large record is more than STEP_BYTES */
+};
 
-    for (size_t bytes = 0; rc == 0 && bytes < STEP_BYTES; rc = pl_snapshot_next(snapshot, &key, &value))
-        bytes += key.len + value.len > RECORD_BYTES_MIN ? key.len + value.len : RECORD_BYTES_MIN;
-    if (rc != 0)
-        return rc == PL_ENOTFOUND ? 0 : rc;
-    pl_buf_clear(position);
-    pl_buf_append_bytes(position, key);
-    return pl_buf_status(position) != 0 ? PL_ENOMEM : UNFINISHED;
+static uint32_t list_scrubs(struct pl_node *node, struct scrub out[PL_RING_HELD_MAX])
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+
+    for (uint32_t i = 0; i < count; i++) {
+        out[i] = (struct scrub){ .group = hosts[i]->group, .id = hosts[i]->replica->member_id };
+        pl_host_release(hosts[i]);
+    }
+    return count;
 }
 
-/* `position` is the next key, and empty at first. Returns UNFINISHED, 0 after the last record, or an error. */
-static int scrub_step(struct pl_host *host, struct pl_buf *position)
+/* NULL: the replica has left the node, or is being copied. */
+static struct pl_host *hold_host(struct pl_node *node, const struct scrub *scrub)
+{
+    struct pl_host *host = pl_host_hold_group(node, scrub->group);
+
+    if (host != NULL && host->replica->member_id == scrub->id && pl_role_is_whole(host->replica->role))
+        return host;
+    pl_host_release(host);
+    return NULL;
+}
+
+static int read_records(struct pl_snapshot *snapshot, struct scrub *scrub)
+{
+    /* No key is empty, or less than a zero byte. */
+    struct pl_bytes key = scrub->position.len > 0 ? pl_buf_view(&scrub->position) : pl_bytes("", 1), value;
+    int rc = pl_snapshot_seek(snapshot, key, &key, &value);
+    size_t bytes = 0;
+
+    for (; rc == 0 && bytes < STEP_BYTES; rc = pl_snapshot_next(snapshot, &key, &value))
+        bytes += key.len + value.len > RECORD_BYTES_MIN ? key.len + value.len : RECORD_BYTES_MIN;
+    scrub->step_bytes = bytes;
+    if (rc != 0)
+        return rc == PL_ENOTFOUND ? 0 : rc;
+    pl_buf_clear(&scrub->position);
+    pl_buf_append_bytes(&scrub->position, key);
+    return pl_buf_status(&scrub->position) != 0 ? PL_ENOMEM : UNFINISHED;
+}
+
+/* Returns UNFINISHED, 0 after the last record, or an error. */
+static int scrub_step(struct pl_host *host, struct scrub *scrub)
 {
     struct pl_snapshot *snapshot = NULL;
     int rc = pl_snapshot_open(host->replica->state, &snapshot);
@@ -48,7 +80,7 @@ static int scrub_step(struct pl_host *host, struct pl_buf *position)
     if (rc == 0)
         rc = pl_snapshot_renew(snapshot);
     if (rc == 0)
-        rc = read_records(snapshot, position);
+        rc = read_records(snapshot, scrub);
     pl_snapshot_close(snapshot);
     if (rc == 0)
         atomic_store(&host->scrubbed_ns, now_ns(host->node));
@@ -84,7 +116,7 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
 {
     uint64_t last_ns = atomic_load(&host->scrubbed_ns), ms = scrubber->interval_ms;
 
-    if (!pl_role_is_whole(host->replica->role) || pl_role_is_corrupt(host->replica->role))
+    if (pl_role_is_corrupt(host->replica->role))
         return false;
     if (last_ns != 0)
         return pl_deadline_passed(now_ns(host->node), last_ns, ms);
@@ -92,20 +124,18 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
                               ms < FIRST_MS_MAX ? ms : FIRST_MS_MAX);
 }
 
-/* The host is held only during a step, so that the ring can take the replica away meanwhile. */
-static void scrub_slowly(struct pl_scrubber *scrubber, uint16_t group, uint16_t id)
+static void scrub_slowly(struct pl_scrubber *scrubber, struct scrub *scrub)
 {
-    struct pl_buf position = { 0 };
     int rc;
 
     do {
-        struct pl_host *host = pl_host_hold_group(scrubber->node, group);
-        bool is_wanted = host != NULL && host->replica->member_id == id && is_due(scrubber, host);
+        struct pl_host *host = hold_host(scrubber->node, scrub);
 
-        rc = is_wanted ? scrub_step(host, &position) : 0;
+        rc = host != NULL && is_due(scrubber, host) ? scrub_step(host, scrub) : 0;
         pl_host_release(host);
-    } while (rc == UNFINISHED && pause_for(scrubber, PAUSE_MS));
-    pl_buf_deinit(&position);
+    } while (rc == UNFINISHED &&
+             pause_for(scrubber, (uint32_t)(scrub->step_bytes * 1000 / BYTES_PER_SECOND) + 1));
+    pl_buf_deinit(&scrub->position);
 }
 
 /* The shard reports damage. After any other failure the replica stays due. */
@@ -114,17 +144,11 @@ static void *run_scrubber(void *arg)
     struct pl_scrubber *scrubber = arg;
 
     while (pause_for(scrubber, LOOK_MS)) {
-        struct pl_host *hosts[PL_RING_HELD_MAX];
-        uint16_t groups[PL_RING_HELD_MAX], ids[PL_RING_HELD_MAX];
-        uint32_t count = pl_host_hold_all(scrubber->node, hosts);
+        struct scrub scrubs[PL_RING_HELD_MAX];
+        uint32_t count = list_scrubs(scrubber->node, scrubs);
 
-        for (uint32_t i = 0; i < count; i++) {
-            groups[i] = hosts[i]->group;
-            ids[i] = hosts[i]->replica->member_id;
-            pl_host_release(hosts[i]);
-        }
         for (uint32_t i = 0; i < count; i++)
-            scrub_slowly(scrubber, groups[i], ids[i]);
+            scrub_slowly(scrubber, &scrubs[i]);
     }
     return NULL;
 }
@@ -177,19 +201,25 @@ struct check {
     void *state;
 };
 
-static int check_follower(struct pl_host *host, struct pl_buf *report)
+/* A replica that is elected meanwhile is read to its end, because the leaders' report is not about it. */
+static int check_follower(struct pl_node *node, struct scrub *scrub, struct pl_buf *report)
 {
-    const struct pl_role *role = host->replica->role;
-    struct pl_buf position = { 0 };
     struct pl_reason fault;
-    int rc = pl_role_lead_term(role) == 0 ? UNFINISHED : 0;
+    int rc;
 
-    while (rc == UNFINISHED)
-        rc = pl_role_is_whole(role) ? scrub_step(host, &position) : 0;
-    pl_buf_deinit(&position);
+    do {
+        struct pl_host *host = hold_host(node, scrub);
+        bool has_begun = scrub->position.len > 0;
+
+        rc = host != NULL && (has_begun || pl_role_lead_term(host->replica->role) == 0)
+                 ? scrub_step(host, scrub)
+                 : 0;
+        pl_host_release(host);
+    } while (rc == UNFINISHED);
+    pl_buf_deinit(&scrub->position);
     if (rc != PL_ECORRUPT && rc != PL_EIO)
         return rc;
-    pl_reason_set(&fault, rc, "g%u: the replica on %s %s", host->group, pl_node_facts(host->node)->name,
+    pl_reason_set(&fault, rc, "g%u: the replica on %s %s", scrub->group, pl_node_facts(node)->name,
                   rc == PL_EIO ? "cannot be read" : "has a damaged record or page");
     return pl_snapshot_sum_fault(report, fault.text);
 }
@@ -197,11 +227,11 @@ static int check_follower(struct pl_host *host, struct pl_buf *report)
 static void run_check(struct pl_attachment_job *job)
 {
     struct check *check = pl_container_of(job, struct check, job);
-    struct pl_host *hosts[PL_RING_HELD_MAX];
+    struct scrub scrubs[PL_RING_HELD_MAX];
+    uint32_t count = list_scrubs(check->node, scrubs);
 
-    for (uint32_t left = pl_host_hold_all(check->node, hosts); left-- > 0; pl_host_release(hosts[left]))
-        if (check->rc == 0)
-            check->rc = check_follower(hosts[left], check->report);
+    for (uint32_t i = 0; i < count && check->rc == 0; i++)
+        check->rc = check_follower(check->node, &scrubs[i], check->report);
     pl_attachment_post(&job->message);
 }
 

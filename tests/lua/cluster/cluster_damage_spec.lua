@@ -1,6 +1,7 @@
 --- A node whose files are damaged hands over the lead, and is rebuilt from the others.
 local cluster = require "cluster"
 local lfs = require "lfs"
+local line_client = require "line_client"
 local markdown = require "markdown"
 local server = require "server"
 
@@ -87,6 +88,25 @@ describe("a node with damaged files", function()
     damage "n3/data"
     wait_for_rebuild("n3", former)
     wait_for_item "n3"
+  end)
+
+  -- A slow machine only makes the scrub longer.
+  it("scrubs large items no faster than small ones #long", function()
+    local client <close> = line_client.connect(nodes.n1.address)
+    local filler = ("x"):rep(400000)
+    put()
+    for n = 1, 50 do
+      cluster.wait_until("the item is stored", function()
+        return client:send('PUT Things {"P":"%d","F":"%s"}', n, filler):reply():find "^OK"
+      end)
+    end
+    cluster.wait_until("n3 has all items", function() return cluster.ask("n3", "CHECK").items == 51 end)
+    cluster.stop "n3"
+    cluster.start("n3", { "--scrub-every-s", "1" })
+    cluster.wait_until("20 MB take over 2 s, after a pause of 1 s", function()
+      local stats = cluster.ask("n3", "STATS")
+      return stats.scrub_age_ms > 2800 and stats.scrub_age_ms < stats.uptime_ms - 1000
+    end)
   end)
 
   it("hands over, keeps its vote while that is needed, and is then rebuilt", function()
