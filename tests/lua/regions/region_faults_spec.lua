@@ -22,7 +22,8 @@ describe("three regions #direct #threads", function()
 
   local function start_writer(name)
     local id = name .. "." .. #writers
-    writers[#writers + 1] = assert(io.popen(('exec "$PL_LUA" tests/lua/support/region_writer.lua %s %s %s/writing >%s/%s.users')
+    writers[#writers + 1] = assert(io.popen(
+      ('exec "$PL_LUA" tests/lua/support/region_writer.lua %s %s %s/writing >%s/%s.users')
       :format(nodes[name].address, id, folder, folder, id)))
   end
 
