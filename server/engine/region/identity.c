@@ -135,7 +135,8 @@ void pl_region_identity_tick(struct pl_regions *regions, struct pl_region_watch 
     if (global == NULL || global->own == 0 || global->state == PL_GLOBAL_DETACHED ||
         regions->options.name_count == 0)
         return;
-    if (!watch->has_token)
+    /* A table that has just joined has no hash yet. See notes.h for why it gets no token before that. */
+    if (!watch->has_token && pl_region_notes_of(global).hash != 0)
         pl_region_duty_begin(regions, watch, &watch->renew_token, pl_str(""), renew);
     for (uint32_t i = 0; i < regions->options.name_count; i++)
         if (watch->peers[i].wants_token)

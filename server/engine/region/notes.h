@@ -10,6 +10,7 @@
  *     hash u64 ▸ token u64 ▸ stamps                                                    (little-endian)
  *
  * Releases before tokens read only the hash, and drop the rest when they lead. So any field may be missing, and is then zero.
+ * Never store a hash of zero: such a leader would take it for a change of all settings, and send those to the other regions.
  */
 struct pl_region_notes {
     uint64_t hash;          /* of the settings that `settings_at` belongs to, as those releases compute it */

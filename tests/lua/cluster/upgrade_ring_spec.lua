@@ -202,3 +202,52 @@ describe("two regions of the release with rings #long #direct", function()
     assert.are.same(saved, (select(2, regions.ask("eu", "SCAN Users"))))
   end)
 end)
+
+describe("a global table beside the release with rings #long #direct", function()
+  after_each(regions.close)
+
+  ---@param name string
+  ---@param request string
+  ---@param ... any
+  local function tell(name, request, ...) regions.wait_for(name, request:format(...), "OK") end
+
+  -- A follower races with the leader for the first change of a table that has joined, so there are several.
+  it("keeps its settings when a region joins whose leader is older than its follower", function()
+    folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { nodes = 2, "--partitions", "1" } }
+    regions.programs = { eu = PREVIOUS }
+    regions.start()
+    regions.redirect("eu", nodes.eu2.address)
+    for i = 1, 16 do
+      tell("us", 'CREATE Things%d {"partition_key":"P:S","ttl":"Right"}', i)
+      tell("eu", 'CREATE Things%d {"partition_key":"P:S","ttl":"Wrong"}', i)
+      tell("us", "REGION ADD Things%d eu", i)
+    end
+    for i = 1, 16 do
+      for _, name in ipairs { "eu", "us" } do regions.wait_for(name, "DESCRIBE Things" .. i, '"ttl":"Right"') end
+    end
+  end)
+
+  it("goes back with its marks, token and stamps, and forth again", function()
+    folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "1" } }
+    regions.start()
+    tell("us", 'CREATE Things {"partition_key":"P:S","sort_key":"S:N"}')
+    tell("us", "REGION ADD Things eu STREAM")
+    for i, program in ipairs { server.program, PREVIOUS, server.program } do
+      cluster.kill "us"
+      run(program, "check us")
+      regions.programs.us = program
+      assert(regions.start_node "us")
+      for _, way in ipairs { { "us", "eu" }, { "eu", "us" } } do
+        local from, to = table.unpack(way)
+        tell(from, 'PUT Things {"P":"%s","S":%d}', from, i)
+        tell(from, 'ALTER Things {"ttl":"%s%d"}', from, i)
+        regions.wait_for(from, "REGION WAIT Things 1", '"done":true')
+        regions.wait_for(to, "DESCRIBE Things", ('"ttl":"%s%d"'):format(from, i))
+      end
+    end
+    says(regions.command("us", "verify", "Things"), "6 items, the same in eu and us")
+    run(server.program, "backup new.backup --connect " .. nodes.us.address)
+    run(PREVIOUS, "restore new.backup old")
+    run(PREVIOUS, "check old")
+  end)
+end)
