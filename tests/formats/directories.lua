@@ -689,6 +689,43 @@ return {
     end,
   },
   {
+    name = "marks", format = 4, -- marks of two runs and a channel, a token, stamps, and a rejoin with old items
+    make = function(stage)
+      local folder = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "2" } }
+      local function must(name, request, ...) regions.wait_for(name, request:format(...), "OK") end
+      regions.start()
+      for _, name in ipairs { "Marked", "Rejoining" } do
+        must("us", 'CREATE %s {"partition_key":"K:S","ttl":"Until"}', name)
+        must("us", 'PUT %s {"K":"first run"}', name)
+        must("us", "REGION ADD %s eu STREAM", name)
+        must("eu", 'PUT %s {"K":"received"}', name)
+        regions.wait_for("us", "COUNT " .. name, '"count":2')
+      end
+      cluster.stop "us"
+      assert(regions.start_node "us")
+      must("us", 'PUT Marked {"K":"second run"}')
+      must("eu", 'ALTER Marked {"ttl":null,"indexes":{"ByA":{"partition_key":"A:S"}}}')
+      regions.wait_for("us", "COUNT Marked/ByA", '"count":0')
+      regions.set_links("cut", "eu", "us", true)
+      must("us", "REGION REMOVE Rejoining us FORCE")
+      must("us", "REGION REJOIN Rejoining DISCARD")
+      cluster.kill "us"
+      server.execute(("cp -r %s/us %s/data && rm -r %s/scripts/*"):format(folder, stage.folder, stage.folder))
+      regions.close()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS, "--region", "us")
+      all(say, [[
+        DESCRIBE Marked
+        DESCRIBE Rejoining
+        PUT Marked {"K":"third run"}
+        SCAN Marked
+      ]])
+      say "SCAN Rejoining"
+      say "check"
+    end,
+  },
+  {
     name = "recovery", format = 4, -- a history, a user's backup, a system backup and a restored table
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")
