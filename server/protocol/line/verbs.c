@@ -219,7 +219,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_REGION] = {
         .word = "REGION", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_REGION },
         .flags = PL_VERB_CHANGES | PL_VERB_LONG_POLL,
-        .grammar = "REGION LIST [table] | ADD table region | REMOVE table region [FORCE] [DROP] | "
+        .grammar = "REGION LIST [table] | ADD table region [STREAM] | REMOVE table region [FORCE] [DROP] | "
                    "WAIT table [seconds] | VERIFY table [cursor] | PAUSE region | RESUME region | "
                    "REJOIN table DISCARD | KEEP table [FORCE]",
         .summary = "show or change the regions of global tables; used by perilune region",
