@@ -130,6 +130,12 @@ static int end_history(struct pl_catalog *catalog, struct pl_table *table, struc
     return pl_catalog_add_garbage(catalog, id, PL_KIND_HISTORY, change);
 }
 
+static bool begins_before_window(const struct pl_table *table, int64_t now_ms)
+{
+    return table->backup.kind == PL_BACKUP_NONE && table->recovery_days != 0 &&
+           table->history.since_ms < pl_recovery_window(table, now_ms).earliest_ms;
+}
+
 int pl_schema_carry_over_recovery(struct pl_catalog *catalog, const struct pl_table *current,
                                   struct pl_table *table, int64_t now_ms, struct pl_buf *change)
 {
@@ -141,6 +147,9 @@ int pl_schema_carry_over_recovery(struct pl_catalog *catalog, const struct pl_ta
         if (set_text(table, &table->origin.table_name, current->origin.table_name) != 0)
             return PL_ENOMEM;
     }
+    /* Trimming that is overdue may be waiting because the clock is wrong. A longer period must not do it instead. */
+    if (days_before != 0 && days > days_before && begins_before_window(current, now_ms - TRIM_STEP_MS))
+        return 0;
     if (days != 0 && days != days_before) {
         begin_history(catalog, table, current == NULL ? 1 : current->version + 1, change);
         raise_start(&table->history, now_ms - (days < days_before ? days : days_before) * PL_DAY_MS);
@@ -232,12 +241,6 @@ int pl_schema_end_restore(struct pl_catalog *catalog, struct pl_table_origin ori
 static bool has_expired(const struct pl_table *backup, int64_t now_ms)
 {
     return backup->backup.kind == PL_BACKUP_SYSTEM && backup->backup.expires_ms <= now_ms;
-}
-
-static bool begins_before_window(const struct pl_table *table, int64_t now_ms)
-{
-    return table->backup.kind == PL_BACKUP_NONE && table->recovery_days != 0 &&
-           table->history.since_ms < pl_recovery_window(table, now_ms).earliest_ms;
 }
 
 bool pl_schema_recovery_is_due(const struct pl_tables *tables, int64_t now_ms)

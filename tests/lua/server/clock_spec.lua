@@ -90,6 +90,7 @@ describe("a server with a wrong clock", function()
     serve()
     db:wait_for("STATS", '"clock_problem":"old histories and dropped tables are kept')
     db:wait_for('GET Things {"Id":1}', "^OK$")
+    db:must 'ALTER Things {"recovery_days":35}'
     set_clock(0)
     db:restore("Things", "Back", "AT " .. before)
     assert.are.equal(1, #db:rows "Back")
