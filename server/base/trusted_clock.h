@@ -49,7 +49,8 @@ struct pl_clock_suspicion {
 
 struct pl_trusted_clock_options {
     struct pl_clock source;
-    uint64_t settle_ms; /* 0: steps and starts are believed at once, and only comparisons cause doubt */
+    uint64_t settle_ms;  /* 0: steps and starts are believed at once, and only comparisons cause doubt */
+    bool has_short_runs; /* the node may never stay open for `settle_ms` */
     bool has_witness[PL_WITNESSES];
     const struct pl_logger *logger;
 };
@@ -91,6 +92,9 @@ bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
 
 /** Ask this only when the work is due: a refusal is logged, and appears in pl_trusted_clock_explain(). */
 bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_work work);
+
+/** True if PL_GUARDED_RECOVERY may never be allowed. That work then needs other evidence of the time. */
+bool pl_trusted_clock_has_short_runs(const struct pl_trusted_clock *trust);
 
 /**
  * The result of a comparison. `agreed_ms` is the present time that other machines vouch for, or 0. It confirms the source only if

@@ -68,7 +68,7 @@ int pl_clock_file_update(const struct pl_disk *disk, const char *dir, struct pl_
     free(path);
     if (rc == 0 || rc == PL_ENOTFOUND)
         rc = pl_disk_sync_dir(disk, dir, NULL);
-    if (rc == 0)
-        *stored = suspicion;
+    /* A failure may leave an empty file, which must be removed even if the doubt ends before it can be written. */
+    *stored = rc == 0 ? suspicion : (struct pl_clock_suspicion){ .stepped_to_ms = -1 };
     return rc;
 }

@@ -14,7 +14,7 @@
 /** A file that exists but cannot be read counts as a step, which ends like any other. */
 struct pl_clock_suspicion pl_clock_file_read(const struct pl_disk *disk, const char *dir);
 
-/** Write or remove the file, unless `*stored` equals `suspicion`. Waits for the disk. Sets `*stored` on success. */
+/** Write or remove the file, unless `*stored` equals `suspicion`. Waits for the disk. After a failure `*stored` equals none. */
 int pl_clock_file_update(const struct pl_disk *disk, const char *dir, struct pl_clock_suspicion suspicion,
                          struct pl_clock_suspicion *stored);
 

@@ -86,6 +86,7 @@ static void init_clock(struct pl_node *node)
     struct pl_trusted_clock_options options = {
         .source = is_compared ? node->cluster.clock : node->options.clock,
         .settle_ms = node->options.clock_settle_ms,
+        .has_short_runs = !node->options.threads,
         .has_witness = { [PL_WITNESS_NODES] = is_compared,
                          [PL_WITNESS_REGIONS] = node->options.settings.regions != NULL },
         .logger = node->options.logger,
@@ -98,7 +99,9 @@ static void init_clock(struct pl_node *node)
 /* Only a server stores doubt, and a program that embeds the engine could never clear the file. */
 static void inherit_doubt(struct pl_node *node)
 {
-    if (!node->options.threads || (node->options.clock_settle_ms == 0 && node->cluster.clock.wall_ms == NULL))
+    bool is_compared = node->cluster.clock.wall_ms != NULL || node->options.settings.regions != NULL;
+
+    if (!node->options.threads || (node->options.clock_settle_ms == 0 && !is_compared))
         return;
     node->stored_suspicion = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
     pl_trusted_clock_inherit(&node->trust, node->stored_suspicion);

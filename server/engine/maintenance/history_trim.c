@@ -20,6 +20,40 @@ static int age_catalog(struct pl_writer *writer, int64_t now_ms)
     return rc != 0 ? rc : 1;
 }
 
+/*
+ * The time of the newest write that is at least a day old, or 0. A wrong clock must hold for a day, over any number of runs, before
+ * its times count here.
+ */
+static int64_t proven_ms(const struct pl_writer *writer, int64_t now_ms)
+{
+    const struct pl_table *table;
+    int64_t newest_ms = 0;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(writer->catalog->tables, i)) != NULL; i++)
+        for (uint32_t p = 0; table->history.id != 0 && p < writer->partition_count; p++) {
+            struct pl_history_walk walk = { writer->view->snapshot, table->history.id, (uint16_t)p };
+
+            if (pl_history_seek_time(&walk, now_ms - PL_DAY_MS) == 0 && walk.record.stored.at_ms > newest_ms)
+                newest_ms = walk.record.stored.at_ms;
+        }
+    return newest_ms;
+}
+
+/* The time by which histories and system backups are to be aged now. 0: they are not. */
+static int64_t ageing_ms(const struct pl_writer *writer)
+{
+    int64_t now_ms = pl_clock_wall_ms(writer->clock);
+
+    if (writer->copies_catalog || !pl_schema_recovery_is_due(writer->catalog->tables, now_ms))
+        return 0;
+    if (pl_trusted_clock_allows(writer->trust, PL_GUARDED_RECOVERY))
+        return now_ms;
+    if (!pl_trusted_clock_has_short_runs(writer->trust) || pl_trusted_clock_is_in_doubt(writer->trust))
+        return 0;
+    now_ms = proven_ms(writer, now_ms);
+    return pl_schema_recovery_is_due(writer->catalog->tables, now_ms) ? now_ms : 0;
+}
+
 /* Delete at most `*left` records, and subtract them from that. */
 static int trim_partition(struct pl_writer *writer, const struct pl_table_history *history,
                           uint16_t partition, int64_t *left)
@@ -90,9 +124,8 @@ int pl_history_trim_step(struct pl_history_trim *trim, struct pl_writer *writer)
 
     if ((writer->catalog->features & PL_FEATURE_RECOVERY) == 0)
         return 0;
-    now_ms = pl_clock_wall_ms(writer->clock);
-    if (!writer->copies_catalog && pl_schema_recovery_is_due(writer->catalog->tables, now_ms) &&
-        pl_trusted_clock_allows(writer->trust, PL_GUARDED_RECOVERY))
+    now_ms = ageing_ms(writer);
+    if (now_ms != 0)
         return age_catalog(writer, now_ms);
     if (trim->history_id == 0 && trim->is_due)
         *trim = (struct pl_history_trim){ .history_id = 1 };

@@ -43,6 +43,16 @@ describe("a region whose clock is ahead", function()
     assert.is_true(has("us", 1) and has("eu", 1))
   end)
 
+  it("remembers a disagreement over a restart with --clock-settle-s 0", function()
+    regions.set_clock("eu", 7200)
+    regions.wait_for("eu", "STATS", "the last comparison with other regions disagreed")
+    regions.set_links("cut", "eu")
+    cluster.stop "eu"
+    assert(regions.start_node("eu", "--clock-settle-s", "0"))
+    assert.matches('"clock_in_doubt":true.*other regions disagreed', (regions.ask("eu", "STATS")))
+    assert.is_true(has("eu", 1))
+  end)
+
   it("waits for a comparison after a start, and cannot expire items in the other region", function()
     regions.set_links("cut", "eu")
     restart("eu", 7200)

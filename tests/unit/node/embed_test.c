@@ -6,10 +6,27 @@
 #include "scratch_tree.h"
 #include "test.h"
 
-/* What an embedded database does with its disk: shared syncs, and shrinking the journal when it is closed. */
+/* What an embedded database does with its disk: shared syncs, shrinking the journal when it is closed, and trimming. */
 enum { BATCH_ITEMS = 8, TEXT_BYTES = 50000 };
 
 static struct fault_disk fault;
+static int64_t days_ahead;
+
+struct pl_clock __real_pl_clock_system(void);
+struct pl_clock __wrap_pl_clock_system(void);
+
+static int64_t shifted_wall_ms(void *state)
+{
+    return __real_pl_clock_system().wall_ms(state) + days_ahead * PL_DAY_MS;
+}
+
+struct pl_clock __wrap_pl_clock_system(void)
+{
+    struct pl_clock clock = __real_pl_clock_system();
+
+    clock.wall_ms = shifted_wall_ms;
+    return clock;
+}
 
 static struct pl_perilune *open_at(const char *dir)
 {
@@ -127,10 +144,52 @@ static void closing_loses_nothing_wherever_the_disk_fails(void)
     }
 }
 
+/* A short run with one write. Returns the number of records in the history at its end. */
+static long run_on_day(const char *dir, int day)
+{
+    static const char member[] = "\"history_records\":";
+    struct pl_buf stats = { 0 };
+    struct pl_perilune *db;
+    const char *at;
+    long records;
+
+    days_ahead = day;
+    db = open_at(dir);
+    if (db == NULL || ask(db, "UPDATE Things {\"k\":1} ADD runs 1") != 0)
+        abort();
+    pl_perilune_stats(db, pl_str("Things"), &stats);
+    pl_buf_append_byte(&stats, '\0');
+    at = strstr(pl_buf_view(&stats).data, member);
+    records = at == NULL ? -1 : strtol(at + strlen(member), NULL, 10);
+    pl_buf_deinit(&stats);
+    pl_perilune_close(db);
+    days_ahead = 0;
+    return records;
+}
+
+static void short_runs_trim_the_history_but_not_by_a_wrong_clock(void)
+{
+    const char *dir = scratch_fresh("embed");
+    struct pl_perilune *db = create_at(dir);
+
+    CHECK(ask(db, "ALTER Things {\"recovery_days\":1}") == 0);
+    pl_perilune_close(db);
+    CHECK(run_on_day(dir, 2) == 1);
+    for (int day = 4; day <= 10; day += 2) {
+        long records = run_on_day(dir, day);
+
+        CHECK_MSG(records == 2, "day %d: %ld", day, records);
+    }
+    CHECK(run_on_day(dir, 365) == 2); /* the write of day 10 stays */
+    CHECK(run_on_day(dir, 365) == 3);
+    scratch_remove(dir);
+}
+
 int main(void)
 {
     RUN(batches_share_one_sync_which_a_read_does_not_overtake);
     RUN(a_failed_shared_sync_is_reported);
     RUN(closing_loses_nothing_wherever_the_disk_fails);
+    RUN(short_runs_trim_the_history_but_not_by_a_wrong_clock);
     return test_summary();
 }
