@@ -155,7 +155,9 @@ int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct
     if (!pl_region_is_related(global, view) || global->state == PL_GLOBAL_DETACHED ||
         pl_region_is_removed(global, theirs->own))
         return 0;
-    if (theirs->state != PL_GLOBAL_DETACHED && pl_region_is_removed(theirs, global->own))
+    /* A region that leaves can hear of its own removal in a reply that overtakes its last step. */
+    if (theirs->state != PL_GLOBAL_DETACHED && global->state != PL_GLOBAL_LEAVING &&
+        pl_region_is_removed(theirs, global->own))
         pl_log(flow->regions->options.logger, PL_LOG_ERROR, "a global table is detached",
                "%.*s: %.*s says that this region was removed. That was done with --force, or this data "
                "directory is an old copy",
