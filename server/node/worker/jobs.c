@@ -297,12 +297,13 @@ static void add_stats(const struct pl_job_entry *entry, uint64_t term, cJSON *js
 {
     bool has_next =
         entry->planned && entry->planned_term == term && !entry->busy && entry->next_ms != INT64_MAX;
+    int64_t next_s = entry->next_ms / MS_PER_S;
 
     pl_json_add_number(json, "runs", entry->runs);
     pl_json_add_number(json, "failures", entry->failures);
     pl_json_add_bool(json, "running", entry->busy);
     if (has_next)
-        pl_json_add_number(json, "next_at", (double)(entry->next_ms / MS_PER_S));
+        pl_json_add_number(json, "next_at", (double)next_s);
     if (entry->runs > 0)
         pl_json_add_number(json, "last_due", entry->last_due_s);
     if (entry->last_error.text[0] != '\0')
