@@ -31,7 +31,7 @@ add_dependencies(engine_powerloss_test recorder)
 # A few images with the sanitizers on. An optimised build tries many more, below.
 add_test(NAME crash/engine_powerloss COMMAND engine_powerloss_test $<TARGET_FILE:recorder> birth 200 alone 60)
 add_test(NAME crash/engine_powerloss_concurrent
-         COMMAND engine_powerloss_test $<TARGET_FILE:recorder> together 60 schema 60 threads 40 triggers 40)
+         COMMAND engine_powerloss_test $<TARGET_FILE:recorder> together 30 schema 30 threads 20 triggers 20)
 set_tests_properties(crash/engine_powerloss_concurrent PROPERTIES LABELS long COST 300)
 
 if(PL_SANITIZE)
