@@ -65,6 +65,13 @@ describe("a region whose clock is ahead", function()
     regions.wait_for("us", 'GET Things {"Id":2}', "Id")
     assert.is_true(has("us", 1))
     cluster.wait_for("us", "another region expired items early")
+    local said, code
+    cluster.wait_until("verify names the item", function()
+      said, code = regions.command("us", "verify", "Things")
+      return said:find('{"Id":1}: missing in eu', 1, true), said
+    end)
+    assert.are.equal(1, code, said)
+    cluster.says(said, "1 different")
     regions.set_clock("us", 7200)
     cluster.wait_until("it expires in its time", function() return not has("us", 1) end)
   end)

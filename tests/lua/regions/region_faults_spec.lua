@@ -146,8 +146,7 @@ describe("three regions #direct #threads", function()
     for _, region in ipairs(REGIONS) do regions.wait_for(region, "CHECK", "OK") end
   end)
 
-  -- A disk that was put back, and has been written to since, is the one difference that the regions cannot notice.
-  it("differ in an item that one of them has lost, and verify names it", function()
+  it("notice that one of them has lost an item, and agree again after its rejoin", function()
     local function restart_eu(command)
       cluster.stop "eu"
       assert.are.same({ "", 0 }, { server.execute(("cd %s && %s"):format(folder, command)) })
@@ -163,11 +162,11 @@ describe("three regions #direct #threads", function()
     for i = 1, 3 do assert.are.equal("OK", regions.ask("eu", 'PUT Things {"P":"later","N":%d}', i)) end
     for _, region in ipairs(REGIONS) do regions.set_links("up", region) end
 
-    insist("ap", '{"P":"lost"}: missing in eu', "verify", "Things")
+    insist("ap", "Things in eu is detached", "verify", "Things")
     local said, code = regions.command("us", "verify", "Things")
     assert.are.equal(1, code, said)
-    cluster.says(said, "1 different")
-    assert.are.equal("OK", regions.ask("us", 'PUT Things {"P":"lost"}'))
+    insist("eu", "OK", "rejoin", "Things", "--discard")
+    regions.wait_for("eu", 'GET Things {"P":"lost"} CONSISTENT', "lost")
     insist("eu", "the same in", "verify", "Things")
   end)
 end)
