@@ -231,8 +231,10 @@ static void start_clock(struct machine *machine)
         pl_trusted_clock_deinit(machine->trust);
     }
     machine->trust = &region->nodes[machine->place].trust;
-    pl_trusted_clock_init(machine->trust, &(struct pl_trusted_clock_options){
-                                              machine->clock, PL_DAY_MS, { [PL_WITNESS_REGIONS] = true } });
+    pl_trusted_clock_init(
+        machine->trust, &(struct pl_trusted_clock_options){ .source = machine->clock,
+                                                            .settle_ms = PL_DAY_MS,
+                                                            .has_witness = { [PL_WITNESS_REGIONS] = true } });
     if (region_chance(region->world, 2) == 0) /* a crash may come before the file is written */
         pl_trusted_clock_inherit(machine->trust, suspicion);
 }
