@@ -148,6 +148,9 @@ describe("a full disk #long", function()
     end
     local NAMED = "; the trigger Things/held keeps old stream records"
     await('PUT Things {"P":1}', "OK")
+    for _ in polling() do -- the log reports a full disk once, so the record must be old by then
+      if disk:log():find("enabled a feature: trigger-backlog", 1, true) then break end
+    end
     disk:fill()
     await('PUT Things {"P":1}', NAMED)
     assert.matches("the disk is full: puts stop[^\n]*" .. NAMED, disk:log())
