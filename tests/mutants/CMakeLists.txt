@@ -49,5 +49,5 @@ foreach(patch ${patches})
                      DEPENDS plant.awk ${CMAKE_SOURCE_DIR}/${patch} ${CMAKE_SOURCE_DIR}/${source}
                      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} VERBATIM)
   add_library(planted_${name} OBJECT EXCLUDE_FROM_ALL ${planted})
-  target_link_libraries(planted_${name} PRIVATE pl_node_embed pl_protocol_dax pl_protocol_net)
+  target_link_libraries(planted_${name} PRIVATE pl_node_embed pl_protocol_http pl_protocol_net)
 endforeach()
