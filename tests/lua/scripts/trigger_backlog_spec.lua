@@ -148,9 +148,11 @@ describe("a full disk #long", function()
     end
     local NAMED = "; the trigger Things/held keeps old stream records"
     await('PUT Things {"P":1}', "OK")
-    for _ in polling() do -- the log reports a full disk once, so the record must be old by then
-      if disk:log():find("enabled a feature: trigger-backlog", 1, true) then break end
-    end
+    disk:fill()
+    await('PUT Things {"P":1}', NAMED)
+    -- The log has one line when the disk fills up, and the first time the record may still have been young.
+    disk:execute(("rm %s/filling"):format(disk.path))
+    await('PUT Things {"P":1}', "OK")
     disk:fill()
     await('PUT Things {"P":1}', NAMED)
     assert.matches("the disk is full: puts stop[^\n]*" .. NAMED, disk:log())
