@@ -76,6 +76,7 @@ describe("docs/cluster.md", function()
 
   it("lists the metrics that only a member has", function()
     local metrics = cluster.ask("n2", "STATS")
+    metrics.clock_problem = nil -- a message, which is there only while work waits for the clock
     for _, text in ipairs { page, markdown.read "docs/monitoring.md" } do
       for _, row in ipairs(markdown.rows(markdown.section(text, "Metrics"))) do
         for _, name in ipairs(markdown.words(row[1])) do

@@ -50,6 +50,7 @@ end
 
 local function expect_stats_in_metrics(name)
   local stats, samples = cluster.ask(name, "STATS"), admin.scrape(nodes[name])
+  stats.clock_problem = nil -- a message, which is there only while work waits for the clock
   for field, value in pairs(stats) do
     local metric = "perilune_" .. field:gsub("_ms$", "_seconds")
     local label = type(value) == "string" and ('%s="%s"'):format(field, value) or nil
