@@ -1,9 +1,3 @@
-# The recorder misses calls of programs that mold has linked.
-add_link_options(-fuse-ld=bfd)
-foreach(flags CMAKE_EXE_LINKER_FLAGS CMAKE_MODULE_LINKER_FLAGS)
-  string(REPLACE ",--no-threads" "" ${flags} "${${flags}}") # ./dev passes this to mold, and bfd refuses it
-endforeach()
-
 # The recorder is preloaded into whatever is to be watched, so it carries no sanitizer of its own.
 add_library(recorder MODULE recorder.c)
 set_target_properties(recorder PROPERTIES PREFIX "")
