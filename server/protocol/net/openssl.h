@@ -63,6 +63,7 @@
     X(SSL_get_error)                                                                                         \
     X(SSL_get_ex_data)                                                                                       \
     X(SSL_get_verify_result)                                                                                 \
+    X(SSL_get_state)                                                                                         \
     X(SSL_is_init_finished)                                                                                  \
     X(SSL_key_update)                                                                                        \
     X(SSL_new)                                                                                               \
@@ -137,6 +138,7 @@ extern struct pl_openssl pl_openssl;
 #define SSL_get_error                         pl_openssl.SSL_get_error
 #define SSL_get_ex_data                       pl_openssl.SSL_get_ex_data
 #define SSL_get_verify_result                 pl_openssl.SSL_get_verify_result
+#define SSL_get_state                         pl_openssl.SSL_get_state
 #define SSL_is_init_finished                  pl_openssl.SSL_is_init_finished
 #define SSL_key_update                        pl_openssl.SSL_key_update
 #define SSL_new                               pl_openssl.SSL_new

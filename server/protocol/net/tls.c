@@ -283,16 +283,18 @@ static int explain(const struct pl_tls *tls, struct pl_reason *why)
 {
     unsigned long error = ERR_get_error();
     const char *text = ERR_reason_error_string(error);
+    /* One read may end the handshake and then fail on the next record. */
+    bool was_open = tls->open || SSL_get_state(tls->ssl) == TLS_ST_OK;
 
     ERR_clear_error();
     if (pl_buf_status(tls->out) != 0 || ERR_GET_REASON(error) == ERR_R_MALLOC_FAILURE)
         return PL_ENOMEM;
-    if (!tls->open && tls->keys->count == 0)
+    if (!was_open && tls->keys->count == 0)
         return explain_handshake(tls, text, why);
-    if (!tls->open && is_another_secret(tls, error))
+    if (!was_open && is_another_secret(tls, error))
         return pl_reason_set(why, PL_EAUTH,
                              "it has another cluster secret than this node: both need the same file");
-    if (tls->open)
+    if (was_open)
         return pl_reason_set(why, PL_ESYNTAX, "what it sends was altered on its way (%s)",
                              text == NULL ? "no reason" : text);
     if (tls->dials && ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER)

@@ -252,6 +252,22 @@ static void altered_bytes_are_noticed(void)
     close_end(&b);
 }
 
+static void altered_bytes_that_come_with_the_end_of_the_handshake_are_noticed(void)
+{
+    struct end a, b;
+
+    open_end(&a, one, true);
+    open_end(&b, one, false);
+    while (!pl_tls_is_open(a.tls))
+        CHECK(carry(&a, &b, 1000) && carry(&b, &a, 1000));
+    CHECK(!pl_tls_is_open(b.tls) && pl_tls_write(a.tls, pl_str("a thousand")) == 0);
+    a.out.data[a.out.len - 3] ^= 1;
+    carry(&a, &b, 1000);
+    CHECK_MSG(b.rc == PL_ESYNTAX && strstr(b.why.text, "altered on its way") != NULL, "%s", b.why.text);
+    close_end(&a);
+    close_end(&b);
+}
+
 /* PL_ROUNDS=1: each of the 2,000 allocations fails, which takes minutes; without it, some that chance chooses. */
 static long next_allocation(uint64_t *seed)
 {
@@ -337,6 +353,7 @@ int main(void)
     RUN(who_speaks_no_tls_is_refused);
     RUN(a_certificate_takes_no_secrets_place);
     RUN(altered_bytes_are_noticed);
+    RUN(altered_bytes_that_come_with_the_end_of_the_handshake_are_noticed);
     RUN(keys_need_memory);
     RUN(without_memory_a_connection_fails);
     return test_summary();
