@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: MIT
 // AWS's DAX clients get the results of the HTTP API.
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import dynalite from "dynalite";
 import { until } from "../lib/keys.js";
@@ -73,7 +75,8 @@ for (const kind of ["serve", "cache"]) {
       await dax.killAndStart();
       for (const client of [...clients, newcomer]) {
         const input = client === newcomer ? item("new", "colour0") : item("old", "price");
-        await untilAnswered(() => client.call("PutItem", input));
+        await reconnect(client);
+        await client.call("PutItem", input);
         const deleted = await dax.http("DeleteItem", { TableName: "KeysS", Key: { p: input.Item.p }, ReturnValues: "ALL_OLD" });
         assert.deepEqual(deleted.Attributes, input.Item);
       }
@@ -82,21 +85,22 @@ for (const kind of ["serve", "cache"]) {
     it("get the same results after those restarts", async () => {
       await dax.killAndStart(); // so that a cache has not seen the deletes above
       for (const client of clients) {
-        await untilAnswered(() => client.call("GetItem", { TableName: "KeysS", Key: { p: { S: "a" } } }));
+        await reconnect(client);
         for (const [topic, steps] of Object.entries(STEPS).slice(...(QUICK ? [1, 2] : []))) await assertSame(client.call, steps, expected[topic]);
       }
     });
   });
 }
 
-// A call that gets a dead connection from the client's pool fails or never ends. Only an error of the server counts.
-async function untilAnswered(call) {
-  for (const deadline = Date.now() + 60_000; Date.now() < deadline; ) {
-    const outcome = await Promise.race([call().catch((error) => error), new Promise((resolve) => setTimeout(resolve, 100))]);
-    if (outcome?.codeSeq) throw outcome;
-    if (outcome && !(outcome instanceof Error)) return;
-  }
-  assert.fail("the client has not recovered");
+// A call that gets a dead connection from the client's pool fails or never ends. If it was looking up its table's keys, all
+// later calls for that table wait for it. So each of these names another table. The first answer shows that the pool is clean.
+async function reconnect(client) {
+  let isAnswered = false;
+  await until(() => {
+    client.call("GetItem", { TableName: `Absent-${randomUUID()}`, Key: { p: { S: "a" } } })
+      .catch((error) => (isAnswered ||= error.code === "ResourceNotFoundException"));
+    return setTimeout(100).then(() => isAnswered);
+  });
 }
 
 for (const [where, start] of QUICK ? [] : [["a follower", startFollower], ["a ring", startGroups]]) {
