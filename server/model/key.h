@@ -60,6 +60,8 @@ enum pl_key_kind {
     /* Point-in-time recovery and backups: see model/recovery.h. */
     PL_KIND_HISTORY = 34, /* previous images of items, by sequence number, under the history's id */
     PL_KIND_RESTORE = 35, /* how far a restore has come in the partition, under its fill id */
+
+    PL_KIND_MIGRATION = 36, /* which items have passed a migration, under its id */
 };
 
 struct pl_key {

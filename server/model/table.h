@@ -111,6 +111,14 @@ struct pl_trigger {
     struct pl_bytes region; /* it runs only there; empty: in every region */
 };
 
+/** A migration that a table has begun or finished. See engine/execute/migrate.h. */
+struct pl_migration {
+    struct pl_bytes name;
+    uint32_t
+        id; /* of the keyspace with its progress, shared by those that were loaded together; 0: finished */
+    int64_t begun_ms, ended_ms; /* its writes have times between these. Both are 0 if it never had to run */
+};
+
 struct pl_table {
     atomic_uint references;
     struct pl_arena arena; /* owns every name below */
@@ -156,8 +164,17 @@ struct pl_table {
     struct pl_table_origin origin;
     struct pl_table_backup backup;
 
+    struct pl_migration *migrations; /* in the order in which they run; the unfinished ones are last */
+    uint32_t migration_count;
+
     _Atomic uint64_t digest; /* cached by pl_wire_tables_digest(); 0: not computed yet */
 };
+
+/** The id of the table's newest migration, or 0 if all are finished. */
+static inline uint32_t pl_table_migration_id(const struct pl_table *table)
+{
+    return table->migration_count == 0 ? 0 : table->migrations[table->migration_count - 1].id;
+}
 
 /** The features (base/feature.h) that a release needs to read this definition. */
 uint32_t pl_table_features(const struct pl_table *table);
@@ -183,6 +200,7 @@ enum {
  *                                "version": 2, "throughput": {...} } },
  *       "before_write": {"$function":true},
  *       "conditions": { "author": {"$function":true} },
+ *       "migrations": [ { "name": "cents", "run": {"$function":true} } ],
  *       "dynamodb": {...},
  *       "triggers": { "welcome": { "on": ["insert"], "batch": 100, "run": {"$function":true} } } }
  *
@@ -193,6 +211,8 @@ enum {
  *
  * "dynamodb" is kept and returned unchanged: it is what DynamoDB's API stores with a table (tags, table
  * class, ...). Only enforcement.h uses it. A module that does not mention it leaves it as it was.
+ *
+ * Without `functions` a migration has no "run", and its name counts as finished.
  *
  * An index without partition_key is local. Several key attributes are a list: "partition_key":
  * ["Country:S","City:S"] (global indexes only, up to 4 + 4).
@@ -229,6 +249,7 @@ int pl_table_from_json(const struct cJSON *definition, bool functions, struct pl
     X("triggers", LUA_CODE, NOT_RESTORED)                                                                    \
     X("dynamodb", SHARED, SET_AFTER_RESTORE)                                                                 \
     X("regions", OF_ONE_REGION, NOT_RESTORED) /* old items must not reach other regions by accident */       \
+    X("migrations", OF_ONE_REGION, SET_BEFORE_RESTORE)                                                       \
     X("recovery_days", OF_ONE_REGION, SET_AFTER_RESTORE)
 
 enum pl_table_field_trait {
@@ -288,7 +309,7 @@ const struct pl_index *pl_table_index(const struct pl_table *table, struct pl_by
 /** NULL when there is none, or `table` is NULL. */
 const struct pl_trigger *pl_table_trigger_by_id(const struct pl_table *table, uint32_t id);
 
-/** Does a write need the table's module, for `before_write` or a computed index? */
+/** Does a write need the table's module, for `before_write`, a computed index or a migration? */
 bool pl_table_needs_module(const struct pl_table *table);
 
 /** True for 3..255 of [a-zA-Z0-9_.-]. */
@@ -315,6 +336,10 @@ enum pl_key_found pl_key_schema_encode(const struct pl_key_schema *keys, struct 
 enum pl_key_found pl_key_schema_append(const struct pl_key_schema *keys, struct pl_item item,
                                        struct pl_buf *out, size_t *pk_len,
                                        const struct pl_key_attribute **bad);
+
+/** Append the item's key as JSON, with a zero byte after it, for messages. `arena` is scratch memory. PL_ENOMEM. */
+int pl_key_schema_write_json(const struct pl_key_schema *keys, struct pl_item item, struct pl_arena *arena,
+                             struct pl_buf *out);
 
 /** The schema's attribute of that name, the partition key's first; NULL when it has none. */
 const struct pl_key_attribute *pl_key_schema_find(const struct pl_key_schema *keys, struct pl_bytes name);
