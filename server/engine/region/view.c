@@ -146,6 +146,18 @@ int pl_region_remove(struct pl_flow *flow, struct pl_global *global, uint64_t id
     return merge_list(flow, global, &entry, 1, why);
 }
 
+/* A reply can take longer than leaving and rejoining together. The flow then cannot store what it concludes. */
+static bool has_table_changed(const struct pl_flow *flow)
+{
+    const struct pl_regions_driver *driver = &flow->regions->options.driver;
+    struct pl_tables *tables = driver->tables(driver->state);
+    const struct pl_table *now = tables != NULL ? pl_tables_find(tables, flow->name) : NULL;
+    bool has_changed = now == NULL || now->id != flow->table->id || now->version != flow->table->version;
+
+    pl_tables_unref(tables);
+    return has_changed;
+}
+
 /* A detached table may be an old copy. All that it can say is that it has left. */
 int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct pl_region_view *view,
                     struct pl_reason *why)
@@ -157,7 +169,7 @@ int pl_region_merge(struct pl_flow *flow, struct pl_global *global, const struct
         return 0;
     /* A region that leaves can hear of its own removal in a reply that overtakes its last step. */
     if (theirs->state != PL_GLOBAL_DETACHED && global->state != PL_GLOBAL_LEAVING &&
-        pl_region_is_removed(theirs, global->own))
+        pl_region_is_removed(theirs, global->own) && !has_table_changed(flow))
         pl_log(flow->regions->options.logger, PL_LOG_ERROR, "a global table is detached",
                "%.*s: %.*s says that this region was removed. That was done with --force, or this data "
                "directory is an old copy",
