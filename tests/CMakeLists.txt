@@ -19,6 +19,7 @@ add_subdirectory(fault)
 add_subdirectory(consistency)
 add_subdirectory(cluster)
 add_subdirectory(simulator)
+set_property(DIRECTORY simulator PROPERTY LABELS simulator)
 
 # pl_script_test(NAME SCRIPT ARGUMENT...): a test that runs in the repository's root, and finds this build in PL_BUILD.
 function(pl_script_test name script)

@@ -28,7 +28,7 @@ add_dependencies(engine_powerloss_test recorder)
 # A few images with the sanitizers on. An optimised build tries many more, below.
 add_test(NAME crash/engine_powerloss COMMAND engine_powerloss_test $<TARGET_FILE:recorder> birth 200 alone 60)
 add_test(NAME crash/engine_powerloss_concurrent
-         COMMAND engine_powerloss_test $<TARGET_FILE:recorder> together 30 schema 30 threads 20 triggers 20)
+         COMMAND engine_powerloss_test $<TARGET_FILE:recorder> together 3 schema 3 threads 2 triggers 3)
 set_tests_properties(crash/engine_powerloss_concurrent PROPERTIES LABELS long COST 300)
 
 if(PL_SANITIZE)

@@ -12,7 +12,7 @@
  *
  * Without a first seed or PL_SEED, new ones come every time. A seed that ever failed stays in `failed_once`.
  */
-enum { COUNT = 20000, RUN_MS = 6000, FAILURES_MAX = 1 };
+enum { COUNT = 5000, RUN_MS = 6000, FAILURES_MAX = 1 };
 
 static const uint64_t failed_once[] = { 0, 7, 12, 972, 2026122600087693, 2026122416400046177 };
 

@@ -271,9 +271,10 @@ function server:read_log()
   return file:read "a"
 end
 
---- `perilune shell WORD...`, connected to this server.
+--- `perilune shell WORD...`, connected to this server. PL_SHELL names a program that starts more quickly.
 function server:shell(...)
-  return server.run("shell", "--connect", self.address, ...)
+  local shell = os.getenv "PL_SHELL" or program
+  return server.execute(command_line { "timeout", "60", shell, "shell", "--connect", self.address, ... })
 end
 
 --- The names of the tables, from the start lines. Those of a spare have none.
