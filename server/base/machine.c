@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,9 +25,28 @@ static void read_text(const char *path, char *text, size_t size)
         close(fd);
 }
 
+/* The number after `name`, which begins with a line feed. */
+static uint64_t number_after(const char *text, const char *name, uint64_t otherwise)
+{
+    const char *found = strstr(text, name);
+
+    return found == NULL ? otherwise : strtoull(found + strlen(name), NULL, 10);
+}
+
+/* What the kernel cannot take back from the group whose limit is in the file at `path`. */
+static uint64_t used_bytes(const char *path)
+{
+    char stat_path[PATH_MAX + 16], text[4096] = "\n";
+
+    snprintf(stat_path, sizeof stat_path, "%.*s/memory.stat", (int)(strrchr(path, '/') - path), path);
+    read_text(stat_path, text + 1, sizeof text - 1);
+    return number_after(text, "\ntotal_rss ", number_after(text, "\nanon ", 0)) +
+           number_after(text, "\ntotal_shmem ", number_after(text, "\nshmem ", 0));
+}
+
 /* A container may have its own group mounted as the root, so the walk goes all the way up. */
 static uint64_t lowest_limit(const char *mount_path, const char *controller, const char *group,
-                             const char *name)
+                             const char *name, bool subtracts_use)
 {
     uint64_t lowest = UINT64_MAX;
 
@@ -37,15 +57,18 @@ static uint64_t lowest_limit(const char *mount_path, const char *controller, con
         if (snprintf(path, sizeof path, "%s%s%.*s/%s", mount_path, controller, (int)len, group, name) <
             (int)sizeof path)
             read_text(path, text, sizeof text);
-        if (text[0] >= '1' && text[0] <= '9') /* otherwise "max" */
-            lowest = smaller(lowest, strtoull(text, NULL, 10));
+        if (text[0] >= '1' && text[0] <= '9') { /* otherwise "max" */
+            uint64_t limit = strtoull(text, NULL, 10);
+
+            lowest = smaller(lowest, subtracts_use ? limit - smaller(limit, used_bytes(path)) : limit);
+        }
         if (slash == NULL)
             return lowest;
         len = (size_t)(slash - group);
     }
 }
 
-uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *mount_path)
+static uint64_t cgroup_bytes(const char *membership_path, const char *mount_path, bool subtracts_use)
 {
     uint64_t lowest = UINT64_MAX;
     char text[4096], *rest = text, *line;
@@ -55,15 +78,34 @@ uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *
         char *version_1 = strstr(line, ":memory:");
 
         if (strncmp(line, "0::", 3) == 0) {
-            lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.max"));
+            lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.max", subtracts_use));
             /* Above this one the kernel does not end the process, but nearly stops it. */
-            lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.high"));
+            lowest = smaller(lowest, lowest_limit(mount_path, "", line + 3, "memory.high", subtracts_use));
         } else if (version_1 != NULL) {
             lowest = smaller(lowest, lowest_limit(mount_path, "/memory", version_1 + strlen(":memory:"),
-                                                  "memory.limit_in_bytes"));
+                                                  "memory.limit_in_bytes", subtracts_use));
         }
     }
     return lowest;
+}
+
+uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *mount_path)
+{
+    return cgroup_bytes(membership_path, mount_path, false);
+}
+
+uint64_t pl_machine_cgroup_free_bytes(const char *membership_path, const char *mount_path)
+{
+    return cgroup_bytes(membership_path, mount_path, true);
+}
+
+uint64_t pl_machine_free_memory_bytes(void)
+{
+    char text[512];
+
+    read_text("/proc/meminfo", text, sizeof text);
+    return smaller(number_after(text, "\nMemAvailable:", UINT64_MAX >> 10) << 10,
+                   pl_machine_cgroup_free_bytes("/proc/self/cgroup", "/sys/fs/cgroup"));
 }
 
 uint64_t pl_machine_memory_bytes(void)

@@ -7,6 +7,9 @@
 /** The memory that this process may use: that of the machine, or the limit of its container if that is lower. */
 uint64_t pl_machine_memory_bytes(void);
 
+/** How much more of it can be taken. Cached files count as free, and the files of a file system in memory do not. */
+uint64_t pl_machine_free_memory_bytes(void);
+
 /** The resident memory of this process. Zeroes: it cannot be read. */
 struct pl_machine_usage {
     uint64_t resident_bytes;
@@ -19,5 +22,8 @@ struct pl_machine_usage pl_machine_usage(void);
  * like /proc/self/cgroup, and `mount_path` a directory like /sys/fs/cgroup. UINT64_MAX: there is none, or it cannot be read.
  */
 uint64_t pl_machine_cgroup_limit_bytes(const char *membership_path, const char *mount_path);
+
+/** The same for what these limits leave. */
+uint64_t pl_machine_cgroup_free_bytes(const char *membership_path, const char *mount_path);
 
 #endif

@@ -28,6 +28,9 @@
     ENGINE(scripts, TEXT, "scripts", "", 0, 0, "DIR", "directory of Lua modules that define tables", 1)      \
     ENGINE(path, TEXT, "data", "perilune.data", 1, 0, "DIR", "data directory, created if it does not exist", \
            1)                                                                                                \
+    SERVER(in_memory, CHOICE, "in-memory", "no", 0, 0, "no|yes", "keep the data in memory only, for tests")  \
+    SERVER(seed, TEXT, "seed", "", 0, 0, "FILE",                                                             \
+           "file or folder with the tables and items that a server in memory starts with")                   \
     SERVER(listen, ADDRESS, "listen", "127.0.0.1:7890", 0, 0, "HOST:PORT",                                   \
            "address for the line protocol; port 0 picks a free port")                                        \
     SERVER(http, ADDRESS_OR_OFF, "http", "127.0.0.1:8000", 0, 0, "HOST:PORT|off",                            \

@@ -1,5 +1,6 @@
 add_subdirectory(peers)
 add_subdirectory(membership)
+add_subdirectory(local)
 add_subdirectory(loop)
 add_subdirectory(rpc)
 add_subdirectory(forward)
@@ -22,4 +23,4 @@ add_library(pl_daemon STATIC
   rpc_handlers.c
   rpc_operation.c
   server.c)
-target_link_libraries(pl_daemon PUBLIC pl_daemon_membership pl_daemon_proxy pl_daemon_admin)
+target_link_libraries(pl_daemon PUBLIC pl_daemon_local pl_daemon_membership pl_daemon_proxy pl_daemon_admin)

@@ -119,7 +119,8 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     pl_address_format(banner->line, address);
     fprintf(out, "perilune %s  node %s  %u partitions  data %s  ready in %llu ms\n", PL_VERSION,
             banner->cluster == NULL ? "n1" : pl_node_facts(banner->node)->name,
-            pl_node_partition_count(banner->node), banner->config->engine.path,
+            pl_node_partition_count(banner->node),
+            banner->config->server.in_memory ? "in memory" : banner->config->engine.path,
             (unsigned long long)banner->ready_ms);
     fprintf(out, "  line protocol  %-19s try: perilune shell", address);
     if (banner->line->port != 7890)

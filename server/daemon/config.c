@@ -490,6 +490,19 @@ static int understand_all(struct pl_config *config, struct pl_reason *why)
     return rc;
 }
 
+static int check_combination(const struct pl_config *config, struct pl_reason *why)
+{
+    int data = find(false, pl_str("data")), in_memory = find(false, pl_str("in-memory"));
+
+    /* A flag overrides the directory that a project's or a package's file names. */
+    if (config->server.in_memory && config->origins[data] >= config->origins[in_memory])
+        return pl_reason_set(why, PL_ECONFIG, "--in-memory cannot be used with --data: it stores nothing");
+    if (config->server.in_memory && config->cluster.peer.host[0] != '\0')
+        return pl_reason_set(why, PL_ECONFIG,
+                             "--in-memory cannot be used with --peer: a node of a cluster needs a disk");
+    return 0;
+}
+
 static int read_all(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
                     struct pl_reason *why)
 {
@@ -507,7 +520,9 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
         rc = read_environment(config, environment, why);
     if (rc == 0)
         rc = read_flags(config, arg_count, args, false, why);
-    return rc == 0 ? understand_all(config, why) : rc;
+    if (rc == 0)
+        rc = understand_all(config, why);
+    return rc != 0 || config->is_cache ? rc : check_combination(config, why);
 }
 
 int pl_config_read(struct pl_config *config, int arg_count, char *const *args, char *const *environment,

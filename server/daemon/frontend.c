@@ -107,7 +107,8 @@ static int open_dax(struct pl_frontend *f)
     else
         rc = pl_path_format(path, &why, "%s/" PL_DATADIR_DAX_NAMES, config->engine.path);
     if (rc == 0)
-        rc = pl_dax_shared_open(path, &config->server.advertise_dax, &f->dax, &why);
+        rc = pl_dax_shared_open(config->server.in_memory ? NULL : path, &config->server.advertise_dax,
+                                &f->dax, &why);
     return rc == 0 ? 0 : failed(f, "cannot start", rc, &why);
 }
 

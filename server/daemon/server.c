@@ -6,6 +6,7 @@
 #include "daemon/banner.h"
 #include "daemon/frontend.h"
 #include "daemon/io_thread.h"
+#include "daemon/local/database.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/rebuild.h"
 #include "daemon/regions.h"
@@ -35,7 +36,8 @@ struct server {
     struct pl_admin_port *admin; /* NULL: --admin is off */
     struct pl_cluster *cluster;  /* NULL: this node is in none */
     struct pl_node *node;
-    struct pl_link_pool *link_pool; /* in a cluster */
+    struct pl_local_database database; /* has `node` */
+    struct pl_link_pool *link_pool;    /* in a cluster */
     struct pl_server_regions regions;
     struct pl_scrubber *scrubber; /* NULL: nothing is scrubbed */
     uint64_t ring_descriptors;    /* those that were reserved for a ring at the start */
@@ -155,7 +157,9 @@ static int open_node(struct server *server)
         if (pl_cluster_partitions(server->cluster) != 0)
             options.settings.partitions = pl_cluster_partitions(server->cluster);
     }
-    rc = pl_node_open(&options, &server->node, &why);
+    rc = pl_local_database_open(&server->database, options,
+                                config->server.in_memory ? NULL : config->engine.path, &why);
+    server->node = server->database.node;
     if (rc == PL_ECORRUPT && server->cluster != NULL)
         server->rebuild = REBUILD_IF_OTHERS_ANSWER;
     if (rc == 0)
@@ -562,8 +566,7 @@ static void close_all(struct server *server)
     pl_server_regions_close(&server->regions);
     pl_cluster_close_inbox(server->cluster);
     pl_link_pool_free(server->link_pool);
-    if (server->node != NULL)
-        pl_node_close(server->node);
+    pl_local_database_close(&server->database);
     pl_cluster_close(server->cluster);
 }
 

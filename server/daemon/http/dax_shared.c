@@ -18,6 +18,8 @@ static const char heading[] = "# Attribute lists of DAX clients\n";
 
 static int append(struct pl_dax_shared *shared, struct pl_bytes text, struct pl_reason *why)
 {
+    if (shared->path == NULL)
+        return 0;
     while (text.len > 0) {
         ssize_t len = write(shared->fd, text.data, text.len);
 
@@ -111,12 +113,12 @@ int pl_dax_shared_open(const char *path, const struct pl_address *advertised, st
     *shared = (struct pl_dax_shared){ .names = pl_dax_names_new(pl_random_next(&random)),
                                       .advertised = *advertised,
                                       .fd = -1,
-                                      .path = strdup(path) };
+                                      .path = path == NULL ? NULL : strdup(path) };
     pthread_mutex_init(&shared->file_lock, NULL);
-    rc = shared->names == NULL || shared->path == NULL ? PL_ENOMEM : 0;
+    rc = shared->names == NULL || (path != NULL && shared->path == NULL) ? PL_ENOMEM : 0;
     if (rc == 0 && advertised->host[0] != '\0')
         rc = resolve(shared, why);
-    if (rc == 0)
+    if (rc == 0 && path != NULL)
         rc = open_file(shared, why);
     if (rc == 0)
         *out = shared;

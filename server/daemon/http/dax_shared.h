@@ -24,7 +24,10 @@ struct pl_dax_shared {
     char *path;
 };
 
-/** Read or create the file, and lock it. PL_ELOCKED; PL_ECONFIG: it is another kind of file, or the host is unknown. */
+/**
+ * Read or create the file, and lock it. Without a `path` the lists are only in memory. PL_ELOCKED; PL_ECONFIG: it is another kind
+ * of file, or the host is unknown.
+ */
 int pl_dax_shared_open(const char *path, const struct pl_address *advertised, struct pl_dax_shared **out,
                        struct pl_reason *why);
 

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -18,6 +19,7 @@ struct entry {
 };
 
 struct pl_disk_memory {
+    pthread_mutex_t lock; /* of `entries` */
     struct entry *entries;
     bool is_visible;
     char root[PATH_MAX];
@@ -100,9 +102,9 @@ static void memory_close(void *state, struct pl_file *file)
     free(file);
 }
 
-static int memory_open(void *state, const char *path, int flags, struct pl_file **out, struct pl_reason *why)
+static int open_entry(struct entry **link, const char *path, int flags, struct pl_file **out,
+                      struct pl_reason *why)
 {
-    struct entry **link = find(state, path);
     struct pl_file *file;
     int rc = 0;
 
@@ -117,11 +119,22 @@ static int memory_open(void *state, const char *path, int flags, struct pl_file 
     file->fd = fcntl((*link)->fd, F_DUPFD_CLOEXEC, 0);
     if (file->fd < 0) {
         rc = failed(path, why);
-        memory_close(state, file);
+        memory_close(NULL, file);
         return rc;
     }
     *out = file;
     return 0;
+}
+
+static int memory_open(void *state, const char *path, int flags, struct pl_file **out, struct pl_reason *why)
+{
+    struct pl_disk_memory *memory = state;
+    int rc;
+
+    pthread_mutex_lock(&memory->lock);
+    rc = open_entry(find(memory, path), path, flags, out, why);
+    pthread_mutex_unlock(&memory->lock);
+    return rc;
 }
 
 static int memory_open_dir(void *state, const char *path, struct pl_file **dir, struct pl_reason *why)
@@ -144,9 +157,9 @@ static int memory_allocate(void *state, struct pl_file *file, uint64_t from, uin
     return ftruncate(file->fd, (off_t)to) == 0 ? 0 : failed(file->path, why);
 }
 
-static int memory_remove(void *state, const char *path, struct pl_reason *why)
+static int remove_entry(struct pl_disk_memory *memory, const char *path, struct pl_reason *why)
 {
-    struct entry **link = find(state, path);
+    struct entry **link = find(memory, path);
 
     if (*link == NULL)
         return missing(path, why);
@@ -154,9 +167,21 @@ static int memory_remove(void *state, const char *path, struct pl_reason *why)
     return 0;
 }
 
-static int memory_rename(void *state, const char *from, const char *to, struct pl_reason *why)
+static int memory_remove(void *state, const char *path, struct pl_reason *why)
 {
-    struct entry *entry = *find(state, from);
+    struct pl_disk_memory *memory = state;
+    int rc;
+
+    pthread_mutex_lock(&memory->lock);
+    rc = remove_entry(memory, path, why);
+    pthread_mutex_unlock(&memory->lock);
+    return rc;
+}
+
+static int rename_entry(struct pl_disk_memory *memory, const char *from, const char *to,
+                        struct pl_reason *why)
+{
+    struct entry *entry = *find(memory, from);
     char *path;
 
     if (entry == NULL)
@@ -164,27 +189,42 @@ static int memory_rename(void *state, const char *from, const char *to, struct p
     path = strdup(to);
     if (path == NULL)
         return PL_ENOMEM;
-    (void)memory_remove(state, to, NULL);
+    (void)remove_entry(memory, to, NULL);
     free(entry->path);
     entry->path = path;
     return 0;
 }
 
+static int memory_rename(void *state, const char *from, const char *to, struct pl_reason *why)
+{
+    struct pl_disk_memory *memory = state;
+    int rc;
+
+    pthread_mutex_lock(&memory->lock);
+    rc = rename_entry(memory, from, to, why);
+    pthread_mutex_unlock(&memory->lock);
+    return rc;
+}
+
 static int memory_list(void *state, const char *path, struct pl_names *names, struct pl_reason *why)
 {
-    const struct pl_disk_memory *memory = state;
+    struct pl_disk_memory *memory = state;
     struct pl_names found = { 0 };
     size_t len = strlen(path);
+    int rc = 0;
 
     (void)why;
-    for (const struct entry *entry = memory->entries; entry != NULL; entry = entry->next) {
+    pthread_mutex_lock(&memory->lock);
+    for (const struct entry *entry = memory->entries; entry != NULL && rc == 0; entry = entry->next) {
         const char *slash = strrchr(entry->path, '/');
 
-        if (slash == entry->path + len && memcmp(entry->path, path, len) == 0 &&
-            pl_names_add(&found, slash + 1) != 0) {
-            pl_names_deinit(&found);
-            return PL_ENOMEM;
-        }
+        if (slash == entry->path + len && memcmp(entry->path, path, len) == 0)
+            rc = pl_names_add(&found, slash + 1);
+    }
+    pthread_mutex_unlock(&memory->lock);
+    if (rc != 0) {
+        pl_names_deinit(&found);
+        return PL_ENOMEM;
     }
     pl_names_sort(&found);
     *names = found;
@@ -200,13 +240,19 @@ static int memory_free_bytes(void *state, const char *path, uint64_t *bytes, str
 
 static int memory_expose(void *state, const char *path, struct pl_reason *why)
 {
-    struct entry **link = find(state, path);
+    struct pl_disk_memory *memory = state;
     char target[sizeof "/proc/self/fd/" + 16];
-    int rc = *link == NULL ? create(link, path, why) : 0;
+    struct entry **link;
+    int rc;
 
+    pthread_mutex_lock(&memory->lock);
+    link = find(memory, path);
+    rc = *link == NULL ? create(link, path, why) : 0;
+    if (rc == 0)
+        snprintf(target, sizeof target, "/proc/self/fd/%d", (*link)->fd);
+    pthread_mutex_unlock(&memory->lock);
     if (rc != 0)
         return rc;
-    snprintf(target, sizeof target, "/proc/self/fd/%d", (*link)->fd);
     return access(target, F_OK) == 0 && symlink(target, path) == 0
                ? 0
                : pl_reason_set(why, PL_EIO, "a database in memory needs /proc and symbolic links: %s",
@@ -251,6 +297,7 @@ int pl_disk_memory_new(struct pl_disk_memory **out, struct pl_reason *why)
                              "a database in memory needs a temporary directory while it is opened, and none "
                              "can be created in /dev/shm, $TMPDIR or /tmp");
     }
+    pthread_mutex_init(&memory->lock, NULL);
     *out = memory;
     return 0;
 }
@@ -274,5 +321,6 @@ void pl_disk_memory_free(struct pl_disk_memory *memory)
     pl_disk_memory_hide(memory);
     while (memory->entries != NULL)
         drop(&memory->entries);
+    pthread_mutex_destroy(&memory->lock);
     free(memory);
 }

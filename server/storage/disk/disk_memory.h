@@ -5,7 +5,7 @@
 #include "storage/disk/disk.h"
 
 /**
- * A disk whose files are anonymous memory (memfd_create), for one thread. They end with the disk, or with the process.
+ * A disk whose files are anonymous memory (memfd_create). Any thread may use it. The files end with the disk, or with the process.
  *
  * LMDB opens its files by name. So while the database is being opened, its folders exist in a temporary directory, with
  * links to the store. No data is written there.

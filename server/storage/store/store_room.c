@@ -19,6 +19,7 @@ enum {
     DELETES_MAX_BYTES = 32 << 20,
     FREE_SHARE = 8, /* of the disk's free space: the largest headroom */
     STAT_BLOCK_BYTES = 512,
+    MEMORY_RESERVE_BYTES = 128 << 20,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -60,18 +61,19 @@ static uint64_t reserve_bytes(const struct pl_store *store, const struct statvfs
 
     if (store->disk_reserve_bytes != 0)
         return store->disk_reserve_bytes;
-    return smaller(share, RESERVE_DEFAULT);
+    return disk->f_blocks == 0 ? HEADROOM_MIN_BYTES : smaller(share, RESERVE_DEFAULT);
 }
 
-/* A file system in memory that has no limit reports no blocks at all. */
+/* A file system in memory that has no limit reports no blocks at all. Some memory is left for requests and for deletes. */
 static uint64_t free_bytes_of(const struct statvfs *disk, uint64_t file_bytes)
 {
-    uint64_t memory_bytes;
+    uint64_t memory_bytes, free_bytes;
 
     if (disk->f_blocks != 0)
         return (uint64_t)disk->f_bavail * disk->f_frsize;
     memory_bytes = pl_machine_memory_bytes();
-    return memory_bytes > file_bytes ? memory_bytes - file_bytes : 0;
+    free_bytes = smaller(without(memory_bytes, file_bytes), pl_machine_free_memory_bytes());
+    return without(free_bytes, smaller(memory_bytes / 4, MEMORY_RESERVE_BYTES));
 }
 
 int pl_store_room(struct pl_store *store, struct pl_store_room *out)

@@ -36,6 +36,7 @@ export function startServer(...flags) {
   if (process.env.PL_RING) return launch(MOVING_RING, [BINARY, "6"], flags);
   if (process.env.PL_SPARE) return startSpare(flags);
   if (process.env.PL_CACHE) return startCached(flags);
+  if (process.env.PL_IN_MEMORY) return run(BINARY, ["serve", "--in-memory", ...ANY_PORTS, ...flags]);
   return process.env.PL_FOLLOWER ? startFollower(flags) : startNode(...flags);
 }
 

@@ -63,6 +63,7 @@ local FOLDERS = {
 
   { "daemon/peers", "storage/raft", "protocol/net", "protocol/peer" },
   { "daemon/membership", "storage/raft", "node", "protocol/net", "protocol/peer", "protocol/line", "daemon/peers" },
+  { "daemon/local", "storage/disk", "node", "protocol/dynamo" },
   { "daemon/loop", "node", "protocol/net", "protocol/peer", "protocol/access", "protocol/line",
     "protocol/dynamo" },
   { "daemon/rpc", "node/replica", "node", "protocol/net", "protocol/peer", "daemon/loop" },
@@ -73,14 +74,14 @@ local FOLDERS = {
   { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "protocol/access",
     "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
   { "daemon/http", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
-    "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region" },
+    "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region" },
   { "daemon/cache" },
   { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
     "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
   { "daemon/admin", "node", "protocol/net", "protocol/http", "daemon/loop", "daemon/http", "daemon/cache" },
   { "daemon", "storage/disk", "engine/execute", "node/backup", "protocol/net", "protocol/access",
     "daemon/membership", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region",
-    "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin" },
+    "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin", "daemon/local" },
 
   { "cli/format" },
   { "cli/client", "protocol/net", "protocol/access", "protocol/line" },
@@ -91,7 +92,7 @@ local FOLDERS = {
     "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/transfer" },
+    "cli/cluster", "cli/transfer", "daemon/local" },
 }
 
 local function part_of(folder)

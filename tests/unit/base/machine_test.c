@@ -38,6 +38,24 @@ static void a_container_of_version_1_has_its_group_as_the_root(void)
     CHECK(limit_of("5:cpu:/docker/1f\n") == UINT64_MAX);
 }
 
+static uint64_t free_of(const char *membership)
+{
+    write_text("cgroup", membership);
+    return pl_machine_cgroup_free_bytes(scratch_path(scratch(), "cgroup"), scratch());
+}
+
+static void cached_files_count_as_free_and_files_in_memory_do_not(void)
+{
+    CHECK(mkdir(scratch_path(scratch(), "tests"), 0700) == 0);
+    write_text("tests/memory.max", "1000\n");
+    write_text("tests/memory.stat", "anon 100\nfile 800\nshmem 200\nanon_thp 7\n");
+    CHECK(free_of("0::/tests\n") == 700);
+    write_text("tests/memory.stat", "anon 900\nshmem 200\n");
+    CHECK(free_of("0::/tests\n") == 0);
+    write_text("tests/memory.stat", "rss 1\nshmem 2\ntotal_rss 300\ntotal_shmem 100\n");
+    CHECK(free_of("0::/tests\n") == 600);
+}
+
 static void without_control_groups_the_machine_is_the_limit(void)
 {
     CHECK(pl_machine_cgroup_limit_bytes(scratch_path(scratch(), "absent"), scratch()) == UINT64_MAX);
@@ -50,6 +68,7 @@ int main(void)
 {
     RUN(the_lowest_limit_on_the_way_to_the_root_counts);
     RUN(a_container_of_version_1_has_its_group_as_the_root);
+    RUN(cached_files_count_as_free_and_files_in_memory_do_not);
     RUN(without_control_groups_the_machine_is_the_limit);
     return test_summary();
 }
