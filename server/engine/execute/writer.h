@@ -41,6 +41,11 @@ struct pl_writer {
      * `rc` is the result of modifying the copy; unless it is 0, it is only returned. Always takes `next` and `change`.
      */
     int (*change_catalog)(struct pl_writer *writer, int rc, struct pl_catalog *next, struct pl_buf *change);
+    /**
+     * True if the features (base/feature.h) are enabled now. This may replace the catalog's tables. A group that copies the
+     * catalog only asks the meta group, so call it again later.
+     */
+    bool (*enable_features)(struct pl_writer *writer, uint32_t features);
     void *state;
 };
 

@@ -108,17 +108,14 @@ static int hide(struct trimming *t, uint32_t most)
  * An older release takes a record before the mark for damage. While the feature cannot be enabled, the records stay all
  * the same, and readers can still see them. This replaces the catalog's tables.
  */
-static bool may_hide(struct pl_writer *writer)
+static bool may_hide(struct pl_trim *trim, struct pl_writer *writer)
 {
-    struct pl_catalog next;
-    struct pl_buf change = { 0 };
-
     if ((writer->catalog->features & PL_FEATURE_TRIGGER_BACKLOG) != 0)
         return true;
-    if (writer->copies_catalog || pl_catalog_copy(writer->catalog, &next) != 0)
+    if (trim->has_asked)
         return false;
-    next.features |= PL_FEATURE_TRIGGER_BACKLOG;
-    return writer->change_catalog(writer, 0, &next, &change) == 0 && writer->renew_view(writer) == 0;
+    trim->has_asked = true;
+    return writer->enable_features(writer, PL_FEATURE_TRIGGER_BACKLOG) && writer->renew_view(writer) == 0;
 }
 
 /* The mark is written before the deletes, so that a reader that misses a record learns of it. */
@@ -154,7 +151,7 @@ static int trim_partition(struct pl_trim *trim, struct pl_writer *writer, const 
         rc = pl_stream_trimmed(walk, &t.mark);
     if (t.count > 0 && t.sequences[t.count - 1] > t.mark)
         t.mark = t.sequences[t.count - 1];
-    if (rc == 0 && t.count < old_count && may_hide(writer))
+    if (rc == 0 && t.count < old_count && may_hide(trim, writer))
         rc = hide(&t, most - t.count);
     if (rc != 0)
         return rc;
@@ -237,6 +234,7 @@ int pl_trim_step(struct pl_trim *trim, struct pl_writer *writer)
         return 0;
     if (trim->stream_id == 0) {
         trim->stream_id = 1;
+        trim->has_asked = false;
         trim->round_ns = pl_clock_monotonic_ns(writer->clock);
     }
     for (int i = 0; i < STEP_SHARDS && left > 0 && rc == 0; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/features.h"
 
+#include "base/feature.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
 
@@ -43,6 +44,34 @@ int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *ne
     if (rc == 0)
         rc = pl_catalog_write_features(next, change);
     return rc != 0 ? rc : write_format(shard, next->features, why);
+}
+
+bool pl_shard_request_features(struct pl_shard *shard, uint32_t features)
+{
+    struct pl_buf out = { 0 };
+    struct pl_catalog next;
+
+    if ((features & ~pl_shard_catalog(shard)->features) == 0)
+        return true;
+    if (!shard->is_meta) {
+        pl_group_rpc_write_head(&out, PL_GROUP_RPC_FEATURES, (uint16_t)shard->options.number);
+        pl_fields_put(&out, features, 4);
+        pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &out);
+        return false;
+    }
+    if (shard->holds_writes || pl_catalog_copy(pl_shard_catalog(shard), &next) != 0)
+        return false;
+    next.features |= features;
+    return pl_shard_adopt_catalog(shard, 0, &next, &out, PL_JOURNAL_SHRINK, &(struct pl_reason){ 0 }) == 0;
+}
+
+void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body)
+{
+    struct pl_fields in = { .rest = body };
+    uint32_t features = pl_fields_take_u32(&in);
+
+    if (!in.failed && shard->is_meta && (features & ~pl_features_supported()) == 0)
+        (void)pl_shard_request_features(shard, features);
 }
 
 /* A full disk must not stop a follower. The next catalog change or start tries again. */

@@ -25,6 +25,15 @@ int pl_shard_check_features(const struct pl_shard *shard, uint32_t features, str
 int pl_shard_enable_features(struct pl_shard *shard, const struct pl_catalog *next, struct pl_buf *change,
                              struct pl_reason *why);
 
+/**
+ * Enable features for the leader's background work. True if they are enabled now. Any group but the meta group only sends
+ * a request, and gets the features with the catalog. The request may be lost or refused, so the work asks again.
+ *
+ *     PL_GROUP_RPC_FEATURES   features u32
+ */
+bool pl_shard_request_features(struct pl_shard *shard, uint32_t features);
+void pl_shard_take_feature_request(struct pl_shard *shard, struct pl_bytes body);
+
 /** Write the features of a newly loaded catalog to DIR/format. A failure is logged. */
 void pl_shard_record_features(struct pl_shard *shard);
 

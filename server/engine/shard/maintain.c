@@ -5,6 +5,7 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/cross_group.h"
+#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -37,6 +38,11 @@ static int change_catalog(struct pl_writer *writer, int rc, struct pl_catalog *n
     return rc;
 }
 
+static bool enable_features(struct pl_writer *writer, uint32_t features)
+{
+    return pl_shard_request_features(writer->state, features);
+}
+
 struct pl_writer pl_shard_writer(struct pl_shard *shard)
 {
     return (struct pl_writer){ .view = &shard->evaluator.view,
@@ -55,6 +61,7 @@ struct pl_writer pl_shard_writer(struct pl_shard *shard)
                                .renew_view = renew_view,
                                .append = append,
                                .change_catalog = change_catalog,
+                               .enable_features = enable_features,
                                .state = shard };
 }
 

@@ -9,6 +9,7 @@
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
 #include "engine/shard/cross_group.h"
+#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
@@ -162,7 +163,7 @@ struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_HISTORY_GAP);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_FEATURES);
     uint16_t from = pl_fields_take_u16(&in);
 
     if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
@@ -179,6 +180,8 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_take_catalog(shard, in.rest);
     else if (kind == PL_GROUP_RPC_HISTORY_GAP)
         pl_shard_take_history_gap(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_FEATURES)
+        pl_shard_take_feature_request(shard, in.rest);
 }
 
 /* ---- members, and the report -------------------------------------------------------------------------- */

@@ -186,7 +186,14 @@ describe("triggers in a ring", function()
     found(1, scratch.scripts(modules), "--voters", "1", "--stream-retention-ms", "200")
     regroup(3)
     local position = assert(ask("TAIL Things FROM latest\n"):match '"position":"(.-)"') -- the empty line ends it
-    put(1, 100)
+    -- Only the meta group can enable the feature that hides a backlog, and it has none itself.
+    local written = 0
+    for i = 1, 60 do
+      if cluster.ask("n1", ('RING WHERE Things {"P":"k%d"}'):format(i)).group ~= "g0" then
+        put(i, i)
+        written = written + 1
+      end
+    end
     cluster.wait_until("the backlog is old, and hidden from readers", function()
       local said = ask(("TAIL Things FROM %s\n"):format(position))
       return said:find "^ERR TrimmedDataAccess" and cluster.ask("n1", "STATS Things").triggers.count.lag_ms > 2000, said
@@ -197,7 +204,7 @@ describe("triggers in a ring", function()
     regroup(3)
     reload(count:format(false))
     settle_without_failures "Things"
-    assert.are.equal(100, total("Totals", "all"))
+    assert.are.equal(written, total("Totals", "all"))
     says(must("n1", "CHECK"), '"ok":true')
   end)
 

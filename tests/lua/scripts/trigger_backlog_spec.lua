@@ -124,6 +124,43 @@ describe("a trigger's backlog", function()
   end)
 end)
 
+describe("a trigger on a server #direct", function()
+  it("has an exact total after a backlog of ten retention periods, and a kill", function()
+    local folder, running = scratch.directory()
+    local function write(paused)
+      scratch.write_scripts(folder, { ["totals.lua"] = [[return { table = "Totals", partition_key = "P:N" }]],
+        ["things.lua"] = ([[return { table = "Things", partition_key = "P:N", stream = "new_image", triggers = {
+          sum = { paused = %s, run = function(records, tx)
+            for _, r in ipairs(records) do tx:update("Totals", { P = 0 }, { add = { N = r.new.P } }) end
+          end } } }]]):format(paused) })
+    end
+    local function start()
+      running = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--scripts", folder,
+        "--partitions", "4", "--stream-retention-ms", "100"))
+      return assert(require("perilune").connect { running.address, timeout_ms = 60000 })
+    end
+    finally(function()
+      running:stop()
+      scratch.clean()
+    end)
+    write(true)
+    local first <close> = start()
+    for i = 1, 100 do assert(first:put("Things", { P = i })) end
+    local is_hidden
+    for _ in polling() do
+      is_hidden = first:stats("Things").triggers.sum.lag_ms > 1000
+        and running:read_log():find("enabled a feature: trigger-backlog", 1, true)
+      if is_hidden then break end
+    end
+    assert.is_truthy(is_hidden)
+    running:kill()
+    write(false)
+    local second <close> = start()
+    running:wait_for_triggers "Things"
+    assert.are.equal(5050, second:get("Totals", { P = 0 }).N)
+  end)
+end)
+
 describe("a full disk #long", function()
   it("names the trigger whose backlog takes space, in the error and in the log", function()
     local disk, why = mount.new("tmpfs", 640)
