@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/environment.h"
+#include "engine/script/eval.h"
 #include "engine/script/sandbox.h"
 #include "processor_clock.h"
 #include "sandbox_attacks.h"
@@ -111,6 +112,45 @@ static void attacks_end_in_time_with_an_error_and_the_next_call_works(void)
         else
             harmless++;
     printf("longest call with a limit of %d ms: %u ms\n", TIME_MS, (unsigned)longest_ms);
+    CHECK(harmless == count);
+}
+
+static bool is_harmless_in_eval(const struct attack *attack)
+{
+    bool is_endless = attack->sentence != NULL && strcmp(attack->sentence, TIME) == 0;
+    struct pl_eval_options options = { .time_ms = is_endless ? (uint32_t)test_count(10, TIME_MS) : TIME_MS,
+                                       .memory_bytes = MEMORY_BYTES,
+                                       .clock = processor_clock() };
+    struct pl_arena arena = { 0 };
+    struct pl_buf result = { 0 };
+    struct pl_routine_call call = { .arena = &arena, .buf = &result };
+    struct pl_bytes printed = { 0 };
+    struct pl_reason why = { 0 };
+    uint64_t start = processor_clock_ns(NULL), took_ms;
+    int rc = pl_eval(&options, pl_str(attack->text), &call, &(struct pl_db_callbacks){ 0 }, &printed, &why);
+    bool good;
+
+    took_ms = (processor_clock_ns(NULL) - start) / 1000000;
+    good = is_expected(attack, rc, why.text) && took_ms < 10 * TIME_MS;
+    if (!good)
+        fprintf(stderr, "attack '%s' in EVAL: %d %s, %u ms\n", attack->name, rc, why.text, (unsigned)took_ms);
+    pl_arena_deinit(&arena);
+    pl_buf_deinit(&result);
+    return good;
+}
+
+static void attacks_end_in_the_same_way_in_eval(void)
+{
+    /* A bare sandbox has no require, but EVAL has one. */
+    static const struct attack with_require = {
+        "require", "assert(require 'os' == os and not pcall(require, 'io') and not pcall(require, 'debug'))",
+        NULL
+    };
+    size_t count = sizeof attacks / sizeof attacks[0], harmless = 0;
+
+    for (size_t i = 0; i < count; i++)
+        harmless +=
+            is_harmless_in_eval(strcmp(attacks[i].name, "require") == 0 ? &with_require : &attacks[i]);
     CHECK(harmless == count);
 }
 
@@ -328,5 +368,6 @@ int main(void)
     RUN(instructions_end_a_call_where_the_clock_stands_still);
     RUN(garbage_is_collected_before_memory_is_called_short);
     RUN(attacks_end_in_time_with_an_error_and_the_next_call_works);
+    RUN(attacks_end_in_the_same_way_in_eval);
     return test_summary();
 }
