@@ -14,6 +14,7 @@
  *     db:replay_dead_letters(name, id)               { replayed =, failed =, error = }    without an id: all
  *     db:purge_dead_letters(name, id)                { purged = }
  *     db:run_job(name)                               true
+ *     db:stop_job(name)                              { stopped = }
  *     db:run_triggers()                              ms until one is due, 0 when one is now, or nil
  *     db:run_due()                                   the same, with expiry and interval syncs
  */
@@ -76,20 +77,33 @@ static int purge(lua_State *L)
     return change(L, PL_OP_PURGE_DEAD_LETTERS);
 }
 
-static int run_job(lua_State *L)
+static int request_job(lua_State *L, bool stops)
 {
     struct pl_call *call;
     int rc;
 
     luaL_checkstring(L, SOURCE);
     call = pl_call_begin(L, 1, PL_OP_RUN_JOB);
+    call->op->asked.stops_job = stops;
     rc = pl_call_text(L, SOURCE, call, "job's name", &call->op->asked.job);
     if (rc == 0)
         rc = pl_call_run(L, call);
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
+    if (stops)
+        return pl_lua_json_push_report(L, call->op->reply.text);
     lua_pushboolean(L, true);
     return 1;
+}
+
+static int run_job(lua_State *L)
+{
+    return request_job(L, false);
+}
+
+static int stop_job(lua_State *L)
+{
+    return request_job(L, true);
 }
 
 static int push_due(lua_State *L, uint64_t due_ms)
@@ -116,7 +130,8 @@ static int run_due(lua_State *L)
 }
 
 const luaL_Reg pl_dead_letter_methods[] = {
-    { "dead_letters", list }, { "replay_dead_letters", replay }, { "purge_dead_letters", purge },
-    { "run_job", run_job },   { "run_triggers", run_triggers },  { "run_due", run_due },
-    { NULL, NULL },
+    { "dead_letters", list },        { "replay_dead_letters", replay },
+    { "purge_dead_letters", purge }, { "run_job", run_job },
+    { "stop_job", stop_job },        { "run_triggers", run_triggers },
+    { "run_due", run_due },          { NULL, NULL },
 };

@@ -512,6 +512,12 @@ function database:purge_dead_letters(source, id) end
 ---@return string? message
 ---@return string? code
 function database:run_job(name) end
+---Stop a job's current run, and wait until it has ended.
+---@param name string
+---@return { stopped: boolean }?
+---@return string? message
+---@return string? code
+function database:stop_job(name) end
 ---Run the triggers and jobs that are due. A call that writes does this itself, for about 100 ms at most.
 ---@return integer? ms until one is due; 0 when one is due now, nil when none is
 function database:run_triggers() end

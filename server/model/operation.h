@@ -187,8 +187,11 @@ struct pl_asked {
         struct pl_bytes dead_letter;
         /* RECOVER */
         const struct pl_recovery_request *recovery;
-        /* RUN_JOB: its name. */
-        struct pl_bytes job;
+        /* RUN_JOB: its name, and whether the request ends the current run instead of starting one. */
+        struct {
+            struct pl_bytes job;
+            bool stops_job;
+        };
         /* UPDATE_JOB */
         const struct pl_job_update *job_update;
         /* UPDATE_PROGRESS */

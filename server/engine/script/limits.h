@@ -14,6 +14,7 @@ struct pl_script_limits {
 
     struct pl_script_settings *settings; /* those that it may read, or NULL; they outlive the script */
     const struct pl_program *program;    /* whose parts it contains too (program.h), or NULL */
+    const _Atomic int *stop; /* another thread ends the call by making it nonzero; NULL: none does */
 };
 
 #endif

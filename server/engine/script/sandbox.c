@@ -81,6 +81,8 @@ static void look_at_clock(struct pl_sandbox *s)
     s->credit_bytes = CREDIT_BYTES;
     if (pl_clock_monotonic_ns(&s->clock) >= s->deadline_ns)
         end(s, OUT_OF_TIME);
+    else if (s->limits.stop != NULL && *s->limits.stop != 0)
+        end(s, ABORTED);
 }
 
 static void spend(struct pl_sandbox *s, size_t bytes)

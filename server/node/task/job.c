@@ -65,6 +65,8 @@ void pl_job_run(const struct pl_job *job, int64_t due_s, struct pl_job_result *r
     if (rc == 0)
         rc = pl_script_call_routine(job->script, job->routine, &call, &job->task->db, &result->why);
     result->rc = pl_task_end(job->task, rc, &result->why);
+    result->is_stopped =
+        result->rc != 0 && !pl_task_is_interrupted(result->rc) && job->task->stop != PL_TASK_GOES_ON;
     if (result->rc != 0)
         pl_script_redact(job->script, &result->why);
 }
@@ -78,9 +80,9 @@ static int run_recorded(const struct pl_job *job, struct pl_job_record *record, 
     if (rc != 0)
         return rc;
     pl_job_run(job, record->due_s, result);
-    if (pl_task_is_interrupted(result->rc))
+    if (pl_task_is_interrupted(result->rc) || (result->is_stopped && job->task->stop == PL_TASK_STOP_REMOVED))
         return result->rc;
-    if (result->rc == 0 || ++record->failures > job->routine->retries)
+    if (result->rc == 0 || result->is_stopped || ++record->failures > job->routine->retries)
         return store(job, record, PL_JOB_DONE, why);
     record->retry_ms = now_ms(job) + ((int64_t)MS_PER_S << doublings);
     return store(job, record, PL_JOB_RETRYING, why);

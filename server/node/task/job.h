@@ -12,6 +12,7 @@
  *
  * Each store is a compare-and-set through the log, so only the leader can start a run, and a deposed leader
  * cannot finish one that its successor has taken over. Whoever finds STARTED repeats the run with the same `due`.
+ * A run that is stopped on request is DONE. One that is stopped because its job was removed stays STARTED, in case the job returns.
  * The caller must not run two steps of one job at the same time.
  */
 struct pl_job {
@@ -23,7 +24,8 @@ struct pl_job {
 
 /** Zero it before a call. */
 struct pl_job_result {
-    bool ran; /* the function was called for `due_s`, and ended with `rc` and `why` */
+    bool ran;        /* the function was called for `due_s`, and ended with `rc` and `why` */
+    bool is_stopped; /* the task's `stop` ended the run, or kept it from starting. That is no failure */
     int64_t due_s;
     int rc;
     struct pl_reason why;

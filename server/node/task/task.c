@@ -20,7 +20,15 @@ static void note_interruption(struct pl_task *task, int rc)
 
 int pl_task_check(struct pl_task *task)
 {
+    int stop = task->stop;
+
     note_interruption(task, task->options.check(task->options.state));
+    if (stop != PL_TASK_GOES_ON && !task->aborted) {
+        task->aborted = true;
+        task->failure =
+            pl_reason_set(&task->why, PL_ESCRIPT, "the job was stopped %s; part of it may have run",
+                          stop == PL_TASK_STOP_REMOVED ? "because a reload removed it" : "on request");
+    }
     return task->failure;
 }
 

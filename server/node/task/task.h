@@ -26,11 +26,15 @@ struct pl_task_options {
     void *state;
 };
 
+enum pl_task_stop { PL_TASK_GOES_ON, PL_TASK_STOP_REQUESTED, PL_TASK_STOP_REMOVED };
+
 struct pl_task {
     struct pl_task_options options;
     struct pl_http_client client;
     struct pl_db_callbacks db; /* these two make the function's arguments */
     struct pl_script_http http;
+    _Atomic int
+        stop; /* enum pl_task_stop. Any thread may set it to abort a job, and resets it after the run */
 
     /* The current run. */
     uint8_t cascade_depth;

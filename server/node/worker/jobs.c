@@ -17,6 +17,9 @@ struct pl_job_entry {
     bool busy;                              /* `work` is in the pool */
     bool removed;                           /* by a reload; the entry is freed once it is not busy */
     struct pl_operation *request, *waiting; /* RUN_JOB: the one that `work` serves, and the next one */
+    enum pl_task_stop stop;                 /* of `work` */
+    struct pl_operation *stopper;           /* the JOB STOP that waits for the end of `work` */
+    struct pl_task *task;                   /* that runs `work`; NULL: none does */
 
     /* `next_ms` was computed by a step. It is valid for the same modules and leader, unless the clock goes back. */
     int64_t next_ms, planned_ms;
@@ -87,12 +90,23 @@ static void free_removed(struct pl_jobs *jobs)
     }
 }
 
+/* The entry is busy, and the caller holds the lock. A request to stop outweighs a removal, because its run is not repeated. */
+static void stop_work(struct pl_job_entry *entry, enum pl_task_stop stop)
+{
+    if (entry->stop != PL_TASK_STOP_REQUESTED)
+        entry->stop = stop;
+    if (entry->task != NULL)
+        entry->task->stop = (int)entry->stop;
+}
+
 void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list)
 {
     pthread_mutex_lock(&jobs->lock);
     for (struct pl_job_entry *entry = jobs->first; entry != NULL; entry = entry->next) {
         entry->removed = find(list, pl_str(entry->name)) == NULL;
         entry->planned = false;
+        if (entry->removed && entry->busy)
+            stop_work(entry, PL_TASK_STOP_REMOVED);
     }
     while (list != NULL) {
         struct pl_job_entry *entry = list;
@@ -109,18 +123,30 @@ void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list)
 
 /* ---- starting work ---------------------------------------------------------------------------------- */
 
+static void answer_stopper(struct pl_operation *op, bool has_stopped)
+{
+    op->reply.text = pl_str(has_stopped ? "{\"stopped\":true}" : "{\"stopped\":false}");
+    pl_attachment_return(op, op);
+}
+
 /* The entry's work is over. True: it stays busy with the request that was waiting. False: it may be freed. */
-static bool take_waiting(struct pl_job_entry *entry)
+static bool take_waiting(struct pl_job_entry *entry, bool was_stopped)
 {
     struct pl_jobs *jobs = entry->jobs;
+    struct pl_operation *stopper;
     bool busy;
 
     pthread_mutex_lock(&jobs->lock);
+    stopper = entry->stopper;
+    entry->stopper = NULL;
+    entry->stop = PL_TASK_GOES_ON;
     entry->request = entry->waiting;
     entry->waiting = NULL;
     busy = entry->busy = entry->request != NULL;
     free_removed(jobs);
     pthread_mutex_unlock(&jobs->lock);
+    if (stopper != NULL)
+        answer_stopper(stopper, was_stopped);
     return busy;
 }
 
@@ -138,7 +164,7 @@ static void submit(struct pl_job_entry *entry, uint64_t term)
             pl_operation_fail(entry->request, rc, NULL);
             pl_attachment_return(entry->request, entry->request);
         }
-    } while (take_waiting(entry));
+    } while (take_waiting(entry, false));
 }
 
 static struct pl_job_entry *find_earliest(const struct pl_jobs *jobs, uint64_t term, int64_t now_ms)
@@ -181,13 +207,23 @@ int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term
 {
     struct pl_bytes name = op->asked.job;
     struct pl_job_entry *entry;
-    bool starts = false;
+    struct pl_operation *dropped = NULL;
+    bool starts = false, is_idle = false;
     int rc = 0;
 
     pthread_mutex_lock(&jobs->lock);
     entry = find(jobs->first, name);
     if (entry == NULL || entry->removed) {
         rc = pl_operation_refuse(op, PL_ENOTFOUND, "there is no job named %.*s", (int)name.len, name.data);
+    } else if (op->asked.stops_job && entry->stopper != NULL) {
+        rc = pl_operation_refuse(op, PL_EINUSE, "another request is stopping the job %s", entry->name);
+    } else if (op->asked.stops_job && entry->busy) {
+        entry->stopper = op;
+        dropped = entry->waiting;
+        entry->waiting = NULL;
+        stop_work(entry, PL_TASK_STOP_REQUESTED);
+    } else if (op->asked.stops_job) {
+        is_idle = true;
     } else if (entry->waiting != NULL) {
         rc = pl_operation_refuse(op, PL_EINUSE,
                                  "the job %s is running, and another request is waiting for it", entry->name);
@@ -198,6 +234,13 @@ int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term
         starts = entry->busy = true;
     }
     pthread_mutex_unlock(&jobs->lock);
+    if (dropped != NULL) {
+        dropped->reply.rc =
+            pl_operation_refuse(dropped, PL_ESCRIPT, "the job was stopped on request before it ran");
+        pl_attachment_return(dropped, dropped);
+    }
+    if (is_idle)
+        answer_stopper(op, false);
     if (starts)
         submit(entry, term);
     return rc;
@@ -217,11 +260,14 @@ static void log_failure(const struct pl_job_entry *entry, const struct pl_trigge
 static void record_result(struct pl_job_entry *entry, const struct pl_trigger_context *context,
                           const struct pl_job_result *result)
 {
-    bool finished = result->ran && !pl_task_is_interrupted(result->rc), failed = finished && result->rc != 0;
+    bool finished = result->ran && !result->is_stopped && !pl_task_is_interrupted(result->rc);
+    bool failed = finished && result->rc != 0;
     const char *error = failed ? pl_reason_text(&result->why, result->rc) : "";
 
     if (failed)
         log_failure(entry, context, PL_LOG_ERROR, "a job failed", error);
+    if (result->is_stopped)
+        log_failure(entry, context, PL_LOG_WARN, "a job was stopped", result->why.text);
     pthread_mutex_lock(&entry->jobs->lock);
     if (result->next_ms != 0)
         entry->next_ms = result->next_ms;
@@ -243,7 +289,8 @@ static int find_job(const struct pl_job_entry *entry, const struct pl_trigger_co
     return job->routine != NULL ? 0 : pl_reason_set(why, PL_ENOTFOUND, "the job's module is not loaded");
 }
 
-static void run_step(struct pl_job_entry *entry, const struct pl_trigger_context *context)
+/* This and the next return true if the run was stopped. */
+static bool run_step(struct pl_job_entry *entry, const struct pl_trigger_context *context)
 {
     struct pl_job_result result = { 0 };
     struct pl_reason why = { 0 };
@@ -252,12 +299,13 @@ static void run_step(struct pl_job_entry *entry, const struct pl_trigger_context
 
     if (rc == 0)
         rc = pl_job_step(&job, &result, &why);
-    if (rc != 0 && rc != PL_EINUSE && !pl_task_is_interrupted(rc))
+    if (rc != 0 && rc != PL_EINUSE && !result.is_stopped && !pl_task_is_interrupted(rc))
         log_failure(entry, context, PL_LOG_WARN, "a job waits", pl_reason_text(&why, rc));
     record_result(entry, context, &result);
+    return result.is_stopped;
 }
 
-static void run_request(struct pl_job_entry *entry, const struct pl_trigger_context *context)
+static bool run_request(struct pl_job_entry *entry, const struct pl_trigger_context *context)
 {
     struct pl_operation *op = entry->request;
     struct pl_job_result result = { 0 };
@@ -273,19 +321,32 @@ static void run_request(struct pl_job_entry *entry, const struct pl_trigger_cont
                                   "a failover or shutdown interrupted the job; part of it may have run");
     if (result.rc != 0)
         pl_operation_fail(op, result.rc, &result.why);
+    return result.is_stopped;
+}
+
+/* Lets other threads stop `task`, or with NULL ends that. */
+static void set_task(struct pl_job_entry *entry, struct pl_task *task)
+{
+    pthread_mutex_lock(&entry->jobs->lock);
+    if (entry->task != NULL)
+        entry->task->stop = PL_TASK_GOES_ON;
+    entry->task = task;
+    if (task != NULL)
+        task->stop = (int)entry->stop;
+    pthread_mutex_unlock(&entry->jobs->lock);
 }
 
 static void run_work(struct pl_task_work *work, struct pl_trigger_context *context)
 {
     struct pl_job_entry *entry = pl_container_of(work, struct pl_job_entry, work);
     struct pl_operation *op = entry->request;
+    bool was_stopped;
 
-    if (op != NULL)
-        run_request(entry, context);
-    else
-        run_step(entry, context);
+    set_task(entry, context->task);
+    was_stopped = op != NULL ? run_request(entry, context) : run_step(entry, context);
+    set_task(entry, NULL);
     /* Going through the pool again gives the next run the newest modules. */
-    if (take_waiting(entry))
+    if (take_waiting(entry, was_stopped))
         submit(entry, work->term);
     if (op != NULL)
         pl_attachment_return(op, op);

@@ -25,7 +25,7 @@ void pl_jobs_deinit(struct pl_jobs *jobs);
 int pl_job_list_add(const struct pl_script *script, struct pl_job_entry **list);
 void pl_job_list_free(struct pl_job_entry *list);
 
-/** Take `list` as the new set of jobs. A job that stays keeps its metrics, and one that is running finishes. */
+/** Take `list` as the new set of jobs. A job that stays keeps its metrics, and finishes its run. One that goes is stopped. */
 void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list);
 
 /**
@@ -34,7 +34,10 @@ void pl_jobs_switch(struct pl_jobs *jobs, struct pl_job_entry *list);
  */
 uint64_t pl_jobs_dispatch(struct pl_jobs *jobs, uint64_t term, int64_t now_ms);
 
-/** Start a RUN_JOB. After 0, `op` comes back through pl_attachment_return(). One request may wait for each job. */
+/**
+ * Start a RUN_JOB. After 0, `op` comes back through pl_attachment_return(). For each job, one request may wait to run it,
+ * and one for it to stop.
+ */
 int pl_jobs_request(struct pl_jobs *jobs, struct pl_operation *op, uint64_t term);
 
 /** Add "jobs" to the node's STATS, if there are any. PL_ENOMEM. */

@@ -120,7 +120,8 @@ static void update_script(struct worker *worker)
     const struct pl_engine_settings *settings = pool->base.options.settings;
     struct pl_script_limits limits = { .time_ms = (uint32_t)settings->task_time_ms,
                                        .instructions = settings->task_time_ms * INSTRUCTIONS_PER_MS,
-                                       .memory_bytes = settings->script_memory_bytes };
+                                       .memory_bytes = settings->script_memory_bytes,
+                                       .stop = &worker->task.stop };
     struct pl_reason why = { 0 };
 
     if (worker->generation == atomic_load(&pool->generation))

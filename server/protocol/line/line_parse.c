@@ -403,6 +403,18 @@ static int take_node(struct pl_line_parser *p)
     return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a node's name");
 }
 
+static int take_job(struct pl_line_parser *p)
+{
+    struct pl_bytes name = pl_line_word_at(p->at, p->end);
+
+    if (name.len == 0)
+        return pl_line_expected(p, "a job's name");
+    p->at = pl_line_skip_space(p->at + name.len, p->end);
+    p->op->asked.job = name;
+    p->op->asked.stops_job = pl_line_take_keyword(p, "STOP");
+    return 0;
+}
+
 static int take_order(struct pl_line_parser *p)
 {
     if (pl_line_take_keyword(p, "KEY"))
@@ -541,9 +553,7 @@ static int take_argument(struct pl_line_parser *p, enum pl_argument argument)
         take_word(p);
         return p->line->word.len > 0 ? 0 : pl_line_expected(p, "an access key's id");
     case PL_ARGUMENT_JOB:
-        p->op->asked.job = pl_line_word_at(p->at, p->end);
-        p->at += p->op->asked.job.len;
-        return p->op->asked.job.len > 0 ? 0 : pl_line_expected(p, "a job's name");
+        return take_job(p);
     case PL_ARGUMENT_RELOAD:
         p->line->only_checks = pl_line_take_keyword(p, "CHECK");
         return p->line->only_checks || p->at == p->end ? 0

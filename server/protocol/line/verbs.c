@@ -191,8 +191,8 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_JOB] = {
         .word = "JOB", .kind = PL_VERB_OPERATION, .operation = PL_OP_RUN_JOB, .arguments = { PL_ARGUMENT_JOB },
         .flags = PL_VERB_NO_PIPELINE,
-        .grammar = "JOB name",
-        .summary = "run a job now, and wait until it has finished",
+        .grammar = "JOB name [STOP]",
+        .summary = "run a job now and wait until it has finished, or stop its run",
         .example = "JOB report",
     },
     [PL_VERB_RING] = {

@@ -373,6 +373,7 @@ case("calls procedures and jobs #uncached", function(db)
   same(1, db:get("Notes", { Id = "ticks" }).N)
   fails("WriteRejectedException", "no", db:call "refuse")
   same(true, db:run_job "mark")
+  same({ stopped = false }, db:stop_job "mark")
   assert(db:get("Notes", { Id = "marked" }))
 end)
 

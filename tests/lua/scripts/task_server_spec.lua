@@ -109,7 +109,7 @@ describe("tasks on a server #threads", function()
     assert.equal('OK {"replayed":1,"failed":0}', replay())
   end)
 
-  it("finish what is running when a reload changes or removes them", function()
+  it("finish a delivery that a reload changes, and stop a job that it removes", function()
     write_module [[triggers = { a = { deliver = deliver "/hold/a" } },
                    jobs = { j = { cron = "@yearly", run = job "/hold/a" } }]]
     start()
@@ -121,10 +121,54 @@ describe("tasks on a server #threads", function()
     assert.matches("^ERR ResourceNotFoundException there is no job named j", send "JOB j"())
     put(2, 2)
     web:await("/ok/b", 1)
+    assert.matches("^ERR ScriptErrorException the job was stopped because a reload removed it", manual())
     web:release "a"
-    assert.matches("^OK", manual())
     await_trigger("a", "lag_records", 0)
     assert.equal(1, #web:requests "/ok/a")
+  end)
+
+  for name, rest in pairs {
+    computes = "while true do pcall(function() while true do end end) end",
+    writes = "while true do pcall(db.update, db, 'Things', { Id = 1 }, 'ADD N 1') end",
+    ["waits for a receiver"] = "pcall(get, http, '/hold/a') while true do end",
+  } do
+    it("stop a job that " .. name .. ", and can run it again", function()
+      write_module(([[jobs = { j = { cron = "@yearly", run = function(db, http)
+        if db:get("Things", { Id = 0 }) then return end
+        get(http, "/ok/begun") %s
+      end } }]]):format(rest))
+      start()
+      assert.same({ stopped = false }, must "JOB j STOP")
+      local manual = send "JOB j"
+      web:await("/ok/begun", 1)
+      assert.same({ stopped = true }, must "JOB j STOP")
+      assert.matches("^ERR ScriptErrorException the job was stopped on request", manual())
+      put(0, 0)
+      must "JOB j"
+      assert.equal(0, must("STATS").jobs.j.failures)
+    end)
+  end
+
+  it("repeat a scheduled run that a reload has stopped, but not one that a request has", function()
+    local JOB = [[jobs = { j = { cron = "* * * * * *", run = job "/hold/a" } }]]
+    local function dues(count)
+      web:await("/hold/a", count)
+      local requests = web:requests "/hold/a"
+      return tonumber(requests[count - 1].body), tonumber(requests[count].body)
+    end
+    write_module(JOB)
+    start()
+    web:await("/hold/a", 1)
+    write_module ""
+    must "RELOAD"
+    write_module(JOB)
+    must "RELOAD"
+    assert.equal(dues(2))
+    assert.same({ stopped = true }, must "JOB j STOP")
+    local stopped, later = dues(3)
+    assert.is_true(stopped < later)
+    assert.matches("^ERR ResourceNotFoundException there is no job named k", send "JOB k STOP"())
+    assert.matches("^ERR SerializationException", send "JOB j STOPP"())
   end)
 
   it("let one JOB wait for a running job, and then run the newest code", function()

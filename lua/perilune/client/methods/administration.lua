@@ -97,6 +97,10 @@ function administration.run_job(name)
   return { line = "JOB " .. syntax.name(name, "job's name"), writes = true, results = just_true }
 end
 
+function administration.stop_job(name)
+  return { line = "JOB " .. syntax.name(name, "job's name") .. " STOP", writes = true, results = report }
+end
+
 -- ---- the server -----------------------------------------------------------------------------------------
 
 function administration.check()
