@@ -182,10 +182,12 @@ struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes 
 
 struct pl_table *pl_tables_find_id(const struct pl_tables *tables, uint32_t id)
 {
+    enum { WALKED_MAX = 8 };
     struct pl_table *const *all = tables->by_id != NULL ? tables->by_id : tables->tables;
     uint32_t low = 0, high = tables->count;
 
-    while (tables->by_id != NULL && high - low > 1) {
+    /* Every write comes here, and a walk over a few tables costs less than halving them. */
+    while (high - low > WALKED_MAX && tables->by_id != NULL) {
         uint32_t middle = low + (high - low) / 2;
 
         if (all[middle]->id <= id)

@@ -38,6 +38,9 @@ struct pl_schedule_entry {
     uint32_t held;           /* how many tasks and other users hold it */
     bool retired;            /* the table's definition has another trigger instead, or none */
     bool was_named;          /* by the set of tables that is being learned */
+    /* The last search found nothing, and none will before this time, unless the stream has news. 0: search again. */
+    uint64_t quiet_until_ns;
+    uint32_t quiet_news;
     struct place places[];
 };
 
@@ -67,6 +70,8 @@ void pl_schedule_own(struct pl_schedule *schedule, const struct pl_ownership *ow
 {
     for (uint32_t p = 0; p < schedule->options.partition_count; p++)
         schedule->epochs[p] = pl_ownership_epoch(ownership, p);
+    for (struct pl_schedule_entry *entry = schedule->entries; entry != NULL; entry = entry->next)
+        entry->quiet_until_ns = 0;
 }
 
 /* ---- entries ---------------------------------------------------------------------------------------- */
@@ -408,6 +413,24 @@ static bool take_from(struct pl_schedule *schedule, struct pl_schedule_entry *en
     return false;
 }
 
+/* The records of any table wake the workers, and should not make them visit the partitions of all other tables' triggers. */
+static bool take_unless_quiet(struct pl_schedule *schedule, struct pl_schedule_entry *entry, uint64_t now_ns,
+                              struct pl_schedule_task *out, uint64_t *due_ns)
+{
+    uint32_t news = pl_sequences_news(schedule->options.sequences, entry->source.table->stream_id);
+    bool sees_all = entry->turn_partition == 0, taken = false;
+    uint64_t own_due_ns = entry->quiet_until_ns;
+
+    if (now_ns >= entry->quiet_until_ns || news != entry->quiet_news) {
+        own_due_ns = UINT64_MAX;
+        taken = take_from(schedule, entry, now_ns, out, &own_due_ns);
+        entry->quiet_until_ns = sees_all && !taken ? own_due_ns : 0;
+        entry->quiet_news = news;
+    }
+    note_due(due_ns, own_due_ns);
+    return taken;
+}
+
 bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_ns,
                       struct pl_schedule_task *out, uint64_t *due_ns)
 {
@@ -424,7 +447,7 @@ bool pl_schedule_take(struct pl_schedule *schedule, bool deliver, uint64_t now_n
             continue;
         if ((*turn)->turn_partition > 0)
             visits = count + 1; /* come back for its earlier partitions */
-        if (take_from(schedule, *turn, now_ns, out, due_ns))
+        if (take_unless_quiet(schedule, *turn, now_ns, out, due_ns))
             return true;
     }
     return false;
@@ -479,6 +502,7 @@ void pl_schedule_give_back(struct pl_schedule *schedule, const struct pl_schedul
         note_state(slot);
     }
     task->entry->taken--;
+    task->entry->quiet_until_ns = 0;
     release(schedule, task->entry);
 }
 
