@@ -28,6 +28,7 @@ build = {
     lib = { perilune = "build/rock/perilune.so" },
     lua = {
       ["perilune"] = "lua/perilune.lua",
+      ["perilune.cjson"] = "lua/perilune/cjson.lua",
       ["perilune.client.clauses"] = "lua/perilune/client/clauses.lua",
       ["perilune.client.connection"] = "lua/perilune/client/connection.lua",
       ["perilune.client.connector"] = "lua/perilune/client/connector.lua",

@@ -16,6 +16,7 @@ build = {
   type = "builtin",
   modules = {
     ["perilune"] = "lua/perilune.lua",
+    ["perilune.cjson"] = "lua/perilune/cjson.lua",
     ["perilune.client.clauses"] = "lua/perilune/client/clauses.lua",
     ["perilune.client.connection"] = "lua/perilune/client/connection.lua",
     ["perilune.client.connector"] = "lua/perilune/client/connector.lua",

@@ -1,0 +1,83 @@
+--- lua-cjson with decimals: `local cjson = require "perilune.cjson"`.
+-- cjson knows only floats, and has no hook for other types. So a number that a float cannot hold goes through it as
+-- a string with a mark. The mark is a byte that no UTF-8 text has, and that cjson passes unchanged.
+local cjson = require "cjson"
+local perilune = require "perilune"
+
+local MARK = "\255"
+local NOT_TEXT = "the text is not UTF-8"
+local EXACT_DIGITS = 14 -- as many as cjson writes
+
+local wrapper = setmetatable({}, { __index = cjson })
+
+---@param value any
+---@return boolean
+local function needs_mark(value)
+  if type(value) ~= "number" then return perilune.type(value) == "N" end
+  return value - value == 0 and tonumber(("%." .. EXACT_DIGITS .. "g"):format(value)) ~= value
+end
+
+---@param value any
+---@param copies table<table, table> so that a cycle stays one, which cjson reports
+---@return any copy
+local function mark(value, copies)
+  if needs_mark(value) then return MARK .. perilune.json.encode(value) end
+  if type(value) == "string" and value:find(MARK, 1, true) then error("cjson.encode: " .. NOT_TEXT, 0) end
+  if type(value) ~= "table" then return value end
+  if copies[value] then return copies[value] end
+  local copy = {}
+  copies[value] = copy
+  for key, inner in next, value do copy[type(key) == "string" and mark(key, copies) or key] = mark(inner, copies) end
+  return debug.setmetatable(copy, debug.getmetatable(value)) and copy
+end
+
+---@param value any
+---@return string
+function wrapper.encode(value)
+  return (cjson.encode(mark(value, {})):gsub('"' .. MARK .. '([^"]*)"', "%1"))
+end
+
+---@param text string
+---@param at integer of the opening quote
+---@return integer place after the closing one
+local function skip_string(text, at)
+  local place = text:find('["\\]', at + 1)
+  while place and text:sub(place, place) == "\\" do place = text:find('["\\]', place + 2) end
+  return (place or #text) + 1
+end
+
+---@param text string
+---@return string
+local function quote_long_numerals(text)
+  local parts, copied, at = {}, 0, text:find '["%d-]'
+  while at do
+    local numeral = text:match("^[%d-][%d.eE+-]*", at)
+    if numeral and #numeral > EXACT_DIGITS then
+      parts[#parts + 1] = text:sub(copied + 1, at - 1) .. '"' .. MARK .. numeral .. '"'
+      copied = at + #numeral - 1
+    end
+    at = text:find('["%d-]', numeral and at + #numeral or skip_string(text, at))
+  end
+  return table.concat(parts) .. text:sub(copied + 1)
+end
+
+---@param value any is changed in place
+---@return any
+local function unmark(value)
+  if type(value) == "string" and value:sub(1, 1) == MARK then return perilune.json.decode(value:sub(2)) end
+  if type(value) ~= "table" then return value end
+  for key, inner in next, value do
+    if type(key) == "string" and key:sub(1, 1) == MARK then error("cjson.decode: a number cannot be a key", 0) end
+    value[key] = unmark(inner)
+  end
+  return value
+end
+
+---@param text string
+---@return any
+function wrapper.decode(text)
+  if text:find(MARK, 1, true) then error("cjson.decode: " .. NOT_TEXT, 2) end
+  return unmark(cjson.decode(quote_long_numerals(text)))
+end
+
+return wrapper
