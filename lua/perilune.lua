@@ -3,7 +3,10 @@
 local perilune = require "perilune.values"
 
 ---@param options string|perilune.connect_options
-function perilune.connect(options)
+function perilune.connect(options, ...)
+  if type((...)) == "table" then
+    error("too many arguments: put the address into the table of options, as in connect { address, ... }", 2)
+  end
   local db, message, code = require("perilune.client.database").connect(options)
   if db then return db end
   if not code then error(message, 2) end

@@ -273,7 +273,7 @@ int pl_database_open(lua_State *L)
     struct handle *handle;
     int rc;
 
-    lua_settop(L, 1);
+    pl_diagnostics_take_arguments(L, 1);
     read_options(L, &options);
     handle = lua_newuserdatauv(L, sizeof *handle, PROGRAM_VALUE);
     *handle =

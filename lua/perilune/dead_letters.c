@@ -6,6 +6,7 @@
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
 #include "engine/script/call_options.h"
+#include "engine/script/diagnostics.h"
 
 /*
  * The records that triggers could not handle, named "table/trigger":
@@ -33,7 +34,7 @@ static int list(lua_State *L)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, OPTIONS);
+    pl_diagnostics_take_arguments(L, OPTIONS);
     call = pl_call_begin(L, 1, PL_OP_DEAD_LETTERS);
     rc = take_source(L, call);
     if (rc == 0)
@@ -57,7 +58,7 @@ static int change(lua_State *L, enum pl_operation_name name)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, OPTIONS);
+    pl_diagnostics_take_arguments(L, OPTIONS);
     call = pl_call_begin(L, 1, name);
     rc = take_source(L, call);
     if (rc == 0 && luaL_optstring(L, OPTIONS, NULL) != NULL)
@@ -82,6 +83,7 @@ static int request_job(lua_State *L, bool stops)
     struct pl_call *call;
     int rc;
 
+    pl_diagnostics_take_arguments(L, SOURCE);
     luaL_checkstring(L, SOURCE);
     call = pl_call_begin(L, 1, PL_OP_RUN_JOB);
     call->op->asked.stops_job = stops;

@@ -2,6 +2,7 @@
 #include "engine/script/bind_json.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
+#include "engine/script/diagnostics.h"
 #include "model/json/json.h"
 
 /* Definitions are Lua tables here and JSON in the engine (model/table.h). They are converted like any other value. */
@@ -40,16 +41,22 @@ static int answer(lua_State *L, struct pl_call *call, int rc)
     return 1;
 }
 
+static struct pl_call *begin(lua_State *L, int argument_count, enum pl_operation_name name)
+{
+    pl_diagnostics_take_arguments(L, argument_count);
+    return pl_call_begin(L, 1, name);
+}
+
 static int create_table(lua_State *L)
 {
-    struct pl_call *call = pl_call_begin(L, 1, PL_OP_CREATE);
+    struct pl_call *call = begin(L, 2, PL_OP_CREATE);
 
     return answer(L, call, take_definition(L, 2, call));
 }
 
 static int alter_table(lua_State *L)
 {
-    struct pl_call *call = pl_call_begin(L, 1, PL_OP_ALTER);
+    struct pl_call *call = begin(L, 3, PL_OP_ALTER);
     int rc = take_name(L, call);
 
     if (rc == 0)
@@ -59,14 +66,19 @@ static int alter_table(lua_State *L)
 
 static int drop_table(lua_State *L)
 {
-    struct pl_call *call = pl_call_begin(L, 1, PL_OP_DROP);
+    struct pl_call *call;
 
+    /* It may be the name of an index, and then the table must stay. */
+    if (lua_type(L, 3) == LUA_TSTRING)
+        return luaL_error(
+            L, "too many arguments: drop_table deletes a whole table, and alter_table removes an index");
+    call = begin(L, 2, PL_OP_DROP);
     return answer(L, call, take_name(L, call));
 }
 
 static int describe(lua_State *L)
 {
-    struct pl_call *call = pl_call_begin(L, 1, PL_OP_DESCRIBE);
+    struct pl_call *call = begin(L, 2, PL_OP_DESCRIBE);
 
     return answer(L, call, take_name(L, call));
 }

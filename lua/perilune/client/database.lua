@@ -27,7 +27,7 @@ local metatable = { __index = Database }
 local Pipeline = {}
 Pipeline.__index = Pipeline
 
--- The next three functions raise errors at level 3, so a method must call them directly, and not as a tail call.
+-- The next four functions raise errors at level 3, so a method must call them directly, and not as a tail call.
 
 ---@return perilune.session
 local function session_of(db)
@@ -43,6 +43,29 @@ local function prepare(build, ...)
   local result, problem = failure.catch(build, ...)
   if problem and not problem.code then error(problem.message, 3) end
   return result, problem
+end
+
+-- Of the methods that take options, or could be thought to.
+local ARGUMENT_COUNTS = {
+  put = 3, get = 3, delete = 3, update = 4, query = 3, query_page = 3, scan = 2, scan_page = 2, count = 3,
+  batch_get = 2, batch_write = 2, transact = 2, call = 3, eval = 3, create_table = 1, alter_table = 2, drop_table = 1,
+  describe = 1, dead_letters = 2, replay_dead_letters = 2, purge_dead_letters = 2, run_job = 1, stop_job = 1,
+}
+
+---A table after the last argument is likely meant as the options. Other values may be further results of a call.
+---@param name string of the method
+local function refuse_surplus(name, ...)
+  local count = ARGUMENT_COUNTS[name]
+  if not count then return end
+  if name == "drop_table" and type((select(2, ...))) == "string" then
+    error("too many arguments: drop_table deletes a whole table, and alter_table removes an index", 3)
+  end
+  for i = count + 1, select("#", ...) do
+    local value = select(i, ...)
+    if type(value) == "table" and next(value) ~= nil then
+      error("too many arguments: the method would ignore a table, so check the place of its options", 3)
+    end
+  end
 end
 
 ---Iterators cannot return a failure.
@@ -64,6 +87,7 @@ for _, builders in ipairs {
   for name, build in pairs(builders) do
     Database[name] = function(db, ...)
       local session = session_of(db)
+      refuse_surplus(name, ...)
       local request, refusal = prepare(build, ...)
       if refusal then return nil, refusal.message, refusal.code end
       local outcome = session:run(request)
@@ -74,6 +98,7 @@ for _, builders in ipairs {
       if getmetatable(pipeline) ~= Pipeline or not pipeline.entries then
         error("expected a pipeline: call its methods with a colon, inside the function of db:pipeline", 2)
       end
+      refuse_surplus(name, ...)
       local request, refusal = prepare(build, ...)
       table.insert(pipeline.entries, refusal and { outcome = reply.failed(refusal) } or request)
     end
@@ -99,10 +124,12 @@ end
 
 -- ---- methods that read several pages --------------------------------------------------------------------
 
+---@param name string
 ---@param start fun(...): perilune.walk
-local function iterating(start)
+local function iterating(name, start)
   return function(db, ...)
     local session = session_of(db)
+    refuse_surplus(name, ...)
     local walking, refusal = prepare(start, ...)
     if refusal then raise(refusal.message, refusal.code) end
     local page, message, code = unpack(session:run(walking:request()), 1, 3)
@@ -121,15 +148,18 @@ local function iterating(start)
   end
 end
 
-Database.query = iterating(function(source, where, given) return walk.query(source, where, given, "items") end)
-Database.scan = iterating(function(source, given) return walk.scan(source, given, "items") end)
+Database.query = iterating("query", function(source, where, given)
+  return walk.query(source, where, given, "items")
+end)
+Database.scan = iterating("scan", function(source, given) return walk.scan(source, given, "items") end)
 
 local function start_count(source, where, given)
   return where == nil and walk.scan(source, given, "count") or walk.query(source, where, given, "count")
 end
 
-function Database:count(source, where, given)
+function Database:count(source, where, given, ...)
   local session, sum = session_of(self), 0
+  refuse_surplus("count", source, where, given, ...)
   local walking, refusal = prepare(start_count, source, where, given)
   if refusal then return nil, refusal.message, refusal.code end
   repeat

@@ -30,6 +30,7 @@ add_library(pl_engine_script STATIC
   globals.c
   imports.c
   library.c
+  lint.c
   log.c
   module.c
   pack.c

@@ -8,7 +8,7 @@
 #include <lauxlib.h>
 #include <stdio.h>
 
-static const char list_key; /* in the registry: the metatable of lists */
+static const char list_key, page_key; /* in the registry: their metatables */
 
 /*
  * Scripts treat records as plain tables, so they may replace this metatable, and pass what getmetatable() shows to
@@ -103,17 +103,35 @@ static int read_absent_element(lua_State *L)
     return 0;
 }
 
-void pl_record_guard_list(lua_State *L)
+static void guard(lua_State *L, const char *key, lua_CFunction read_absent)
 {
-    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &list_key) == LUA_TNIL) {
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, key) == LUA_TNIL) {
         lua_pop(L, 1);
         lua_newtable(L);
-        lua_pushcfunction(L, read_absent_element);
+        lua_pushcfunction(L, read_absent);
         set_index_function(L);
         lua_pushvalue(L, -1);
-        lua_rawsetp(L, LUA_REGISTRYINDEX, &list_key);
+        lua_rawsetp(L, LUA_REGISTRYINDEX, key);
     }
     lua_setmetatable(L, -2);
+}
+
+void pl_record_guard_list(lua_State *L)
+{
+    guard(L, &list_key, read_absent_element);
+}
+
+static int read_page_as_list(lua_State *L)
+{
+    if (lua_type(L, 2) == LUA_TNUMBER)
+        pl_diagnostics_warn(L, "a page is not a list", "", ": its items are in the field items");
+    return 0;
+}
+
+void pl_record_guard_page(lua_State *L)
+{
+    if (pl_sandbox_of(L) != NULL)
+        guard(L, &page_key, read_page_as_list);
 }
 
 bool pl_record_is_guarded(lua_State *L, int index)
@@ -124,5 +142,5 @@ bool pl_record_is_guarded(lua_State *L, int index)
         return false;
     reader = lua_tocfunction(L, -1);
     lua_pop(L, 1);
-    return reader == read_absent_field || reader == read_absent_element;
+    return reader == read_absent_field || reader == read_absent_element || reader == read_page_as_list;
 }

@@ -4,7 +4,7 @@
 
 #include "engine/script/functions.h"
 
-/** Metatables for a trigger's arguments. They notice reads that are likely mistakes. These functions may raise. */
+/** Metatables for a trigger's arguments, and for pages. They notice reads that are likely mistakes. These functions may raise. */
 
 /** Push the metatable of the batch's records. It also computes a record's `id` when that is read. */
 void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch);
@@ -14,6 +14,9 @@ void pl_record_set_id(lua_State *L, const struct pl_script_batch *batch);
 
 /** Set the metatable of the list of records on top of the stack. */
 void pl_record_guard_list(lua_State *L);
+
+/** The same for the page of a query or scan, in a module. */
+void pl_record_guard_page(lua_State *L);
 
 /** True if the value at `index` has one of these metatables. */
 bool pl_record_is_guarded(lua_State *L, int index);

@@ -3,6 +3,7 @@
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
 #include "engine/script/call_options.h"
+#include "engine/script/diagnostics.h"
 
 /*
  *     db:batch_get({ Users = { key, key } }, opts)                    { Users = { item } }
@@ -24,6 +25,14 @@ static int too_many(struct pl_call *call, const char *operation)
     return pl_operation_refuse(call->op, PL_EINVALID, "Too many items requested for the %s call", operation);
 }
 
+/* Raises an error about the value on top of the stack. */
+static void refuse_type(lua_State *L, const char *expected, struct pl_bytes table)
+{
+    const char *type = luaL_typename(L, -1);
+
+    luaL_error(L, "%s %s, got a %s", expected, lua_pushlstring(L, table.data, table.len), type);
+}
+
 static int make_child(lua_State *L, struct batch *batch, struct pl_bytes table, enum pl_operation_name name)
 {
     struct pl_operation *op = batch->call->op, *child = &op->children[batch->count];
@@ -39,8 +48,7 @@ static int make_child(lua_State *L, struct batch *batch, struct pl_bytes table, 
     child->asked.params.arena = &child->arena;
     child->asked.report = op->asked.report;
     if (!lua_istable(L, -1))
-        luaL_error(L, "batch: expected tables in the list of %.*s, got a %s", (int)table.len, table.data,
-                   luaL_typename(L, -1));
+        refuse_type(L, "batch: expected tables in the list of", table);
     return pl_call_item(L, lua_gettop(L), batch->call, child, &child->asked.item);
 }
 
@@ -51,8 +59,7 @@ static int walk_list(lua_State *L, struct batch *batch, struct pl_bytes table, e
     int rc = 0;
 
     if (!lua_istable(L, -1))
-        luaL_error(L, "batch: expected a list for %.*s, got a %s", (int)table.len, table.data,
-                   luaL_typename(L, -1));
+        refuse_type(L, "batch: expected a list for", table);
     count = pl_call_list_length(L, -1, "batch");
     if (batch->room == 0) {
         batch->count += (uint32_t)(count > BATCH_GET_MAX ? BATCH_GET_MAX + 1 : count);
@@ -71,8 +78,7 @@ static int walk_writes(lua_State *L, struct batch *batch, struct pl_bytes table)
     int rc = 0, writes = lua_gettop(L);
 
     if (!lua_istable(L, writes))
-        luaL_error(L, "batch_write: expected { put = {..}, delete = {..} } for %.*s, got a %s",
-                   (int)table.len, table.data, luaL_typename(L, writes));
+        refuse_type(L, "batch_write: expected { put = {..}, delete = {..} } for", table);
     for (lua_pushnil(L); rc == 0 && lua_next(L, writes) != 0; lua_pop(L, 1)) {
         const char *word = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "";
 
@@ -135,7 +141,7 @@ static struct pl_call *run(lua_State *L, enum pl_operation_name name, uint32_t a
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, OPTIONS);
+    pl_diagnostics_take_arguments(L, OPTIONS);
     call = pl_call_begin(L, 1, name);
     rc = pl_options_read(L, OPTIONS, allowed, call);
     if (rc == 0)

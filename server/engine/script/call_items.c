@@ -5,6 +5,7 @@
 #include "engine/script/call_methods.h"
 #include "engine/script/call_options.h"
 #include "engine/script/call_update.h"
+#include "engine/script/diagnostics.h"
 
 /* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
  * db:update(table, key, expression, opts)
@@ -50,7 +51,7 @@ static int put(lua_State *L)
 {
     struct pl_call *call;
 
-    lua_settop(L, 4);
+    pl_diagnostics_take_arguments(L, 4);
     call = pl_call_begin(L, 1, PL_OP_PUT);
     return answer_write(L, call, 4, take(L, call, 3, 4, PL_LUA_CONDITIONAL));
 }
@@ -59,7 +60,7 @@ static int delete_item(lua_State *L)
 {
     struct pl_call *call;
 
-    lua_settop(L, 4);
+    pl_diagnostics_take_arguments(L, 4);
     call = pl_call_begin(L, 1, PL_OP_DELETE);
     return answer_write(L, call, 4, take(L, call, 3, 4, PL_LUA_CONDITIONAL));
 }
@@ -70,7 +71,7 @@ static int update(lua_State *L)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, 5);
+    pl_diagnostics_take_arguments(L, 5);
     call = pl_call_begin(L, 1, PL_OP_UPDATE);
     rc = take(L, call, 3, 5, PL_LUA_CONDITIONAL);
     if (!lua_isnil(L, 4)) {
@@ -87,7 +88,7 @@ static int get(lua_State *L)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, 4);
+    pl_diagnostics_take_arguments(L, 4);
     call = pl_call_begin(L, 1, PL_OP_GET);
     rc = take(L, call, 3, 4, PL_LUA_READING);
     if (rc == 0)

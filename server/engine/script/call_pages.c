@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
+#include "engine/script/bind_record.h"
 #include "engine/script/bind_rows.h"
 #include "engine/script/bind_value.h"
 #include "engine/script/call.h"
 #include "engine/script/call_keys.h"
 #include "engine/script/call_methods.h"
 #include "engine/script/call_options.h"
+#include "engine/script/diagnostics.h"
 
 /*
  * Queries and scans, by the page or item by item:
@@ -104,6 +106,7 @@ static int give_page(lua_State *L)
         pl_item_push_copy(L, call->op->reply.last_key);
         lua_setfield(L, -2, "last_key");
     }
+    pl_record_guard_page(L);
     pl_call_end(call);
     return 1;
 }
@@ -116,7 +119,7 @@ static void check_where(lua_State *L)
 /* A scan's arguments are a query's without `where`. */
 static void arrange(lua_State *L, bool scan)
 {
-    lua_settop(L, scan ? OPTIONS - 1 : OPTIONS);
+    pl_diagnostics_take_arguments(L, scan ? OPTIONS - 1 : OPTIONS);
     if (scan) {
         lua_pushnil(L);
         lua_insert(L, WHERE);
@@ -305,6 +308,7 @@ static int count(lua_State *L)
     lua_Integer sum = 0, limit;
     bool more = true;
 
+    pl_diagnostics_take_arguments(L, OPTIONS);
     lua_settop(L, ARGUMENTS_END);
     if (!lua_isnil(L, WHERE))
         check_where(L);

@@ -5,6 +5,7 @@
 #include "engine/script/call_methods.h"
 #include "engine/script/call_options.h"
 #include "engine/script/call_update.h"
+#include "engine/script/diagnostics.h"
 #include "model/transaction.h"
 
 /*
@@ -238,7 +239,7 @@ static int transact(lua_State *L)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, OPTIONS);
+    pl_diagnostics_take_arguments(L, OPTIONS);
     if (lua_isfunction(L, REQUEST))
         return transact_function(L);
     luaL_checktype(L, REQUEST, LUA_TTABLE);
@@ -264,7 +265,7 @@ static int call_or_eval(lua_State *L, bool is_eval)
     struct pl_call *call;
     int rc;
 
-    lua_settop(L, 4);
+    pl_diagnostics_take_arguments(L, 4);
     luaL_checktype(L, 2, LUA_TSTRING);
     luaL_argexpected(L, lua_isnil(L, 3) || lua_istable(L, 3) || pl_item_view_test(L, 3) != NULL, 3, "table");
     call = pl_call_begin(L, 1, PL_OP_CALL);

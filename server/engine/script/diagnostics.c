@@ -35,7 +35,7 @@ void pl_diagnostics_log(struct pl_script_log *log, const char *text)
     pl_script_log_failure(log, PL_LOG_WARN, "a script has a likely mistake", pl_str(""), pl_str("Lua"), text);
 }
 
-static struct pl_script_log *find_log(lua_State *L)
+struct pl_script_log *pl_diagnostics_find_log(lua_State *L)
 {
     const struct pl_log_outlet *outlet;
 
@@ -77,7 +77,7 @@ static bool is_first_warning(lua_State *L, const char *text)
 
 void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after)
 {
-    struct pl_script_log *log = find_log(L);
+    struct pl_script_log *log = pl_diagnostics_find_log(L);
     struct pl_reason text;
     lua_Debug line;
     int level = 1;
@@ -87,6 +87,32 @@ void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, con
     pl_reason_set(&text, 0, "%s:%d: %s%s%s", line.short_src, line.currentline, before, name, after);
     if (is_first_warning(L, text.text))
         pl_diagnostics_log(log, text.text);
+}
+
+/* Other values may be the further results of a call, as in db:get(name, key, assert(options, "message")). */
+static bool has_surplus_table(lua_State *L, int count)
+{
+    for (int arg = count + 1; arg <= lua_gettop(L); arg++) {
+        lua_pushnil(L);
+        if (lua_istable(L, arg) && lua_next(L, arg) != 0)
+            return true;
+        lua_pop(L, 1);
+    }
+    return false;
+}
+
+void pl_diagnostics_drop_surplus(lua_State *L, int count)
+{
+    static const char text[] =
+        "too many arguments: the method would ignore a table, so check the place of its options";
+
+    if (has_surplus_table(L, count)) {
+        lua_settop(L, count);
+        if (pl_sandbox_of(L) == NULL && pl_program_running_clock(L) == NULL)
+            luaL_error(L, "%s", text);
+        pl_diagnostics_warn(L, text, "", "");
+    }
+    lua_settop(L, count);
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------- */

@@ -9,6 +9,9 @@
 /** Send the warnings of a sandbox to `outlet`, which may be NULL. May raise. */
 void pl_diagnostics_open(lua_State *L, const struct pl_log_outlet *outlet);
 
+/** The log for the warnings of the running module or closure, or NULL. */
+struct pl_script_log *pl_diagnostics_find_log(lua_State *L);
+
 /** Log a likely mistake. `text` begins with file and line. */
 void pl_diagnostics_log(struct pl_script_log *log, const char *text);
 
@@ -17,6 +20,22 @@ void pl_diagnostics_log(struct pl_script_log *log, const char *text);
  * in a row. May raise.
  */
 void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after);
+
+void pl_diagnostics_drop_surplus(lua_State *L, int count);
+
+/**
+ * lua_settop() for a method that takes `count` arguments, including its object. A further table with contents is likely meant as its
+ * options. That is an error in a program, and a warning in a module or closure, whose failure could stop a table's writes.
+ */
+static inline void pl_diagnostics_take_arguments(lua_State *L, int count)
+{
+    int given = lua_gettop(L);
+
+    if (given > count)
+        pl_diagnostics_drop_surplus(L, count);
+    else if (given < count)
+        lua_settop(L, count);
+}
 
 /** Where an error was raised. */
 struct pl_traceback {

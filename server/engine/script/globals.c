@@ -21,6 +21,7 @@
 static const char added_key;   /* table of globals ─▸ its file, until it is frozen */
 static const char changed_key; /* variables ─▸ saved values, if this call has assigned one */
 static const char exposed_key; /* table of globals ─▸ saved values; absent before the first freeze */
+static const char counts_key;  /* those saved values ─▸ their number */
 
 static void push_registry_table(lua_State *L, const char *key)
 {
@@ -46,31 +47,49 @@ static void copy_values(lua_State *L, int keys, int from, int to)
     }
 }
 
-/* Returns false if the registry's table under `key` is empty. */
-static bool restore_each(lua_State *L, const char *key, bool forgets)
+/* The table is at index 2, and its saved values at 3. */
+static void copy_back(lua_State *L)
 {
-    bool has_any = false;
+    copy_values(L, 2, 3, 2);
+    copy_values(L, 3, 3, 2);
+}
 
-    lua_settop(L, 0);
-    push_registry_table(L, key);
-    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_pop(L, 1)) {
-        has_any = true;
-        copy_values(L, 2, 3, 2);
-        copy_values(L, 3, 3, 2);
-        if (!forgets)
-            continue;
-        lua_pushvalue(L, 2);
-        lua_pushnil(L);
-        lua_rawset(L, 1);
+/* As copy_back(). Most calls change nothing, and one pass that only reads finds that out. */
+static bool is_unchanged(lua_State *L)
+{
+    enum { COUNTS = 4, COUNT, KEY, VALUE, SAVED };
+    lua_Integer left;
+
+    push_registry_table(L, &counts_key);
+    lua_pushvalue(L, 3);
+    lua_rawget(L, COUNTS);
+    left = lua_tointeger(L, COUNT);
+    for (lua_pushnil(L); lua_next(L, 2) != 0; lua_settop(L, KEY), left--) {
+        lua_pushvalue(L, KEY);
+        if ((lua_rawget(L, 3) == LUA_TNUMBER && lua_isinteger(L, VALUE) != lua_isinteger(L, SAVED)) ||
+            !lua_rawequal(L, VALUE, SAVED))
+            return false;
     }
-    return has_any;
+    return left == 0;
 }
 
 static int restore(lua_State *L)
 {
-    restore_each(L, &changed_key, true);
-    if (restore_each(L, &exposed_key, false))
+    lua_settop(L, 0);
+    push_registry_table(L, &changed_key);
+    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_settop(L, 2)) {
+        copy_back(L);
+        lua_pushvalue(L, 2);
+        lua_pushnil(L);
+        lua_rawset(L, 1);
+    }
+    lua_settop(L, 0);
+    push_registry_table(L, &exposed_key);
+    for (lua_pushnil(L); lua_next(L, 1) != 0; lua_settop(L, 2)) {
+        if (!is_unchanged(L))
+            copy_back(L);
         pl_sandbox_defer(L, restore);
+    }
     return 0;
 }
 
@@ -100,63 +119,51 @@ static int assign(lua_State *L)
 
 /* ---- reading a file's text -------------------------------------------------------------------------- */
 
-/* A token with its neighbours, and whether it is inside a function. */
-struct scan {
-    struct pl_bytes text;
-    size_t at;
-    struct pl_bytes before, token, after;
-    uint32_t depth; /* of blocks, counted from the outermost function; 0: the file's own code */
-};
-
 static bool is(struct pl_bytes token, const char *text)
 {
     return pl_bytes_equal(token, pl_str(text));
 }
 
-static struct scan begin_scan(struct pl_bytes text)
-{
-    struct scan scan = { .text = text, .token = pl_str("") };
-
-    scan.after = pl_source_next_token(text, &scan.at);
-    return scan;
-}
-
-static bool advance(struct scan *s)
-{
-    s->before = s->token;
-    s->token = s->after;
-    s->after = pl_source_next_token(s->text, &s->at);
-    if (is(s->token, "function") || (s->depth > 0 && (is(s->token, "do") || is(s->token, "if"))))
-        s->depth++;
-    else if (s->depth > 0 && is(s->token, "end"))
-        s->depth--;
-    return s->token.len > 0;
-}
-
 /* True if the token is followed by `[name] =`. */
-static bool has_assigned_index(struct scan s)
+static bool has_assigned_index(struct pl_source_scan s)
 {
-    return is(s.after, "[") && advance(&s) && advance(&s) && advance(&s) && is(s.token, "]") &&
-           is(s.after, "=");
+    return is(s.after, "[") && pl_source_scan_next(&s) && pl_source_scan_next(&s) &&
+           pl_source_scan_next(&s) && is(s.token, "]") && is(s.after, "=");
+}
+
+/* True for `(token, "name")` with a plain name other than _G. */
+static bool is_before_other_name(struct pl_source_scan s)
+{
+    return is(s.before, "(") && is(s.after, ",") && pl_source_scan_next(&s) && pl_source_scan_next(&s) &&
+           is(s.after, ")") && s.token.len > 2 && (s.token.data[0] == '"' || s.token.data[0] == '\'') &&
+           s.token.data[1] != '_' && s.token.data[1] != '\\';
 }
 
 /*
- * `local _ENV = nil` is harmless, and so are `_G.name` and `_G[name] = value` while the file loads. Reading `_G[name]` may
- * give the table itself.
+ * `local _ENV = nil` is harmless, and so is `_G.name`, which works like `name`. While the file loads, so are `_G[name] = value` and
+ * `rawget(_G, "name")`, with which libraries look for features. Reading a computed name may give the table itself.
  */
 static bool exposes_globals(struct pl_bytes text)
 {
-    for (struct scan s = begin_scan(text); advance(&s);)
-        if ((is(s.token, "_G") || is(s.token, "_ENV")) && !is(s.after, "=") &&
-            (s.depth > 0 || !(is(s.after, ".") || has_assigned_index(s))))
+    struct pl_bytes callee = pl_str("");
+
+    for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);) {
+        if (is(s.token, "("))
+            callee = s.before;
+        if ((!is(s.token, "_G") && !is(s.token, "_ENV")) || is(s.after, "="))
+            continue;
+        if (is(s.after, ".") && !is(s.before, "function"))
+            continue;
+        if (s.depth > 0 || !(has_assigned_index(s) || (is(callee, "rawget") && is_before_other_name(s))))
             return true;
+    }
     return false;
 }
 
 /* Moving a global that is never assigned only makes reading it a little slower. */
 static void move_assigned(lua_State *L, struct pl_bytes text, int globals, int variables)
 {
-    for (struct scan s = begin_scan(text); advance(&s);) {
+    for (struct pl_source_scan s = pl_source_scan_begin(text); pl_source_scan_next(&s);) {
         if (s.depth == 0 || !(is(s.after, "=") || is(s.after, ",") || is(s.before, "function")))
             continue;
         lua_pushlstring(L, s.token.data, s.token.len);
@@ -202,11 +209,21 @@ static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
 
 static void compare_after_calls(lua_State *L, int globals)
 {
+    int saved = lua_gettop(L) + 1;
+    lua_Integer count = 0;
+
+    push_copy(L, globals);
+    for (lua_pushnil(L); lua_next(L, saved) != 0; lua_pop(L, 1))
+        count++;
+    push_registry_table(L, &counts_key);
+    lua_pushvalue(L, saved);
+    lua_pushinteger(L, count);
+    lua_rawset(L, -3);
     push_registry_table(L, &exposed_key);
     lua_pushvalue(L, globals);
-    push_copy(L, globals);
+    lua_pushvalue(L, saved);
     lua_rawset(L, -3);
-    lua_pop(L, 1);
+    lua_settop(L, saved - 1);
     pl_sandbox_defer(L, restore);
 }
 

@@ -3,6 +3,7 @@
 
 #include "engine/script/environment.h"
 #include "engine/script/globals.h"
+#include "engine/script/lint.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/source.h"
 
@@ -143,6 +144,8 @@ static void push_result(lua_State *L, const struct pl_lua_file *file, const char
         pl_globals_freeze(L);
     if (status != LUA_OK)
         lua_error(L);
+    if (file->is_top_level)
+        pl_lint_module(L, file);
     if (lua_isnil(L, -1)) {
         lua_pop(L, 1);
         lua_pushboolean(L, 1);

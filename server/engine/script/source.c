@@ -50,7 +50,7 @@ static size_t find_field(struct pl_bytes text, struct pl_bytes name, size_t at)
     return at;
 }
 
-static uint32_t line_at(struct pl_bytes text, size_t at)
+uint32_t pl_source_line_at(struct pl_bytes text, size_t at)
 {
     uint32_t line = 1;
 
@@ -97,7 +97,7 @@ uint32_t pl_source_line_of_field(struct pl_bytes text, struct pl_bytes path)
             break;
         at = next;
     }
-    return line_at(text, at);
+    return pl_source_line_at(text, at);
 }
 
 uint32_t pl_source_line_of_tokens(struct pl_bytes text, struct pl_bytes first, struct pl_bytes second)
@@ -106,7 +106,7 @@ uint32_t pl_source_line_of_tokens(struct pl_bytes text, struct pl_bytes first, s
 
     for (size_t at = 0; (token = pl_source_next_token(text, &at)).len > 0; before = token)
         if (pl_bytes_equal(before, first) && pl_bytes_equal(token, second))
-            return line_at(text, (size_t)(before.data - text.data));
+            return pl_source_line_at(text, (size_t)(before.data - text.data));
     return 0;
 }
 
@@ -233,7 +233,7 @@ uint32_t pl_source_line_of_chain(struct pl_bytes text, uint32_t steps_max)
         else if (is_word(c))
             at = take_word(text, at, &chain);
         else if (!take_sign(c, &chain) || chain.steps > steps_max)
-            return line_at(text, at);
+            return pl_source_line_at(text, at);
         else
             at++;
     }
@@ -261,7 +261,7 @@ uint32_t pl_source_line_of_foreign(struct pl_bytes text, struct pl_bytes *charac
     while (at + len < text.len && ((uint8_t)text.data[at + len] & 0xC0) == 0x80)
         len++;
     *character = pl_bytes(text.data + at, len);
-    return line_at(text, at);
+    return pl_source_line_at(text, at);
 }
 
 static size_t skip_token(struct pl_bytes text, size_t at)
@@ -280,6 +280,8 @@ static size_t skip_token(struct pl_bytes text, size_t at)
     else if (c == '.' || c == '=' || c == ':')
         while (end < text.len && text.data[end] == c)
             end++;
+    else if (c == '~' && end < text.len && text.data[end] == '=')
+        end++;
     return end;
 }
 
@@ -298,4 +300,29 @@ struct pl_bytes pl_source_next_token(struct pl_bytes text, size_t *at)
         }
     }
     return pl_str("");
+}
+
+struct pl_source_scan pl_source_scan_begin(struct pl_bytes text)
+{
+    struct pl_source_scan scan = { .text = text, .token = pl_str("") };
+
+    scan.after = pl_source_next_token(text, &scan.at);
+    return scan;
+}
+
+static bool is_at(const struct pl_source_scan *scan, const char *word)
+{
+    return pl_bytes_equal(scan->token, pl_str(word));
+}
+
+bool pl_source_scan_next(struct pl_source_scan *scan)
+{
+    scan->before = scan->token;
+    scan->token = scan->after;
+    scan->after = pl_source_next_token(scan->text, &scan->at);
+    if (is_at(scan, "function") || (scan->depth > 0 && (is_at(scan, "do") || is_at(scan, "if"))))
+        scan->depth++;
+    else if (scan->depth > 0 && is_at(scan, "end"))
+        scan->depth--;
+    return scan->token.len > 0;
 }

@@ -39,4 +39,20 @@ uint32_t pl_source_line_of_foreign(struct pl_bytes text, struct pl_bytes *charac
  */
 struct pl_bytes pl_source_next_token(struct pl_bytes text, size_t *at);
 
+/** A token with its neighbours, and whether it is inside a function. */
+struct pl_source_scan {
+    struct pl_bytes text;
+    size_t at;
+    struct pl_bytes before, token, after;
+    uint32_t depth; /* of blocks, counted from the outermost function; 0: the file's own code */
+};
+
+/** A scan that stands before the first token. */
+struct pl_source_scan pl_source_scan_begin(struct pl_bytes text);
+/** False at the end of the text. */
+bool pl_source_scan_next(struct pl_source_scan *scan);
+
+/** The line (from 1) of the byte `at`. */
+uint32_t pl_source_line_at(struct pl_bytes text, size_t at);
+
 #endif

@@ -377,6 +377,45 @@ case("calls procedures and jobs #uncached", function(db)
   assert(db:get("Notes", { Id = "marked" }))
 end)
 
+case("overlooks no slip in the arguments of a method", function(db)
+  local SURPLUS, unless = "too many arguments", { condition = "attribute_not_exists(P)" }
+  local where, filter = { P = "p" }, { filter = "A = 1" }
+  -- A part of the error, the method, and its arguments.
+  for _, slip in ipairs {
+    { SURPLUS, "put", "Things", key(1), {}, unless },
+    { SURPLUS, "get", "Things", key(1), {}, { consistent = true } },
+    { SURPLUS, "delete", "Things", key(1), {}, unless },
+    { SURPLUS, "update", "Things", key(1), "SET A = 1", {}, unless },
+    { SURPLUS, "query", "Things", where, {}, filter },
+    { SURPLUS, "query_page", "Things", where, {}, filter },
+    { SURPLUS, "scan", "Things", {}, filter },
+    { SURPLUS, "scan_page", "Things", {}, filter },
+    { SURPLUS, "count", "Things", where, {}, filter },
+    { SURPLUS, "batch_get", { Things = { key(1) } }, {}, { consistent = true } },
+    { SURPLUS, "transact", { { put = "Things", item = key(1) } }, {}, { token = "t" } },
+    { SURPLUS, "call", "echo", {}, {}, { token = "t" } },
+    { SURPLUS, "create_table", { table = "Others", partition_key = "P:S" }, { ttl = "Until" } },
+    { SURPLUS, "drop_table", "Things", "ByColor" },
+    { SURPLUS, "run_job", "mark", { day = 1 } },
+    { "no option 'A'", "put", "Things", key(1), { A = 1 } },
+    { "no option 'v'", "update", "Things", key(1), "SET A = :v", { v = 1 } },
+    { "no option 'A'", "scan_page", "Things", { A = 1 } },
+    { "no option 'index'", "query_page", "Things", where, { index = "ByColor" } },
+    { "filter: expected a string", "query_page", "Things", where, { filter = { A = 1 } } },
+    { "without holes or names", "batch_get", { Things = key(1) } },
+    { "Things", "batch_get", { Things = "p" } },
+    { "Things", "batch_get", { Things = { "p" } } },
+    { "Things", "batch_write", { Things = "p" } },
+    { "without holes or names", "transact", { put = "Things", item = key(1) } },
+    { "no option 'set'", "transact", { { update = "Things", key = key(1), set = { A = 1 } } } },
+  } do
+    local unpack = rawget(table, "unpack") or rawget(_G, "unpack")
+    raises(slip[1], function() db[slip[2]](db, unpack(slip, 3)) end)
+  end
+  raises(SURPLUS, function() perilune.connect("127.0.0.1:1", { timeout_ms = 1 }) end)
+  same(0, db:count("Things", nil, assert({}, "the further results of a call are no slip")))
+end)
+
 case("adds up capacity", function(db)
   local used = {}
   same({}, db:put("Things", { P = "p", N = 1, Color = "red" }, { capacity = used, returns = "ALL_OLD" }))

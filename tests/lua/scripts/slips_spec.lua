@@ -1,0 +1,183 @@
+--- The likeliest wrong use of each field of a definition, and of each argument of a script. None is silent.
+-- client/contract.lua has those of the methods of db, and mistakes_spec.lua those that need more than a row.
+local perilune = require "perilune"
+local polling = require "polling"
+local scratch = require "scratch"
+local server = require "server"
+
+local STREAM = "stream = 'new_and_old_images', "
+
+---@param fields string
+---@return string
+local function trigger(fields) return STREAM .. "triggers = { t = { retries = 0, " .. fields .. " } }" end
+
+---@param fields string
+---@return string
+local function index(fields) return "indexes = { ByX = { partition_key = 'X:S', " .. fields .. " } }" end
+
+---@param name string of the table
+---@param fields string which are on line 2
+---@param top? string code before the definition
+---@return string
+local function module(name, fields, top)
+  return ("%s local M = { table = %q, partition_key = 'P:S',\n%s }\nreturn M"):format(top or "", name, fields)
+end
+
+-- The fields, and a part of the error. Loading fails with the line, or else the request (by default a put) fails.
+local ERRORS = {
+  { "sort_key = 'N'", 'a.lua:2: sort_key: expected an attribute and its type, like "Name:S"' },
+  { "ttl = 3600", "a.lua:2: ttl: expected the name of an attribute" },
+  { "stream = true", 'a.lua:2: stream: expected "keys_only"' },
+  { "throughput = 100", "a.lua:2: throughput: expected" },
+  { "deletion_protection = 'false'", "a.lua:2: deletion_protection: expected true or false" },
+  { "recovery_days = true", "a.lua:2: recovery_days: expected a whole number from 1 to 35" },
+  { "regions = 'us-east-1'", "a.lua:2: regions: expected" },
+  { "beforeWrite = function() end", "a.lua:2: beforeWrite: there is no such field" },
+  { "before_write = true", "a.lua:2: before_write: expected a function" },
+  { "before_write = function() end", "it returned nothing: return the item to store" },
+  { "before_write = function() return { P = 'b' } end", "before_write must not change the item's key" },
+  { "before_write = function(_, new) new.V = 1 end", "a.lua:2: an item is read-only: change a copy" },
+  { "indexes = { { partition_key = 'X:S' } }", "a.lua:2: indexes: expected an object with an index under each name" },
+  { index "project = { A = true }", 'a.lua:2: indexes.ByX.project: expected "all"' },
+  { index "project = function(item) return item.P end", "project: an item is a table of names and values" },
+  { index "project = function() return { X = 1 } end", "indexes.ByX.project: X must be a non-empty S" },
+  { "triggers = { t = { run = function() end } }", "a.lua:2: triggers: triggers run from the stream" },
+  { STREAM .. "triggers = { t = function() end }", "a.lua:2: triggers.t: expected a table such as { run = ... }" },
+  { trigger "on = 'insert', run = function() end", "a.lua:2: triggers.t.on: expected a list" },
+  { trigger "on = { 'update' }, run = function() end", 'a.lua:2: triggers.t.on[1]: expected "insert"' },
+  { trigger "paused = 'false', run = function() end", "a.lua:2: triggers.t.paused: expected true or false" },
+  { trigger "batch = 5, deliver = function() end", "a.lua:2: triggers.t.deliver: it gets one record at a time" },
+  { trigger "run = function() return { fail = { 1 } } end", "expected to return nothing" },
+  { trigger "run = function(records) return { failed = records } end", "failed: expected the sequence numbers" },
+  { trigger "run = function(_, db) db.put('Things', {}) end", "a.lua:2: bad argument #1 to 'put'" },
+  { trigger "deliver = function(_, _, http) http:request {} end", "a.lua:2: http.request: expected one table" },
+  { trigger "deliver = function(_, _, http) http.request { timeout = 1 } end", "unknown field timeout" },
+  { "jobs = { j = function() end }", "a.lua:2: jobs.j: expected a table with cron and run" },
+  { "jobs = { j = { cron = '* * * *', run = function() end } }", "a.lua:2: jobs.j.cron: expected 5 fields" },
+  { "procedures = { p = { run = function() end } }", "a.lua:2: procedures.p: expected a function" },
+  { "procedures = { p = function(db) return db:scan 'Things' end }", "a.lua:2: the result of p: a function", "p" },
+  { "procedures = { p = function(db) db:batch_write { Things = 1 } end }", "a.lua:2: batch_write: expected", "p" },
+}
+
+-- The fields, and the warning after the file's name. With `call`, it comes from running the procedure of that name.
+local WARNINGS = {
+  { "ttl = '3600'", '2: ttl names the attribute "3600"' },
+  { "ttl = ExpiresAt", "2: the variable ExpiresAt is nil here" },
+  { "ttl = 'A', ttl = 'B'", "2: the field ttl is given twice" },
+  { "before_write = validate", "2: the variable validate is nil here", top = "local function valid() end" },
+  { "", "1: before_write is not in the table", top = "local function before_write() end" },
+  { "before_write = function(new, old) return old end", "2: parameter 1 is named new" },
+  { "before_write = function(item) return item end", "2: parameter 1 is named item" },
+  { "before_write = function(old, new, db) return new end", "2: parameter 3 is named db" },
+  { "before_write = H.check", "1: parameter 1 is named self", top = "local H = {} function H:check() end" },
+  { "conditions = { owner = owner }", "2: the variable owner is nil here" },
+  { "conditions = { c = function(old, args) return true end }", "2: parameter 2 is named args" },
+  { "conditions = { c = function() local _ = 1 end }", "2: a condition(old, new, args) has no return statement" },
+  { index "project = { 'A, B' }", '2: indexes.ByX.project names one attribute "A, B"' },
+  { index "project = { 'A:S' }", '2: indexes.ByX.project names one attribute "A:S"' },
+  { index "project = { 'keys_only' }", '2: indexes.ByX.project names one attribute "keys_only"' },
+  { index "project = function(item) local _ = item end", "2: project(item) has no return statement" },
+  { STREAM .. "triggers = { t = { run = print }, t = { run = print } }", "2: the field t is given twice" },
+  { trigger "paused = True, run = print", "2: the variable True is nil here" },
+  { trigger "filter = function(r) local _ = r end, run = print", "2: filter(record) has no return statement" },
+  { trigger "filter = function(old, new) return new end, run = print", "2: parameter 2 is named new" },
+  { trigger "filter = function(r) return r.event == 'INSERT' end, run = print", "2: a record's event is never" },
+  { trigger "filter = function(r) return r.event ~= 'delete' end, run = print", "2: a record's event is never" },
+  { trigger "run = function(db, records) end", "2: parameter 1 is named db" },
+  { trigger "run = function(records, db, http) end", "2: parameter 3 is named http" },
+  { trigger "deliver = function(record, http) end", "2: parameter 2 is named http" },
+  { "jobs = { j = { cron = '@yearly', run = function(db, due) end } }", "2: parameter 2 is named due" },
+  { "procedures = { a = function(args) end }", "2: parameter 1 is named args" },
+  { "procedures = { b = function(db, from, to) end }", "2: parameter 3 is named to" },
+  { "procedures = { c = function(db) for _ in ipairs(db:scan_page 'Fine') do end end }", "2: a page is not a list",
+    call = "c" },
+  { "procedures = { d = function(db) db:scan('Fine', nil, { filter = 'A = 1' }) end }", "2: too many arguments",
+    call = "d" },
+}
+
+-- Much like the mistakes above, but correct.
+local FINE = [[
+  local limit, Until = 5, "Until"
+  function allow(_, new, _unused) return new or true end
+  local function before_write(old, new) return allow(old, new) end
+  local function wanted(r)
+    local a, b = r.new, r.old
+    local c, b = a, b
+    return r.event == "insert" and r.new.event == "delete"
+  end
+  return { table = "Fine", partition_key = "P:S", ttl = Until, stream = "new_image", before_write = before_write,
+    deletion_protection = false, sort_key = nil,
+    indexes = { ByA = { partition_key = "A:S", project = { "a:b" } }, ByB = { partition_key = "B:S", project = next } },
+    triggers = { t = { batch = limit, filter = wanted, run = function(...) end } },
+    procedures = { fine = function(tx, input)
+      local page = tx:scan_page("Fine", assert({ limit = 1 }, "a message"), {})
+      return perilune.map(page)
+    end } }]]
+
+describe("a slip is an error:", function()
+  after_each(scratch.clean)
+
+  for _, row in ipairs(ERRORS) do
+    it(row[1], function()
+      local scripts = scratch.scripts { ["a.lua"] = module("Things", row[1]) }
+      local db, why = perilune.open { memory = true, partitions = 1, log = "off", scripts = scripts }
+      local _ <close> = db
+      if db and row[3] then
+        why = select(2, db:call(row[3]))
+      elseif db then
+        why = select(2, db:put("Things", { P = "a" })) or db:dead_letters("Things/t").items[1].error
+      end
+      assert.matches(row[2], why, 1, true)
+    end)
+  end
+end)
+
+describe("perilune.open", function()
+  it("does not overlook options after a path", function()
+    finally(scratch.clean)
+    assert.matches("too many arguments", select(2, pcall(perilune.open, scratch.directory(), { sync = "never" })))
+  end)
+end)
+
+describe("a slip is a warning: #direct", function()
+  local running
+
+  ---@param file string
+  ---@return string[]
+  local function warnings_of(file)
+    local found = {}
+    for text in running:read_log():gmatch("likely mistake[^\n]- " .. file .. "%.lua:([^\n]*)") do
+      found[#found + 1] = text
+    end
+    return found
+  end
+
+  setup(function()
+    local files = { ["fine.lua"] = FINE }
+    for i, row in ipairs(WARNINGS) do files[("m%d.lua"):format(i)] = module("Things" .. i, row[1], row.top) end
+    local folder = scratch.scripts(files)
+    running = assert(server.start(folder .. "/log", "--data", scratch.directory() .. "/db", "--scripts", folder,
+      "--partitions", "1"))
+    assert.matches('"items":[]', running:shell("-c", "CALL fine"), 1, true)
+  end)
+  teardown(function()
+    running:stop()
+    scratch.clean()
+  end)
+
+  for i, row in ipairs(WARNINGS) do
+    it((row.top or "") .. " " .. row[1], function()
+      if row.call then assert.are.equal("OK\n", (running:shell("-c", "CALL " .. row.call))) end
+      for _ in polling() do
+        if not row.call or #warnings_of("m" .. i) > 0 then break end
+      end
+      local found = warnings_of("m" .. i)
+      assert.are.equal(1, #found, table.concat(found, "\n"))
+      assert.are.equal(row[2], found[1]:sub(1, #row[2]))
+    end)
+  end
+
+  it("but not what only looks like one", function()
+    assert.are.same({}, warnings_of "fine")
+  end)
+end)
