@@ -249,6 +249,9 @@ static int hear_request(struct pl_rpc_server *c, const struct pl_frame *frame, s
     else if (asked.protocol == PL_RPC_LINE && term == PL_RPC_ANY_TERM &&
              pl_bytes_has_prefix(asked.head, pl_str("REGION ")))
         rc = serve_line(c, frame->request, &asked, why); /* see broadcast.h */
+    else if (asked.protocol == PL_RPC_LINE && term == PL_RPC_ANY_TERM && asked.body.len > 0)
+        rc =
+            serve_line(c, frame->request, &asked, why); /* only RELOAD has a body: see daemon/line/reload.h */
     else if (term != pl_role_lead_term(port->role))
         pl_rpc_server_fail(c, frame->request, PL_ENOTLEADER, NULL);
     else if (asked.protocol == PL_RPC_OPERATION)

@@ -11,6 +11,7 @@ add_library(pl_node STATIC
   clock_file.c
   cluster_api.c
   command.c
+  digest.c
   discarded.c
   embedded.c
   exposition.c

@@ -251,6 +251,13 @@ static void tell_who_is_missing(struct pl_node *node, struct pl_reason *why)
     pthread_mutex_unlock(&node->lock);
 }
 
+uint16_t pl_node_find_reload_target(struct pl_node *node)
+{
+    const struct pl_node_roster *roster = &node->cluster.roster;
+
+    return roster->find_reload_target == NULL ? 0 : roster->find_reload_target(roster->state);
+}
+
 /* Clients read the address from the first word; `-` says that there is none. */
 void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why)
 {

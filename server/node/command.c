@@ -16,6 +16,10 @@ struct command {
 
 static int run_alone(struct command *command)
 {
+    if (command->what.kind == PL_NODE_LIST) {
+        pl_node_nodes(command->node, &command->answer);
+        return 0;
+    }
     if (command->what.kind != PL_NODE_RING_WHERE)
         return pl_reason_set(&command->why, PL_EINVALID,
                              "this server is in no cluster: it was started without --peer%s",

@@ -23,6 +23,7 @@ struct pl_node_command {
     enum pl_node_command_kind {
         PL_NODE_LEAD,   /* `name` */
         PL_NODE_REMOVE, /* `name` */
+        PL_NODE_LIST,
         PL_NODE_CHECK,
         PL_NODE_RING_ON,
         PL_NODE_RING_ORDER, /* `order` */
@@ -31,7 +32,10 @@ struct pl_node_command {
     } kind;
     struct pl_bytes name;
     struct pl_planner_order order;
+    bool is_for_cache; /* RING_SHOW need not wait for answers of other nodes */
 };
+
+struct pl_replica_comparison;
 
 /** Only whoever has the links knows the other nodes. Called on any thread. Zeroes: this node tells of itself alone. */
 struct pl_node_roster {
@@ -43,6 +47,10 @@ struct pl_node_roster {
     /** See pl_node_run_command(). It has a thread of its own, and may wait. */
     int (*command)(void *state, const struct pl_node_command *command, struct pl_buf *answer,
                    struct pl_reason *why);
+    /** One step: see comparison.h. It waits too. */
+    int (*compare)(void *state, struct pl_replica_comparison *comparison);
+    /** See pl_node_find_reload_target(). */
+    uint16_t (*find_reload_target)(void *state);
     void *state;
 };
 
@@ -138,6 +146,9 @@ bool pl_node_is_corrupt(struct pl_node *node);
 
 /** The sentence of PL_ENOTLEADER: who leads, or who is missing. `why` may be NULL. Any thread. */
 void pl_node_tell_leader(struct pl_node *node, struct pl_reason *why);
+
+/** If this node has no vote and no voter can load the stored modules: a voter that takes a RELOAD. Otherwise 0. Any thread. */
+uint16_t pl_node_find_reload_target(struct pl_node *node);
 
 /** Append which nodes are missing, as in "n2, n4 are missing", or nothing. Any thread. */
 void pl_node_tell_missing(struct pl_node *node, struct pl_buf *out);

@@ -582,11 +582,17 @@ int pl_snapshot_part_open(struct pl_attachment *attachment, const struct pl_part
     return PL_EOVERLOAD;
 }
 
-int pl_scrub_followers(struct pl_attachment *attachment, struct pl_buf *report, pl_node_report_fn done,
-                       void *state)
+int pl_scrub_all(struct pl_attachment *attachment, struct pl_bytes report, bool (*is_wanted)(void *state),
+                 pl_node_report_fn done, void *state)
 {
-    (void)attachment, (void)report, (void)done, (void)state;
+    (void)attachment, (void)report, (void)is_wanted, (void)done, (void)state;
     return PL_EOVERLOAD;
+}
+
+uint16_t pl_node_find_reload_target(struct pl_node *node)
+{
+    (void)node;
+    return 0;
 }
 
 int pl_snapshot_part_run(struct pl_snapshot_part *part, enum pl_part_step step, bool has_lag)

@@ -34,8 +34,10 @@ struct nodes {
 static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why)
 {
     cJSON *all = NULL;
-    int rc = pl_admin_ask(&nodes->admin, "NODES", &all, why);
+    int rc = pl_admin_ask(&nodes->admin, "NODE LIST", &all, why);
 
+    if (rc == PL_EINVALID) /* an older release or a cache has refused it */
+        rc = pl_admin_ask(&nodes->admin, "NODES", &all, why);
     if (rc == 0 && !cJSON_IsArray(all))
         rc = pl_reason_set(why, PL_ESYNTAX, "the reply to NODES is not a list");
     if (rc == 0 && pl_admin_is(cJSON_GetArrayItem(all, 0), "state", "alone"))

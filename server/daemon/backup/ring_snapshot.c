@@ -2,7 +2,6 @@
 #include "daemon/backup/ring_snapshot.h"
 
 #include "daemon/backup/remote_part.h"
-#include "node/backup/scrub.h"
 #include "node/backup/snapshot_sum.h"
 
 #include <stdlib.h>
@@ -428,14 +427,6 @@ static int go_on_reading(struct pl_ring_snapshot *s)
 
 /* ---- the interface ------------------------------------------------------------------------------------ */
 
-static void end_check(void *state, int rc, struct pl_bytes report)
-{
-    struct pl_ring_snapshot *s = state;
-
-    s->checked(s->state, rc, rc == 0 ? report : pl_str(pl_reason_text(&s->row.why, rc)));
-    pl_ring_snapshot_close(s);
-}
-
 static void deliver(struct pl_ring_snapshot *s, int rc)
 {
     s->row.rc = rc;
@@ -444,11 +435,8 @@ static void deliver(struct pl_ring_snapshot *s, int rc)
         s->done(s->state, &s->row);
         return;
     }
-    remove_parts(s);
-    if (rc == 0)
-        rc = pl_scrub_followers(s->loop->attachment, &s->row.json, end_check, s);
-    if (rc != 0)
-        end_check(s, rc, pl_str(""));
+    s->checked(s->state, rc, rc == 0 ? pl_buf_view(&s->row.json) : pl_str(pl_reason_text(&s->row.why, rc)));
+    pl_ring_snapshot_close(s);
 }
 
 static void advance(uv_timer_t *timer)

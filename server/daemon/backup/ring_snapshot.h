@@ -43,8 +43,7 @@ void pl_ring_snapshot_read(struct pl_ring_snapshot *snapshot);
 void pl_ring_snapshot_close(struct pl_ring_snapshot *snapshot);
 
 /**
- * As pl_node_check(), for all groups, and then for the followers on this node. After a failure `done` gets the error message in
- * place of the report.
+ * As pl_node_check(), for all groups. After a failure `done` gets the error message in place of the report.
  */
 int pl_ring_snapshot_check(struct pl_loop *loop, const struct pl_link *client, pl_node_report_fn done,
                            void *state);

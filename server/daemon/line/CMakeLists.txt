@@ -5,6 +5,7 @@ add_library(pl_daemon_line STATIC
   handlers.c
   line_metrics.c
   order.c
+  reload.c
   request.c
   tail.c
   watch.c

@@ -4,26 +4,15 @@
 #include "base/trusted_clock.h"
 #include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/scatter.h"
+#include "daemon/line/reload.h"
 #include "daemon/line/watch.h"
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
+#include "node/backup/scrub.h"
 #include "node/stats.h"
 #include "protocol/line/line_authorize.h"
 
 /* --- verbs about the node --- */
-
-static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
-{
-    struct pl_request *request = state;
-
-    if (rc == 0 || rc == PL_ENOTLEADER)
-        pl_buf_append_bytes(&request->answer, answer);
-    if (pl_buf_status(&request->answer) != 0)
-        pl_operation_fail(&request->op, PL_ENOMEM, NULL);
-    else
-        pl_operation_fail(&request->op, rc, why);
-    request->done(request);
-}
 
 static void commanded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
 {
@@ -34,14 +23,36 @@ static void commanded(void *state, int rc, const struct pl_reason *why, struct p
     request->done(request);
 }
 
+static void compared(void *state, int rc, struct pl_bytes report)
+{
+    commanded(state, rc, NULL, report);
+}
+
+static bool is_wanted(void *state)
+{
+    const struct pl_request *request = state;
+
+    return !request->link->closing && !request->loop->stopping;
+}
+
+/* So far, CHECK has read one replica of each group. */
+static void compare_replicas(struct pl_request *request, struct pl_bytes report)
+{
+    int rc = pl_scrub_all(request->loop->attachment, report, is_wanted, compared, request);
+
+    if (rc != 0)
+        compared(request, rc, pl_str(""));
+}
+
 static void checked_groups(void *state, int rc, struct pl_bytes report)
 {
     struct pl_request *request = state;
 
-    if (rc != 0)
-        request->op.reply.rc = pl_operation_refuse(&request->op, rc, "%.*s", (int)report.len, report.data);
-    else
-        pl_buf_append_bytes(&request->answer, report);
+    if (rc == 0) {
+        compare_replicas(request, report);
+        return;
+    }
+    request->op.reply.rc = pl_operation_refuse(&request->op, rc, "%.*s", (int)report.len, report.data);
     request->done(request);
 }
 
@@ -51,6 +62,10 @@ static void checked(void *state, int rc, struct pl_bytes report)
 
     if (rc == PL_EMOVED && pl_ring_snapshot_check(request->loop, request->link, checked_groups, request) == 0)
         return;
+    if (rc == 0 && request->loop->role != NULL) {
+        compare_replicas(request, report);
+        return;
+    }
     pl_operation_fail(&request->op, rc, NULL);
     if (rc != 0)
         pl_operation_refuse(&request->op, rc, "%s: %.*s", pl_error_sentence(rc),
@@ -74,6 +89,8 @@ static bool run_node(struct pl_request *request)
         pl_trusted_clock_confirm(pl_node_trust(request->loop->options.node));
         return true;
     }
+    if (request->line.lists_nodes)
+        command.kind = PL_NODE_LIST;
     if (command.name.len > 0)
         command.kind = request->line.removes ? PL_NODE_REMOVE : PL_NODE_LEAD;
     return run_command(request, command);
@@ -99,7 +116,9 @@ static bool run_ring_question(struct pl_request *request)
     if (request->line.ring.action == PL_LINE_RING_WHERE)
         return run_where(request);
     if (pl_role_is_ring(request->loop->role))
-        return run_command(request, (struct pl_node_command){ .kind = PL_NODE_RING_SHOW });
+        return run_command(request,
+                           (struct pl_node_command){ .kind = PL_NODE_RING_SHOW,
+                                                     .is_for_cache = request->line.ring.is_for_cache });
     pl_node_ring(request->loop->options.node, &request->answer);
     return true;
 }
@@ -120,15 +139,6 @@ static bool run_ring(struct pl_request *request)
     };
 
     return ring->action <= PL_LINE_RING_WHERE ? run_ring_question(request) : run_command(request, command);
-}
-
-static bool run_reload(struct pl_request *request)
-{
-    struct pl_attachment *attachment = request->loop->attachment;
-    int rc = request->line.only_checks ? pl_node_check_reload(attachment, request->modules, reloaded, request)
-                                       : pl_node_reload(attachment, request->modules, reloaded, request);
-
-    return rc != 0 && pl_request_end(request, rc);
 }
 
 static bool run_check(struct pl_request *request)
@@ -331,7 +341,7 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_NODE].run = run_node,
     [PL_VERB_REGION].run = run_region,
     [PL_VERB_STATS].run = run_stats,
-    [PL_VERB_RELOAD].run = run_reload,
+    [PL_VERB_RELOAD].run = pl_reload_run,
     [PL_VERB_CHECK].run = run_check,
     [PL_VERB_WATCH].run = pl_watch_run,
     [PL_VERB_INVALIDATE].run = run_invalidate,

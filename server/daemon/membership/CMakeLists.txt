@@ -2,6 +2,8 @@ add_library(pl_daemon_membership STATIC
   clocks.c
   cluster.c
   command.c
+  compare.c
+  digest_service.c
   discovery.c
   gossip.c
   groups.c

@@ -183,7 +183,9 @@ static void posted(void *state, uint16_t from, const struct pl_frame *frame)
     } else if (frame->kind == PL_FRAME_CHARGES) {
         pl_node_hear_charges(cluster->node, frame->payload);
     } else if (frame->kind == PL_FRAME_ROLL_CALL) {
-        if (pl_neighbours_hear_roll_call(&cluster->neighbours, from, frame->payload))
+        if (!pl_digest_service_hear(&cluster->neighbours.digests, cluster->node, peers_of(cluster), from,
+                                    frame->payload) &&
+            pl_neighbours_hear_roll_call(&cluster->neighbours, from, frame->payload))
             tick_soon(cluster);
     } else if (frame->kind != PL_FRAME_STATUS) {
         pl_gossip_hear(&cluster->neighbours.gossip, frame->kind, frame->payload);
@@ -391,6 +393,8 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
     cluster->member.found = settings->found;
     cluster->member.joins = settings->join.count > 0;
     cluster->member.features = settings->ring ? PL_FEATURE_RING : 0;
+    cluster->neighbours.roster.has_adopted_data = rc == 0 && settings->found;
+    cluster->neighbours.must_keep = cluster->neighbours.roster.has_adopted_data;
     if (rc != PL_ENOTFOUND)
         return 0;
     rc = discover(cluster, why);

@@ -15,6 +15,8 @@ enum {
     COMMAND_MS = 15000,
     STEP_MS = 5,
     TRANSIT_MS = 250,   /* a status that arrives this soon after a command may have been sent before it */
+    ASK_MS = 250,       /* between two questions to a node that has not answered */
+    ANSWER_MS = 1500,   /* then it counts as missing, as after so long without a status */
     PROBE_MS = 1000,    /* between two requests for a new entry in every group */
     EVIDENCE_MS = 4000, /* for those entries. `node wait` gives its last attempt 5 s */
     LOOK_MS = 2000,     /* then RING is answered without the planner */
@@ -25,6 +27,7 @@ struct command {
     struct pl_neighbours *neighbours;
     struct pl_roster roster; /* as of the last step */
     uint64_t began_ms;
+    uint64_t ask_ms; /* when the next question is due */
     struct pl_reason *why;
 };
 
@@ -60,15 +63,57 @@ static int step(struct command *command)
     return 0;
 }
 
-/* A machine that has vanished counts as connected for some seconds, so each must have been heard since the command came. */
+/* A status may have been sent before the command, by a node that has died since. Older releases answer no questions. */
+static bool has_answered(const struct command *command, const struct pl_roster_node *node)
+{
+    return node->status.takes_roll_calls ? pl_roll_call_has_answered(node, command->began_ms)
+                                         : node->status_ms > command->began_ms + TRANSIT_MS;
+}
+
+static bool have_all_answered(const struct command *command)
+{
+    const struct pl_roster *roster = &command->roster;
+
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (pl_health_is_heard(roster, node) && !has_answered(command, node))
+            return false;
+    return true;
+}
+
+static void ask_unanswered(struct command *command)
+{
+    if (now_ms(command) < command->ask_ms)
+        return;
+    command->ask_ms = now_ms(command) + ASK_MS;
+    pl_roll_call_ask(&command->roster, command->neighbours->peers, PL_ROLL_CALL_QUESTION, command->began_ms);
+}
+
+static void await_answers(struct command *command)
+{
+    for (look(command); !have_all_answered(command) && now_ms(command) - command->began_ms < ANSWER_MS;
+         look_again(command))
+        ask_unanswered(command);
+}
+
+/* Make those that have not answered look silent, until the next look. */
+static void distrust_unanswered(struct command *command)
+{
+    struct pl_roster *roster = &command->roster;
+
+    for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (node->status_ms != 0 && !has_answered(command, node))
+            node->status_ms = 1;
+}
+
+/* A machine that has vanished counts as connected for some seconds, so each must have answered since the command came. */
 static bool is_current(const struct command *command)
 {
     const struct pl_roster *roster = &command->roster;
 
-    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
-        if (node->connected ? node->status_ms <= command->began_ms : node->status_ms != 0)
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (node->connected ? !has_answered(command, node) : node->status_ms != 0)
             return false;
-    return roster->standing.members.old_voter_count == 0;
+    return roster->standing.members.old_voter_count == 0 && roster->board_ms >= command->began_ms;
 }
 
 static int begin(struct command *command)
@@ -77,8 +122,10 @@ static int begin(struct command *command)
 
     command->began_ms = now_ms(command);
     pl_neighbours_look(command->neighbours, &command->roster);
-    while (rc == 0 && leads(command) && !is_current(command))
+    while (rc == 0 && leads(command) && !is_current(command)) {
+        ask_unanswered(command);
         rc = step(command);
+    }
     return leads(command) ? rc : PL_ENOTLEADER;
 }
 
@@ -361,6 +408,19 @@ static int run_remove(struct pl_neighbours *neighbours, struct pl_bytes name, st
     return rc;
 }
 
+/* ---- NODE LIST --------------------------------------------------------------------------------------- */
+
+static int run_list(struct pl_neighbours *neighbours, struct pl_buf *answer)
+{
+    struct command command = { .neighbours = neighbours };
+
+    command.began_ms = now_ms(&command);
+    await_answers(&command);
+    distrust_unanswered(&command);
+    pl_report_nodes(&command.roster, answer);
+    return 0;
+}
+
 /* ---- NODE CHECK -------------------------------------------------------------------------------------- */
 
 static int check_now(struct command *command)
@@ -368,36 +428,24 @@ static int check_now(struct command *command)
     return leads(command) ? pl_groups_check_all(&command->roster, command->why) : PL_ENOTLEADER;
 }
 
-static bool have_all_answered(const struct command *command)
-{
-    const struct pl_roster *roster = &command->roster;
-
-    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
-        if (pl_health_is_heard(roster, node) && !pl_roll_call_has_answered(node, command->began_ms))
-            return false;
-    return true;
-}
-
 /* Ask the other nodes again and again, because a question can be lost, and a leader can be too busy for a new entry. */
-static void call_roll(struct command *command, enum pl_roll_call_kind kind, uint64_t *due_ms)
+static void probe_groups(struct command *command, uint64_t *due_ms)
 {
     if (now_ms(command) < *due_ms)
         return;
     *due_ms = now_ms(command) + PROBE_MS;
-    pl_roll_call_ask(&command->roster, command->neighbours->peers, kind, UINT64_MAX);
-    if (kind == PL_ROLL_CALL_PROBE)
-        pl_node_probe_groups(command->neighbours->node);
+    pl_roll_call_ask(&command->roster, command->neighbours->peers, PL_ROLL_CALL_PROBE, UINT64_MAX);
+    pl_node_probe_groups(command->neighbours->node);
 }
 
 /* Until the roster shows how far each group's log had come when the command began. */
 static int await_positions(struct command *command)
 {
-    uint64_t due_ms = 0;
     int rc = check_now(command);
 
     while (rc == 0 && pl_groups_are_several(&command->roster) &&
            (!have_all_answered(command) || command->roster.board_ms < command->began_ms)) {
-        call_roll(command, PL_ROLL_CALL_QUESTION, &due_ms);
+        ask_unanswered(command);
         rc = step(command);
         if (rc == 0)
             rc = check_now(command);
@@ -431,7 +479,7 @@ static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
         }
         probed = probed || pl_node_probe_members(neighbours->node);
         if (pl_groups_are_several(roster))
-            call_roll(&command, PL_ROLL_CALL_PROBE, &due_ms);
+            probe_groups(&command, &due_ms);
     }
     return rc;
 }
@@ -527,7 +575,7 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
     struct command command = { .neighbours = neighbours };
     struct pl_ring_request request = { .kind = PL_RING_LOOK };
     const struct pl_roster_node *leader;
-    bool is_confirmed;
+    bool asks_others = what->kind == PL_NODE_RING_SHOW && !what->is_for_cache, is_confirmed;
 
     command.began_ms = now_ms(&command);
     look(&command);
@@ -535,6 +583,8 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
     if (what->kind == PL_NODE_RING_SHOW && leader != NULL && !leads(&command) &&
         pl_health_is_heard(&command.roster, leader))
         return PL_ENOTLEADER;
+    if (asks_others)
+        await_answers(&command);
     is_confirmed = pl_roster_is_ring(&command.roster) && leads(&command) &&
                    ask_planner(&command, &request, LOOK_MS) == 0;
     if (is_confirmed) {
@@ -542,6 +592,8 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
         command.roster.board = request.view.board;
         note_newcomers(&command);
     }
+    if (asks_others)
+        distrust_unanswered(&command);
     if (what->kind == PL_NODE_RING_WHERE)
         pl_report_where(&command.roster, what->order.partition, answer);
     else
@@ -557,6 +609,8 @@ int pl_command_run(struct pl_neighbours *neighbours, const struct pl_node_comman
         return run_lead(neighbours, what->name, why);
     case PL_NODE_REMOVE:
         return run_remove(neighbours, what->name, why);
+    case PL_NODE_LIST:
+        return run_list(neighbours, answer);
     case PL_NODE_CHECK:
         return run_check(neighbours, why);
     case PL_NODE_RING_ON:

@@ -8,6 +8,7 @@
  * Runs NODE and RING. Each waits until it is done, for up to 15 s, on a thread of its own.
  *
  *     LEAD, REMOVE   In a ring, REMOVE drains the node, which goes on after PL_EUNSURE. It may be repeated to wait longer
+ *     LIST           appends the answer to NODES, in which a node is up only if it has answered since the call
  *     CHECK          0 if any one node may stop, judged only by what happens after the call
  *     RING_ON        may be repeated
  *     RING_ORDER     is done when the metadata has it. PL_EINUSE: it had to wait all the time, and nothing was done

@@ -114,13 +114,24 @@ static const struct pl_peer_status *find_member(const struct search *search)
     return NULL;
 }
 
+/* The addresses of --join come first in the list. A member that has called by itself may be of a cluster before a restore. */
+static bool may_find_better(const struct search *search, const struct pl_peer_status *member)
+{
+    for (const struct pl_peer_status *other = search->others; other < member; other++)
+        if (!other->connected && other->trouble.text[0] == '\0')
+            return true;
+    return false;
+}
+
 static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
     struct search *search = state;
+    const struct pl_peer_status *member;
 
     search->count = pl_peers_list(search->peers, search->others);
-    if (find_member(search) != NULL)
-        return 0;
+    member = find_member(search);
+    if (member != NULL)
+        return elapsed_ms < SETTLE_MS && may_find_better(search, member) ? PL_WAITING : 0;
     if (search->self->expects == 0) {
         for (uint32_t i = 0; i < search->count && why->text[0] == '\0'; i++)
             await_address(&search->others[i], why);

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "daemon/membership/command.h"
+#include "daemon/membership/compare.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/report.h"
@@ -95,6 +96,31 @@ static int run_command(void *state, const struct pl_node_command *command, struc
     return pl_command_run(state, command, answer, why);
 }
 
+static int compare(void *state, struct pl_replica_comparison *comparison)
+{
+    return pl_compare_step(state, comparison);
+}
+
+/* Nodes that do not vote can never store modules themselves. */
+static uint16_t find_reload_target(void *state)
+{
+    struct pl_roster roster;
+    uint16_t target = 0;
+
+    pl_neighbours_look(state, &roster);
+    if (pl_roster_votes(&roster, roster.each))
+        return 0;
+    for (const struct pl_roster_node *node = roster.each + 1; node < roster.each + roster.count; node++) {
+        if (!pl_roster_votes(&roster, node) || !pl_health_is_heard(&roster, node) || !node->status.whole)
+            continue;
+        if (!node->status.lacks_modules)
+            return 0;
+        if (node->status.takes_roll_calls && (target == 0 || !(node->status.full || node->status.damaged)))
+            target = node->node;
+    }
+    return target;
+}
+
 /* ---- features --------------------------------------------------------------------------------------- */
 
 /* The word for one of `features` that the node lacks; NULL: it supports them all. */
@@ -142,6 +168,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     neighbours->options = options;
     neighbours->said_verdict = PL_CLOCK_RIGHT;
     pthread_mutex_init(&neighbours->lock, NULL);
+    pl_digest_service_init(&neighbours->digests);
     pl_gossip_init(&neighbours->gossip, options->logger);
     pl_clocks_init(&neighbours->clocks, pl_clock_system());
     member->clock = pl_clocks_corrected(&neighbours->clocks);
@@ -150,12 +177,15 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
                                               .ring = show_ring,
                                               .copies = count_copies,
                                               .command = run_command,
+                                              .compare = compare,
+                                              .find_reload_target = find_reload_target,
                                               .state = neighbours };
 }
 
 void pl_neighbours_deinit(struct pl_neighbours *neighbours)
 {
     pthread_mutex_destroy(&neighbours->lock);
+    pl_digest_service_deinit(&neighbours->digests);
     pl_gossip_deinit(&neighbours->gossip);
     pl_buf_deinit(&neighbours->kept);
 }
@@ -292,6 +322,7 @@ void pl_neighbours_close(struct pl_neighbours *neighbours)
     struct pl_peer_status links[PL_PEERS_MAX];
     struct pl_roster roster;
 
+    pl_digest_service_stop(&neighbours->digests);
     pl_neighbours_look(neighbours, &roster);
     if (neighbours->peers != NULL)
         note_missing_addresses(&roster, links, pl_peers_list(neighbours->peers, links));
@@ -373,14 +404,23 @@ void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_add
     pthread_mutex_unlock(&neighbours->lock);
 }
 
-/* A wiped founder that started while the others were unreachable learns of its cluster only now. */
+static bool is_only_member(const struct pl_roster *roster)
+{
+    return roster->standing.members.voter_count + roster->standing.members.learner_count == 1 &&
+           pl_roster_votes(roster, roster->each) && roster->ring.node_count <= 1;
+}
+
+/*
+ * A wiped founder that started while the others were unreachable learns of its cluster only now. A restored one is called
+ * in the same way, by what is left of the cluster that it replaces.
+ */
 void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello)
 {
     struct pl_roster *roster = &neighbours->roster;
 
     pthread_mutex_lock(&neighbours->lock);
-    if (roster->standing.members.voter_count + roster->standing.members.learner_count == 1 &&
-        pl_roster_votes(roster, roster->each) && strcmp(hello->callee, roster->each[0].name) == 0)
+    if (is_only_member(roster) && !roster->has_adopted_data &&
+        strcmp(hello->callee, roster->each[0].name) == 0)
         roster->exclusion = PL_EXCLUDED_DUPLICATE;
     pthread_mutex_unlock(&neighbours->lock);
 }
@@ -771,6 +811,26 @@ static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_r
            "--ring counts only on the node that creates the cluster: run perilune ring on");
 }
 
+/* This is not stored as an exclusion, because the node may serve its own cluster again without the flag. */
+static int check_join(const struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                      const struct pl_peer_status *links, uint32_t count, struct pl_reason *why)
+{
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    if (neighbours->options->settings.join.count == 0 || !is_only_member(roster))
+        return 0;
+    for (const struct pl_peer_status *link = links; link < links + count; link++) {
+        if (link->connected || strstr(link->trouble.text, PL_PEERS_FOREIGN) == NULL)
+            continue;
+        pl_address_format(&link->address, address);
+        return pl_reason_set(why, PL_ECONFIG,
+                             "--join leads to %s, but this directory has a cluster of its own: start with an "
+                             "empty directory to join, or without --join to serve this data",
+                             address);
+    }
+    return 0;
+}
+
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct pl_peer_status links[PL_PEERS_MAX];
@@ -813,5 +873,6 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     log_clock(neighbours, &roster, verdict);
     if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
         keep(neighbours, &roster);
-    return pl_roster_explain_exclusion(&roster, why);
+    return roster.exclusion != PL_NOT_EXCLUDED ? pl_roster_explain_exclusion(&roster, why)
+                                               : check_join(neighbours, &roster, links, count, why);
 }

@@ -4,6 +4,7 @@
 
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/cluster.h"
+#include "daemon/membership/digest_service.h"
 #include "daemon/membership/gossip.h"
 #include "daemon/membership/roll_call.h"
 
@@ -31,6 +32,7 @@ struct pl_neighbours {
     struct pl_roll_call_admission admission;
     atomic_bool may_vote; /* that has ended. Any thread */
 
+    struct pl_digest_service digests;
     struct pl_gossip gossip;
     bool told_ring_off; /* in the log */
 
@@ -56,7 +58,7 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
                        struct pl_reason *why);
 /** From now on there are links. */
 void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers);
-/** Keep the newest marks, before the engine is closed. */
+/** End comparisons and keep the newest marks, before the engine is closed. */
 void pl_neighbours_close(struct pl_neighbours *neighbours);
 
 /** On the peers thread: see `admit` in peers.h; and the payload of a PL_FRAME_STATUS. */
@@ -78,7 +80,7 @@ void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
                                  const struct pl_members *members, uint32_t features, struct pl_reason *why);
 
-/** A few times a second. PL_ECONFIG, with a sentence: this node is excluded. */
+/** A few times a second. PL_ECONFIG, with a sentence: this node is excluded, or --join leads to another cluster. */
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why);
 
 /** A copy of the roster, with the engine's standing as it is now. Any thread. */

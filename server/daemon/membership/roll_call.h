@@ -23,6 +23,8 @@ enum pl_roll_call_kind {
     PL_ROLL_CALL_PROBE, /* a question that also asks for pl_node_probe_groups() */
     PL_ROLL_CALL_ANSWER,
     PL_ROLL_CALL_UNHEARD, /* follows each status, while the sender has not heard these members for some seconds */
+    PL_ROLL_CALL_DIGEST_REQUEST, /* this and the next: see digest_service.h */
+    PL_ROLL_CALL_DIGEST,
 };
 
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */

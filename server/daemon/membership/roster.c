@@ -335,6 +335,8 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
 
 /* ---- as text ---------------------------------------------------------------------------------------- */
 
+#define ADOPTED_LINE "adopted data"
+
 /* They come last, and only as far as the file has room. */
 static void print_marks(const struct pl_roster *roster, struct pl_buf *out)
 {
@@ -363,6 +365,8 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
     }
     if (roster->exclusion != PL_NOT_EXCLUDED)
         pl_buf_append_format(out, "%s\n", exclusions[roster->exclusion].line);
+    if (roster->has_adopted_data)
+        pl_buf_append_format(out, ADOPTED_LINE "\n");
     print_marks(roster, out);
 }
 
@@ -389,6 +393,7 @@ static void parse_line(struct pl_roster *roster, const char *line)
     for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++)
         if (strcmp(line, exclusions[i].line) == 0)
             roster->exclusion = i;
+    roster->has_adopted_data = roster->has_adopted_data || strcmp(line, ADOPTED_LINE) == 0;
     count =
         sscanf(line, "%5" SCNu16 " %63s %271s %16" SCNx64 " %19" SCNu64 " %5" SCNu16 " %1" SCNu8, &read.node,
                read.name, read.address, &read.mark.run, &read.mark.entry, &read.replica, &is_partner);

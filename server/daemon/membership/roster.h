@@ -64,6 +64,8 @@ struct pl_roster {
     struct pl_ring_status own; /* the fields of this node's status that the engine's standing does not give */
     uint64_t replace_after_ms, balance_window_ms, balance_min_writes;
     enum pl_exclusion exclusion; /* of this node */
+    bool
+        has_adopted_data; /* this node has created the cluster from a one-node database, such as a restored one */
     uint32_t voters_wanted, partitions;
     uint64_t now_ms; /* monotonic: when this was brought up to date */
 };
@@ -122,6 +124,7 @@ int pl_roster_explain_exclusion(const struct pl_roster *roster, struct pl_reason
  *
  *     node name address run entry      and in a ring: replica partner
  *     excluded removed|forgetful|cut|duplicate
+ *     adopted data
  *     mark group replica run entry     for the replicas of a ring's further groups
  */
 void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out);

@@ -246,8 +246,7 @@ int pl_peer_node_judge(struct pl_contact *contact, struct pl_reason *why)
     if (is_set(hello->cluster) && is_set(self->cluster) && !is_same(hello->cluster, self->cluster)) {
         if (events->met_foreign != NULL)
             events->met_foreign(events->state, hello);
-        return pl_reason_set(why, PL_EINVALID, "%s and %s are of different clusters", hello->name,
-                             self->name);
+        return pl_reason_set(why, PL_EINVALID, "%s and %s " PL_PEERS_FOREIGN, hello->name, self->name);
     }
     if (is_same(hello->directory, self->directory) ||
         (known != NULL && is_heard(known) && known->status.hello.run != hello->run))

@@ -123,6 +123,9 @@ void pl_peers_take_back(struct pl_peers *peers, struct pl_group_message *message
  */
 void pl_peers_beat(struct pl_peers *peers, uint16_t member, uint64_t lead_term);
 
+/** Ends the `trouble` of a link to a node of another cluster. Older releases send the same words. */
+#define PL_PEERS_FOREIGN "are of different clusters"
+
 /** What is known of another node. */
 struct pl_peer_status {
     struct pl_address address; /* where it is dialled; no host: it only comes by itself */

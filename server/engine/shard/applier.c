@@ -26,6 +26,7 @@ struct pl_applier {
     bool streamed;     /* stream records were applied since pl_shard_take_streamed() */
     bool invalidated;  /* the same for invalidations that a cache waits for */
     struct pl_batch *received; /* where a member unpacks entries of the log */
+    struct pl_entry_hook *hooks;
 };
 
 struct pl_applier *pl_applier_new(bool is_member)
@@ -309,6 +310,34 @@ static bool has_committed(const struct pl_shard *shard)
     return batch->lost_ns != 0 ? fate_of(shard, batch) != 0 : batch->entry == 0 && may_conclude(shard, batch);
 }
 
+void pl_shard_add_entry_hook(struct pl_shard *shard, struct pl_entry_hook *hook)
+{
+    hook->next = shard->applier->hooks;
+    shard->applier->hooks = hook;
+}
+
+void pl_shard_remove_entry_hook(struct pl_shard *shard, struct pl_entry_hook *hook)
+{
+    struct pl_entry_hook **at = &shard->applier->hooks;
+
+    while (*at != NULL && *at != hook)
+        at = &(*at)->next;
+    if (*at != NULL)
+        *at = hook->next;
+}
+
+static void call_hooks(struct pl_shard *shard)
+{
+    for (struct pl_entry_hook **at = &shard->applier->hooks, *hook; (hook = *at) != NULL;) {
+        if (hook->entry != shard->applier->applied.entry) {
+            at = &hook->next;
+        } else {
+            *at = hook->next;
+            hook->applied(shard, hook);
+        }
+    }
+}
+
 /* 1: the next committed batch or entry is applied, or the outcome of a lost batch is known. 0: nothing for now. */
 static int apply_committed(struct pl_shard *shard, struct pl_reason *why)
 {
@@ -327,6 +356,7 @@ static int apply_committed(struct pl_shard *shard, struct pl_reason *why)
         if (rc != 0)
             return rc;
         applier->applied.entry = next;
+        call_hooks(shard);
     }
     applier->applied.position = pl_group_position(shard->group, applier->applied.entry);
     if (rc >= 0)

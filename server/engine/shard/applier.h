@@ -25,6 +25,17 @@ struct pl_applied {
 /** Lives as long as the shard. */
 const struct pl_applied *pl_shard_applied(const struct pl_shard *shard);
 
+/** Called once, when a member has just applied `entry` and nothing after it. A state transfer may skip that entry. */
+struct pl_entry_hook {
+    uint64_t entry;
+    void (*applied)(struct pl_shard *shard, struct pl_entry_hook *hook);
+    struct pl_entry_hook *next;
+};
+
+/** `hook` is lent until it is called or removed. Removing one that was called does nothing. */
+void pl_shard_add_entry_hook(struct pl_shard *shard, struct pl_entry_hook *hook);
+void pl_shard_remove_entry_hook(struct pl_shard *shard, struct pl_entry_hook *hook);
+
 /** The state was loaded or replaced, and is as of `entry`. A single server ignores that, and has its whole journal. */
 void pl_shard_set_applied(struct pl_shard *shard, uint64_t entry);
 

@@ -34,6 +34,7 @@ struct pl_health {
     uint64_t read_failed_ns; /* when reading the journal last gave an I/O error; 0: never */
     uint64_t files_checked_ns;
     bool files_missing; /* the store or the journal was deleted while open */
+    bool is_rejected;
 };
 
 struct pl_health *pl_health_new(void)
@@ -207,6 +208,9 @@ static enum pl_shard_health diagnose(struct pl_shard *shard, uint64_t now_ns, st
     if (pl_store_is_corrupt(shard->files.store))
         rc = pl_reason_set(why, PL_ECORRUPT, "%s has a damaged record or page",
                            pl_datadir_store_path(shard->options.dir, shard->options.number));
+    else if (health->is_rejected)
+        rc = pl_reason_set(why, PL_ECORRUPT, "%s differs from two other replicas that agree",
+                           pl_datadir_store_path(shard->options.dir, shard->options.number));
     if (rc == PL_ECORRUPT || health->disk == PL_SHARD_CORRUPT)
         return PL_SHARD_CORRUPT;
     if (health->files_missing) {
@@ -237,6 +241,11 @@ void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns)
         pl_log(shard->options.logger, PL_LOG_INFO, "this node is healthy again", "%s", "");
     else
         pl_log(shard->options.logger, PL_LOG_ERROR, "this node is unhealthy", "%s", why.text);
+}
+
+void pl_shard_reject_state(struct pl_shard *shard)
+{
+    shard->health->is_rejected = true;
 }
 
 enum pl_shard_health pl_shard_disk_health(const struct pl_shard *shard)

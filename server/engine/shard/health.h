@@ -59,6 +59,9 @@ void pl_shard_watch_growth(struct pl_shard *shard);
 void pl_shard_watch_disk(struct pl_shard *shard, uint64_t now_ns);
 enum pl_shard_health pl_shard_disk_health(const struct pl_shard *shard);
 
+/** A member's state differs from two other replicas that agree. It counts as corrupt until the next start. */
+void pl_shard_reject_state(struct pl_shard *shard);
+
 /** True for a member that could not create a journal segment for another reason than lack of space or memory. */
 bool pl_shard_cannot_extend_journal(const struct pl_shard *shard);
 

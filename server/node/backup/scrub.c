@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/sleeper.h"
 #include "node/backup/snapshot_sum.h"
+#include "node/comparison.h"
 #include "node/internal.h"
 
 #include <stdlib.h>
@@ -12,6 +13,9 @@ enum {
     STEP_BYTES = 128 << 10, /* read from one snapshot, so that no old pages are kept for long */
     RECORD_BYTES_MIN = 256, /* a small record counts as this much */
     BYTES_PER_SECOND = 8 << 20,
+    COMPARE_BYTES = 1 << 20, /* in one step of a comparison, which costs two round trips */
+    COMPARE_PAUSE_MS = 175,  /* the last record of a step can add 400 KB */
+    CHECK_BYTES = 8 << 20,
     LOOK_MS = 1000,
     FIRST_MS_MAX = 3600 * 1000, /* a node that restarts every day must be scrubbed too */
     UNFINISHED = 1,
@@ -124,6 +128,21 @@ static bool is_due(const struct pl_scrubber *scrubber, struct pl_host *host)
                               ms < FIRST_MS_MAX ? ms : FIRST_MS_MAX);
 }
 
+/* Afterwards the replicas that have taken part to the end are no longer due. */
+static void compare_slowly(struct pl_scrubber *scrubber, const struct scrub *scrub)
+{
+    const struct pl_node_roster *roster = &scrubber->node->cluster.roster;
+    struct pl_replica_comparison comparison = { .next_group = scrub->group,
+                                                .last_group = scrub->group,
+                                                .step_bytes = COMPARE_BYTES };
+    struct pl_host *host = hold_host(scrubber->node, scrub);
+    bool is_wanted = host != NULL && pl_role_lead_term(host->replica->role) != 0 && is_due(scrubber, host);
+
+    pl_host_release(host);
+    while (is_wanted && roster->compare(roster->state, &comparison) == PL_COMPARISON_UNFINISHED)
+        is_wanted = pause_for(scrubber, COMPARE_PAUSE_MS);
+}
+
 static void scrub_slowly(struct pl_scrubber *scrubber, struct scrub *scrub)
 {
     int rc;
@@ -147,8 +166,10 @@ static void *run_scrubber(void *arg)
         struct scrub scrubs[PL_RING_HELD_MAX];
         uint32_t count = list_scrubs(scrubber->node, scrubs);
 
-        for (uint32_t i = 0; i < count; i++)
+        for (uint32_t i = 0; i < count; i++) {
+            compare_slowly(scrubber, &scrubs[i]);
             scrub_slowly(scrubber, &scrubs[i]);
+        }
     }
     return NULL;
 }
@@ -194,70 +215,75 @@ void pl_scrubber_stop(struct pl_scrubber *scrubber)
 
 struct check {
     struct pl_attachment_job job;
-    struct pl_node *node;
-    struct pl_buf *report;
-    int rc;
+    struct pl_attachment *attachment;
+    struct pl_replica_comparison comparison;
+    struct pl_buf report;
+    int rc, report_rc;
+    bool (*is_wanted)(void *state);
     pl_node_report_fn done;
     void *state;
 };
 
-/* A replica that is elected meanwhile is read to its end, because the leaders' report is not about it. */
-static int check_follower(struct pl_node *node, struct scrub *scrub, struct pl_buf *report)
+static void add_finding(struct pl_replica_comparison *comparison, enum pl_comparison_finding finding,
+                        const char *text)
 {
-    struct pl_reason fault;
-    int rc;
+    struct check *check = pl_container_of(comparison, struct check, comparison);
 
-    do {
-        struct pl_host *host = hold_host(node, scrub);
-        bool has_begun = scrub->position.len > 0;
-
-        rc = host != NULL && (has_begun || pl_role_lead_term(host->replica->role) == 0)
-                 ? scrub_step(host, scrub)
-                 : 0;
-        pl_host_release(host);
-    } while (rc == UNFINISHED);
-    pl_buf_deinit(&scrub->position);
-    if (rc != PL_ECORRUPT && rc != PL_EIO)
-        return rc;
-    pl_reason_set(&fault, rc, "g%u: the replica on %s %s", scrub->group, pl_node_facts(node)->name,
-                  rc == PL_EIO ? "cannot be read" : "has a damaged record or page");
-    return pl_snapshot_sum_fault(report, fault.text);
+    if (check->report_rc == 0)
+        check->report_rc = finding == PL_COMPARISON_FAULT ? pl_snapshot_sum_fault(&check->report, text)
+                                                          : pl_snapshot_sum_omission(&check->report, text);
 }
 
-static void run_check(struct pl_attachment_job *job)
+static void run_step(struct pl_attachment_job *job)
 {
     struct check *check = pl_container_of(job, struct check, job);
-    struct scrub scrubs[PL_RING_HELD_MAX];
-    uint32_t count = list_scrubs(check->node, scrubs);
+    const struct pl_node_roster *roster = &pl_attachment_node(check->attachment)->cluster.roster;
 
-    for (uint32_t i = 0; i < count && check->rc == 0; i++)
-        check->rc = check_follower(check->node, &scrubs[i], check->report);
+    check->rc = roster->compare == NULL ? 0 : roster->compare(roster->state, &check->comparison);
     pl_attachment_post(&job->message);
 }
 
-static void finish_check(struct pl_attachment_job *job)
+static void free_check(struct check *check)
 {
-    struct check *check = pl_container_of(job, struct check, job);
-
-    check->done(check->state, check->rc, pl_buf_view(check->report));
+    pl_buf_deinit(&check->report);
     free(check);
 }
 
-int pl_scrub_followers(struct pl_attachment *attachment, struct pl_buf *report, pl_node_report_fn done,
-                       void *state)
+static void end_step(struct pl_attachment_job *job)
+{
+    struct check *check = pl_container_of(job, struct check, job);
+    int rc = check->report_rc != 0 ? check->report_rc : check->rc;
+
+    if (rc == PL_COMPARISON_UNFINISHED) {
+        rc = check->is_wanted(check->state) ? pl_attachment_start_job(check->attachment, job) : PL_ECLOSED;
+        if (rc == 0)
+            return;
+    }
+    check->done(check->state, rc, rc == 0 ? pl_buf_view(&check->report) : pl_str(""));
+    free_check(check);
+}
+
+int pl_scrub_all(struct pl_attachment *attachment, struct pl_bytes report, bool (*is_wanted)(void *state),
+                 pl_node_report_fn done, void *state)
 {
     struct check *check = malloc(sizeof *check);
     int rc;
 
     if (check == NULL)
         return PL_ENOMEM;
-    *check = (struct check){ .job = { .body = run_check, .done = finish_check },
-                             .node = pl_attachment_node(attachment),
-                             .report = report,
-                             .done = done,
-                             .state = state };
-    rc = pl_attachment_start_job(attachment, &check->job);
+    *check = (struct check){
+        .job = { .body = run_step, .done = end_step },
+        .attachment = attachment,
+        .comparison = { .last_group = UINT16_MAX, .step_bytes = CHECK_BYTES, .found = add_finding },
+        .is_wanted = is_wanted,
+        .done = done,
+        .state = state
+    };
+    pl_buf_append_bytes(&check->report, report);
+    rc = pl_buf_status(&check->report);
+    if (rc == 0)
+        rc = pl_attachment_start_job(attachment, &check->job);
     if (rc != 0)
-        free(check);
+        free_check(check);
     return rc;
 }

@@ -5,9 +5,10 @@
 #include "node/node.h"
 
 /**
- * A *scrub* reads every record of a replica, only to verify its checksum. Nobody else reads most of a follower's data, so its
+ * A *scrub* reads every record of a replica, to verify its checksum. Nobody else reads most of a follower's data, so its
  * damage would show only when the replica is needed. A store that meets damage marks itself, and its node is then rebuilt
- * (daemon/membership/rebuild.h). A replica that is still being copied is left out.
+ * (daemon/membership/rebuild.h). A replica that is still being copied is left out. A leader's scrub is a
+ * comparison of its whole group (node/comparison.h).
  */
 
 /** A thread that scrubs one replica after the other, at a low rate. */
@@ -20,11 +21,11 @@ int pl_scrubber_start(struct pl_node *node, uint64_t interval_ms, struct pl_scru
 void pl_scrubber_stop(struct pl_scrubber *scrubber);
 
 /**
- * For CHECK: scrub the replicas of this node that do not lead, at full speed. `report` is that of the leaders
- * (snapshot_sum.h). It gets a fault for each replica that cannot be read, and is lent until `done` is called with it.
+ * For CHECK: compare the replicas of all groups, at full speed. `report` is copied, and `done` gets it with the findings
+ * (snapshot_sum.h). Between two steps `is_wanted` is called on the attachment's thread, and false ends it with PL_ECLOSED.
  * PL_ENOMEM, PL_EOVERLOAD: `done` is not called.
  */
-int pl_scrub_followers(struct pl_attachment *attachment, struct pl_buf *report, pl_node_report_fn done,
-                       void *state);
+int pl_scrub_all(struct pl_attachment *attachment, struct pl_bytes report, bool (*is_wanted)(void *state),
+                 pl_node_report_fn done, void *state);
 
 #endif

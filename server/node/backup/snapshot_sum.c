@@ -164,6 +164,18 @@ int pl_snapshot_sum_fault(struct pl_buf *sum, const char *fault)
     return conclude(json == NULL ? PL_ENOMEM : add_fault(json, fault), json, NULL, sum);
 }
 
+int pl_snapshot_sum_omission(struct pl_buf *sum, const char *omission)
+{
+    cJSON *json = parse(pl_buf_view(sum)), *all = pl_json_get(json, "not_compared");
+    bool is_added;
+
+    if (all == NULL && json != NULL)
+        all = cJSON_AddArrayToObject(json, "not_compared");
+    is_added = all != NULL && (cJSON_GetArraySize(all) >= FAULTS_MAX ||
+                               cJSON_AddItemToArray(all, cJSON_CreateString(omission)));
+    return conclude(is_added ? 0 : PL_ENOMEM, json, NULL, sum);
+}
+
 static int add_difference(cJSON *report, const char *index, uint32_t partition)
 {
     struct pl_reason fault;

@@ -22,6 +22,9 @@ int pl_snapshot_sum_compare_indexes(struct pl_buf *sum);
 /** Add one fault to a report. */
 int pl_snapshot_sum_fault(struct pl_buf *sum, const char *fault);
 
+/** Add a replica that was not compared, to the array `not_compared`. A report has that only when it is needed. */
+int pl_snapshot_sum_omission(struct pl_buf *sum, const char *omission);
+
 /** The value of `chain` before the first block. */
 uint64_t pl_snapshot_sum_chain(struct pl_bytes manifest);
 

@@ -41,6 +41,7 @@ struct pl_line {
     struct pl_bytes proof;  /* of AUTH; or empty */
     uint32_t arguments_len; /* of `rest`, up to the clauses */
     bool confirms_clock;    /* of NODE */
+    bool lists_nodes;       /* of NODE */
     bool removes;           /* of NODE, whose `word` is a name: REMOVE, and not LEAD */
     bool only_checks;       /* of RELOAD: CHECK */
     struct pl_line_ring {

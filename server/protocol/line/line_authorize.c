@@ -44,6 +44,8 @@ static int authorize_other(struct pl_access *access, const struct pl_line *line,
 
     if (verb->open || (verb->flags & PL_VERB_ANY_KEY) != 0)
         return 0;
+    if (verb == &pl_verbs[PL_VERB_NODE] && line->lists_nodes) /* it shows no more than NODES */
+        return 0;
     if (verb == &pl_verbs[PL_VERB_RING])
         return authorize_ring(access, line, op);
     if (verb == &pl_verbs[PL_VERB_REGION])

@@ -391,14 +391,15 @@ static int take_dead_letters(struct pl_line_parser *p)
 
 static int take_node(struct pl_line_parser *p)
 {
-    if (pl_line_take_keyword(p, "CHECK"))
+    p->line->lists_nodes = pl_line_take_keyword(p, "LIST");
+    if (p->line->lists_nodes || pl_line_take_keyword(p, "CHECK"))
         return 0;
     p->line->confirms_clock = pl_line_take_keyword(p, "CONFIRM");
     if (p->line->confirms_clock)
         return pl_line_take_keyword(p, "CLOCK") ? 0 : pl_line_expected(p, "CLOCK");
     p->line->removes = pl_line_take_keyword(p, "REMOVE");
     if (!p->line->removes && !pl_line_take_keyword(p, "LEAD"))
-        return pl_line_expected(p, "LEAD or REMOVE, or CHECK, or CONFIRM CLOCK");
+        return pl_line_expected(p, "LEAD or REMOVE, or LIST, CHECK or CONFIRM CLOCK");
     take_word(p);
     return p->line->word.len > 0 ? 0 : pl_line_expected(p, "a node's name");
 }

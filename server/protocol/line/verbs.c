@@ -211,9 +211,9 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     [PL_VERB_NODE] = {
         .word = "NODE", .kind = PL_VERB_ADMIN, .arguments = { PL_ARGUMENT_NODE },
         .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_CHANGES,
-        .grammar = "NODE LEAD name | REMOVE name | CHECK | CONFIRM CLOCK",
-        .summary = "make a node the leader, remove it permanently, check that any one node may stop, "
-                   "or confirm that this server's clock is right",
+        .grammar = "NODE LEAD name | REMOVE name | LIST | CHECK | CONFIRM CLOCK",
+        .summary = "make a node the leader, remove it permanently, list the nodes that answer now, "
+                   "check that any one node may stop, or confirm that this server's clock is right",
         .example = "NODE LEAD n2",
     },
     [PL_VERB_REGION] = {

@@ -105,6 +105,7 @@ const LINES = [
   ...["PAUSE", "RESUME", "MOVE 9999 g9"].map((order) => [`RING ${order}`, [SERVER], NO_CLUSTER]),
   ["RING LEADERS", []],
   ["NODES", []],
+  ["NODE LIST", []],
   ...["LEAD nobody", "REMOVE nobody", "CHECK"].map((order) => [`NODE ${order}`, [SERVER], NO_CLUSTER]),
   ["REGION LIST", [SERVER], NO_REGIONS],
   ["REGION LIST Mine", [SEE], NO_REGIONS],

@@ -63,6 +63,40 @@ describe("a node with damaged files", function()
     assert.are.same({ true, 1 }, { report.ok, report.items })
   end
 
+  -- The places of the item's record in a node's store: its checksum, and the value up to the end of the text.
+  local function records_of(name, text)
+    local bytes, found, at = markdown.read(("%s/%s/data/0.mdb"):format(folder, name)), {}, 1
+    while true do
+      local _, last = bytes:find(text, at, true)
+      if not last then return found, bytes end
+      local window = bytes:sub(last - 63, last)
+      found[#found + 1], at = last - 64 + window:match ".*()a%z\1", last
+    end
+  end
+
+  -- As if the disk had lost a write: the node gets an earlier version of the item back, whose checksum is right.
+  local function lose_write(name)
+    local function store(text)
+      cluster.must(('PUT Things {"P":"a","V":"%s"}'):format(text))
+      cluster.wait_until(name .. " has the item", function()
+        return nodes[name]:shell("-c", 'GET Things {"P":"a"}'):find(text)
+      end)
+      cluster.stop(name)
+      return records_of(name, text)
+    end
+    local places, bytes = store "outdated"
+    local record = bytes:sub(places[1], (select(2, bytes:find("outdated", places[1], true))))
+    cluster.start(name)
+    places = store "precious"
+    local file = assert(io.open(("%s/%s/data/0.mdb"):format(folder, name), "r+b"))
+    for _, place in ipairs(places) do
+      file:seek("set", place - 1)
+      file:write(record)
+    end
+    file:close()
+    cluster.start(name)
+  end
+
   before_each(function()
     programs = {}
     folder, nodes = cluster.open(function(name, line)
@@ -88,6 +122,28 @@ describe("a node with damaged files", function()
     damage "n3/data"
     wait_for_rebuild("n3", former)
     wait_for_item "n3"
+  end)
+
+  it("is reported if it only differs from one, and rebuilt by its own scrub once two agree #long", function()
+    lose_write "n1"
+    cluster.stop "n3"
+    local report
+    cluster.wait_until("two replicas are compared", function()
+      report = cluster.ask("n2", "CHECK")
+      return not report.ok and report.not_compared and report.not_compared[1] == "n3 is missing"
+    end)
+    assert.matches("^the replicas on n., n. differ, and no majority shows which is right$", report.faults[1])
+    assert.is_false(cluster.ask("n1", "STATS").damaged or cluster.ask("n2", "STATS").damaged)
+
+    cluster.start "n3"
+    cluster.stop "n1"
+    cluster.start("n1", { "--scrub-every-s", "1" })
+    cluster.wait_until("n1 has scrubbed as the leader", function()
+      nodes.n1:shell("-c", "NODE LEAD n1")
+      return markdown.read(folder .. "/n1.log"):find "replicas differ: the replica on n1 differs from two that agree"
+    end)
+    wait_for_rebuild("n1", "1")
+    wait_for_item "n1"
   end)
 
   -- A slow machine only makes the scrub longer.

@@ -37,6 +37,28 @@ describe("a cluster of three #long", function()
     cluster.says(cluster.refusal_of "n1", "n1 is still a member of another cluster")
   end)
 
+  it("is restored at its addresses while an old member runs, and a node that was told to join it ends #long", function()
+    assert.are.equal(0, (select(2, server.run("backup", "--connect", nodes.n2.address, folder .. "/saved"))))
+    wipe "n1"
+    wipe "n2"
+    assert.are.equal(0, (select(2, server.run("restore", folder .. "/saved", folder .. "/n1"))))
+    start("n1", { "--found" })
+    cluster.wait_for("n1", "n3 and n1 are of different clusters")
+    cluster.stop "n1"
+    server.execute(("truncate -s 0 %s/n1.log"):format(folder))
+    start "n1"
+    cluster.wait_for("n1", "n3 and n1 are of different clusters")
+    start("n2", { "--join", nodes.n1.peer })
+    cluster.wait_for_items("n2", 1)
+    cluster.wait_until("n2 is in the new cluster", function() return cluster.row("n1", "n2").state == "up" end)
+
+    start("n4", { "--bootstrap-expect", "1", "--name", "n4" })
+    cluster.stop "n4"
+    start("n4", { "--join", nodes.n1.peer })
+    assert.are.equal(78, cluster.wait_for_end "n4")
+    cluster.wait_for("n4", "this directory has a cluster of its own")
+  end)
+
   it("keeps its voters when only the leader has --voters 1", function()
     cluster.stop "n3"
     start("n3", { "--voters", "1" })

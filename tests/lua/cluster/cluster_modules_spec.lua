@@ -142,6 +142,22 @@ describe("the Lua modules of a cluster", function()
     is_in_force "second"
   end)
 
+  it("are replaced from a node without a vote, though no voter can load them #long", function()
+    local nodes = trio.open(modules("hungry", HUNGRY))
+    cluster.start("n4", { "--join", nodes.n1.peer, "--scripts", trio.write_modules("n4", modules "modest") })
+    cluster.wait_for_list "4 nodes: a write is on two disks when it is acknowledged, and any one node may fail"
+    for _, name in ipairs(trio.names) do restart(name, SMALL) end
+    cluster.wait_until("no voter has the modules", function()
+      return select(2, nodes.n4:shell("-c", "NODES"):gsub("lacks_modules", "")) == 3
+    end)
+    cluster.wait_until("a voter checks the new ones", function()
+      local said, code = nodes.n4:shell("-c", "RELOAD CHECK")
+      return code == 0 and said:find "Things", said
+    end)
+    must("RELOAD", "n4")
+    is_in_force "modest"
+  end)
+
   it("keep a node that cannot load them from leading, and are replaced though no node can", function()
     trio.open(modules("hungry", HUNGRY))
     restart("n3", SMALL)

@@ -71,7 +71,7 @@ local FOLDERS = {
   { "daemon/backup", "node/backup", "daemon/loop", "daemon/rpc" },
   { "daemon/region", "engine/region", "protocol/net", "protocol/line", "daemon/loop", "daemon/rpc",
     "daemon/forward" },
-  { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "protocol/access",
+  { "daemon/line", "storage/raft", "engine/records", "engine/execute", "node", "node/backup", "protocol/access",
     "protocol/line", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region" },
   { "daemon/http", "protocol/net", "protocol/access", "protocol/http", "protocol/dynamo", "protocol/dax",
     "daemon/local", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/region" },

@@ -64,6 +64,27 @@ describe("a ring of four #long #direct", function()
     end)
   end)
 
+  it("lists no node as up that has been silent since the question", function()
+    local at = its_group.followers[1]
+    server.execute("kill -STOP " .. nodes[outsider].pid)
+    finally(function() server.execute("kill -CONT " .. nodes[outsider].pid) end)
+    local said = server.run("node", "list", "--connect", nodes[at].address)
+    assert.matches(outsider .. " [^\n]* missing", said)
+    assert.is_nil(said:find "any one", said)
+  end)
+
+  it("compares all replicas while clients write, and finds no difference", function()
+    ring.start_writers("n1", "n2")
+    finally(function() ring.stop_writers(true) end)
+    for i = 1, 4 do
+      cluster.wait_until("no replica is left out", function()
+        local said = must("n" .. i, "CHECK")
+        says(said, '"ok":true')
+        return not said:find "not_compared", said
+      end)
+    end
+  end)
+
   it("rejects an old copy before it elects a leader that lacks writes", function()
     local witness, key = outsider_of(its_group), key_in(its_group)
     local second, third = table.unpack(its_group.followers)
@@ -150,7 +171,7 @@ describe("a ring with a damaged follower #long #direct", function()
   setup(start_four)
   teardown(ring.close)
 
-  it("finds the damage with CHECK at that node, and rebuilds it", function()
+  it("finds the damage with CHECK at a node outside that group, and rebuilds it", function()
     local group = cluster.ask("n1", "RING").groups[2]
     local name = group.followers[1]
     must("n1", ('UPDATE Things %s SET V = "precious"'):format(key_in(group)))
@@ -165,8 +186,11 @@ describe("a ring with a damaged follower #long #direct", function()
       file:seek("set", tonumber(offset))
       file:write "q"
     end
-    local report = cluster.ask(name, "CHECK")
-    assert.is_false(report.ok)
+    local report
+    cluster.wait_until("the damage is found", function()
+      report = cluster.ask(outsider_of(group), "CHECK")
+      return not report.ok
+    end)
     says(report.faults[1], group.group .. ": ")
     cluster.wait_for(name, "rebuilt this replica")
   end)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/clocks.h"
+#include "daemon/membership/compare.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/report.h"
@@ -475,6 +476,27 @@ static void a_cut_link_between_two_nodes_that_are_up_is_named(void)
     CHECK(pl_groups_check(roster, NULL, 0, &why) == 0);
 }
 
+/* One letter for each replica: its digest. */
+static int outlier_of(const char *digests)
+{
+    struct pl_digest_round round = { .count = (uint32_t)strlen(digests) };
+
+    for (uint32_t i = 0; i < round.count; i++)
+        round.calls[i].answer =
+            (struct pl_digest_answer){ .status = PL_DIGEST_DONE, .digest = (uint8_t)digests[i] };
+    return pl_compare_find_outlier(&round);
+}
+
+static void only_a_replica_that_stands_alone_against_one_opinion_is_an_outlier(void)
+{
+    CHECK(outlier_of("") == PL_COMPARE_EQUAL && outlier_of("a") == PL_COMPARE_EQUAL);
+    CHECK(outlier_of("aa") == PL_COMPARE_EQUAL && outlier_of("aaaaa") == PL_COMPARE_EQUAL);
+    CHECK(outlier_of("baa") == 0 && outlier_of("aba") == 1 && outlier_of("aaab") == 3);
+    CHECK(outlier_of("ab") == PL_COMPARE_DISPUTED && outlier_of("abc") == PL_COMPARE_DISPUTED);
+    CHECK(outlier_of("aabb") == PL_COMPARE_DISPUTED && outlier_of("aabbc") == PL_COMPARE_DISPUTED);
+    CHECK(outlier_of("aaabb") == PL_COMPARE_DISPUTED);
+}
+
 int main(void)
 {
     RUN(a_mark_reaches_nodes_that_never_met_its_member_and_outlives_a_restart);
@@ -495,5 +517,6 @@ int main(void)
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
+    RUN(only_a_replica_that_stands_alone_against_one_opinion_is_an_outlier);
     return test_summary();
 }
