@@ -116,6 +116,7 @@ enum ring_note {
     X(TRIMMED_LOGS, "copies that began again, because the source's log was trimmed")                         \
     X(COPY_FAILOVERS, "failovers while a partition was copied")                                              \
     X(HANDOFF_FAILOVERS, "failovers during a handoff")                                                       \
+    X(PAIR_CUTS, "cuts between two nodes")                                                                   \
     X(OLD_RPCS_SENT, "RPCs between groups that came again much later")                                       \
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
     X(SCHEMA_IN_MOVES, "schema changes during a move")                                                       \

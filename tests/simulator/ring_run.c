@@ -9,7 +9,8 @@ enum {
     REST_MS = 10000,
     CALM_THINK_MS = 300,
     OUTAGE_MS = 3700,
-    RECOVERY_MS = 2000
+    RECOVERY_MS = 2000,
+    PAIR_CUT_SEEDS = 3, /* one seed of so many has cuts between pairs of nodes */
 };
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
@@ -41,6 +42,7 @@ struct run {
     uint32_t density[FAULTS]; /* in 100,000 milliseconds */
     uint32_t down_ms;         /* after a crash, on average */
     uint32_t zones;
+    uint32_t pair_cuts;        /* like `density` */
     uint32_t aimed;            /* of 1000 steps of moves, so many are followed by a fault at one side */
     uint32_t floods;           /* and so many by a flood (struct ring) */
     uint32_t aimed_at_commits; /* the same for the steps of transactions */
@@ -295,6 +297,27 @@ static bool is_gathering(const struct pl_ring *newest)
     return newest->group_count == 2 && newest->groups[1].is_dissolving;
 }
 
+/* Two leaders may keep their majorities and still not reach each other. Mostly both ways. */
+static void cut_pair(struct run *run)
+{
+    struct machines *machines = &run->ring.machines;
+    uint64_t until_ms = machines->now_ms + chance(run, RUN_MS);
+    uint16_t ends[2];
+
+    for (int i = 0; i < 2; i++) {
+        const struct replica *leader =
+            chance(run, 3) != 0 ? ring_find_leader(&run->ring, any_group(run)) : NULL;
+
+        ends[i] = (leader != NULL ? leader->machine : ring_any_node(&run->ring)->machine)->place;
+    }
+    if (ends[0] == ends[1])
+        return;
+    machines->cut_until_ms[ends[0]][ends[1]] = until_ms;
+    if (chance(run, 3) != 0)
+        machines->cut_until_ms[ends[1]][ends[0]] = until_ms;
+    run->ring.events[RING_PAIR_CUTS]++;
+}
+
 static void strike(struct run *run)
 {
     struct machines *machines = &run->ring.machines;
@@ -302,6 +325,8 @@ static void strike(struct run *run)
     run->ring.events[RING_SPREAD_MS] += ring_is_spread(&run->ring);
     if (strikes(run, CUT))
         machines_cut_links(machines, choose_victim(run)->machine->place);
+    if (run->pair_cuts > 0 && chance(run, 100000) < run->pair_cuts)
+        cut_pair(run);
     if (strikes(run, PAUSE))
         choose_victim(run)->machine->paused_until_ms = machines->now_ms + chance(run, 1500);
     if (strikes(run, SLOW_DISK))
@@ -534,6 +559,8 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
         draw_calm(run);
     else
         draw_faults(run);
+    if (seed % PAIR_CUT_SEEDS == 0 && run->ring.events[RING_CALM] == 0)
+        run->pair_cuts = 50 + (uint32_t)chance(run, 200);
     for (uint16_t i = 1; i <= machines->count; i++)
         ring->nodes[i].machine = &machines->at[i];
     machines_open(machines, folder, (uint32_t)chance(run, 20));
