@@ -11,6 +11,7 @@
 
 enum {
     TIMEOUT_S_MAX = 1000000,
+    STALL_MINUTES = 15,
     LAST_ATTEMPT_S = 2, /* after the timeout, so that the last attempt can report its own reason */
 };
 
@@ -121,6 +122,21 @@ uint64_t pl_admin_now_ms(void)
     struct pl_clock clock = pl_clock_system();
 
     return pl_clock_monotonic_ns(&clock) / 1000000;
+}
+
+int pl_admin_check_stall(struct pl_admin_stall *stall, const char *step, uint64_t now_ms,
+                         struct pl_reason *why)
+{
+    if (stall->since_ms == 0 || strcmp(step, stall->step.text) != 0) {
+        pl_reason_set(&stall->step, 0, "%s", step);
+        stall->since_ms = now_ms;
+    }
+    if (now_ms - stall->since_ms < STALL_MINUTES * UINT64_C(60000))
+        return 0;
+    return pl_reason_set(
+        why, PL_EINVALID,
+        "no progress for %d min: %s. The ring continues when it can: repeat the command to wait longer",
+        STALL_MINUTES, stall->step.text);
 }
 
 int pl_admin_read_seconds(const char *text, unsigned long *out, struct pl_reason *why)

@@ -45,6 +45,16 @@ void pl_admin_append(char *text, size_t size, const char *format, ...) __attribu
 /** Monotonic. */
 uint64_t pl_admin_now_ms(void);
 
+/** Ends a wait that has no timeout. Zeroes: nothing was seen yet. */
+struct pl_admin_stall {
+    struct pl_reason step;
+    uint64_t since_ms;
+};
+
+/** Note what is being waited for. PL_EINVALID, with a message that names it, once it has been the same for 15 minutes. */
+int pl_admin_check_stall(struct pl_admin_stall *stall, const char *step, uint64_t now_ms,
+                         struct pl_reason *why);
+
 /** The value of --timeout. PL_EINVALID. */
 int pl_admin_read_seconds(const char *text, unsigned long *out, struct pl_reason *why);
 

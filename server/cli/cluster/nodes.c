@@ -378,6 +378,7 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
 {
     bool was_listed = is_listed(nodes);
     uint64_t heard_ms = pl_admin_now_ms();
+    struct pl_admin_stall stall = { 0 };
     char statement[256];
 
     snprintf(statement, sizeof statement, "NODE REMOVE %.200s", nodes->name);
@@ -388,9 +389,13 @@ static int drain(struct nodes *nodes, struct pl_reason *why)
         if (rc == 0 || (was_listed && pl_admin_has_code(why, PL_ENOTFOUND)))
             return 0;
         if (progress != NULL) {
+            const char *step = strstr(progress, ": "); /* the size before it changes with clients' writes */
+
             puts(progress);
             fflush(stdout);
             heard_ms = pl_admin_now_ms();
+            if (pl_admin_check_stall(&stall, step != NULL ? step + 2 : progress, heard_ms, why) != 0)
+                return PL_EINVALID;
         } else if (!may_pass(rc, why) || pl_admin_now_ms() - heard_ms >= PATIENCE_MS) {
             return rc;
         } else {

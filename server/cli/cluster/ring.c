@@ -214,6 +214,7 @@ static void print_progress(struct wait *wait, uint64_t now_ms)
 static int follow(struct command *command, struct wait *wait, struct pl_reason *why)
 {
     uint64_t began_ms = pl_admin_now_ms();
+    struct pl_admin_stall stall = { 0 };
 
     for (;; usleep(POLL_MS * 1000)) {
         int rc = look(command, wait, why);
@@ -227,6 +228,8 @@ static int follow(struct command *command, struct wait *wait, struct pl_reason *
         if (is_late)
             return pl_reason_set(why, PL_EINVALID, "timed out after %lu s: %s", command->timeout_s,
                                  wait->step.text);
+        if (!command->has_timeout && pl_admin_check_stall(&stall, wait->step.text, now_ms, why) != 0)
+            return PL_EINVALID;
         if (wait->state != BALANCED && wait->ring != NULL && !command->json)
             print_progress(wait, now_ms);
     }

@@ -1,3 +1,4 @@
 pl_unit_test(completion_test pl_cli_shell)
 pl_unit_test(statement_test pl_cli_shell)
 pl_unit_test(restore_test pl_cli_transfer)
+pl_unit_test(admin_test pl_cli_cluster)
