@@ -16,7 +16,7 @@ enum {
     TICK_MS = 100,
     CONNECT_MS_MAX = 3000,
     CHECK_AFTER_MS = 500,
-    IDENTIFIED_MS = 1000, /* for an origin that closes each connection after one reply */
+    IDENTIFIED_MS = 1000, /* only for a URL that closes each connection after one reply */
     CHECK_TICKS = 10,     /* not a time, so that a pause of this process does not count */
     IDLE_MS_MAX = 50000,  /* balancers commonly close an idle connection after a minute */
     WAITING_MAX = 10000,
@@ -54,9 +54,10 @@ struct pl_origin {
     uint32_t url;      /* that new connections go to */
     uint32_t failures; /* of URLs, since the last reply */
     uint64_t pause_until_ms;
-    uint64_t heard_ms[PL_ADDRESS_LIST_MAX];      /* the last sign of life of each URL */
-    uint64_t identified_ms[PL_ADDRESS_LIST_MAX]; /* its last reply to a fill; 0: none is to be trusted */
-    unsigned replacements;                       /* the proxy's, as far as this thread has followed it */
+    uint64_t heard_ms[PL_ADDRESS_LIST_MAX]; /* the last sign of life of each URL */
+    uint64_t identified_ms
+        [PL_ADDRESS_LIST_MAX]; /* when it ended a connection with a first reply to a fill; or 0 */
+    unsigned replacements;     /* the proxy's, as far as this thread has followed it */
     struct pl_origin_call
         greeting;          /* the fill that other calls wait for. Without `call`: none is under way */
     uint64_t last_silence; /* the proxy's, as far as this thread has followed it */
@@ -329,7 +330,7 @@ struct pl_cache_value pl_origin_failure_of(int rc)
 
 /* --- replies --- */
 
-/* Connections to a replaced database must not vouch for their URL. */
+/* Connections to a replaced database must be checked again. */
 static void follow_replacements(struct pl_origin *origin)
 {
     unsigned replacements = origin->thread->proxy->replacements;
@@ -338,6 +339,8 @@ static void follow_replacements(struct pl_origin *origin)
         return;
     origin->replacements = replacements;
     memset(origin->identified_ms, 0, sizeof origin->identified_ms);
+    for (struct connection *c = origin->connections; c != NULL; c = c->next)
+        c->has_identified = false;
 }
 
 /* A write that meets the origin's closing of an idle connection has an unknown outcome, so the cache closes first. */
@@ -359,23 +362,25 @@ static void conclude(struct connection *c)
     enum pl_origin_verdict verdict = pl_origin_check_reply(&exchange, &reply, &why);
     struct pl_buf reworded = { 0 };
     bool is_unavailable = reply.status >= 502 && reply.status <= 504;
+    bool is_single_use = !c->has_answered && !c->response.keep_alive;
 
     c->call = NULL;
     c->has_answered = true;
     c->deadline_ms = now_ms(origin) + idle_ms(&c->response);
     origin->failures = 0;
     origin->thread->loop->touched = true;
-    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || owes_slot(origin))
+    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || owes_slot(origin) ||
+        verdict == PL_ORIGIN_OTHER_DATABASE)
         close_connection(c);
     if (is_unavailable || verdict != PL_ORIGIN_USABLE)
         leave_url(origin, c->url);
     follow_replacements(origin);
-    if (verdict == PL_ORIGIN_OTHER_DATABASE)
+    if (verdict == PL_ORIGIN_OTHER_DATABASE || !is_single_use)
         origin->identified_ms[c->url] = 0;
     if (verdict == PL_ORIGIN_USABLE && call->is_fill &&
         (c->response.database_id[0] != '\0' || call == &origin->greeting)) {
         c->has_identified = true;
-        origin->identified_ms[c->url] = now_ms(origin);
+        origin->identified_ms[c->url] = is_single_use ? now_ms(origin) : 0;
     }
     if ((is_unavailable || verdict == PL_ORIGIN_OTHER_DATABASE) &&
         repeat(origin, call, origin->urls->addresses.count - 1))
@@ -641,30 +646,21 @@ static void send_call(struct connection *c, struct pl_origin_call *call)
     flush(&c->link);
 }
 
-/* A connection that is still open shows that the same process listens at the URL. */
-static bool is_identified(const struct pl_origin *origin, uint32_t url)
+/* A balancer, or a name with several addresses, may lead each connection to another database. */
+static bool is_identified(const struct connection *c)
 {
-    const struct connection *c = origin->connections;
-    uint64_t identified_ms = origin->identified_ms[url];
+    uint64_t identified_ms = c->origin->identified_ms[c->url];
 
-    if (identified_ms == 0 || now_ms(origin) - identified_ms < IDENTIFIED_MS)
-        return identified_ms != 0;
-    while (c != NULL && !(c->url == url && c->phase == OPEN && c->has_identified))
-        c = c->next;
-    return c != NULL;
+    return c->has_identified || (identified_ms != 0 && now_ms(c->origin) - identified_ms < IDENTIFIED_MS);
 }
 
-static bool needs_greeting(struct connection *c, const struct pl_origin_call *call)
+static bool needs_greeting(const struct connection *c, const struct pl_origin_call *call)
 {
     struct pl_proxy *proxy = c->origin->thread->proxy;
     char id[PL_PROXY_DATABASE_ID_MAX];
 
-    if (call->is_fill || proxy->identity.address_count == 1)
+    if (call->is_fill || proxy->identity.address_count == 1 || is_identified(c))
         return false;
-    if (is_identified(c->origin, c->url)) {
-        c->has_identified = true;
-        return false;
-    }
     pl_proxy_database_id(proxy, id);
     return id[0] != '\0' || pl_proxy_is_watching(proxy); /* other origins have no identity */
 }

@@ -16,8 +16,8 @@
  * With several URLs, one that keeps a call waiting gets a *check*: a ListTables on a connection of its own, beyond the limit. That
  * tells a slow call from a silent node. All threads leave a silent node, and its reads are sent again.
  *
- * Only the reply to a fill names the database. So if the origin has several addresses, any other call waits until its URL has
- * answered a fill, which is a ListTables if need be. That holds while the connection lasts, and no other one to that URL breaks.
+ * Only the reply to a fill names the database. So if the origin has several addresses, any other call waits until its connection
+ * has answered a fill, which is a ListTables if need be. A URL that keeps no connection open is checked each second instead.
  */
 struct pl_origin_answer {
     /**

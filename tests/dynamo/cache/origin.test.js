@@ -102,14 +102,25 @@ describe("a cache in front of Perilune", () => {
     assert.equal(await ask(ours, 'GET Things {"p":"b"}'), 'OK {"p":"b"}');
   });
 
+  it("sends no write through a new connection to another database while an older one stays open", async (t) => {
+    const [ours, other] = await Promise.all([startOrigin(t), startOrigin(t)]), door = await startDoor(t, ours.endpoint);
+    const origins = [{ endpoint: `http://${door.address}` }, { endpoint: ours.endpoint }];
+    const cache = await own(t, startCache(origins, "--io-threads", "1"));
+    await warm(cache, "a");
+    door.leadNewTo(other.endpoint);
+    const keys = Array.from({ length: 32 }, (_, i) => `k${i}`);
+    await Promise.all(keys.map((p) => until(async () => (await put(cache, p)).status === 200)));
+    assert.match(await ask(other, "COUNT Things"), /"count":0/);
+    assert.match(await ask(ours, "COUNT Things"), /"count":32/);
+  });
+
   it("repeats a read whose connection breaks together with that of the check of identity", async (t) => {
     const origin = await startOrigin(t), relay = await own(t, startRelay(origin));
     const cache = await own(t, startCache({ endpoint: relay.endpoint, line: origin.line }, "--io-threads", "1"));
     const hold = (name) => new Promise((resolve) => relay.next(name, ({ response }) => resolve(response)));
     const held = hold("DescribeLimits"), replies = [call(cache, "DescribeLimits", {})];
     const read = await held, check = hold("ListTables");
-    relay.next("DescribeLimits", ({ response }) => response.destroy()); // so the cache checks the address again
-    replies.push(call(cache, "DescribeLimits", {}));
+    replies.push(call(cache, "DescribeLimits", {})); // it needs a new connection, which the cache checks first
     (await check).destroy();
     read.destroy();
     const statuses = (await Promise.all(replies)).map(({ status }) => status);

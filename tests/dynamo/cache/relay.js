@@ -58,6 +58,10 @@ export async function startDoor(t, target) {
     isPaused: false,
     /** @type {(sent: string) => string | false} */
     intercept: () => false,
+    /** Keep the open connections, and lead new ones elsewhere. @param {string} address */
+    leadNewTo(address) {
+      target = address;
+    },
     /** Cut all connections, and lead new ones elsewhere. @param {string} address */
     leadTo(address) {
       target = address;
