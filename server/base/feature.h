@@ -29,7 +29,8 @@
     X(STANDARD_LUA, 9,                                                                                       \
       "standard-lua") /* a cluster's modules that name _ENV or require a standard library */                 \
     X(HISTORY_GAPS, 10, "history-gaps") /* times to which a table cannot be restored */                      \
-    X(MIGRATIONS, 11, "migrations")     /* migrations in tables, their progress, and their stream records */
+    X(MIGRATIONS, 11, "migrations")     /* migrations in tables, their progress, and their stream records */ \
+    X(STREAM_TAGS, 12, "stream-tags") /* tags of a global table's stream, which older releases would share */
 
 #define PL_FEATURE_BIT(name, bit, word) PL_FEATURE_##name = 1 << (bit),
 enum pl_feature { PL_FEATURE_MAP(PL_FEATURE_BIT) };

@@ -2,6 +2,7 @@
 #include "base/feature.h"
 #include "base/fields.h"
 #include "model/enforcement.h"
+#include "model/json/tree.h"
 
 #include <stdlib.h>
 
@@ -50,6 +51,22 @@ static bool uses_recovery(const struct pl_table *table)
            table->backup.kind != PL_BACKUP_NONE;
 }
 
+/* Without memory the answer is yes. */
+static bool has_stream_tags(const struct pl_table *table)
+{
+    static const char name[] = "stream_tags";
+    cJSON *metadata;
+    bool has_tags;
+
+    if (table->dynamodb.len == 0 ||
+        memmem(table->dynamodb.data, table->dynamodb.len, name, sizeof name - 1) == NULL)
+        return false;
+    metadata = cJSON_ParseWithLength(table->dynamodb.data, table->dynamodb.len);
+    has_tags = metadata == NULL || pl_json_get(metadata, name) != NULL;
+    cJSON_Delete(metadata);
+    return has_tags;
+}
+
 uint32_t pl_table_features(const struct pl_table *table)
 {
     uint32_t features = uses_regions(table) ? PL_FEATURE_GLOBAL_TABLES : 0;
@@ -58,6 +75,8 @@ uint32_t pl_table_features(const struct pl_table *table)
         features |= PL_FEATURE_RECOVERY;
     if (table->history.gap_count > 0)
         features |= PL_FEATURE_HISTORY_GAPS;
+    if (table->global != NULL && has_stream_tags(table))
+        features |= PL_FEATURE_STREAM_TAGS;
     for (uint32_t i = 0; i < table->trigger_count; i++)
         if (table->triggers[i].deliver || table->triggers[i].paused || table->triggers[i].atomic)
             features |= PL_FEATURE_TASKS;
