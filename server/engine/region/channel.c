@@ -45,6 +45,7 @@ struct channel {
     uint16_t partition;
     bool is_led, is_loaded;
     bool is_caught_up; /* as of the last reply */
+    bool was_cut;      /* since the last reply */
     uint32_t failures; /* in a row */
     uint64_t due_ms;   /* of the next load or pull */
 
@@ -245,6 +246,9 @@ static void pulled(struct pl_region_call *call)
     uint64_t acknowledged = pl_message_number(&call->reply, "acknowledged", UINT64_MAX);
     struct page last = { .to = channel->after };
 
+    if (call->rc == 0 && channel->was_cut) /* this process may be a copy now: see identity.h */
+        channel->source->watch->has_token = false;
+    channel->was_cut = call->rc != 0;
     if (call->rc != 0 || call->reply.is_malformed || !check_pages(arrival.pages, &last)) {
         fail(channel, call->rc != 0 ? pl_region_call_error(call) : "a page is malformed");
         return;
@@ -462,6 +466,7 @@ static void follow_leaders(struct pl_channel_source *source)
         if (is_waiting(channel) && channel->reached_ms < link->heard_ms)
             channel->reached_ms = link->heard_ms;
         channel->is_led = is_led;
+        channel->was_cut = is_led && (channel->was_cut || !link->is_up);
         link->channels += is_led;
         link->channels_behind += is_led && !channel->is_caught_up;
         is_failing = is_failing || channel->failures > 0;

@@ -3,6 +3,7 @@
 
 #include "engine/region/identity.h"
 #include "engine/region/lifecycle.h"
+#include "engine/region/notes.h"
 #include "engine/region/serve.h"
 #include "engine/region/settings.h"
 
@@ -10,6 +11,9 @@ struct command {
     struct pl_region_view view; /* of the region that asks */
     bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
     bool is_forced, drops, always_stores;
+    bool has_token;            /* it has renewed the token */
+    uint32_t refusals;         /* of its request */
+    uint32_t doubts;           /* attempts in which another region has not confirmed the token */
     uint64_t token_at_address; /* of the region that asks; 0: unknown */
 };
 
@@ -81,7 +85,7 @@ static void merge_and_answer(struct pl_flow *flow)
         return;
     }
     if (rc == 0 && view.global.own == command->view.global.own && view.global.state != PL_GLOBAL_DETACHED)
-        command->token_at_address = view.token;
+        command->token_at_address = view.token != 0 ? view.token : command->view.token;
     if (rc == 0)
         rc = pl_region_merge(flow, &global, &view, &why);
     if (rc == 0)
@@ -127,6 +131,8 @@ static void serve_view(struct pl_flow *flow, bool always_stores)
         pl_region_identity_ask(flow);
         pl_flow_then(flow, merge_and_answer);
     } else {
+        if (pl_region_is_related(global, &command->view) && pl_region_identity_is_known(flow))
+            command->token_at_address = command->view.token;
         store_and_answer(flow, global);
     }
 }
@@ -164,16 +170,13 @@ static void join_if_empty(struct pl_flow *flow)
     }
 }
 
-void pl_region_serve_join(struct pl_flow *flow)
+static void join(struct pl_flow *flow)
 {
-    const struct command *command = take_view(flow);
-    const struct pl_global *global;
+    const struct command *command = flow->state;
+    const struct pl_global *global = flow->table != NULL ? flow->table->global : NULL;
     struct pl_reason why;
     int rc = 0;
 
-    if (command == NULL)
-        return;
-    global = flow->table != NULL ? flow->table->global : NULL;
     if (command->view.global.state != PL_GLOBAL_ACTIVE)
         rc = pl_reason_set(&why, PL_EINVALID, "only an active region can add another");
     else if (global != NULL && global->state == PL_GLOBAL_DETACHED)
@@ -194,6 +197,44 @@ void pl_region_serve_join(struct pl_flow *flow)
         refuse_items(flow);
 }
 
+static void refuse_copy(struct pl_flow *flow)
+{
+    pl_flow_fail(flow, PL_EINVALID,
+                 "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
+                 "run the command at that address",
+                 PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
+}
+
+/*
+ * The address has no token while a node of an older release leads there. If it does not answer, the table's other regions have
+ * confirmed the request. Without any, the table stays joining until the address has the same incarnation.
+ */
+static void join_if_confirmed(struct pl_flow *flow)
+{
+    const struct pl_region_view *asker = &((const struct command *)flow->state)->view;
+    struct pl_region_view view;
+
+    if (pl_region_identity_view(flow, &view, NULL) == 0 &&
+        (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
+        refuse_copy(flow);
+    else
+        join(flow);
+}
+
+void pl_region_serve_join(struct pl_flow *flow)
+{
+    const struct command *command = take_view(flow);
+
+    if (command == NULL)
+        return;
+    if (command->view.token == 0) {
+        join(flow);
+    } else {
+        pl_region_identity_ask(flow);
+        pl_flow_then(flow, join_if_confirmed);
+    }
+}
+
 static void leave_if_confirmed(struct pl_flow *flow)
 {
     uint64_t token = pl_message_number(&flow->request, "token", UINT64_MAX);
@@ -204,11 +245,7 @@ static void leave_if_confirmed(struct pl_flow *flow)
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
     else if (view.token != token || view.global.state == PL_GLOBAL_DETACHED)
-        pl_flow_fail(
-            flow, PL_EINVALID,
-            "%.*s finds another copy of %.*s at the address of %.*s, or a node there has just started: "
-            "run the command at that address",
-            PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->name), PL_SHOWN(flow->region));
+        refuse_copy(flow);
     else
         pl_region_leave(flow, false, pl_message_flag(&flow->request, "drop"), answer_view);
 }
@@ -268,9 +305,39 @@ static void store_reply(struct pl_flow *flow, pl_flow_step *step)
         pl_flow_refuse(flow, rc, &why);
 }
 
+/* Any node may have replaced the token meanwhile, and this one may not have heard of that yet. */
+static bool must_repeat(struct pl_flow *flow)
+{
+    enum { REFUSALS_MAX = 3 };
+    const struct pl_region_watch *watch = pl_regions_watch_of(flow->regions, flow->table);
+    struct command *command = flow->state;
+
+    return flow->calls->rc == PL_EINVALID &&
+           (++command->refusals < REFUSALS_MAX ||
+            (watch != NULL && watch->table->version > flow->table->version));
+}
+
+static void token_renewed(struct pl_flow *flow)
+{
+    ((struct command *)flow->state)->has_token = true;
+    pl_flow_begin(flow);
+}
+
+/* True: the step has ended, and the flow begins again with a token that only this database has. */
+static bool renews_token(struct pl_flow *flow)
+{
+    if (((struct command *)flow->state)->has_token || flow->regions->options.name_count == 0)
+        return false;
+    pl_region_identity_renew(flow, token_renewed);
+    return true;
+}
+
 static void joined(struct pl_flow *flow)
 {
-    store_reply(flow, pl_flow_end);
+    if (must_repeat(flow))
+        pl_flow_retry(flow);
+    else
+        store_reply(flow, pl_flow_end);
 }
 
 static void invite(struct pl_flow *flow)
@@ -285,6 +352,8 @@ static void invite(struct pl_flow *flow)
                        pl_str("{\"stream\":\"new_and_old_images\"}"), pl_flow_begin);
         return;
     }
+    if (renews_token(flow))
+        return;
     ((struct command *)flow->state)->has_begun = true;
     pl_flow_begin_request(flow, "JOIN", flow->words[0]);
     pl_region_view_write(flow);
@@ -327,6 +396,37 @@ static int refuse_unrelated(const struct pl_flow *flow, const struct pl_region_v
                          PL_SHOWN(flow->regions->options.name));
 }
 
+/* The first other region that has not found this database's token at its address; NULL: all have. */
+static const struct pl_incarnation *find_doubter(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+    const struct pl_incarnation *other = NULL;
+    struct pl_region_view view;
+
+    while ((other = pl_region_next_other(global, other)) != NULL)
+        if (pl_region_view_of(flow, other->region, &view, NULL) == 0 && view.token != 0 &&
+            view.your_token != pl_region_notes_of(global).token)
+            break;
+    return other;
+}
+
+/* A node may just have started, here or there. */
+static void invite_if_confirmed(struct pl_flow *flow)
+{
+    enum { DOUBTS_MAX = 15 };
+    const struct pl_incarnation *doubter = find_doubter(flow);
+
+    if (doubter == NULL)
+        invite(flow);
+    else if (++((struct command *)flow->state)->doubts < DOUBTS_MAX)
+        pl_flow_retry(flow);
+    else
+        pl_flow_fail(flow, PL_EREGION,
+                     "%.*s finds another copy of %.*s at the address of %.*s, or cannot reach it: run the "
+                     "command at that address",
+                     PL_SHOWN(doubter->region), PL_SHOWN(flow->name), PL_SHOWN(flow->regions->options.name));
+}
+
 /* The newcomer checks again. Asking first keeps a local table local if the other cannot join. */
 static void check_and_invite(struct pl_flow *flow)
 {
@@ -351,13 +451,15 @@ static void check_and_invite(struct pl_flow *flow)
     else if (global == NULL)
         pl_region_found(flow, invite);
     else
-        invite(flow);
+        invite_if_confirmed(flow);
 }
 
 static void probe(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
 
+    if (global != NULL && renews_token(flow))
+        return;
     pl_region_view_exchange(flow, "SYNC", flow->words[0], true);
     for (const struct pl_incarnation *other = NULL;
          global != NULL && (other = pl_region_next_other(global, other)) != NULL;)
@@ -440,12 +542,9 @@ static void refuse_missing(struct pl_flow *flow, const struct pl_region_call *ca
                                 : "h");
 }
 
-/* A node that has started meanwhile has replaced the token. */
 static void told_to_leave(struct pl_flow *flow)
 {
-    const struct pl_region_watch *watch = pl_regions_watch_of(flow->regions, flow->table);
-
-    if (flow->calls->rc == PL_EINVALID && watch != NULL && watch->table->version > flow->table->version)
+    if (must_repeat(flow))
         pl_flow_retry(flow);
     else if (flow->calls->rc == PL_EREGION && flow->calls->region >= 0)
         refuse_missing(flow, flow->calls);
@@ -470,10 +569,8 @@ static void remove_by_force(struct pl_flow *flow)
 
 static void tell_to_leave(struct pl_flow *flow, struct command *command, const struct pl_incarnation *other)
 {
-    if (flow->regions->options.name_count > 0 && !pl_region_identity_is_ready(flow->regions, flow->table)) {
-        pl_flow_retry(flow);
+    if (renews_token(flow))
         return;
-    }
     command->has_begun = true;
     pl_flow_begin_request(flow, "LEAVE", other->region);
     pl_message_put_number(&flow->out, "incarnation", flow->table->global->own);

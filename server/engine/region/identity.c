@@ -16,18 +16,21 @@ static uint64_t token_of(const struct pl_table *table)
 static struct pl_region_peer *peer_of(const struct pl_flow *flow)
 {
     int index = pl_regions_index(flow->regions, flow->region);
-    struct pl_region_watch *watch = pl_regions_watch_of(flow->regions, flow->table);
+    struct pl_region_watch *watch =
+        flow->table != NULL ? pl_regions_watch_of(flow->regions, flow->table) : NULL;
 
     return watch != NULL && index >= 0 ? &watch->peers[index] : NULL;
 }
 
 /* ---- the own token ------------------------------------------------------------------------------------ */
 
+/* Copies of a process's memory have the same random generator, but not the same timing. */
 static int draw_token(struct pl_flow *flow, struct pl_global *global)
 {
+    const struct pl_regions_options *options = &flow->regions->options;
     struct pl_region_notes notes = pl_region_notes_of(global);
 
-    notes.token = pl_random_next(&flow->regions->options.random) | 1;
+    notes.token = (pl_random_next(&options->random) ^ pl_clock_monotonic_ns(&options->clock) << 1) | 1;
     return pl_region_notes_set(flow, global, notes);
 }
 
@@ -42,24 +45,23 @@ static void renewed(struct pl_flow *flow)
     pl_flow_end(flow);
 }
 
-static void renew(struct pl_flow *flow)
+/* A table that has just joined has no hash yet. See notes.h for why it gets no token before that. */
+void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step)
 {
-    struct pl_global global;
+    struct pl_global global = *flow->table->global;
 
-    if (pl_region_duty_is_outdated(flow))
-        return;
-    global = *flow->table->global;
-    if (draw_token(flow, &global) != 0)
+    if (pl_region_notes_of(&global).hash == 0)
+        pl_flow_retry(flow);
+    else if (draw_token(flow, &global) != 0)
         pl_flow_refuse(flow, PL_ENOMEM, NULL);
     else
-        pl_flow_store(flow, &global, renewed);
+        pl_flow_store(flow, &global, step);
 }
 
-bool pl_region_identity_is_ready(const struct pl_regions *regions, const struct pl_table *table)
+static void renew(struct pl_flow *flow)
 {
-    const struct pl_region_watch *watch = pl_regions_watch_of(regions, table);
-
-    return watch != NULL && watch->has_token;
+    if (!pl_region_duty_is_outdated(flow))
+        pl_region_identity_renew(flow, renewed);
 }
 
 void pl_region_identity_put(struct pl_buf *out, const struct pl_table *table)
@@ -135,7 +137,6 @@ void pl_region_identity_tick(struct pl_regions *regions, struct pl_region_watch 
     if (global == NULL || global->own == 0 || global->state == PL_GLOBAL_DETACHED ||
         regions->options.name_count == 0)
         return;
-    /* A table that has just joined has no hash yet. See notes.h for why it gets no token before that. */
     if (!watch->has_token && pl_region_notes_of(global).hash != 0)
         pl_region_duty_begin(regions, watch, &watch->renew_token, pl_str(""), renew);
     for (uint32_t i = 0; i < regions->options.name_count; i++)

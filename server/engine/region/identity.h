@@ -8,9 +8,10 @@
  * A copy of a data directory has the name, the access key and the incarnation of its original. What it lacks is the address.
  * So a region is whatever answers at its address in --regions, and a request changes nothing until that has confirmed it.
  *
- * Every node that starts stores a new random *token* in the table's notes, so two databases that run have different ones.
- * Acknowledgements and LEAVE carry the token, and count only if the address has the same. A database that hears of another
- * token at its own address detaches its table, because nobody pulls its writes.
+ * Every node that starts stores a new random *token* in the table's notes, so two databases that run have different ones. A copy
+ * of a process's memory does not start, but must connect again. So the token is also renewed after a link was broken, and before
+ * JOIN and LEAVE. These and acknowledgements carry the token, and count only if the address has the same. A database that hears of
+ * another token at its own address detaches its table, because nobody pulls its writes.
  *
  * Older releases have no token, and are believed.
  */
@@ -21,10 +22,10 @@ void pl_region_identity_tick(struct pl_regions *regions, struct pl_region_watch 
 /** Give `global` a token if it has none. PL_ENOMEM. */
 int pl_region_identity_complete(struct pl_flow *flow, struct pl_global *global);
 
-/** False while the table's token may still be that of the directory which this one was copied from. */
-bool pl_region_identity_is_ready(const struct pl_regions *regions, const struct pl_table *table);
+/** End a step by storing a new token, which no copy of this database has. */
+void pl_region_identity_renew(struct pl_flow *flow, pl_flow_step *step);
 
-/** Append the member "token". Only for a table whose identity is ready. */
+/** Append the member "token". Only after this node has renewed it. */
 void pl_region_identity_put(struct pl_buf *out, const struct pl_table *table);
 
 /** Whether the request's token was last seen at the address of the region that asks. If not, the address is asked soon. */

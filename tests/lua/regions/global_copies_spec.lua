@@ -34,8 +34,10 @@ describe("a copy of a region", function()
   end
 
   before_each(function()
-    folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "2" } }
-    regions.start()
+    folder, nodes = regions.open {
+      us = { "--partitions", "1" }, eu = { "--partitions", "2" }, ap = { "--partitions", "1" },
+    }
+    for _, name in ipairs { "us", "eu" } do assert(regions.start_node(name)) end
     must("us", 'CREATE Things {"partition_key":"K:S"}')
     must("us", 'PUT Things {"K":"first"}')
     wait_for("us", "REGION ADD Things eu", "OK")
@@ -79,6 +81,35 @@ describe("a copy of a region", function()
       return log:find "another copy of this data directory", log
     end)
     check_original()
+  end)
+
+  it("gets a token of its own when it connects again, as a copy of its memory must", function()
+    local function token() return must("us", 'REGION SYNC Things {"from":"eu","to":"us"}'):match '"token":"?(%d+)' end
+    check_original()
+    local before = assert(token())
+    regions.set_links("cut", "us")
+    regions.set_links("up", "us")
+    cluster.wait_until("the token is new", function() return token() ~= before end)
+    check_original()
+  end)
+
+  it("cannot add a region, which its original still can", function()
+    must("us", 'CREATE Alone {"partition_key":"K:S"}')
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    for _, name in ipairs { "us", "ap" } do assert(regions.start_node(name)) end
+    start_spare()
+    for _, name in ipairs { "Things", "Alone" } do
+      regions.set_links(name == "Things" and "cut" or "up", "ap", "us", true) -- so eu must notice it, and then ap
+      cluster.wait_until("the copy is refused", function()
+        local said = spare:shell("-c", ("REGION ADD %s ap"):format(name))
+        assert(not said:find "^OK", said)
+        return said:find "finds another copy" or said:find "is detached", said
+      end)
+      says(ask("ap", "DESCRIBE %s", name), "ResourceNotFoundException")
+    end
+    wait_for("us", "REGION ADD Things ap", "OK")
+    wait_for("ap", 'GET Things {"K":"first"}', '{"K":"first"}')
   end)
 
   it("neither removes nor replaces its original after a restore", function()
