@@ -71,9 +71,11 @@ int pl_dead_letter_record(const struct pl_dead_letter *letter, uint32_t stream_i
                           struct pl_stream_record *out)
 {
     uint8_t key[PL_STREAM_KEY_BYTES];
+    int rc = pl_stream_record_read(pl_stream_key(key, letter->partition, stream_id, letter->sequence),
+                                   letter->record, out);
 
-    return pl_stream_record_read(pl_stream_key(key, letter->partition, stream_id, letter->sequence),
-                                 letter->record, out);
+    out->origin.is_from_rejoin = false;
+    return rc;
 }
 
 /* ---- names ------------------------------------------------------------------------------------------ */

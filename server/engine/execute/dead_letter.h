@@ -39,7 +39,7 @@ void pl_dead_letter_delete(struct pl_buf *change, uint32_t trigger_id, uint16_t 
 /** PL_ECORRUPT when the bytes are no dead letter. The result has views into them. */
 int pl_dead_letter_read(struct pl_bytes key, struct pl_bytes value, struct pl_dead_letter *out);
 
-/** The record it keeps. PL_ECORRUPT. */
+/** The record it keeps, without `is_from_rejoin`: whoever replays it has decided that it must run. PL_ECORRUPT. */
 int pl_dead_letter_record(const struct pl_dead_letter *letter, uint32_t stream_id,
                           struct pl_stream_record *out);
 

@@ -15,7 +15,7 @@ enum {
     SEQUENCE_AT = 7
 };
 enum { HAS_KEYS = 1, HAS_NEW = 2, HAS_OLD = 4, ALL_PARTS = 7 };
-enum { REMOTE = 1, CONFLICT = 2 };
+enum { REMOTE = 1, CONFLICT = 2, REJOIN = 4 };
 
 const char *pl_stream_event_name(enum pl_stream_event event)
 {
@@ -122,8 +122,9 @@ static void put_head(struct pl_buf *out, const struct pl_stream_write *write, ui
     pl_buf_append(out, head, sizeof head);
     if (head[0] == FORMAT)
         return;
-    pl_buf_append_byte(out,
-                       (write->origin.is_remote ? REMOTE : 0) | (write->origin.is_conflict ? CONFLICT : 0));
+    pl_buf_append_byte(out, (write->origin.is_remote ? REMOTE : 0) |
+                                (write->origin.is_conflict ? CONFLICT : 0) |
+                                (write->origin.is_from_rejoin ? REJOIN : 0));
     pl_buf_append_byte(out, (uint8_t)write->origin.region.len);
     pl_buf_append_bytes(out, write->origin.region);
 }
@@ -206,10 +207,11 @@ static bool take_parts(struct pl_bytes in, uint8_t parts, struct pl_stream_recor
 
 static void take_origin(struct pl_fields *in, struct pl_stream_origin *out)
 {
-    uint64_t flags = pl_fields_take(in, 1, REMOTE | CONFLICT);
+    uint64_t flags = pl_fields_take(in, 1, REMOTE | CONFLICT | REJOIN);
 
     out->is_remote = (flags & REMOTE) != 0;
     out->is_conflict = (flags & CONFLICT) != 0;
+    out->is_from_rejoin = (flags & REJOIN) != 0;
     out->region = pl_fields_take_bytes(in, pl_fields_take(in, 1, PL_REGION_NAME_MAX));
 }
 

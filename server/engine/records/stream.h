@@ -16,7 +16,8 @@
  *             the parts that are there, of keys, new image, old image: size u32 ▸ length u32 ▸ item bytes
  *                                                                                      (little-endian)
  *
- * A global table's records have format 3. After the time they have: flags u8 (1: remote, 2: conflict) ▸ length u8 ▸ region.
+ * A global table's records have format 3. After the time they have: flags u8 (1: remote, 2: conflict, 4: rejoin) ▸ length u8 ▸
+ * region. Only a database with PL_FEATURE_HISTORY_GAPS has the last flag.
  *
  * The keys are stored separately only when no image has them. Sequence numbers grow within a partition, with
  * gaps (sequence.h), and begin with 1. Number 0 holds how far a partition has been trimmed, if it was: format
@@ -35,7 +36,13 @@ struct pl_stream_origin {
     bool is_remote; /* that is not this database's incarnation */
     bool
         is_conflict; /* the old item was written here, and this write did not build on it. The images may be equal */
+    /** The copy of a rejoin has brought it. A trigger may have handled it before this database was restored. */
+    bool is_from_rejoin;
 };
+
+/** Why such a record becomes a dead letter, if running it again could repeat an effect that the restore has not undone. */
+#define PL_STREAM_REJOIN_ERROR                                                                               \
+    "the table has rejoined, and the trigger may have handled this change before: replay or purge it"
 
 /** Views into the bytes from which it was read. */
 struct pl_stream_record {

@@ -166,10 +166,16 @@ static bool is_too_old(const struct pl_lane *lane, const struct pl_stream_record
     return max_age_s >= 0 && wall_ms - record->at_ms > max_age_s * 1000;
 }
 
+static bool may_be_delivered_twice(const struct pl_lane *lane, const struct pl_stream_record *record)
+{
+    return record->origin.is_from_rejoin && lane->rules->deliver;
+}
+
 /* True when the record cannot be handled, which is known without running it. */
 static bool is_hopeless(const struct pl_lane *lane, const struct pl_stream_record *record, int64_t wall_ms)
 {
-    return record->cascade_depth >= PL_LANE_DEPTH_MAX || is_too_old(lane, record, wall_ms);
+    return record->cascade_depth >= PL_LANE_DEPTH_MAX || is_too_old(lane, record, wall_ms) ||
+           may_be_delivered_twice(lane, record);
 }
 
 /* The record at the front will not be run (again). When it is too old, the same is decided for those behind it. */
@@ -185,6 +191,11 @@ static bool gives_up(struct pl_lane *lane, int64_t wall_ms)
         pl_reason_set(keep_error(lane), 0,
                       "cascade too deep: %d triggers have set off each other to make this write",
                       front->cascade_depth);
+    } else if (may_be_delivered_twice(lane, front)) {
+        pl_reason_set(keep_error(lane), 0, PL_STREAM_REJOIN_ERROR);
+        while (i < lane->count && i - lane->first < PL_LANE_LOST_MAX &&
+               records[i].record.origin.is_from_rejoin)
+            i++;
     } else if (lane->attempts == 0) {
         pl_reason_set(keep_error(lane), 0, "the record is older than max_age_s, which is %lld",
                       (long long)lane->rules->max_age_s);
@@ -330,7 +341,8 @@ static void fail_alone(struct pl_lane *lane, const struct pl_reason *why, uint64
         lane->failing_since_ms = wall_ms;
     pl_reason_set(keep_error(lane), 0, "%s", why->text);
     if ((retries >= 0 && lane->attempts > retries) || is_too_old(lane, record, wall_ms) ||
-        wall_ms - lane->failing_since_ms >= retention_ms)
+        wall_ms - lane->failing_since_ms >= retention_ms ||
+        (record->origin.is_from_rejoin && strcmp(why->text, PL_STREAM_REJOIN_ERROR) == 0))
         lane->lost = 1;
     else
         pause_for(lane, now_ns, chance);

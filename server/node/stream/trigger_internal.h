@@ -22,6 +22,7 @@ struct pl_trigger_run {
     struct pl_commit_history history;
     uint32_t lone_conflicts; /* those of them that had a single record */
     bool autocommit;
+    bool has_rejoin_record; /* the last window had a record that is from a rejoin */
 };
 
 /** Call this after reading. PL_EMOVED: the lane's partition has moved, so what was read may be incomplete. */

@@ -80,6 +80,26 @@ static int call_function(struct pl_trigger_run *run, struct pl_script_batch *bat
     return pl_script_trigger_named(script, run->source->trigger.name, batch, db, why);
 }
 
+static bool has_rejoin_record(const struct pl_lane_record *records, uint32_t record_count)
+{
+    for (uint32_t i = 0; i < record_count; i++)
+        if (records[i].record.origin.is_from_rejoin)
+            return true;
+    return false;
+}
+
+/*
+ * A restore has undone what the trigger had written to local tables, so those need the record again. Its writes to global tables
+ * have survived in other regions. A run that is too large for a transaction cannot be checked before it commits.
+ */
+static bool may_write_twice(const struct pl_runner *runner, int rc)
+{
+    for (uint32_t i = 0; rc == 0 && i < runner->buffer.count; i++)
+        if (runner->buffer.writes[i].plan.table->global != NULL)
+            return true;
+    return pl_trigger_is_failure(rc) && runner->exceeds_limit;
+}
+
 int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_record *records,
                            uint32_t record_count, struct pl_script_batch *batch, struct pl_reason *why)
 {
@@ -104,6 +124,9 @@ int pl_trigger_run_records(struct pl_trigger_run *run, const struct pl_lane_reco
                                                    run->partition } };
     if (rc == 0)
         rc = pl_runner_outcome(runner, call_function(run, batch, &db, why), why);
+    run->has_rejoin_record = has_rejoin_record(records, record_count);
+    if (run->has_rejoin_record && may_write_twice(runner, rc))
+        rc = pl_reason_set(why, PL_EREJECTED, PL_STREAM_REJOIN_ERROR);
     if (rc != 0)
         rc = pl_runner_rollback(runner, rc, why);
     if (run->source->stats != NULL && rc != PL_ECLOSED) {
@@ -131,7 +154,7 @@ bool pl_trigger_run_again(struct pl_trigger_run *run, int rc, const struct pl_re
         return false;
     if (rc == PL_ECONFLICT && ++run->lone_conflicts < PL_RUNNER_CONFLICTS_MAX)
         return true;
-    if (run->source->trigger.atomic)
+    if (run->source->trigger.atomic || run->has_rejoin_record)
         return false;
     pl_trigger_log(run->context, run->source, PL_LOG_WARN, "a trigger runs a record in autocommit mode",
                    rc == PL_ECONFLICT ? "it kept conflicting with other writes" : why->text);

@@ -101,3 +101,62 @@ describe("a region that rejoins from a backup", function()
     wait_for("us", "COUNT After", '"count":3')
   end)
 end)
+
+describe("triggers that had run after the backup from which their region rejoins", function()
+  local modules = {
+    hooks = [[return { table = "Hooks", partition_key = "Name:S" }]],
+    mails = [[return { table = "Mails", partition_key = "Name:S", regions = { "us", "eu" } }]],
+    copies = [[return { table = "Copies", partition_key = "Name:S" }]],
+    users = [[
+      local function add_to(name)
+        return function(records, db)
+          for _, r in ipairs(records) do db:update(name, r.keys, "ADD Times 1") end
+        end
+      end
+      return { table = "Users", partition_key = "Name:S", stream = "keys_only", regions = { "us", "eu" }, triggers = {
+        mail = { from = "all", region = "us", run = add_to "Mails" },
+        copy = { from = "all", region = "us", run = add_to "Copies" },
+        hook = { from = "all", region = "us", deliver = function(r, db) add_to "Hooks" ({ r }, db) end } } }]],
+  }
+
+  after_each(regions.close)
+
+  it("fill local tables again, and keep what could happen twice as dead letters", function()
+    local folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
+    local function sign_up(name) wait_for("eu", ('PUT Users {"Name":"%s"}'):format(name), "OK") end
+    local function expect(name, count) wait_for("us", "COUNT " .. name, ('"count":%d,'):format(count)) end
+    server.execute(("mkdir %s/tables"):format(folder))
+    for name, text in pairs(modules) do
+      assert(io.open(("%s/tables/%s.lua"):format(folder, name), "w")):write(text):close()
+    end
+    regions.start("--scripts", folder .. "/tables")
+    for _, name in ipairs { "Users", "Mails" } do expect(name, 0) end
+    assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
+    sign_up "greeted"
+    wait_for("eu", "COUNT Mails", '"count":1')
+    cluster.stop "us"
+    sign_up "missed"
+    server.remove(folder .. "/us")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/us")))
+    assert(regions.start_node "us")
+    for _, name in ipairs { "Mails", "Users" } do wait_for("us", ("REGION REJOIN %s DISCARD"):format(name), "OK") end
+    expect("Users", 2)
+    sign_up "later"
+
+    expect("Copies", 3)
+    expect("Hooks", 1)
+    expect("Mails", 2)
+    for _, trigger in ipairs { "mail", "hook" } do
+      local _, letters = ask("us", "DEADLETTERS Users/%s", trigger)
+      assert.are.equal(2, #letters)
+      for _, letter in ipairs(letters) do
+        says(letter, "the table has rejoined")
+        local verb = letter:find "missed" and "REPLAY" or "PURGE"
+        says(ask("us", "DEADLETTERS Users/%s %s %s", trigger, verb, letter:match '"id":"([^"]+)'), "OK")
+      end
+    end
+    expect("Hooks", 2)
+    expect("Mails", 3)
+    for _, name in ipairs { "Mails", "Copies", "Hooks" } do expect(name .. " FILTER Times > 1", 0) end
+  end)
+end)
