@@ -162,9 +162,10 @@ void pl_region_channel_put(struct pl_buf *rows, const struct pl_region_channel *
 bool pl_region_channel_take(struct pl_fields *in, struct pl_region_channel *out);
 
 /**
- * A copy of a data directory draws the same sequence numbers again, for other writes. A *run* is the time from a shard's start
- * to its end, and has a random id. Each list remembers how far each run has written it, so it knows whether it has all that a
- * reader has seen. A mark is encoded as run u64 ▸ sequence u64.
+ * A copy of a data directory draws the same sequence numbers again, for other writes. So does a process that resumes from a
+ * snapshot of its memory. A *run* is one write to a list, or under load the writes of up to a second, and has a random id. Each
+ * list remembers how far each run has written it, until all regions have acknowledged that. So it knows whether it has all that
+ * a reader has seen. A mark is encoded as run u64 ▸ sequence u64.
  */
 struct pl_region_mark {
     uint64_t run; /* 0: there is no mark */

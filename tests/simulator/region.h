@@ -40,6 +40,8 @@ enum {
     X(RESTORES, "restores")                                                                                  \
     X(PUT_BACK, "disks that were put back")                                                                  \
     X(OVERTAKEN, "old copies that wrote past their original")                                                \
+    X(RESUMED, "of those that had resumed from its memory")                                                  \
+    X(WAITS, "waits that an old copy has failed")                                                            \
     X(TWINS, "copies beside their original")                                                                 \
     X(MERGES, "changes of different settings at the same time")                                              \
     X(SCHEMA_CHANGES, "schema changes")                                                                      \
@@ -79,6 +81,8 @@ struct region {
     bool is_unwatched;
     bool only_answers; /* its own requests are lost */
     uint64_t changed_ms;
+    uint64_t
+        writer; /* not 0: its shard keeps this id when it starts, as if it resumed from a snapshot of its memory */
 
     /* Of its present incarnation. */
     uint64_t incarnation;

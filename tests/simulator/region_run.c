@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "region.h"
 
+#include "engine/shard/internal.h"
 #include "unit/support/scratch_tree.h"
 #include "unit/support/test.h"
 
@@ -306,6 +307,8 @@ static void pass_ms(struct run *run)
                 ring_node_pass_ms(node);
             }
         }
+        if (region->writer != 0 && region->ring.machines.at[1].meta.shard != NULL)
+            region->ring.machines.at[1].meta.shard->evaluator.run = region->writer;
         if (world->now_ms % 16 == 0)
             region_look(region);
         if (chance(run, 100) == 0 && !region->is_unwatched)
@@ -426,8 +429,14 @@ static void overtake_original(struct run *run, struct region *region)
 {
     enum { KEY = REGION_MERGED_KEYS, WRITES = 8 };
     struct region_world *world = &run->world;
-    struct pl_timestamp before = world->regions->keys[KEY].at;
+    struct pl_timestamp before;
 
+    if (chance(run, 2) == 0) {
+        region->writer = 1;
+        write_key(region, KEY, PUT);
+        settle(run);
+    }
+    before = world->regions->keys[KEY].at;
     copy_disk(run, region, "1", "old");
     region->only_answers = true;
     write_key(region, KEY, PUT);
@@ -441,7 +450,15 @@ static void overtake_original(struct run *run, struct region *region)
         write_key(region, KEY, PUT);
     pass_some_ms(run, 4 * REGION_HELLO_MS);
     region->cut_until_ms = 0;
+    /* The regions differ now. A command must say so even before anybody has pulled from the copy. */
+    for (struct region *other = world->regions; other < world->regions + world->count; other++)
+        other->only_answers = other != region;
+    region_command(region, "WAIT Global 0");
+    pass_some_ms(run, 2 * REGION_HELLO_MS);
+    for (struct region *other = world->regions; other < world->regions + world->count; other++)
+        other->only_answers = other == region;
     await_detached(run, region, "an old copy goes on, and its writes are missed");
+    world->events[REGION_RESUMED] += region->writer != 0;
     world->events[REGION_OVERTAKEN]++;
 }
 

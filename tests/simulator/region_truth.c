@@ -215,6 +215,11 @@ void region_answered(struct region *region, const char *request, int rc, const c
     if (getenv("PL_VERBOSE") != NULL)
         printf("%llu ms %s: %s: %s\n", (unsigned long long)region->world->now_ms, region->name.data, request,
                reply);
+    if (rc == 0 && strncmp(request, "WAIT", 4) == 0 && region->is_unwatched) {
+        region->world->events[REGION_WAITS]++;
+        if (strstr(reply, "],\"done\":false") == NULL)
+            REGION_FAIL(region->world, "WAIT at an old copy answers %.400s", reply);
+    }
     if (rc != 0 || strncmp(request, "VERIFY", 6) != 0)
         return;
     region->world->events[REGION_VERIFIED]++;

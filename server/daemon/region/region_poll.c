@@ -96,7 +96,7 @@ static void fetched(struct pl_operation *attempt)
 {
     struct pl_region_poll *read = pl_container_of(attempt, struct pl_region_poll, attempt);
 
-    if (++read->fetches == FETCHES_MAX)
+    if (++read->fetches == FETCHES_MAX || read->request.kind != PL_REGION_PULL)
         attempt->resume = NULL;
     if (!run_attempt(read))
         finish(read);
@@ -131,14 +131,14 @@ void pl_region_poll_end(struct pl_region_poll *read)
     read_again(&read->poll);
 }
 
-/* NULL: it is no pull, or there is no memory for that. */
+/* NULL: it is a STATUS, or there is no memory for that. */
 static struct pl_region_poll *new_read(struct pl_port *port, struct pl_operation *op)
 {
     const struct pl_table *table = pl_tables_find(pl_router_tables(port->router), op->asked.table_name);
     struct pl_region_request request;
     struct pl_region_poll *read;
 
-    if (table == NULL || pl_region_request_read(op, &request) != 0 || request.kind != PL_REGION_PULL)
+    if (table == NULL || pl_region_request_read(op, &request) != 0 || request.kind == PL_REGION_STATUS)
         return NULL;
     read = malloc(sizeof *read);
     if (read == NULL)

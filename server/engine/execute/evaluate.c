@@ -330,7 +330,9 @@ static int locate_version(struct write *w, struct pl_version_work *out)
 {
     struct pl_evaluator *e = w->evaluator;
 
-    *out = (struct pl_version_work){ &e->view, w->table, e->partition_count, &e->arena, e->run };
+    *out = (struct pl_version_work){
+        &e->view, w->table, e->partition_count, &e->arena, { e->run, pl_clock_monotonic_ns(&e->clock) }
+    };
     return pl_version_locate_at(out, w->op->plan.pk, w->op->plan.tail, w->op->plan.place);
 }
 
@@ -348,6 +350,7 @@ static int store_version(struct write *w, const struct pl_version_work *work,
         struct pl_stream_origin origin = pl_version_origin(w->table->global, version);
 
         origin.is_conflict = is_conflict;
+        origin.is_from_rejoin = pl_version_has_old_items(w->table);
         tell_stream(w, origin);
     }
     return rc != 0 ? rc : pl_buf_status(&e->change);

@@ -187,9 +187,10 @@ static int walk_list(struct reader *r)
 /* An entry is visible a moment before its number counts as applied. */
 static int check_position(struct reader *r)
 {
+    struct pl_region_channel channel = { .other = r->request->other, .arc_index = r->request->arc.index };
     bool is_reached;
     uint64_t last;
-    int rc = pl_region_mark_check(r->work.view, r->work.table, r->list.partition,
+    int rc = pl_region_mark_check(r->work.view, r->work.table, r->list.partition, channel,
                                   pl_region_mark_decode(r->request->mark), &is_reached);
 
     r->result.is_ahead = !is_reached;
@@ -260,6 +261,48 @@ static uint32_t look_at_rows(struct lookahead *ahead, uint32_t stride, uint32_t 
     return row;
 }
 
+static void find_scan_start(const struct pl_region_request *request, const struct pl_keyspace *space,
+                            struct pl_key *out)
+{
+    struct pl_bytes from = request->start;
+
+    if (from.len > PL_KEY_BYTES_MAX - ORDER_AT)
+        from.len = PL_KEY_BYTES_MAX - ORDER_AT;
+    pl_key_partition_start(out, space, request->partition, 0);
+    if (from.len > 0) {
+        memcpy(out->bytes + ORDER_AT, from.data, from.len);
+        out->len = (uint16_t)(ORDER_AT + from.len);
+    }
+}
+
+/* Only the walk itself can show whether its pages are cold, so it is always fetched. */
+static void add_walk(struct lookahead *ahead, enum pl_key_kind kind, uint32_t id, uint16_t keys)
+{
+    struct pl_store_range range = { .prefix_len = ORDER_AT, .walked_keys = keys };
+    struct pl_key start;
+
+    find_scan_start(ahead->request, &(struct pl_keyspace){ kind, id, ahead->work.partition_count }, &start);
+    range.key = pl_arena_copy(ahead->work.arena, pl_key_view(&start));
+    if (range.key.data != NULL)
+        ahead->ranges[ahead->range_count++] = range;
+}
+
+static uint32_t find_cold_digests(struct lookahead *ahead)
+{
+    struct pl_buf scratch = { 0 };
+
+    if (ahead->request->kind == PL_REGION_SCAN) {
+        add_walk(ahead, PL_KIND_ITEM, ahead->work.table->id, SCAN_ROWS_MAX + 2);
+        /* Tombstones lie between the versions of the items. */
+        add_walk(ahead, PL_KIND_VERSION, ahead->work.table->versions_id, 8 * SCAN_ROWS_MAX);
+    } else if (pl_version_locate_item(&ahead->work, ahead->request->key, &scratch) == 0) {
+        add_if_cold(ahead, (struct pl_store_range){ .key = ahead->work.item_place.key });
+        add_if_cold(ahead, (struct pl_store_range){ .key = ahead->work.place.key });
+    }
+    pl_buf_deinit(&scratch);
+    return ahead->range_count;
+}
+
 /* Each check is a system call, so only a sample of the rows is checked until one is cold. */
 uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_tables *tables,
                              uint32_t partition_count, struct pl_operation *op,
@@ -277,7 +320,7 @@ uint32_t pl_region_find_cold(struct pl_snapshot *snapshot, const struct pl_table
     uint32_t warm_rows;
 
     if (request->kind != PL_REGION_PULL)
-        return 0;
+        return request->kind != PL_REGION_STATUS ? find_cold_digests(&ahead) : 0;
     add_if_cold(&ahead, (struct pl_store_range){
                             pl_arena_copy(&op->arena, pl_changed_key(key, request->partition,
                                                                      plan->versions_id, request->after + 1)),
@@ -359,18 +402,12 @@ static int add_digests(struct reader *r, struct pl_bytes record)
 static int scan(struct reader *r)
 {
     struct pl_keyspace space = { PL_KIND_ITEM, r->work.table->id, r->work.partition_count };
-    struct pl_bytes from = r->request->start, key, record;
+    struct pl_bytes key, record;
     size_t read_bytes = 0;
     struct pl_key start;
     int rc;
 
-    if (from.len > PL_KEY_BYTES_MAX - ORDER_AT)
-        from.len = PL_KEY_BYTES_MAX - ORDER_AT;
-    pl_key_partition_start(&start, &space, r->list.partition, 0);
-    if (from.len > 0) {
-        memcpy(start.bytes + ORDER_AT, from.data, from.len);
-        start.len = (uint16_t)(ORDER_AT + from.len);
-    }
+    find_scan_start(r->request, &space, &start);
     rc = pl_snapshot_seek(r->source->snapshot, pl_key_view(&start), &key, &record);
     while (rc == 0 && pl_key_in_partition(key, &space, r->list.partition)) {
         if (r->result.row_count >= SCAN_ROWS_MAX ||

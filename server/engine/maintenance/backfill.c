@@ -235,8 +235,11 @@ static int delete_old_item(const struct pl_index_work *work, struct pl_evaluator
 /* An item without a version is from before the table was global, and is listed. After a rejoin it is deleted instead. */
 static int fill_version(const struct pl_index_work *work, struct pl_evaluator *evaluator, struct pl_item item)
 {
-    struct pl_version_work versions = { work->view, work->table, work->partition_count, work->arena,
-                                        evaluator->run };
+    struct pl_version_work versions = { work->view,
+                                        work->table,
+                                        work->partition_count,
+                                        work->arena,
+                                        { evaluator->run, pl_clock_monotonic_ns(&evaluator->clock) } };
     struct pl_stored_version stored;
     int rc = pl_version_locate_item(&versions, item, work->scratch);
 

@@ -11,8 +11,8 @@
  *     head      partition u16 ▸ REGION ▸ versions id u32 ▸ 0 u64                      ─▸ the fields below, in their order
  *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged ▸ complete
  *     mark      the key of a channel ▸ 1 u8                                           ─▸ position ▸ run ▸ sequence
- *     run       the key of the head ▸ 0 u64                                           ─▸ run ▸ sequence: the list's mark
- *     past run  the key of the head ▸ run u64                                         ─▸ the last sequence that it has listed
+ *     run       the key of the head ▸ 0 u64                                           ─▸ run ▸ sequence ▸ writer ▸ began ns ▸ kept
+ *     past run  the key of the head ▸ the run's number u64                            ─▸ run ▸ the last sequence that it has listed
  *
  * Releases without marks (model/region_request.h) never read the last three, and delete them with the rest. What they list or
  * receive leaves every stored mark true, so marks need no feature.
@@ -49,13 +49,27 @@ void pl_region_channel_mark_set(struct pl_buf *change, const struct pl_table *ta
 int pl_region_mark_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
                        struct pl_region_mark *out);
 
+/** Who lists an entry, and when. */
+struct pl_region_writer {
+    uint64_t id;     /* random for each start of a shard; 0: no mark is kept */
+    uint64_t now_ns; /* of the monotonic clock */
+};
+
 /** Call it for each new entry of the list. */
 int pl_region_mark_advance(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
-                           struct pl_region_mark mark, struct pl_buf *change);
+                           struct pl_region_writer writer, uint64_t sequence, struct pl_buf *change);
 
-/** `*is_reached` is false if the list has never had this mark, so that this database lacks changes which somebody has seen. */
+/**
+ * `*is_reached` is false if the list has never had this mark, so that this database lacks changes which the reader of `channel`
+ * has seen. Only `other` and `arc_index` of `channel` are used.
+ */
 int pl_region_mark_check(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
-                         struct pl_region_mark mark, bool *is_reached);
+                         struct pl_region_channel channel, struct pl_region_mark mark, bool *is_reached);
+
+/** Delete some of the past runs that all regions have acknowledged. `channel` is newer than its record in `view`. */
+int pl_region_runs_trim(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,
+                        uint32_t partition_count, const struct pl_region_channel *channel,
+                        struct pl_buf *change);
 
 /** Call `visit` for the partition's channel with each arc of each other incarnation that is not removed. */
 int pl_region_each_channel(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,

@@ -2,7 +2,6 @@
 #include "engine/records/version.h"
 
 #include "engine/records/change.h"
-#include "engine/records/region_record.h"
 
 enum { KIND_AT = 2, ID_AT = 3, SEQUENCE_AT = 7, ENTRY_HEAD_BYTES = 1 + 8 + 2 };
 
@@ -79,6 +78,12 @@ int pl_version_read(struct pl_item stored, struct pl_stored_version *out)
     return in.failed || in.rest.len > 0 || out->sequence == 0 ? PL_ECORRUPT : 0;
 }
 
+bool pl_version_has_old_items(const struct pl_table *table)
+{
+    return table->global->has_old_items ||
+           (table->global->own != table->global->founder && table->versions_filling);
+}
+
 int pl_version_get(const struct pl_version_work *work, bool has_item, struct pl_stored_version *out)
 {
     const struct pl_global *global = work->table->global;
@@ -90,7 +95,7 @@ int pl_version_get(const struct pl_version_work *work, bool has_item, struct pl_
     if (rc != PL_ENOTFOUND || !has_item)
         return rc;
     *out = (struct pl_stored_version){ 0 };
-    if (!global->has_old_items && (global->own == global->founder || !work->table->versions_filling))
+    if (!pl_version_has_old_items(work->table))
         out->version.at = (struct pl_timestamp){ 1, global->founder };
     return 0;
 }
@@ -204,9 +209,9 @@ int pl_version_replace(const struct pl_version_work *work, const struct pl_store
     pl_change_count(change, work->partition, id, is_tombstone(after) - is_tombstone(before), 0);
     if (after == NULL)
         return pl_place_set(&work->place, work->view, NULL, scratch, change);
-    if (work->run != 0)
-        rc = pl_region_mark_advance(work->view, work->table, work->partition,
-                                    (struct pl_region_mark){ work->run, after->sequence }, change);
+    if (work->writer.id != 0)
+        rc = pl_region_mark_advance(work->view, work->table, work->partition, work->writer, after->sequence,
+                                    change);
     if (rc != 0)
         return rc;
     put_entry(work, after, source, change);

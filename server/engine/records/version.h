@@ -3,6 +3,7 @@
 #define PL_ENGINE_RECORDS_VERSION_H
 
 #include "engine/records/place.h"
+#include "engine/records/region_record.h"
 #include "engine/records/stream.h"
 #include "model/version.h"
 
@@ -37,8 +38,8 @@ struct pl_version_work {
     const struct pl_write_view *view;
     const struct pl_table *table; /* a global one */
     uint32_t partition_count;
-    struct pl_arena *arena; /* has all that is returned, unless it is a view into the store */
-    uint64_t run; /* of the shard that stores a version (model/region_request.h); 0: no mark is kept */
+    struct pl_arena *arena;         /* has all that is returned, unless it is a view into the store */
+    struct pl_region_writer writer; /* only for storing a version */
 
     struct pl_bytes pk, tail;
     struct pl_place item_place, place;
@@ -56,6 +57,9 @@ int pl_version_locate_at(struct pl_version_work *work, struct pl_bytes pk, struc
 
 /** The same for the key of `item`. PL_EINVALID: it has no valid one. `scratch` is overwritten. */
 int pl_version_locate_item(struct pl_version_work *work, struct pl_item item, struct pl_buf *scratch);
+
+/** Whether the table has rejoined, and may still have items from before. */
+bool pl_version_has_old_items(const struct pl_table *table);
 
 /** The key's version. `has_item` says whether its item exists. PL_ENOTFOUND: there is neither. */
 int pl_version_get(const struct pl_version_work *work, bool has_item, struct pl_stored_version *out);

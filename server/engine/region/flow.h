@@ -36,6 +36,7 @@ struct pl_flow {
 
     struct pl_region_call *calls;       /* newest first */
     struct pl_region_call **partitions; /* their STATUS, after pl_flow_survey() */
+    pl_flow_step *after_positions;      /* see wait.h */
 
     /* flow.c's */
     struct pl_flow *next, **link;

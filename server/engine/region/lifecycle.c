@@ -427,8 +427,7 @@ static void check_handover(struct pl_flow *flow)
 
 static void ask_for_handover(struct pl_flow *flow)
 {
-    pl_region_ask_positions(flow);
-    pl_flow_then(flow, check_handover);
+    pl_region_ask_positions(flow, check_handover);
 }
 
 /* If the table vanished before another region knew that it has left, they would wait for it for good. */

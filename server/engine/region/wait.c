@@ -5,9 +5,9 @@
 
 /*
  *     POSITIONS table {"incarnation":..,"source":..}
- *     {"active":true,"complete":[..],"runs":[..]}
+ *     {"active":true,"complete":[..],"runs":[..],"sequences":[..]}
  *
- * For each arc of the channels from the region that asks, these are `complete`, and the run that it refers to (0: unknown).
+ * For each arc of the channels from the region that asks, these are `complete`, and the mark that it refers to (0: unknown).
  */
 
 enum { SECONDS_MAX = 15 };
@@ -29,7 +29,7 @@ static void answer_positions(struct pl_flow *flow)
     const struct pl_incarnation *other =
         pl_global_find(global, pl_message_number(&flow->request, "incarnation", UINT64_MAX));
     uint32_t count = other != NULL && !other->is_removed ? pl_regions_arc_count(flow->regions, other) : 0;
-    uint64_t *complete = pl_arena_zalloc(&flow->arena, 2 * (size_t)count + 1, sizeof *complete);
+    uint64_t *complete = pl_arena_zalloc(&flow->arena, 3 * (size_t)count + 1, sizeof *complete);
     struct pl_buf *out = pl_flow_begin_reply(flow);
 
     for (uint32_t p = 0; p < flow->regions->options.partition_count && complete != NULL && count > 0; p++) {
@@ -47,6 +47,7 @@ static void answer_positions(struct pl_flow *flow)
                 continue;
             complete[channel.arc_index] = channel.complete;
             complete[count + channel.arc_index] = seen.position >= channel.position ? seen.mark.run : 0;
+            complete[2 * count + channel.arc_index] = seen.mark.sequence;
         }
     }
     out->failed |= complete == NULL;
@@ -54,6 +55,7 @@ static void answer_positions(struct pl_flow *flow)
     if (complete != NULL) {
         put_numbers(out, "complete", complete, count);
         put_numbers(out, "runs", complete + count, count);
+        put_numbers(out, "sequences", complete + 2 * (size_t)count, count);
     }
     pl_flow_reply(flow);
 }
@@ -66,7 +68,44 @@ void pl_region_serve_positions(struct pl_flow *flow)
 
 /* ---- the region that asks ----------------------------------------------------------------------------- */
 
-void pl_region_ask_positions(struct pl_flow *flow)
+/* A mark that is not the survey's is from a later write here, or from another copy of this region. A pull of one row shows which. */
+static void check_marks_of(struct pl_flow *flow, const struct pl_incarnation *other)
+{
+    struct pl_region_message *reply = &pl_flow_call_to(flow, other->region)->reply;
+    struct pl_bytes list = pl_message_list(reply, "complete"), runs = pl_message_list(reply, "runs");
+    struct pl_bytes sequences = pl_message_list(reply, "sequences");
+    struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
+    struct pl_region_mark seen;
+
+    for (uint64_t complete;
+         arc.index < arc.count && pl_message_take_number(&list, &complete) &&
+         pl_message_take_number(&runs, &seen.run) && pl_message_take_number(&sequences, &seen.sequence);
+         arc.index++) {
+        uint16_t partition = pl_arc_partition(arc, flow->regions->options.partition_count);
+        const struct pl_region_result *own = &flow->partitions[partition]->result;
+        struct pl_region_mark mark = pl_region_marks_find(own->marks, 0, 0).mark;
+        char memory[PL_REGION_MARK_BYTES];
+
+        if (complete <= own->last_sequence)
+            return;
+        if (seen.run != 0 && (seen.run != mark.run || seen.sequence > mark.sequence))
+            pl_flow_run(flow, (struct pl_region_request){ PL_REGION_PULL, .partition = partition,
+                                                          .other = other->id, .arc = arc,
+                                                          .after = complete - 1, .rows_max = 1,
+                                                          .mark = pl_region_mark_encode(seen, memory) });
+    }
+}
+
+static void check_marks(struct pl_flow *flow)
+{
+    const struct pl_global *global = flow->table->global;
+
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;)
+        check_marks_of(flow, other);
+    pl_flow_then(flow, flow->after_positions);
+}
+
+void pl_region_ask_positions(struct pl_flow *flow, pl_flow_step *step)
 {
     const struct pl_global *global = flow->table->global;
 
@@ -77,6 +116,21 @@ void pl_region_ask_positions(struct pl_flow *flow)
         pl_message_put_number(&flow->out, "source", other->id);
         pl_flow_send(flow, other->region);
     }
+    flow->after_positions = step;
+    pl_flow_then(flow, check_marks);
+}
+
+/* An old copy is about to be detached. After an election the caller only has to look at its partitions again. */
+static bool are_marks_reached(const struct pl_flow *flow, struct pl_reason *why)
+{
+    for (const struct pl_region_call *call = flow->calls; call != NULL; call = call->next)
+        if (call->op.name == PL_OP_REGION_READ && (call->rc != 0 || call->result.is_ahead)) {
+            pl_reason_set(why, 0, "%s",
+                          call->rc != 0 ? pl_region_call_error(call)
+                                        : "a region has its position from another copy of this region");
+            return false;
+        }
+    return true;
 }
 
 /* Two incarnations may have one name, but only one of them can have answered. */
@@ -93,7 +147,6 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
 {
     struct pl_region_call *call = pl_flow_call_to(flow, other->region);
     struct pl_bytes list = pl_message_list(&call->reply, "complete");
-    struct pl_bytes runs = pl_message_list(&call->reply, "runs");
     struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
 
     *is_active = pl_message_flag(&call->reply, "active");
@@ -101,19 +154,12 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
         pl_flow_explain(call, other->region, why);
     for (uint64_t complete; pl_message_take_number(&list, &complete) && arc.index < arc.count; arc.index++) {
         uint16_t partition = pl_arc_partition(arc, flow->regions->options.partition_count);
-        const struct pl_region_result *own = &flow->partitions[partition]->result;
-        uint64_t run, own_run = pl_region_marks_find(own->marks, 0, 0).mark.run;
 
-        if (complete <= own->last_sequence)
+        if (complete <= flow->partitions[partition]->result.last_sequence)
             return false;
-        /* After an election the caller only has to look at its partitions again. An old copy is about to be detached. */
-        if (pl_message_take_number(&runs, &run) && run != 0 && own_run != 0 && run != own_run) {
-            pl_reason_set(why, 0, "%.*s has its position from another leader, or another copy of this region",
-                          PL_SHOWN(other->region));
-            return false;
-        }
     }
-    return arc.index == arc.count && !is_ambiguous(flow->table->global, other);
+    return arc.index == arc.count && !is_ambiguous(flow->table->global, other) &&
+           are_marks_reached(flow, why);
 }
 
 static bool is_late(const struct pl_flow *flow)
@@ -214,8 +260,7 @@ static void answer_wait(struct pl_flow *flow)
 
 static void ask_again(struct pl_flow *flow)
 {
-    pl_region_ask_positions(flow);
-    pl_flow_then(flow, answer_wait);
+    pl_region_ask_positions(flow, answer_wait);
 }
 
 static void answer_not_ready(struct pl_flow *flow)

@@ -9,10 +9,10 @@
  * to the end of the list. They must have reached the end when it was at or after the mark.
  */
 
-/** Ask all other incarnations how far they have come. The flow has surveyed its partitions, whose ends are the marks. */
-void pl_region_ask_positions(struct pl_flow *flow);
+/** Ask all other incarnations how far they have come, and continue with `step`. The flow has surveyed its partitions. */
+void pl_region_ask_positions(struct pl_flow *flow, pl_flow_step *step);
 
-/** In the next step. `why` is written only if the region could not say. */
+/** In that step. `why` is written only if the region could not say. */
 bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other, bool *is_active,
                        struct pl_reason *why);
 

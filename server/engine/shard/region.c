@@ -140,6 +140,7 @@ static int acknowledge(struct page *page)
 {
     const struct pl_region_request *request = &page->plan->request;
     struct pl_buf *change = &page->shard->evaluator.change;
+    int rc;
 
     if (request->after > pl_sequences_applied(&page->shard->sequences, request->partition))
         return pl_operation_refuse(page->op, PL_EINVALID, "the position is beyond the end of partition %u",
@@ -149,7 +150,9 @@ static int acknowledge(struct page *page)
     page->channel.acknowledged = request->after;
     pl_buf_clear(change);
     pl_region_channel_set(change, page->table, request->partition, &page->channel);
-    return append(page, PL_JOURNAL_SHRINK);
+    rc = pl_region_runs_trim(&page->shard->evaluator.view, page->table, request->partition,
+                             page->shard->partition_count, &page->channel, change);
+    return rc != 0 ? rc : append(page, PL_JOURNAL_SHRINK);
 }
 
 int pl_shard_write_region(struct pl_shard *shard, struct pl_operation *op)

@@ -116,6 +116,8 @@ struct pl_store_range {
         prefix_len; /* a walk ends where keys no longer begin with this much of `key`; 0: it is no walk */
     uint16_t leaves_max; /* that the walk is likely to need after its first */
     bool is_descending;
+    uint16_t
+        walked_keys; /* if not 0, a fetch walks upwards over so many keys and their values, or over 1 MiB */
 };
 
 /** True if pl_txn_get() would have to wait for the disk. It takes a system call, and rarely waits itself. */

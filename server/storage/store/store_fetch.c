@@ -18,6 +18,8 @@ enum {
     SAMPLE_ONE_IN = 127,
     CHECKS_FOR_A_COLD_READ = 32, /* so many checks take about as long as one read from an SSD */
     CHECKS_MAX = 1024,
+    WALKED_BYTES_MAX = 1 << 20,
+    SYSTEM_PAGE_BYTES_MIN = 4096,
 };
 
 void pl_cold_sampler_note(struct pl_cold_sampler *sampler, size_t checked, size_t cold)
@@ -49,7 +51,6 @@ static bool is_in_file(const struct pl_store_tree *tree, struct run run)
 
 static bool is_missing(const struct pl_store_tree *tree, struct run run)
 {
-    enum { SYSTEM_PAGE_BYTES_MIN = 4096 };
     unsigned char present[RUN_PAGES_MAX * (PL_PAGE_BYTES_MAX / SYSTEM_PAGE_BYTES_MIN)];
     size_t bytes = (size_t)run.count * tree->page_bytes, count = bytes / SYSTEM_PAGE_BYTES_MIN;
 
@@ -216,6 +217,27 @@ static void start_lookup(const struct pl_store_tree *tree, const struct lookup *
         start_reading(tree, l->next);
 }
 
+/* The cursor reads ahead by itself. */
+static void walk(struct pl_txn *txn, const struct pl_store_range *range)
+{
+    struct pl_bytes prefix = pl_bytes(range->key.data, range->prefix_len), key, value;
+    struct pl_cursor *cursor;
+    size_t bytes = 0;
+    int rc;
+
+    if (pl_cursor_open(txn, &cursor) != 0)
+        return;
+    rc = pl_cursor_seek(cursor, range->key, &key, &value);
+    for (uint32_t left = range->walked_keys;
+         rc == 0 && left > 0 && bytes < WALKED_BYTES_MAX && pl_bytes_has_prefix(key, prefix); left--) {
+        for (size_t at = value.len; at > 0; at -= at < SYSTEM_PAGE_BYTES_MIN ? at : SYSTEM_PAGE_BYTES_MIN)
+            (void)*(const volatile char *)(value.data + at - 1);
+        bytes += value.len;
+        rc = pl_cursor_next(cursor, &key, &value);
+    }
+    pl_cursor_close(cursor);
+}
+
 size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, size_t count)
 {
     const struct pl_store_tree *tree = &txn->tree;
@@ -224,8 +246,11 @@ size_t pl_txn_fetch(struct pl_txn *txn, const struct pl_store_range *ranges, siz
     PL_ASSERT(count <= PL_STORE_FETCH_MAX);
     if (!pl_txn_find_tree(txn))
         return 0;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         lookups[i] = begin(tree);
+        if (ranges[i].walked_keys > 0)
+            walk(txn, &ranges[i]);
+    }
     for (size_t reads = 0, started;; reads += started) {
         started = 0;
         for (size_t i = 0; i < count; i++)

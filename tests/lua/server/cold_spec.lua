@@ -169,7 +169,7 @@ describe("a cold store #direct #threads", function()
     end)
   end)
 
-  on_disk("is read for another region's first copy by the fetcher #long", function()
+  on_disk("is read for another region's first copy and for verify by the fetcher #long", function()
     local folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "2" } }
     finally(regions.close)
     regions.start()
@@ -184,6 +184,9 @@ describe("a cold store #direct #threads", function()
     regions.wait_for("eu", "COUNT Things", '"count":')
     assert.is_true(cold_requests { nodes.us } > 0)
     assert.matches('"items":' .. GROUPS * GROUP_ITEMS, (regions.ask("eu", "DESCRIBE Things")))
+    local before = cold_requests { nodes.us }
+    regions.wait_for("us", "REGION VERIFY Things", '"different":0')
+    assert.is_true(cold_requests { nodes.us } > before)
   end)
 
   describe("behind another node", function()

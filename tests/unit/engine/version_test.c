@@ -5,6 +5,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/region_read.h"
 #include "engine/records/change.h"
+#include "engine/shard/internal.h"
 #include "model/wire.h"
 
 #include "failing_allocation.h"
@@ -610,6 +611,72 @@ static void a_position_beyond_the_list_is_noticed(void)
     finish(0);
 }
 
+static struct pl_region_mark mark_of(struct rig *r, uint16_t partition)
+{
+    struct pl_region_result status;
+
+    CHECK(ask(r, on_channel(r, PL_REGION_STATUS, partition), &status) == 0);
+    return pl_region_marks_find(status.marks, 0, 0).mark;
+}
+
+static bool has_reached(struct rig *r, uint16_t partition, struct pl_region_mark mark)
+{
+    struct pl_region_request request = on_channel(r, PL_REGION_PULL, partition);
+    char memory[PL_REGION_MARK_BYTES];
+    struct pl_region_result page;
+
+    request.mark = pl_region_mark_encode(mark, memory);
+    CHECK(ask(r, request, &page) == 0);
+    return !page.is_ahead;
+}
+
+/* Both shards have the same id and the same first write, as after a snapshot of one process's memory. */
+static void a_process_that_resumes_from_a_snapshot_lacks_the_marks_of_its_other_life(void)
+{
+    uint16_t partition;
+
+    begin();
+    partition = partition_of(KEY);
+    eu.shard->evaluator.run = us.shard->evaluator.run;
+    put(&us, KEY);
+    put(&eu, KEY);
+    CHECK(has_reached(&eu, partition, mark_of(&us, partition)));
+    us.now_ns++;
+    put(&us, ITEM("\"N\":1"));
+    for (int i = 0; i < 3; i++) {
+        put(&eu, ITEM("\"N\":2"));
+        CHECK(!has_reached(&eu, partition, mark_of(&us, partition)));
+    }
+    exchange();
+    finish(1);
+}
+
+static void runs_are_kept_until_they_are_acknowledged_and_grow_longer_meanwhile(void)
+{
+    enum { WRITES = 600 };
+    struct pl_region_mark first;
+    uint16_t partition;
+    int before;
+
+    begin();
+    partition = partition_of(KEY);
+    put(&us, KEY);
+    first = mark_of(&us, partition);
+    exchange();
+    before = count_records(&us, PL_KIND_REGION);
+    for (int i = 0; i < WRITES; i++) {
+        us.now_ns += 100000;
+        put(&us, KEY);
+    }
+    CHECK(count_records(&us, PL_KIND_REGION) > before + 200);
+    CHECK(count_records(&us, PL_KIND_REGION) < before + WRITES / 2);
+    CHECK(has_reached(&us, partition, first));
+    exchange();
+    CHECK(count_records(&us, PL_KIND_REGION) == before);
+    CHECK(has_reached(&us, partition, first) && has_reached(&us, partition, mark_of(&us, partition)));
+    finish(1);
+}
+
 static void requests_and_results_have_a_wire_form(void)
 {
     struct pl_region_request request = on_channel(&us, PL_REGION_PULL, 0);
@@ -893,6 +960,8 @@ int main(void)
     RUN(a_page_with_large_effects_takes_several_batches);
     RUN(a_page_is_refused_unless_it_fits_the_channel);
     RUN(a_position_beyond_the_list_is_noticed);
+    RUN(a_process_that_resumes_from_a_snapshot_lacks_the_marks_of_its_other_life);
+    RUN(runs_are_kept_until_they_are_acknowledged_and_grow_longer_meanwhile);
     RUN(requests_and_results_have_a_wire_form);
     RUN(without_memory_a_page_fails_and_can_be_repeated);
     RUN(tombstones_stay_until_all_have_them_and_then_an_idle_table_writes_nothing);

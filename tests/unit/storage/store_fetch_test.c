@@ -108,6 +108,21 @@ static void a_fetch_for_a_walk_ends_with_its_prefix(void)
     }
 }
 
+static void a_fetch_walks_over_keys_and_their_long_values(void)
+{
+    struct fixture f;
+    char key[16];
+
+    write_store(LONG_KEYS, LONG_BYTES);
+    open_cold(&f, LONG_KEYS);
+    f.ranges[0] = (struct pl_store_range){ key_of(200, f.keys[0]), 4, .walked_keys = 80 };
+    CHECK(pl_txn_is_cold(f.txn, key_of(279, key)));
+    pl_txn_fetch(f.txn, f.ranges, 1);
+    for (uint32_t n = 200; n < 280; n++)
+        CHECK(!pl_txn_is_cold(f.txn, key_of(n, key)));
+    close_fixture(&f);
+}
+
 /* Only reading ahead can cache the pages of a key that is still `ahead` steps away. */
 static void check_walk(uint32_t count, uint32_t ahead, int by)
 {
@@ -250,6 +265,7 @@ int main(void)
     }
     RUN(a_fetch_reads_leaves_and_long_values_together);
     RUN(a_fetch_for_a_walk_ends_with_its_prefix);
+    RUN(a_fetch_walks_over_keys_and_their_long_values);
     RUN(a_walk_reads_ahead_in_its_direction);
     RUN(a_write_transaction_fetches_between_its_writes);
     RUN(a_fetch_survives_damaged_pages);
