@@ -726,6 +726,38 @@ return {
     end,
   },
   {
+    name = "runs", format = 4, -- numbered runs, a stream's tags, and stream records from a rejoin
+    make = function(stage)
+      local folder = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
+      local function must(name, request) regions.wait_for(name, request, "OK") end
+      regions.start()
+      must("eu", 'CREATE Rejoined {"partition_key":"K:S"}')
+      must("eu", "REGION ADD Rejoined us STREAM")
+      must("us", 'PUT Rejoined {"K":"before"}')
+      regions.wait_for("eu", "COUNT Rejoined", '"count":1')
+      must("us", "REGION REMOVE Rejoined us FORCE")
+      must("eu", 'PUT Rejoined {"K":"copied"}')
+      must("us", "REGION REJOIN Rejoined DISCARD")
+      must("us", 'PUT Rejoined {"K":"first run"}')
+      regions.set_links("cut", "us")
+      must("us", 'PUT Rejoined {"K":"second run"}')
+      must("us", 'PUT Rejoined {"K":"third run"}')
+      must("us", 'ALTER Rejoined {"dynamodb":{"stream_tags":{"1":{"team":"a"}}}}')
+      cluster.kill "us"
+      server.execute(("cp -r %s/us %s/data && rm -r %s/scripts/*"):format(folder, stage.folder, stage.folder))
+      regions.close()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS, "--region", "us")
+      all(say, [[
+        DESCRIBE Rejoined
+        PUT Rejoined {"K":"fourth run"}
+        SCAN Rejoined
+      ]])
+      say "check"
+    end,
+  },
+  {
     name = "recovery", format = 4, -- a history, a user's backup, a system backup and a restored table
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")
