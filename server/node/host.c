@@ -99,6 +99,7 @@ static struct pl_workers_options workers_options(struct pl_host *host)
                                         .settings = &node->options.settings,
                                         .threads = node->options.threads,
                                         .clock = node->options.clock,
+                                        .trust = &node->trust,
                                         .random = node->options.random,
                                         .logger = node->options.logger,
                                         .script_log = node->script_log,

@@ -74,7 +74,7 @@ enum pl_lane_step {
 void pl_lane_init(struct pl_lane *lane, const struct pl_trigger *rules, uint64_t saved);
 void pl_lane_deinit(struct pl_lane *lane);
 
-/** What to do now. `applied`: the last sequence number that can be read. */
+/** What to do now. `applied`: the last sequence number that can be read. With `wall_ms` 0, here and below, nothing is too old. */
 enum pl_lane_step pl_lane_next(struct pl_lane *lane, uint64_t applied, uint64_t now_ns, int64_t wall_ms);
 
 /** The trigger as it runs in `region`: without events if it belongs to another. Empty: the database is in no region. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/stream/trigger_internal.h"
 
+#include "base/trusted_clock.h"
 #include "engine/records/change.h"
 #include "model/json/json.h"
 
@@ -50,6 +51,12 @@ static uint64_t now_ns(const struct pl_trigger_context *context)
 static int64_t wall_ms(const struct pl_trigger_context *context)
 {
     return pl_clock_wall_ms(&context->clock);
+}
+
+/* 0 while the clock is in doubt, so that no record is given up for its age. */
+static int64_t trusted_ms(const struct pl_trigger_context *context)
+{
+    return pl_trusted_clock_is_in_doubt(context->trust) ? 0 : wall_ms(context);
 }
 
 static bool is_past_retention(const struct pl_trigger_context *context,
@@ -357,7 +364,7 @@ static void fail(struct pl_trigger_context *context, const struct pl_trigger_sou
     } else {
         pl_script_redact(context->script, why); /* it may be stored in a dead letter */
         pl_trigger_log(context, source, PL_LOG_ERROR, "a trigger failed", pl_reason_text(why, rc));
-        pl_lane_failed(&at->lane, first, why, now_ns(context), wall_ms(context), source->retention_ms,
+        pl_lane_failed(&at->lane, first, why, now_ns(context), trusted_ms(context), source->retention_ms,
                        pl_random_next(&context->random));
         if (at->lane.attempts > 0 && at->lane.lost == 0)
             note_retry(context, source, at);
@@ -585,7 +592,7 @@ static void charge(const struct pl_trigger_source *source, struct pl_trigger_lan
 /* Without memory for more records, a lane runs what it has. One that has none waits. */
 static enum pl_lane_step go_without(struct pl_trigger_context *context, struct pl_trigger_lane *at)
 {
-    enum pl_lane_step step = pl_lane_next(&at->lane, at->lane.looked, now_ns(context), wall_ms(context));
+    enum pl_lane_step step = pl_lane_next(&at->lane, at->lane.looked, now_ns(context), trusted_ms(context));
 
     if (step != PL_LANE_IDLE && step != PL_LANE_READ)
         return step;
@@ -601,7 +608,7 @@ static enum pl_lane_step read_on(struct pl_trigger_context *context, const struc
     int rc;
 
     for (int i = 0; i < STEPS_MAX; i++) {
-        step = pl_lane_next(&at->lane, applied, now_ns(context), wall_ms(context));
+        step = pl_lane_next(&at->lane, applied, now_ns(context), trusted_ms(context));
         if (step != PL_LANE_READ)
             break;
         if (!has_budget(source, 1))

@@ -67,6 +67,7 @@ struct pl_trigger_context {
     /** True while the server ends: failures then are not the function's. */
     bool (*is_ending)(void *state);
     struct pl_clock clock;
+    struct pl_trusted_clock *trust; /* of which `clock` is the view; NULL: that is always believed */
     struct pl_random random;
     const struct pl_logger *logger;
     struct pl_script_log *script_log; /* why functions fail, and what they wait for */

@@ -172,6 +172,7 @@ int pl_triggers_init_context(struct pl_worker *worker, struct pl_trigger_context
                                                 .is_ending = is_ending,
                                                 .state = worker->pool,
                                                 .clock = options->clock,
+                                                .trust = options->trust,
                                                 .random = options->random,
                                                 .logger = options->logger,
                                                 .script_log = options->script_log };

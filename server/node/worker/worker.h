@@ -20,6 +20,7 @@ struct pl_workers_options {
     const struct pl_engine_settings *settings;
     bool threads;
     struct pl_clock clock;
+    struct pl_trusted_clock *trust; /* of which `clock` is the view */
     struct pl_random random;
     const struct pl_logger *logger;
     struct pl_script_log *script_log;  /* NULL: failures are not logged */
