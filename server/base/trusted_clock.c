@@ -275,6 +275,11 @@ bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_wor
     return is_allowed && !atomic_load(&trust->is_in_doubt);
 }
 
+bool pl_trusted_clock_believes_steps(const struct pl_trusted_clock *trust)
+{
+    return trust == NULL || trust->options.settle_ms == 0;
+}
+
 bool pl_trusted_clock_has_short_runs(const struct pl_trusted_clock *trust)
 {
     return trust != NULL && trust->options.has_short_runs;

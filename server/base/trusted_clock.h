@@ -93,6 +93,9 @@ bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
 /** Ask this only when the work is due: a refusal is logged, and appears in pl_trusted_clock_explain(). */
 bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_work work);
 
+/** True if `settle_ms` is 0. */
+bool pl_trusted_clock_believes_steps(const struct pl_trusted_clock *trust);
+
 /** True if PL_GUARDED_RECOVERY may never be allowed. That work then needs other evidence of the time. */
 bool pl_trusted_clock_has_short_runs(const struct pl_trusted_clock *trust);
 

@@ -147,12 +147,12 @@ int pl_schema_carry_over_recovery(struct pl_catalog *catalog, const struct pl_ta
         if (set_text(table, &table->origin.table_name, current->origin.table_name) != 0)
             return PL_ENOMEM;
     }
-    /* Trimming that is overdue may be waiting because the clock is wrong. A longer period must not do it instead. */
+    /* Only pl_schema_age_recovery() cuts a history short, because it waits for a trusted clock. That may be overdue. */
     if (days_before != 0 && days > days_before && begins_before_window(current, now_ms - TRIM_STEP_MS))
         return 0;
-    if (days != 0 && days != days_before) {
+    if (days > days_before) {
         begin_history(catalog, table, current == NULL ? 1 : current->version + 1, change);
-        raise_start(&table->history, now_ms - (days < days_before ? days : days_before) * PL_DAY_MS);
+        raise_start(&table->history, now_ms - days_before * PL_DAY_MS);
     }
     return has_unused_history(catalog, table) ? end_history(catalog, table, change) : 0;
 }
@@ -197,6 +197,14 @@ static int erase_when_unread(struct pl_catalog *catalog, const struct pl_table *
     return store(catalog, rc, remains, change);
 }
 
+/* A clock that is before the history is behind, and its correction must not end the backup. The history may be a period long. */
+static int64_t find_expiry_ms(const struct pl_table *table, int64_t now_ms)
+{
+    int64_t period_ms = table->recovery_days * PL_DAY_MS, since_ms = table->history.since_ms;
+
+    return (now_ms + PL_CLOCK_STEP_MS < since_ms ? since_ms + period_ms : now_ms) + period_ms;
+}
+
 int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                             struct pl_buf *change)
 {
@@ -213,7 +221,7 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
     backup->backup = (struct pl_table_backup){ .kind = PL_BACKUP_SYSTEM,
                                                .table_id = table->id,
                                                .created_ms = now_ms,
-                                               .expires_ms = now_ms + table->recovery_days * PL_DAY_MS };
+                                               .expires_ms = find_expiry_ms(table, now_ms) };
     snprintf(name, sizeof name, "%.*s$DeletedTableBackup", NAME(table->name));
     return store(catalog, set_text(backup, &backup->backup.name, pl_str(name)), backup, change);
 }
@@ -508,13 +516,15 @@ static bool is_overruled(const struct recovery *r, const struct pl_history_gap *
 static int check_gaps(const struct recovery *r, const struct pl_table *source)
 {
     const struct pl_history_gap *stored = pl_recovery_find_gap(&source->history, r->request->at_ms);
+    int64_t slack_ms =
+        r->writer->shares_catalog ? PL_HISTORY_AHEAD_MS_MAX : pl_history_slack_ms(r->writer->trust);
     struct pl_history_gap found;
     int rc;
 
     if (stored != NULL && !is_overruled(r, stored))
         return refuse_gap(r, source, stored);
     rc = pl_history_find_gap(r->writer->view->snapshot, &source->history, r->writer->partition_count,
-                             newest_possible_ms(r, source), &found);
+                             newest_possible_ms(r, source), slack_ms, &found);
     if (rc == 0 && !r->writer->shares_catalog)
         found.after_ms =
             pl_history_clock_narrow(&r->writer->evaluator->history, found.after_ms,

@@ -154,7 +154,8 @@ int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms)
 }
 
 int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_history *history,
-                        uint32_t partition_count, int64_t now_ms, struct pl_history_gap *out)
+                        uint32_t partition_count, int64_t now_ms, int64_t slack_ms,
+                        struct pl_history_gap *out)
 {
     struct pl_history_gap gap = { .after_ms = history->since_ms };
 
@@ -171,7 +172,7 @@ int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_hist
         if (rc != 0 && rc != PL_ENOTFOUND)
             return rc;
     }
-    if (gap.before_ms <= now_ms + PL_HISTORY_AHEAD_MS_MAX)
+    if (gap.before_ms <= now_ms + slack_ms)
         return PL_ENOTFOUND;
     *out = gap;
     return 0;
@@ -192,6 +193,7 @@ int pl_history_load_clock(struct pl_history_clock *clock, struct pl_snapshot *sn
 {
     const struct pl_table *table;
 
+    clock->was_raised = true;
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++) {
         struct pl_history_walk walk = { snapshot, table->history.id, partition };
         int rc = table->history.id == 0 ? PL_ENOTFOUND : pl_history_seek_before(&walk, UINT64_MAX);

@@ -62,11 +62,12 @@ int pl_history_prev(struct pl_history_walk *walk);
 int pl_history_seek_time(struct pl_history_walk *walk, int64_t at_ms);
 
 /**
- * Find the times that cannot be restored because writes have times far beyond `now_ms`. Those began at an unknown moment after the
- * last write with a plausible time. PL_ENOTFOUND: there are no such writes.
+ * Find the times that cannot be restored because writes have times more than `slack_ms` beyond `now_ms`. Those began at an
+ * unknown moment after the last write with a plausible time. PL_ENOTFOUND: there are no such writes.
  */
 int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_history *history,
-                        uint32_t partition_count, int64_t now_ms, struct pl_history_gap *out);
+                        uint32_t partition_count, int64_t now_ms, int64_t slack_ms,
+                        struct pl_history_gap *out);
 
 /** The time of the write that is being evaluated. It raises the clock. */
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall);

@@ -2,9 +2,7 @@
 #ifndef PL_ENGINE_RECORDS_HISTORY_CLOCK_H
 #define PL_ENGINE_RECORDS_HISTORY_CLOCK_H
 
-#include "base/clock.h"
-
-#include <stdbool.h>
+#include "base/trusted_clock.h"
 
 /**
  * Gives the writes of a group their times in histories (history.h). It follows the wall clock, but never goes back. A new leader
@@ -15,12 +13,19 @@ struct pl_history_clock {
     int64_t ahead_since_ms; /* the wall time at which maintenance first found it ahead; 0: it is not */
     int64_t loaded_ms;      /* `last_ms` when this leader had loaded it */
     uint64_t loaded_ns;     /* by the monotonic clock; 0: it was not */
+    bool was_raised;        /* by stored records, since the watch for gaps has last looked */
     bool is_shared;         /* a transaction is evaluated, whose writes get one time */
     int64_t shared_ms;      /* that time; 0: its first write chooses it */
 };
 
 /** A stored time that is further ahead of the wall clock shows that a clock was wrong. Members may differ by a little less. */
 enum { PL_HISTORY_AHEAD_MS_MAX = 15000 };
+
+/** A step back that is no larger leaves no gap in a history. */
+static inline int64_t pl_history_slack_ms(const struct pl_trusted_clock *trust)
+{
+    return pl_trusted_clock_believes_steps(trust) ? PL_CLOCK_STEP_MS : 500;
+}
 
 static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_t at_ms)
 {

@@ -13,6 +13,7 @@
 enum {
     LOOK_MS = 500,
     RESERVE_MS = 10000, /* while new writes lengthen a gap, so that not every look changes the catalog */
+    REPEAT_MS = 5000,   /* after the end of a suspected gap, in case its RPC was lost */
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
@@ -90,21 +91,65 @@ void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
     pl_tables_unref(tables);
 }
 
-/* A clock that is before the beginning of the history is behind, or the history has no time yet that could be restored. */
-static void look_for_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms)
+static bool find_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms,
+                     struct pl_history_gap *out)
 {
-    struct pl_history_gap gap;
+    return pl_shard_renew_view(shard) == 0 &&
+           pl_history_find_gap(shard->evaluator.view.snapshot, &table->history, shard->partition_count,
+                               now_ms, 0, out) == 0;
+}
 
-    if (table->recovery_days == 0 || now_ms < table->history.since_ms ||
-        !pl_history_clock_is_ahead(&shard->evaluator.history, now_ms) || pl_shard_renew_view(shard) != 0)
+/* A clock that is before the beginning of the history is behind, or the history has no time yet that could be restored. */
+static void look_for_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms, bool is_ahead)
+{
+    struct pl_history_gap gap, suspect = shard->gap_watch.suspect;
+
+    if (table->recovery_days == 0 || now_ms < table->history.since_ms)
         return;
-    if (pl_history_find_gap(shard->evaluator.view.snapshot, &table->history, shard->partition_count, now_ms,
-                            &gap) != 0)
-        return;
-    if (!shard->is_spread)
-        gap.after_ms =
-            pl_history_clock_narrow(&shard->evaluator.history, gap.after_ms, now_ms, pl_shard_now_ns(shard));
-    add_gap(shard, table, gap);
+    if (is_ahead && find_gap(shard, table, now_ms, &gap)) {
+        if (!shard->is_spread)
+            gap.after_ms = pl_history_clock_narrow(&shard->evaluator.history, gap.after_ms, now_ms,
+                                                   pl_shard_now_ns(shard));
+        add_gap(shard, table, gap);
+    } else if (suspect.before_ms != 0 && find_gap(shard, table, suspect.after_ms, &gap)) {
+        suspect.before_ms = gap.before_ms < suspect.before_ms ? gap.before_ms : suspect.before_ms;
+        add_gap(shard, table, suspect);
+    }
+}
+
+/* A step back that soon follows a small step forward shows that the times in between were too late. True if more is suspect now. */
+static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns)
+{
+    struct pl_gap_watch *watch = &shard->gap_watch;
+    struct pl_history_clock *clock = &shard->evaluator.history;
+    int64_t slack_ms = pl_history_slack_ms(shard->options.trust), after_ms = now_ms;
+    int64_t step_ms = watch->ticked_ns == 0
+                          ? 0
+                          : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
+    bool is_behind = clock->was_raised && clock->last_ms > now_ms + slack_ms;
+
+    if (now_ms > watch->suspect.before_ms + REPEAT_MS || step_ms > PL_CLOCK_STEP_MS)
+        watch->suspect = (struct pl_history_gap){ 0 };
+    if (now_ms > watch->stepped_from_ms + PL_CLOCK_SETTLE_MS)
+        watch->stepped_from_ms = 0;
+    if (step_ms > slack_ms && step_ms <= PL_CLOCK_STEP_MS && watch->stepped_from_ms == 0)
+        watch->stepped_from_ms = watch->ticked_ms;
+    watch->ticked_ns = now_ns;
+    watch->ticked_ms = now_ms;
+    clock->was_raised = false;
+    if (step_ms >= -slack_ms && !is_behind)
+        return false;
+    if (step_ms < -slack_ms) {
+        after_ms =
+            watch->stepped_from_ms != 0 && watch->stepped_from_ms < now_ms ? watch->stepped_from_ms : now_ms;
+        watch->stepped_from_ms = 0;
+    }
+    if (watch->suspect.before_ms != 0 && watch->suspect.after_ms < after_ms)
+        after_ms = watch->suspect.after_ms;
+    if (clock->last_ms <= after_ms)
+        return false;
+    watch->suspect = (struct pl_history_gap){ after_ms, clock->last_ms };
+    return true;
 }
 
 /* True if there were any. */
@@ -125,16 +170,21 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     struct pl_tables *tables;
     const struct pl_table *table;
     int64_t now_ms, step_ms;
-    bool has_jumped;
+    bool has_jumped, is_ahead;
 
-    if ((pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0 ||
-        (last.looked_ns != 0 && !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS)))
+    if ((pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0)
+        return;
+    now_ms = pl_clock_wall_ms(&shard->options.clock);
+    if (!notice_steps(shard, now_ms, pl_shard_now_ns(shard)) && last.looked_ns != 0 &&
+        !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
     /* While a step is in doubt, the earlier of the two times may be the right one. */
-    now_ms = pl_clock_wall_ms(&shard->options.clock);
     step_ms = pl_trusted_clock_step_ms(shard->options.trust);
     now_ms += step_ms < 0 ? step_ms : 0;
-    shard->gap_watch = (struct pl_gap_watch){ now_ns, now_ms };
+    shard->gap_watch.looked_ns = now_ns;
+    shard->gap_watch.looked_ms = now_ms;
+    is_ahead = step_ms < 0 ? shard->evaluator.history.last_ms > now_ms
+                           : pl_history_clock_is_ahead(&shard->evaluator.history, now_ms);
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 ||
         pl_maintenance_is_stopped(shard->maintenance))
         return;
@@ -143,6 +193,6 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
         if (!has_jumped || !remove_jumped_gaps(shard, table, last.looked_ms, now_ms))
-            look_for_gap(shard, table, now_ms);
+            look_for_gap(shard, table, now_ms, is_ahead);
     pl_tables_unref(tables);
 }

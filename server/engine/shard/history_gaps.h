@@ -11,11 +11,19 @@
  *
  *     PL_GROUP_RPC_HISTORY_GAP   history id u32 ▸ after_ms u64 ▸ before_ms u64
  *
+ * The clocks of members may differ by some seconds, so times that are only that far ahead show no gap. Instead the leader notices
+ * when its own clock steps back, or is behind the records that it takes over, and suspects the times in between.
+ *
  * A clock that is behind makes a history look the same. When it is corrected it jumps over the gap, which is then removed.
  */
 struct pl_gap_watch {
     uint64_t looked_ns; /* 0: never */
     int64_t looked_ms;  /* the wall time then */
+    uint64_t ticked_ns; /* 0: never */
+    int64_t ticked_ms;
+    int64_t
+        stepped_from_ms; /* before a recent step forward that was too small for doubt; 0: there was none */
+    struct pl_history_gap suspect; /* zeroes: none */
 };
 
 /** Call this with each tick. It runs while the clock is in doubt too, and tries again after a failure. */

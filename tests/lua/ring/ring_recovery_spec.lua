@@ -81,7 +81,7 @@ describe("a bank in a ring with recovery", function()
 
   setup(function()
     math.randomseed(seed)
-    folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS))
+    folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS), "--clock-settle-s", "0")
     for i = 1, NODES do set_clock("n" .. i, 0) end
     ring.start_in_zones(NODES)
     ring.wait_for_balance("n1", NODES)

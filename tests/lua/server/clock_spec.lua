@@ -52,6 +52,53 @@ describe("a server with a wrong clock", function()
     end)
   end
 
+  for _, step_s in ipairs { 8, 12 } do
+    it(("refuses a restore that would lack the writes after a step back of %d s"):format(step_s), function()
+      db:stop()
+      set_clock(step_s)
+      db = nil
+      serve()
+      db:must 'PUT Things {"Id":2}'
+      set_clock(0)
+      db:must 'PUT Things {"Id":3}'
+      local after = tonumber((server.execute "date +%s%3N"))
+      local said = db:ask("%s", recovery.restore_request("Things", "Back", "AT " .. after))
+      if said:find "^OK" then -- The machine was so slow that the clock has caught up.
+        db:wait_until_active "Back"
+        assert.are.equal(3, #db:rows "Back")
+      else
+        assert.matches("InvalidRestoreTime.*a clock was wrong", said)
+      end
+    end)
+  end
+
+  it("expires items at once after a weekend's downtime", function()
+    db:stop()
+    set_clock(3 * 86400)
+    db = nil
+    serve()
+    db:wait_for('GET Things {"Id":1}', "^OK$")
+    assert.matches('"clock_in_doubt":false', db:must "STATS")
+  end)
+
+  it("gives up no record of a trigger for its age while it has inherited doubt", function()
+    local function load(paused)
+      assert(io.open(folder .. "/lua/jobs.lua", "w")):write(([[return {
+        table = "Jobs", partition_key = "Id:N", stream = "keys_only",
+        triggers = { copy = { on = { "insert" }, max_age_s = 60, paused = %s,
+          run = function(_, db) db:put("Things", { Id = 7 }) end } } }]]):format(paused)):close()
+      db:stop()
+      db = recovery.serve(folder, "data", ("--clock-settle-s 3600 --scripts %s/lua"):format(folder))
+    end
+    server.execute(("mkdir %s/lua"):format(folder))
+    load(true)
+    db:must 'PUT Jobs {"Id":1}'
+    set_clock(7200)
+    db:wait_for("STATS", '"clock_in_doubt":true')
+    load(false)
+    db:wait_for('GET Things {"Id":7}', "Id")
+  end)
+
   it("restores to a time that only the stepped clock has reached", function()
     set_clock(7200)
     db:restore("Things", "Then", "AT " .. (os.time() + 7000) * 1000)
@@ -91,6 +138,7 @@ describe("a server with a wrong clock", function()
     db:wait_for("STATS", '"clock_problem":"old histories and dropped tables are kept')
     db:wait_for('GET Things {"Id":1}', "^OK$")
     db:must 'ALTER Things {"recovery_days":35}'
+    db:must 'ALTER Things {"recovery_days":7}'
     set_clock(0)
     db:restore("Things", "Back", "AT " .. before)
     assert.are.equal(1, #db:rows "Back")

@@ -411,6 +411,44 @@ static void a_clock_that_was_behind_leaves_no_gap(void)
     finish();
 }
 
+static void a_small_step_back_leaves_a_gap_from_the_step_forward_before_it(void)
+{
+    static struct pl_trusted_clock trust;
+
+    begin(RECOVERABLE);
+    pl_trusted_clock_init(&trust, &(struct pl_trusted_clock_options){ r.options.clock, PL_CLOCK_SETTLE_MS });
+    r.options.trust = &trust;
+    crash();
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    for (int i = 0; i < 40; i++) {
+        r.wall_ms += 1000 + (i == 10 ? 2000 : i == 20 ? -2000 : 0);
+        pass_ms(&r, 1000);
+        CHECK(i < 10 || i > 20 || write_item(2, i) == 0);
+        run_until_idle(&r);
+    }
+    dump(&dumps[1]);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 12000) == PL_ERESTORETIME);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 21500) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + 10010, &dumps[0]) && restores_to(0, BEGIN_MS + 22010, &dumps[1]));
+    finish();
+    pl_trusted_clock_deinit(&trust);
+}
+
+static void a_step_back_of_12_s_during_a_crash_leaves_a_gap(void)
+{
+    begin(RECOVERABLE);
+    r.wall_ms = BEGIN_MS + 13000;
+    CHECK(write_item(1, 1) == 0);
+    r.wall_ms = BEGIN_MS + 1000;
+    crash();
+    CHECK(write_item(2, 1) == 0);
+    pass_ms(&r, 1);
+    wait_for(HOUR_MS);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2000) == PL_ERESTORETIME);
+    finish();
+}
+
 static void gaps_are_joined_and_never_lost(void)
 {
     struct pl_table_history history = { 0 };
@@ -626,6 +664,18 @@ static void a_dropped_table_stays_restorable_for_its_period(void)
     finish();
 }
 
+static void a_table_that_is_dropped_while_the_clock_is_behind_stays_restorable(void)
+{
+    begin(RECOVERABLE);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_time(-365 * PL_DAY_MS);
+    CHECK(schema(&r, PL_OP_DROP, "Things", "") == 0);
+    pass_time(366 * PL_DAY_MS);
+    CHECK(restores_to(0, 0, &dumps[0]));
+    finish();
+}
+
 /* ---- trimming and failures ---------------------------------------------------------------------------- */
 
 static void the_history_is_trimmed_to_the_window_which_never_grows_backwards(void)
@@ -750,6 +800,8 @@ int main(void)
     RUN(a_time_stays_refused_while_the_clock_passes_the_wrong_times);
     RUN(a_gap_outlives_its_wrong_times_and_a_crash);
     RUN(a_clock_that_was_behind_leaves_no_gap);
+    RUN(a_small_step_back_leaves_a_gap_from_the_step_forward_before_it);
+    RUN(a_step_back_of_12_s_during_a_crash_leaves_a_gap);
     RUN(gaps_are_joined_and_never_lost);
     RUN(the_earliest_time_can_still_be_restored_a_moment_later);
     RUN(no_later_write_gets_a_time_that_was_restored);
@@ -761,6 +813,7 @@ int main(void)
     RUN(a_backup_in_progress_outlives_its_table_and_can_be_restored);
     RUN(cancelled_work_leaves_nothing);
     RUN(a_dropped_table_stays_restorable_for_its_period);
+    RUN(a_table_that_is_dropped_while_the_clock_is_behind_stays_restorable);
     RUN(the_history_is_trimmed_to_the_window_which_never_grows_backwards);
     RUN(a_restore_holds_back_trimming);
     RUN(a_full_disk_refuses_deletes_until_recovery_is_switched_off);
