@@ -5,6 +5,8 @@
 #include "cli/cluster/regions.h"
 #include "cli/cluster/ring.h"
 #include "cli/key.h"
+#include "cli/local/command_line.h"
+#include "cli/local/seed_files.h"
 #include "cli/project.h"
 #include "cli/shell/shell.h"
 #include "cli/transfer/commands.h"
@@ -31,22 +33,27 @@ static int usage_error(const char *command, const char *sentence)
     return PL_EXIT_USAGE;
 }
 
-static int run_server(bool is_cache, int count, char **args)
+typedef int (*config_read_fn)(struct pl_config *config, int count, char *const *args,
+                              char *const *environment, struct pl_reason *why);
+
+static int run_server(const char *command, config_read_fn read_config, int count, char **args)
 {
     struct pl_config config;
     struct pl_reason why = { { 0 } };
     int rc, code;
 
-    rc = (is_cache ? pl_config_read_cache : pl_config_read)(&config, count, args, environ, &why);
+    rc = read_config(&config, count, args, environ, &why);
     if (rc != 0) {
         code = rc == PL_EINVALID ? PL_EXIT_USAGE : rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;
-        fprintf(stderr, "perilune %s: %s\n", is_cache ? "cache" : "serve", pl_reason_text(&why, rc));
+        fprintf(stderr, "perilune %s: %s\n", command, pl_reason_text(&why, rc));
     } else if (config.print) {
         pl_config_print(&config, stdout);
         code = PL_EXIT_OK;
     } else {
         signal(SIGHUP, SIG_IGN); /* a reload must not end a server that is still starting */
-        code = is_cache ? pl_cache_server_run(&config, environ, stdout) : pl_server_run(&config, stdout);
+        config.read_seed = pl_seed_files_read;
+        code =
+            config.is_cache ? pl_cache_server_run(&config, environ, stdout) : pl_server_run(&config, stdout);
     }
     pl_config_deinit(&config);
     return code;
@@ -54,12 +61,26 @@ static int run_server(bool is_cache, int count, char **args)
 
 static int serve(int count, char **args)
 {
-    return run_server(false, count, args);
+    return run_server("serve", pl_config_read, count, args);
 }
 
 static int cache(int count, char **args)
 {
-    return run_server(true, count, args);
+    return run_server("cache", pl_config_read_cache, count, args);
+}
+
+static int version(int count, char **args);
+static int help(int count, char **args);
+
+static int local(int count, char **args)
+{
+    for (int i = 0; i < count; i++) {
+        if (strcmp(args[i], "-help") == 0)
+            return help(1, (char *[]){ "local" });
+        if (strcmp(args[i], "-version") == 0)
+            return version(0, NULL);
+    }
+    return run_server("local", pl_local_command_line_read, count, args);
 }
 
 /* The shell finds the secret of an access key where a server that is started here has it. */
@@ -203,12 +224,12 @@ static int version(int count, char **args)
     return PL_EXIT_OK;
 }
 
-static int help(int count, char **args);
-
 static const struct command commands[] = {
     { "new", "perilune new DIR", "create a project with tables, a procedure, a trigger and tests",
       new_project },
     { "serve", "perilune serve [flags]", "run a server", serve },
+    { "local", "perilune local [-port N] [-inMemory | -dbPath DIR] [-sharedDb] [flags]",
+      "run a server for tests, in place of DynamoDB Local", local },
     { "cache", "perilune cache --origin URL [--origin-line HOST:PORT] [flags]",
       "run a cache in front of a server, a cluster or another DynamoDB endpoint", cache },
     { "shell", "perilune shell [--connect HOST:PORT,...] [--user ID] [-c COMMAND]... [--file FILE]",
@@ -273,6 +294,8 @@ static int help(int count, char **args)
     printf("%s\n%s\n", command->usage, command->summary);
     if (command->run == serve)
         pl_config_print_flags(stdout);
+    else if (command->run == local)
+        pl_local_command_line_print_flags(stdout);
     else if (command->run == cache)
         pl_config_print_cache_flags(stdout);
     else if (command->run == shell)

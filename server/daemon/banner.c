@@ -25,8 +25,10 @@ static void print_tables(const struct pl_banner *banner, FILE *out)
     const struct pl_tables *all = pl_router_tables(router);
 
     fprintf(out, "  tables         ");
-    if (all->count == 0 && (pl_attachment_replica(banner->attachment) == NULL ||
-                            (banner->cluster != NULL && !pl_node_standing(banner->node).whole)))
+    if (banner->config->local.separates_pairs)
+        fprintf(out, "separate for each pair of access key and region");
+    else if (all->count == 0 && (pl_attachment_replica(banner->attachment) == NULL ||
+                                 (banner->cluster != NULL && !pl_node_standing(banner->node).whole)))
         fprintf(out, "those of the cluster: see TABLES");
     else if (all->count == 0)
         fprintf(out, "none yet: HELP CREATE, or --scripts DIR");
@@ -85,8 +87,8 @@ static const char *open_ports(const struct pl_banner *banner)
 {
     const struct pl_client_settings *clients = &banner->config->clients;
     bool keys = banner->has_keys;
-    bool line =
-        !pl_address_is_loopback(banner->line) && (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
+    bool line = banner->line != NULL && !pl_address_is_loopback(banner->line) &&
+                (!keys || clients->line_access == PL_LINE_ACCESS_OPEN);
     bool http = banner->http != NULL && !keys && !pl_address_is_loopback(banner->http);
     bool dax = banner->dax != NULL && !keys && !pl_address_is_loopback(banner->dax);
     static const char *const flags[] = {
@@ -112,16 +114,27 @@ static void warn_of_open_ports(const struct pl_banner *banner, FILE *out)
         ports);
 }
 
-void pl_banner_print(const struct pl_banner *banner, FILE *out)
+/* Tools wait for these lines of DynamoDB Local, mostly for the first or the last. */
+static void print_as_local(const struct pl_banner *banner, FILE *out)
+{
+    const struct pl_config *config = banner->config;
+
+    fprintf(out,
+            "Initializing DynamoDB Local with the following configuration:\n"
+            "Port:\t%u\nInMemory:\t%s\nDbPath:\t%s\nSharedDb:\t%s\nshouldDelayTransientStatuses:\t%"
+            "s\nCorsParams:\t%s\n\n",
+            banner->http->port, config->server.in_memory ? "true" : "false",
+            config->server.in_memory ? "null" : config->engine.path,
+            config->local.separates_pairs ? "false" : "true",
+            config->http.table_delay_ms > 0 ? "true" : "false",
+            config->http.origins != NULL ? config->http.origins : "null");
+}
+
+static void print_line_port(const struct pl_banner *banner, FILE *out)
 {
     char address[PL_ADDRESS_TEXT_MAX];
 
     pl_address_format(banner->line, address);
-    fprintf(out, "perilune %s  node %s  %u partitions  data %s  ready in %llu ms\n", PL_VERSION,
-            banner->cluster == NULL ? "n1" : pl_node_facts(banner->node)->name,
-            pl_node_partition_count(banner->node),
-            banner->config->server.in_memory ? "in memory" : banner->config->engine.path,
-            (unsigned long long)banner->ready_ms);
     fprintf(out, "  line protocol  %-19s try: perilune shell", address);
     if (banner->line->port != 7890)
         fprintf(out, " --connect %s", address);
@@ -130,8 +143,25 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     if (banner->has_keys && banner->config->clients.line_access == PL_LINE_ACCESS_KEYS)
         fputs(" --user ID", out);
     fputc('\n', out);
+}
+
+void pl_banner_print(const struct pl_banner *banner, FILE *out)
+{
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    if (banner->config->local.imitates_local)
+        print_as_local(banner, out);
+    fprintf(out, "perilune %s  node %s  %u partitions  data %s  ready in %llu ms\n", PL_VERSION,
+            banner->cluster == NULL ? "n1" : pl_node_facts(banner->node)->name,
+            pl_node_partition_count(banner->node),
+            banner->config->server.in_memory ? "in memory" : banner->config->engine.path,
+            (unsigned long long)banner->ready_ms);
+    if (banner->line != NULL)
+        print_line_port(banner, out);
     if (banner->http != NULL) {
         pl_address_format(banner->http, address);
+        if (strcmp(banner->http->host, PL_ADDRESS_LOOPBACKS) == 0)
+            snprintf(address, sizeof address, "127.0.0.1:%u", banner->http->port);
         fprintf(out, "  DynamoDB API   %s://%s\n", banner->has_tls ? "https" : "http", address);
     }
     if (banner->dax != NULL) {

@@ -10,10 +10,9 @@ struct pl_banner {
     const struct pl_config *config;
     const struct pl_logger *logger;
     struct pl_node *node;
-    struct pl_attachment *attachment; /* of the calling thread */
-    struct pl_cluster *cluster;       /* NULL: the node is in none */
-    const struct pl_address *line;
-    const struct pl_address *http, *dax, *admin; /* NULL: off */
+    struct pl_attachment *attachment;                   /* of the calling thread */
+    struct pl_cluster *cluster;                         /* NULL: the node is in none */
+    const struct pl_address *line, *http, *dax, *admin; /* NULL: off */
     bool has_keys, has_tls;
     uint64_t ready_ms; /* how long the start took */
 };

@@ -74,12 +74,29 @@ static int store(struct pl_config *config, int key, struct pl_bytes text, enum p
     return 0;
 }
 
+static const char *default_of(const struct pl_config *config, int key)
+{
+    static const struct {
+        const char *name, *text;
+    } of_local[] = {
+        { "data", "perilune-local" },
+        { "listen", "off" },
+        { "http", PL_ADDRESS_LOOPBACKS ":8000" },
+        { "partitions", "1" }, /* a stream has one shard */
+    };
+
+    for (size_t i = 0; config->local.imitates_local && i < sizeof of_local / sizeof of_local[0]; i++)
+        if (strcmp(settings[key].name, of_local[i].name) == 0)
+            return of_local[i].text;
+    return settings[key].fallback;
+}
+
 static int store_defaults(struct pl_config *config)
 {
     int rc = 0;
 
     for (int i = 0; i < PL_CONFIG_COUNT && rc == 0; i++)
-        rc = store(config, i, pl_str(settings[i].fallback), PL_CONFIG_DEFAULT);
+        rc = store(config, i, pl_str(default_of(config, i)), PL_CONFIG_DEFAULT);
     return rc;
 }
 
@@ -274,6 +291,12 @@ static bool is_address_of_service(const char *after_prefix)
     return false;
 }
 
+static bool is_only_for_serve(const char *name)
+{
+    return strncmp(name, "CONFIG=", 7) == 0 || strncmp(name, "LISTEN=", 7) == 0 ||
+           strncmp(name, "DATA=", 5) == 0;
+}
+
 static int read_variable(struct pl_config *config, const char *variable, struct pl_reason *why)
 {
     const char *name = variable + sizeof PREFIX - 1, *equals = strchr(name, '=');
@@ -281,7 +304,7 @@ static int read_variable(struct pl_config *config, const char *variable, struct 
     struct pl_bytes written;
     int key;
 
-    if (equals == NULL)
+    if (equals == NULL || (config->local.imitates_local && is_only_for_serve(name)))
         return 0;
     if (strncmp(name, "CONFIG=", 7) == 0) {
         if (config->file != NULL)
@@ -387,6 +410,8 @@ static int read_file(struct pl_config *config, struct pl_reason *why)
     FILE *file;
     int rc;
 
+    if (!asked_for && config->local.imitates_local)
+        return 0;
     file = fopen(asked_for ? config->file : default_file(config->is_cache), "re");
     if (file == NULL)
         return !asked_for && errno == ENOENT
@@ -452,6 +477,8 @@ static int understand(struct pl_config *config, int key, struct pl_reason *why)
         return pl_reason_set(why, PL_ECONFIG,
                              "%s: expected the name of a file, found other text " PL_CONFIG_NOT_SHOWN,
                              setting->name);
+    if (config->local.imitates_local && field == &config->server.listen && strcmp(text, "off") == 0)
+        return 0;
     switch (setting->kind) {
     case PL_SETTING_ADDRESS:
     case PL_SETTING_ADDRESS_OR_OFF:
@@ -490,6 +517,30 @@ static int understand_all(struct pl_config *config, struct pl_reason *why)
     return rc;
 }
 
+/* These have no pair of key and region by which they could choose a database. */
+static const char *needs_shared_database(const struct pl_config *config)
+{
+    if (config->server.listen.host[0] != '\0')
+        return "--listen";
+    if (config->server.dax.host[0] != '\0')
+        return "--dax";
+    return config->engine.regions != NULL ? "--regions" : NULL;
+}
+
+static int check_local(const struct pl_config *config, struct pl_reason *why)
+{
+    if (config->cluster.peer.host[0] != '\0')
+        return pl_reason_set(why, PL_ECONFIG, "--peer needs perilune serve: this is a single server");
+    if (config->server.http.host[0] == '\0')
+        return pl_reason_set(why, PL_ECONFIG, "--http cannot be off: this is a server for the DynamoDB API");
+    if (config->local.separates_pairs && needs_shared_database(config) != NULL)
+        return pl_reason_set(
+            why, PL_ECONFIG,
+            "%s needs -sharedDb: without it, each pair of access key and region has its own tables",
+            needs_shared_database(config));
+    return 0;
+}
+
 static int check_combination(const struct pl_config *config, struct pl_reason *why)
 {
     int data = find(false, pl_str("data")), in_memory = find(false, pl_str("in-memory"));
@@ -500,6 +551,11 @@ static int check_combination(const struct pl_config *config, struct pl_reason *w
     if (config->server.in_memory && config->cluster.peer.host[0] != '\0')
         return pl_reason_set(why, PL_ECONFIG,
                              "--in-memory cannot be used with --peer: a node of a cluster needs a disk");
+    if (config->local.imitates_local)
+        return check_local(config, why);
+    if (config->server.seed != NULL && !config->server.in_memory)
+        return pl_reason_set(why, PL_ECONFIG,
+                             "--seed needs --in-memory: to fill a data directory, use perilune import");
     return 0;
 }
 
@@ -529,6 +585,13 @@ int pl_config_read(struct pl_config *config, int arg_count, char *const *args, c
                    struct pl_reason *why)
 {
     *config = (struct pl_config){ 0 };
+    return read_all(config, arg_count, args, environment, why);
+}
+
+int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, int arg_count,
+                         char *const *args, char *const *environment, struct pl_reason *why)
+{
+    *config = (struct pl_config){ .local = mode };
     return read_all(config, arg_count, args, environment, why);
 }
 

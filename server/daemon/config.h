@@ -4,6 +4,7 @@
 
 #include "base/settings.h"
 #include "daemon/http/http_shared.h"
+#include "daemon/local/local.h"
 #include "daemon/loop/loop.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/proxy/proxy.h"
@@ -54,6 +55,9 @@ struct pl_config {
     struct pl_cluster_settings cluster;
     struct pl_server_settings server;
     struct pl_proxy_settings cache;
+
+    struct pl_local_mode local; /* zeroes, except in `perilune local` */
+    pl_seed_read_fn read_seed;  /* the caller sets it before it runs a server with --seed */
 };
 
 /**
@@ -67,6 +71,13 @@ int pl_config_read(struct pl_config *config, int arg_count, char *const *args, c
 /** The same for `perilune cache`. Settings that it lacks have their defaults. */
 int pl_config_read_cache(struct pl_config *config, int arg_count, char *const *args, char *const *environment,
                          struct pl_reason *why);
+
+/**
+ * The same for `perilune local`, which has some other defaults. It reads only the file that --config names. From the environment
+ * it takes neither the line protocol's address nor the data directory, because the container image sets those for a server.
+ */
+int pl_config_read_local(struct pl_config *config, struct pl_local_mode mode, int arg_count,
+                         char *const *args, char *const *environment, struct pl_reason *why);
 
 /**
  * Print every setting, its value and its source, as a file that can be read back. For access keys only the

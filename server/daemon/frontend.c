@@ -50,6 +50,11 @@ uint32_t pl_frontend_loop_count(const struct pl_config *config)
     return config->server.io_threads > 0 ? (uint32_t)config->server.io_threads : uv_available_parallelism();
 }
 
+static bool speaks_lines(const struct pl_config *config)
+{
+    return config->server.listen.host[0] != '\0';
+}
+
 static bool speaks_http(const struct pl_config *config)
 {
     return config->server.http.host[0] != '\0';
@@ -127,7 +132,8 @@ struct pl_loop_options pl_frontend_loop_options(struct pl_frontend *f)
     struct pl_client_settings settings = f->config->clients;
 
     /* Elsewhere `auto` remains, which allows EVAL only to clients that have authenticated. */
-    if (settings.eval == PL_EVAL_AUTO && pl_address_is_loopback(&f->config->server.listen))
+    if (settings.eval == PL_EVAL_AUTO && speaks_lines(f->config) &&
+        pl_address_is_loopback(&f->config->server.listen))
         settings.eval = PL_EVAL_ON;
     return (struct pl_loop_options){
         .logger = f->logger,
@@ -246,7 +252,7 @@ int pl_frontend_listen(struct pl_frontend *f, uint64_t descriptors)
     const struct pl_config *config = f->config;
     int rc = limit_connections(f, descriptors);
 
-    if (rc == 0)
+    if (rc == 0 && speaks_lines(config))
         rc = listen_at(f, config->server.listen, &pl_connection_kind, &f->listener, &f->listening);
     if (rc == 0 && speaks_http(config))
         rc = listen_at(f, config->server.http, &pl_http_connection_kind, &f->http_listener,

@@ -299,6 +299,8 @@ static void woken(uv_async_t *async)
     } else {
         pl_attachment_deliver(loop->attachment);
         pl_ports_deliver(loop);
+        for (struct pl_loop_guest *guest = loop->guests; guest != NULL; guest = guest->next)
+            pl_attachment_deliver(guest->attachment);
     }
     if (stop && !loop->stopping)
         begin_stop(loop);
@@ -398,6 +400,13 @@ static void finish(struct pl_loop *loop)
 {
     if (loop->role != NULL && !leave_cluster(loop))
         return;
+    while (loop->guests != NULL) {
+        struct pl_loop_guest *guest = loop->guests;
+
+        loop->guests = guest->next;
+        pl_attachment_close(guest->attachment);
+        free(guest);
+    }
     pl_attachment_close(loop->attachment);
     loop->attachment = NULL;
     close_handles(loop);
@@ -439,6 +448,10 @@ static void end_turn(struct pl_loop *loop)
     go_on_counting(loop);
     go_on_tailing(loop);
     pl_attachment_flush(loop->attachment);
+    for (struct pl_loop_guest *guest = loop->guests; guest != NULL; guest = guest->next) {
+        pl_attachment_flush(guest->attachment);
+        pl_router_release_snapshot(pl_attachment_router(guest->attachment));
+    }
     peers_wait = loop->role != NULL && serve_cluster(loop);
     loop->touched = loop->touched || peers_wait;
     send_replies(loop);

@@ -6,7 +6,6 @@
 #include "daemon/banner.h"
 #include "daemon/frontend.h"
 #include "daemon/io_thread.h"
-#include "daemon/local/database.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/rebuild.h"
 #include "daemon/regions.h"
@@ -36,8 +35,8 @@ struct server {
     struct pl_admin_port *admin; /* NULL: --admin is off */
     struct pl_cluster *cluster;  /* NULL: this node is in none */
     struct pl_node *node;
-    struct pl_local_database database; /* has `node` */
-    struct pl_link_pool *link_pool;    /* in a cluster */
+    struct pl_local *local;         /* in a server for tests it owns `node`; else NULL */
+    struct pl_link_pool *link_pool; /* in a cluster */
     struct pl_server_regions regions;
     struct pl_scrubber *scrubber; /* NULL: nothing is scrubbed */
     uint64_t ring_descriptors;    /* those that were reserved for a ring at the start */
@@ -137,6 +136,24 @@ static int open_cluster(struct server *server, FILE *out)
     return rc == 0 || rc == PL_ECLOSED ? rc : failed(server, "cannot start", rc, &why);
 }
 
+static int open_local(struct server *server, const struct pl_node_options *node, struct pl_reason *why)
+{
+    const struct pl_config *config = server->config;
+    struct pl_local_options options = {
+        .mode = config->local,
+        .node = *node,
+        .folder = config->server.in_memory ? NULL : config->engine.path,
+        .account = config->http.account,
+        .seed_path = config->server.seed,
+        .read_seed = config->read_seed,
+    };
+    int rc = pl_local_open(&options, &server->local, why);
+
+    if (rc == 0)
+        server->node = pl_local_main_node(server->local);
+    return rc;
+}
+
 static int open_node(struct server *server)
 {
     const struct pl_config *config = server->config;
@@ -157,9 +174,10 @@ static int open_node(struct server *server)
         if (pl_cluster_partitions(server->cluster) != 0)
             options.settings.partitions = pl_cluster_partitions(server->cluster);
     }
-    rc = pl_local_database_open(&server->database, options,
-                                config->server.in_memory ? NULL : config->engine.path, &why);
-    server->node = server->database.node;
+    if (config->server.in_memory || config->local.imitates_local)
+        rc = open_local(server, &options, &why);
+    else
+        rc = pl_node_open(&options, &server->node, &why);
     if (rc == PL_ECORRUPT && server->cluster != NULL)
         server->rebuild = REBUILD_IF_OTHERS_ANSWER;
     if (rc == 0)
@@ -200,6 +218,8 @@ static struct pl_loop_options loop_options(struct server *server)
     struct pl_loop_options options = pl_frontend_loop_options(&server->front);
 
     options.node = server->node;
+    options.local = server->local;
+    options.leniency = server->local == NULL ? NULL : pl_local_leniency(server->local);
     options.link_pool = server->link_pool;
     options.regions = server->regions.driver;
     return options;
@@ -360,10 +380,30 @@ static void told_to_reload(uv_signal_t *handle, int number)
         return;
     }
     server->reloads++;
+    if (server->config->local.separates_pairs) {
+        struct pl_reason why = { { 0 } };
+
+        reloaded(server, pl_local_reload_pairs(server->local, &why), &why, pl_bytes(NULL, 0));
+        return;
+    }
     rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
     if (rc != 0)
         reloaded(server, rc, NULL, pl_bytes(NULL, 0));
     pl_attachment_flush(server->attachment);
+}
+
+/* Returns the first failure of a shard. */
+static int look_after_pairs(struct server *server)
+{
+    struct pl_node *node;
+    int rc = 0;
+
+    for (uint32_t i = 0; rc == 0 && (node = pl_local_pair_node(server->local, i)) != NULL; i++) {
+        pl_node_tick_log(node);
+        pl_node_tick_clock(node);
+        rc = pl_node_failed(node);
+    }
+    return rc;
 }
 
 static void look_after_node(struct server *server)
@@ -377,6 +417,8 @@ static void look_after_node(struct server *server)
         return;
     }
     rc = pl_node_failed(server->node);
+    if (rc == 0)
+        rc = look_after_pairs(server);
     if (rc == 0)
         return;
     if (rc == PL_ECORRUPT && server->cluster != NULL)
@@ -566,7 +608,10 @@ static void close_all(struct server *server)
     pl_server_regions_close(&server->regions);
     pl_cluster_close_inbox(server->cluster);
     pl_link_pool_free(server->link_pool);
-    pl_local_database_close(&server->database);
+    if (server->local != NULL)
+        pl_local_close(server->local);
+    else
+        pl_node_close(server->node);
     pl_cluster_close(server->cluster);
 }
 
@@ -592,7 +637,7 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .node = server->node,
         .attachment = server->attachment,
         .cluster = server->cluster,
-        .line = &server->front.listener.address,
+        .line = server->front.listening ? &server->front.listener.address : NULL,
         .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
         .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,

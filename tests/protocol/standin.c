@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "standin.h"
 
+#include "daemon/local/local.h"
 #include "model/json/json.h"
 #include "node/backup/scrub.h"
 #include "node/backup/snapshot_part.h"
@@ -627,4 +628,42 @@ uint32_t pl_node_partition_count(const struct pl_node *node)
 {
     (void)node;
     return 64;
+}
+
+/* --- only a server for tests calls these, and the real ones would bring the real node with them --- */
+
+int pl_attachment_start_job(struct pl_attachment *attachment, struct pl_attachment_job *job)
+{
+    (void)attachment, (void)job;
+    abort();
+}
+
+void pl_attachment_post(struct pl_message *message)
+{
+    (void)message;
+    abort();
+}
+
+const struct pl_local_options *pl_local_options(const struct pl_local *local)
+{
+    (void)local;
+    abort();
+}
+
+struct pl_node *pl_local_find(const struct pl_local *local, struct pl_bytes pair)
+{
+    (void)local, (void)pair;
+    abort();
+}
+
+int pl_local_admit(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why)
+{
+    (void)local, (void)pair, (void)why;
+    abort();
+}
+
+int pl_local_reset(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why)
+{
+    (void)local, (void)pair, (void)why;
+    abort();
 }

@@ -6,15 +6,23 @@
 #include "daemon/region/region_driver.h"
 #include "protocol/dynamo/call.h"
 
+static struct pl_router *router_of(const struct pl_api_call *call)
+{
+    return call->guest == NULL ? call->loop->router : pl_attachment_router(call->guest->attachment);
+}
+
 static struct pl_dynamo_context context_of(const struct pl_api_call *call, struct pl_bytes endpoint)
 {
+    const struct pl_loop_guest *guest = call->guest;
+
     return (struct pl_dynamo_context){
-        .tables = pl_loop_tables(call->loop),
+        .tables = guest == NULL ? pl_loop_tables(call->loop) : pl_router_tables(router_of(call)),
         .region = call->asked.region,
         .account = call->asked.account,
         .endpoint = endpoint,
         .now_ms = pl_clock_wall_ms(&call->clock),
-        .partition_count = pl_node_partition_count(call->loop->options.node),
+        .partition_count = pl_node_partition_count(guest == NULL ? call->loop->options.node : guest->node),
+        .leniency = call->loop->options.leniency,
         .table_delay_ms = call->asked.table_delay_ms,
     };
 }
@@ -84,7 +92,7 @@ static void resume(struct pl_operation *op)
 {
     struct pl_api_call *call = op->owner;
 
-    if (pl_router_run(call->loop->router, op))
+    if (pl_router_run(router_of(call), op))
         op->done(op);
 }
 
@@ -157,7 +165,7 @@ static void go_on(struct pl_api_call *call, enum pl_dynamo_step step)
         } else if (form == PL_RUN_HERE) {
             /* A forwarded write is not parked: see pl_rpc_server_sequence(). */
             op->resume = call->deferrable || pl_operation_kind(op->name) == PL_OPERATION_READ ? resume : NULL;
-            if (!pl_router_run(call->loop->router, op))
+            if (!pl_router_run(router_of(call), op))
                 return;
         } else if (form == PL_SEND_OPERATION) {
             call->was_sent = true;

@@ -10,6 +10,7 @@
 struct pl_api_call {
     /* The owner sets these. Views are lent until `done`; outside a cluster `head` and `host` only while the call begins. */
     struct pl_loop *loop;
+    const struct pl_loop_guest *guest; /* where the call runs; NULL: at the loop's own node */
     struct pl_rpc_request asked;
     const struct pl_link *client; /* as in struct pl_forward */
     struct pl_clock clock;

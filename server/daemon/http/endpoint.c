@@ -2,6 +2,7 @@
 #include "daemon/http/endpoint.h"
 
 #include "daemon/forward/forward.h"
+#include "daemon/http/local_endpoint.h"
 #include "daemon/loop/audit.h"
 #include "daemon/loop/client.h"
 #include "protocol/dynamo/call.h"
@@ -360,6 +361,8 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
         return;
     }
     if (pl_sigv4_verify(&shared(x)->sigv4, &signature, &shared(x)->words, &refusal)) {
+        if (loop_of(x)->options.local != NULL && !pl_local_endpoint_route(x, body))
+            return;
         x->call.dynamo.access.key = shared(x)->sigv4.key;
         if (x->keys != loop_of(x)->keys) {
             pl_key_set_unref(x->keys);
@@ -383,6 +386,8 @@ void pl_endpoint_serve(struct pl_exchange *x, struct pl_bytes body)
         pl_endpoint_refuse(x, 503);
     } else if (x->head.method == PL_HTTP_OPTIONS && pl_http_has(&x->head, PL_HTTP_ORIGIN)) {
         answer(x, 200, pl_bytes(NULL, 0), pl_bytes(NULL, 0));
+    } else if (loop_of(x)->options.local != NULL && pl_local_endpoint_serve(x)) {
+        return;
     } else if (root && (x->head.method == PL_HTTP_GET || x->head.method == PL_HTTP_HEAD)) {
         answer_health(x);
     } else {

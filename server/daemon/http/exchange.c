@@ -58,6 +58,7 @@ void pl_exchange_release(struct pl_http_shared *shared, struct pl_exchange *exch
     keep_small(&exchange->rpc_request);
     keep_small(&exchange->rpc_reply);
     exchange->client = NULL;
+    exchange->call.guest = NULL;
     exchange->head.text = pl_bytes(NULL, 0);
     exchange->reply = (struct pl_http_reply){ 0 };
     exchange->answer = pl_bytes(NULL, 0);

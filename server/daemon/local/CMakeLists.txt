@@ -1,3 +1,6 @@
 add_library(pl_daemon_local STATIC
-  database.c)
-target_link_libraries(pl_daemon_local PUBLIC pl_node)
+  database.c
+  local.c
+  seed.c
+  session.c)
+target_link_libraries(pl_daemon_local PUBLIC pl_node pl_protocol_dynamo)

@@ -26,7 +26,9 @@ struct pl_loop;
 struct pl_client;
 struct pl_client_kind;
 struct pl_dax_shared;
+struct pl_dynamo_leniency;
 struct pl_link_pool;
+struct pl_local;
 struct pl_long_poll;
 struct pl_port;
 struct pl_region_driver;
@@ -52,12 +54,14 @@ struct pl_loop_options {
     size_t unsent_bytes_max; /* a connection with more unsent reply bytes runs no further request */
     size_t budget_bytes;     /* for all clients of this loop (budget.h); 0: no limit */
     struct pl_random random; /* of nonces; asked only where there are access keys */
-    const struct pl_http_options *http; /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
-    struct pl_dax_shared *dax;          /* NULL: nobody speaks DAX here. Lent as long */
-    struct pl_tls_keys *tls;            /* NULL: clients speak plain text. Lent as long */
-    struct pl_link_pool *link_pool;     /* NULL: the node is in no cluster. Lent as long */
-    struct pl_region_driver *regions;   /* NULL: the node has no global tables. Lent as long */
-    bool runs_regions;                  /* this loop is the driver's own */
+    const struct pl_http_options *http;  /* NULL: nobody speaks HTTP here. Lent until pl_loop_join() */
+    struct pl_dax_shared *dax;           /* NULL: nobody speaks DAX here. Lent as long */
+    struct pl_tls_keys *tls;             /* NULL: clients speak plain text. Lent as long */
+    struct pl_link_pool *link_pool;      /* NULL: the node is in no cluster. Lent as long */
+    struct pl_region_driver *regions;    /* NULL: the node has no global tables. Lent as long */
+    struct pl_local *local;              /* NULL, except in a server for tests. Lent as long */
+    struct pl_dynamo_leniency *leniency; /* NULL: requests are checked as at AWS. Lent as long */
+    bool runs_regions;                   /* this loop is the driver's own */
 };
 
 /** Hand over a connected socket, whose client speaks `kind`. PL_ENOMEM leaves `fd` with the caller. */
@@ -106,6 +110,13 @@ struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,
 /** The tables with which requests are parsed. With several groups they are the node's newest. Good until the next call. */
 const struct pl_tables *pl_loop_tables(struct pl_loop *loop);
 
+/** An attachment to another node than the loop's own, for a pair of `perilune local`. It takes part in every turn until the loop ends. */
+struct pl_loop_guest {
+    struct pl_loop_guest *next;
+    struct pl_node *node; /* outlives the loop */
+    struct pl_attachment *attachment;
+};
+
 /** Where connections move to. */
 struct pl_loop_migration {
     struct pl_loop *to; /* NULL: back to where each was opened */
@@ -118,7 +129,8 @@ struct pl_loop {
     struct pl_loop_options options;
     struct pl_attachment *attachment; /* the way into the engine */
     struct pl_router *router;         /* the attachment's */
-    void *backend_state;              /* in a cache, instead of both; NULL once it is detached */
+    struct pl_loop_guest *guests;
+    void *backend_state; /* in a cache, instead of both; NULL once it is detached */
     uv_loop_t uv;
     uv_thread_t thread;
     uv_async_t wake;

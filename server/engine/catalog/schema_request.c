@@ -41,6 +41,9 @@ static int alter(struct pl_catalog *next, const struct pl_table *table, struct p
 static int drop(struct pl_catalog *next, const struct pl_table *table, struct pl_operation *op,
                 struct pl_script *script, int64_t now_ms, struct pl_buf *change)
 {
+    /* Only the reset of a server for tests asks for this (daemon/local/session.h). It loads the modules again afterwards. */
+    if (op->asked.actor == PL_ACTOR_RAW && table->global == NULL)
+        return pl_schema_discard(next, table, now_ms, change);
     if (script != NULL && pl_script_table(script, table->name) != NULL)
         return pl_operation_refuse(
             op, PL_EINVALID, "the table %.*s is defined by %.*s: remove it there and reload, then drop it",

@@ -20,6 +20,7 @@ add_library(pl_protocol_dynamo STATIC
   items.c
   key_schema.c
   legacy.c
+  leniency.c
   limits.c
   list_tables.c
   listing.c

@@ -23,6 +23,7 @@ struct path {
 
 struct violations {
     const struct pl_dynamo_rules *rules;
+    struct pl_dynamo_leniency *leniency;
     bool all_together; /* the older validator has no ranks */
     struct pl_buf text;
     uint32_t count;
@@ -275,6 +276,9 @@ static void check(struct violations *v, const struct path *path)
         check_members(v, path->node, path);
         break;
     case PL_DYNAMO_LIST:
+        if (shape->is_parameters && path->node->count == 0 &&
+            pl_dynamo_leniency_accepts(v->leniency, PL_DYNAMO_EMPTY_PARAMETERS))
+            break;
         if (!path->inside || path->name.data == NULL)
             check_bounds(v, path, "length", path->node->count, shape->max);
         check_elements(v, path);
@@ -326,9 +330,10 @@ static int conclude(struct violations *v, struct pl_arena *arena, struct pl_byte
 }
 
 int pl_dynamo_constraint_check(const struct pl_dynamo_call *call, const struct pl_dynamo_node *input,
-                               struct pl_arena *arena, struct pl_bytes *out)
+                               struct pl_dynamo_leniency *leniency, struct pl_arena *arena,
+                               struct pl_bytes *out)
 {
-    struct violations v = { .rules = pl_dynamo_rules_of(call), .rank = LAST };
+    struct violations v = { .rules = pl_dynamo_rules_of(call), .leniency = leniency, .rank = LAST };
 
     if (v.rules->table_name.absence_alone && pl_dynamo_get(input, "TableName") == NULL) {
         *out = pl_str("The parameter 'TableName' is required but was not present in the request");

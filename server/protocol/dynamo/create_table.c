@@ -3,6 +3,7 @@
 #include "protocol/dynamo/call.h"
 #include "protocol/dynamo/description.h"
 #include "protocol/dynamo/index_input.h"
+#include "protocol/dynamo/leniency.h"
 #include "protocol/dynamo/metadata.h"
 #include "protocol/dynamo/settings.h"
 #include "protocol/dynamo/table_shapes.h"
@@ -263,7 +264,9 @@ static int check_attributes_used(struct pl_dynamo_request *request)
         if (is_used(request->input, pl_dynamo_get_text(at, "AttributeName")))
             continue;
         if (has_indexes)
-            return refuse_unused(request);
+            return pl_dynamo_leniency_accepts(request->context->leniency, PL_DYNAMO_UNUSED_ATTRIBUTES)
+                       ? 0
+                       : refuse_unused(request);
         return pl_dynamo_invalid(request,
                                  P "Number of attributes in KeySchema does not exactly match number of "
                                    "attributes defined in AttributeDefinitions");

@@ -78,7 +78,8 @@ void pl_dynamo_fail(struct pl_dynamo_request *request, int rc, const struct pl_r
 
 static int check_constraints(struct pl_dynamo_request *request)
 {
-    return pl_dynamo_constraint_check(request->call, request->input, &request->arena, &request->sentence);
+    return pl_dynamo_constraint_check(request->call, request->input, request->context->leniency,
+                                      &request->arena, &request->sentence);
 }
 
 /* DynamoDB gives no message for a target that it does not know. */

@@ -20,6 +20,7 @@
  * is bounded by a multiple of its body and of the 1 MB of a page (16 MB of a BatchGetItem).
  */
 struct pl_dynamo_call;
+struct pl_dynamo_leniency;
 struct pl_dynamo_node;
 struct pl_dynamo_parsed;
 
@@ -32,6 +33,7 @@ struct pl_dynamo_context {
     int64_t now_ms;
     uint32_t table_delay_ms;  /* how long a table is shown as being created or updated; 0: not at all */
     uint32_t partition_count; /* a stream has the same number of shards */
+    struct pl_dynamo_leniency *leniency; /* NULL: it refuses all that AWS refuses */
 };
 
 enum pl_dynamo_step {

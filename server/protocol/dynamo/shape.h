@@ -29,6 +29,7 @@ struct pl_dynamo_shape {
 
     /* Constraints: of the length of strings, lists and maps, of the value of numbers. 0: none. */
     bool has_min;
+    bool is_parameters; /* a list that a lenient server accepts empty (leniency.h) */
     int64_t min, max;
     const char *pattern;      /* as it is printed: a name of [a-zA-Z0-9_.-] */
     const char *const *words; /* of an enumeration, in the order in which they are printed; NULL-ended */

@@ -11,7 +11,7 @@ static const struct pl_dynamo_shape parameter = { .kind = PL_DYNAMO_VALUE,
                                                   .name = "AttributeValue",
                                                   .one_level_more = true };
 const struct pl_dynamo_shape pl_dynamo_statement_parameters = {
-    .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .element = &parameter
+    .kind = PL_DYNAMO_LIST, .has_min = true, .min = 1, .is_parameters = true, .element = &parameter
 };
 
 /* ---- reading ---------------------------------------------------------------------------------------- */
@@ -34,7 +34,7 @@ static int take_parameters(struct pl_dynamo_request *request, const struct pl_dy
     struct pl_value *values;
     int rc = pl_dynamo_statement_check_parameters(request, structure);
 
-    if (rc != 0 || list == NULL)
+    if (rc != 0 || list == NULL || list->count == 0)
         return rc;
     values = pl_arena_zalloc(&request->arena, list->count, sizeof *values);
     if (values == NULL)

@@ -55,6 +55,15 @@ struct pl_sigv4_refusal {
 bool pl_sigv4_verify(struct pl_sigv4 *sigv4, const struct pl_sigv4_request *request, struct pl_buf *words,
                      struct pl_sigv4_refusal *refusal);
 
+/**
+ * Append the key's ID, a slash and the region that a signature names. Nothing is verified. PL_ENOTFOUND: the request has no
+ * signature. PL_ENOMEM.
+ */
+int pl_sigv4_append_signer(const struct pl_http_head *head, struct pl_buf *words, struct pl_buf *out);
+
+/** Append the decoded value of a parameter of the query. False: there is no such parameter. */
+bool pl_sigv4_append_parameter(const struct pl_http_head *head, const char *name, struct pl_buf *out);
+
 /* --- signing, for a cache's own requests --- */
 
 struct pl_sigv4_key {

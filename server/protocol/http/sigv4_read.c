@@ -275,6 +275,35 @@ bool pl_sigv4_read_form(struct pl_sigv4_verifier *v)
     return read_header(v);
 }
 
+int pl_sigv4_append_signer(const struct pl_http_head *head, struct pl_buf *words, struct pl_buf *out)
+{
+    struct pl_sigv4_request request = { .head = head };
+    struct pl_sigv4_refusal ignored;
+    struct pl_sigv4_verifier v = { .request = &request, .words = words, .refusal = &ignored };
+    struct pl_bytes rest;
+
+    pl_buf_clear(words);
+    if (!pl_sigv4_read_form(&v))
+        return PL_ENOTFOUND;
+    rest = v.signature.credential;
+    pl_buf_append_bytes(out, pl_sigv4_cut(&rest, '/'));
+    pl_buf_append_byte(out, '/');
+    (void)pl_sigv4_cut(&rest, '/'); /* the day */
+    pl_buf_append_bytes(out, pl_sigv4_cut(&rest, '/'));
+    return pl_buf_status(out);
+}
+
+bool pl_sigv4_append_parameter(const struct pl_http_head *head, const char *name, struct pl_buf *out)
+{
+    struct pl_bytes value;
+
+    if (!find_in_query(head, name, &value))
+        return false;
+    while (value.len > 0)
+        pl_buf_append_byte(out, (uint8_t)pl_sigv4_take_decoded(&value));
+    return true;
+}
+
 /* --- time --- */
 
 static bool read_digits(const char *text, int count, int *out)

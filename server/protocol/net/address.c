@@ -90,11 +90,15 @@ void pl_address_format(const struct pl_address *address, char text[PL_ADDRESS_TE
 static int look_up(const struct pl_address *address, int flags, struct addrinfo **out, struct pl_reason *why)
 {
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = flags | AI_NUMERICSERV };
+    bool is_both_loopbacks = strcmp(address->host, PL_ADDRESS_LOOPBACKS) == 0;
     char port[8];
     int rc;
 
     snprintf(port, sizeof port, "%u", address->port);
-    rc = getaddrinfo(address->host, port, &hints, out);
+    /* Without a name and AI_PASSIVE, the resolver returns these two. */
+    if (is_both_loopbacks)
+        hints.ai_flags &= ~AI_PASSIVE;
+    rc = getaddrinfo(is_both_loopbacks ? NULL : address->host, port, &hints, out);
     if (rc != 0)
         return pl_reason_set(why, PL_ECONFIG, "the host '%s' is not known: %s", address->host,
                              gai_strerror(rc));

@@ -10,6 +10,9 @@ struct pl_address {
     uint16_t port;
 };
 
+/** A host that stands for both 127.0.0.1 and ::1. /etc/hosts often gives `localhost` only one of them. */
+#define PL_ADDRESS_LOOPBACKS "loopback.localhost"
+
 enum { PL_ADDRESS_TEXT_MAX = 256 + 16 };
 
 /** PL_ECONFIG, with a sentence, when `text` is no HOST:PORT. */

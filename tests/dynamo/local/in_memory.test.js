@@ -5,21 +5,16 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { after, test } from "node:test";
 import { ask, makeTable } from "../lib/check.js";
 import { openLine } from "../lib/line.js";
+import { until } from "../lib/local.js";
 import { BINARY, run } from "../lib/server.js";
 
 const folder = mkdtempSync(join(tmpdir(), "perilune-in-memory-"));
 after(() => rmSync(folder, { recursive: true }));
 
 const SERVE = ["serve", "--in-memory", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
-
-/** @param {() => Promise<unknown>} holds */
-async function until(holds) {
-  for (const deadline = Date.now() + 120_000; !(await holds()); await setTimeout(20)) assert.ok(Date.now() < deadline, `never: ${holds}`);
-}
 
 test("runs triggers, CHECK and backups, and has no file on a disk", async () => {
   const cwd = mkdtempSync(join(folder, "cwd-"));

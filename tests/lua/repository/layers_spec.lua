@@ -90,9 +90,10 @@ local FOLDERS = {
   { "cli/transfer", "storage/disk", "storage/store", "storage/raft", "engine/script", "engine/catalog",
     "engine/shard", "node", "node/backup", "daemon/backup", "daemon/line", "daemon", "cli/format",
     "cli/client" },
+  { "cli/local", "storage/disk", "daemon/local", "daemon", "cli/format", "cli/client" },
   { "cli", "storage/disk", "storage/journal", "storage/store", "storage/ring", "node", "protocol/net",
     "protocol/access", "daemon/membership", "daemon", "cli/format", "cli/client", "cli/shell",
-    "cli/cluster", "cli/transfer", "daemon/local" },
+    "cli/cluster", "cli/transfer", "cli/local" },
 }
 
 local function part_of(folder)

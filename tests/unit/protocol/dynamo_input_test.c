@@ -51,7 +51,7 @@ static void read_text(struct reading *r, const char *text)
     *r = (struct reading){ 0 };
     r->rc = pl_dynamo_input_read(&shape, pl_str(text), &r->arena, &r->bytes, &r->input, &r->why);
     if (r->rc == 0)
-        r->rc = pl_dynamo_constraint_check(NULL, r->input, &r->arena, &r->violations);
+        r->rc = pl_dynamo_constraint_check(NULL, r->input, NULL, &r->arena, &r->violations);
 }
 
 static void forget(struct reading *r)

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_DAEMON_HTTP_LOCAL_ENDPOINT_H
+#define PL_DAEMON_HTTP_LOCAL_ENDPOINT_H
+
+#include "daemon/http/exchange.h"
+
+/** What the endpoint of a server for tests does in addition (daemon/local/local.h). Only for a loop with `options.local`. */
+
+/** True: this is POST /reset, or a probe that DynamoDB Local answers differently. It is answered as by pl_endpoint_serve(). */
+bool pl_local_endpoint_serve(struct pl_exchange *exchange);
+
+/**
+ * Choose the database for a call whose signature is good. False: the call must not run. It has then been refused, or is served
+ * again when the database is open.
+ */
+bool pl_local_endpoint_route(struct pl_exchange *exchange, struct pl_bytes body);
+
+#endif
