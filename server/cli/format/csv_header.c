@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/format/csv_header.h"
 
+#include "model/key.h"
+
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { HEADER_LINE_MAX = 100, QUOTED_BYTES_MAX = 100 };
 
@@ -83,13 +86,22 @@ bool pl_csv_header_is_underline(const struct pl_csv_header *header, const struct
     return true;
 }
 
+static int compare_titles(const void *left, const void *right)
+{
+    const struct pl_bytes *a = left, *b = right;
+
+    return a->len != b->len ? (a->len < b->len ? -1 : 1) : strncasecmp(a->data, b->data, a->len);
+}
+
 static bool shares_another_title(const struct pl_csv_header *header, const struct pl_csv_records *records)
 {
-    for (size_t column = 0; column < header->column_count; column++)
-        for (size_t i = 0; column != header->key_column && i < records->count; i++)
-            if (header->titles[column].len > 0 &&
-                pl_name_equal_ignoring_case(without_bom(text_of(&records->cells[i])), header->titles[column]))
-                return true;
+    for (size_t i = 0; i < records->count && header->other_title_count > 0; i++) {
+        struct pl_bytes text = without_bom(text_of(&records->cells[i]));
+
+        if (bsearch(&text, header->other_titles, header->other_title_count, sizeof text, compare_titles) !=
+            NULL)
+            return true;
+    }
     return false;
 }
 
@@ -251,18 +263,34 @@ static bool is_console(const struct pl_csv_records *records, struct pl_bytes key
     return true;
 }
 
+/* `slots` is a hash table with two for each column. Returns the slot of the first column with this name, or an empty one. */
+static const struct pl_column **slot_of(const struct pl_csv_header *header, const struct pl_column **slots,
+                                        struct pl_bytes name)
+{
+    size_t count = 2 * header->column_count, at = pl_key_hash(name) % count;
+
+    while (slots[at] != NULL && !pl_bytes_equal(slots[at]->name, name))
+        at = (at + 1) % count;
+    return &slots[at];
+}
+
 static int name_column(struct pl_csv_header *header, const struct pl_csv_records *records, size_t i,
-                       struct pl_reason *why)
+                       const struct pl_column **slots, struct pl_reason *why)
 {
     struct pl_bytes text = text_of(&records->cells[i]);
     struct pl_column_title title;
-    const struct pl_column *twin;
+    const struct pl_column *twin, **slot;
 
     header->titles[i] = text.len == 0 ? pl_str("") : pl_arena_copy(&header->arena, text);
     if (header->titles[i].data == NULL)
         return PL_ENOMEM;
     title = (header->is_console ? pl_column_title_parse_console : pl_column_title_parse)(header->titles[i]);
-    twin = find_column(header, title.name);
+    if (text.len > 0 && i != header->key_column)
+        header->other_titles[header->other_title_count++] = header->titles[i];
+    slot = slot_of(header, slots, title.name);
+    twin = *slot;
+    if (twin == NULL && title.name.len > 0)
+        *slot = &header->columns[i];
     /* The console gives an attribute one column for each of its types. */
     if (twin != NULL && (!header->is_console || twin->declared == title.type))
         return pl_reason_set(why, PL_EINVALID, "%s:%" PRIu64 ": the header has the column %.*s twice",
@@ -294,16 +322,21 @@ static bool may_be_export(const struct pl_csv_header *header, const struct pl_cs
 static int name_columns(struct pl_csv_header *header, const struct pl_csv_records *records,
                         struct pl_reason *why)
 {
+    const struct pl_column **slots = pl_arena_zalloc(&header->arena, 2 * header->column_count, sizeof *slots);
     struct pl_bytes row_name = pl_str("RowName");
     int rc = 0;
 
     header->text = pl_arena_copy(&header->arena, pl_input_without_line_end(pl_buf_view(&records->text)));
     header->columns = pl_arena_zalloc(&header->arena, header->column_count, sizeof *header->columns);
     header->titles = pl_arena_zalloc(&header->arena, header->column_count, sizeof *header->titles);
-    if (header->text.data == NULL || header->columns == NULL || header->titles == NULL)
+    header->other_titles =
+        pl_arena_zalloc(&header->arena, header->column_count, sizeof *header->other_titles);
+    if (slots == NULL || header->text.data == NULL || header->columns == NULL || header->titles == NULL ||
+        header->other_titles == NULL)
         return PL_ENOMEM;
     for (size_t i = 0; i < header->column_count && rc == 0; i++)
-        rc = name_column(header, records, i, why);
+        rc = name_column(header, records, i, slots, why);
+    qsort(header->other_titles, header->other_title_count, sizeof *header->other_titles, compare_titles);
     if (rc == 0 && may_be_export(header, records))
         for (size_t i = 0; i < header->column_count; i++)
             header->columns[i].keeps_rare_numbers = true;

@@ -18,7 +18,10 @@ struct pl_csv_header {
 
     const struct pl_read_job *job;
     struct pl_bytes *titles; /* the text of each cell */
-    struct pl_arena arena;   /* owns all of the above */
+    struct pl_bytes
+        *other_titles; /* those that are neither empty nor the partition key's, sorted for a search */
+    size_t other_title_count;
+    struct pl_arena arena; /* owns all of the above */
 };
 
 /** Find the header, apply the job's options to its columns, and set the delimiter of `records`. Deinitialize it after a failure too. */
