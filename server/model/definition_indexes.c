@@ -309,17 +309,22 @@ static int check_index_limits(const struct pl_definition_reader *l, const struct
 
 int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON *json)
 {
+    enum { INDEXES_MAX = PL_LOCAL_INDEXES_MAX + PL_GLOBAL_INDEXES_MAX };
     struct pl_definition_place at = { .name = "indexes" };
     struct pl_table *table = l->table;
+    size_t count;
     int rc;
 
     if (json == NULL)
         return 0;
     if (!pl_definition_is_object(json))
         return pl_definition_expected(l, &at, "an object with an index under each name", json);
-    rc = pl_definition_take_room(l, json, sizeof *table->indexes, &table->indexes);
-    if (rc != 0)
-        return rc;
+    /* An index is large, and the loop ends with the first one that is too many. */
+    count = (size_t)cJSON_GetArraySize(json);
+    table->indexes = pl_arena_zalloc(&table->arena, count <= INDEXES_MAX ? count : INDEXES_MAX + 1,
+                                     sizeof *table->indexes);
+    if (table->indexes == NULL)
+        return PL_ENOMEM;
     for (const cJSON *child = json->child; child != NULL; child = child->next) {
         struct pl_definition_place here = { .outer = &at, .name = child->string };
 

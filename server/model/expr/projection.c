@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/expr/internal.h"
 
+#include <stdlib.h>
+
 struct pl_projection {
     struct pl_target *targets;
     uint32_t target_count;
@@ -214,6 +216,36 @@ static int name_column(const struct pl_path *path, struct pl_arena *arena, struc
     return rc;
 }
 
+/* By name, and equal names by their place. */
+static int compare_columns(const void *left, const void *right)
+{
+    const struct pl_bytes *a = *(const struct pl_bytes *const *)left,
+                          *b = *(const struct pl_bytes *const *)right;
+    int order = pl_bytes_compare(*a, *b);
+
+    return order != 0 ? order : (a > b) - (a < b);
+}
+
+/* The error message names the first column that repeats an earlier one. */
+static int check_distinct(const struct pl_bytes *columns, uint32_t count, struct pl_arena *arena,
+                          struct pl_reason *why)
+{
+    const struct pl_bytes **sorted = pl_arena_zalloc(arena, count, sizeof *sorted), *repeated = NULL;
+
+    if (sorted == NULL)
+        return PL_ENOMEM;
+    for (uint32_t i = 0; i < count; i++)
+        sorted[i] = &columns[i];
+    qsort(sorted, count, sizeof *sorted, compare_columns);
+    for (uint32_t i = 1; i < count; i++)
+        if (pl_bytes_equal(*sorted[i - 1], *sorted[i]) && (repeated == NULL || sorted[i] < repeated))
+            repeated = sorted[i];
+    if (repeated == NULL)
+        return 0;
+    return pl_reason_set(why, PL_EINVALID, "Duplicate identifiers in select clause: %.*s", (int)repeated->len,
+                         repeated->data);
+}
+
 int pl_projection_name_columns(struct pl_projection *projection, struct pl_arena *arena,
                                struct pl_reason *why)
 {
@@ -225,11 +257,9 @@ int pl_projection_name_columns(struct pl_projection *projection, struct pl_arena
     for (uint32_t i = 0; rc == 0 && i < paths->count; i++) {
         any = any || paths->paths[i]->step_count > 1;
         rc = name_column(paths->paths[i], arena, &columns[i]);
-        for (uint32_t before = 0; rc == 0 && before < i; before++)
-            if (pl_bytes_equal(columns[before], columns[i]))
-                rc = pl_reason_set(why, PL_EINVALID, "Duplicate identifiers in select clause: %.*s",
-                                   (int)columns[i].len, columns[i].data);
     }
+    if (rc == 0)
+        rc = check_distinct(columns, paths->count, arena, why);
     if (rc == 0 && any)
         projection->columns = columns;
     return rc;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/dax/expression.h"
 
+#include "model/key.h"
 #include "protocol/dax/value.h"
 
 /* A node is [code, operand, ..]. */
@@ -56,7 +57,8 @@ struct expression {
 static void count_element(struct expression *e)
 {
     if (++e->element_count > ELEMENTS_MAX)
-        pl_dax_fail(e->call, PL_EINVALID, "Expression size has exceeded the maximum allowed size");
+        pl_dax_fail(e->call, PL_EINVALID,
+                    "Expression size has exceeded the maximum allowed size of 4096 elements");
 }
 
 static void read_values(struct expression *e, struct pl_bytes *in)
@@ -285,9 +287,43 @@ static bool enter_same_list(const struct pl_dax_step *a, const struct pl_dax_ste
     return a != NULL && b != NULL && a->is_index && b->is_index;
 }
 
+enum { LIST_BUCKETS = 256 };
+
+/* A list that a path leads into, in a hash table by the names before the index. */
+struct entered_list {
+    struct entered_list *next;
+    const struct pl_dax_step *steps;
+    uint64_t hash;
+};
+
+/* Does an earlier path enter the same list? If not, this one is remembered. */
+static bool was_entered(struct pl_dax_call *call, struct entered_list *buckets[LIST_BUCKETS],
+                        const struct pl_dax_step *steps)
+{
+    const struct pl_dax_step *step = steps;
+    struct entered_list *list, **bucket;
+    uint64_t hash = 0;
+
+    for (; step != NULL && !step->is_index; step = step->next)
+        hash = hash * 31 + pl_key_hash(step->name);
+    if (step == NULL)
+        return false;
+    bucket = &buckets[hash % LIST_BUCKETS];
+    for (list = *bucket; list != NULL; list = list->next)
+        if (list->hash == hash && enter_same_list(list->steps, steps))
+            return true;
+    list = pl_dax_allocate(call, 1, sizeof *list);
+    if (list != NULL) {
+        *list = (struct entered_list){ .next = *bucket, .steps = steps, .hash = hash };
+        *bucket = list;
+    }
+    return false;
+}
+
 struct pl_dax_path *pl_dax_print_projection(struct pl_dax_call *call, struct pl_bytes encoded)
 {
-    struct pl_dax_path *first = NULL;
+    struct entered_list *buckets[LIST_BUCKETS] = { NULL };
+    struct pl_dax_path *first = NULL, **last = &first;
     struct pl_dax_sequence paths, node;
     struct expression e;
 
@@ -295,18 +331,16 @@ struct pl_dax_path *pl_dax_print_projection(struct pl_dax_call *call, struct pl_
         return NULL;
     paths = pl_dax_enter(call, &e.tree, PL_CBOR_ARRAY);
     while (pl_dax_next(call, &e.tree, &paths)) {
-        struct pl_dax_path *path = pl_dax_allocate(call, 1, sizeof *path), **last = &first;
-        bool is_printed = false;
+        struct pl_dax_path *path = pl_dax_allocate(call, 1, sizeof *path);
 
         if (enter_node(&e, &e.tree, &node) != PATH || path == NULL) {
             pl_dax_unexpected(call, "a document path");
             break;
         }
         path->steps = read_steps(&e, &e.tree, &node);
-        for (; *last != NULL; last = &(*last)->next)
-            is_printed = is_printed || enter_same_list((*last)->steps, path->steps);
         *last = path;
-        if (!is_printed) {
+        last = &path->next;
+        if (call->rc == 0 && !was_entered(call, buckets, path->steps)) {
             pl_dax_print(&call->json, path == first ? "" : ",");
             print_steps(call, path->steps, true);
         }

@@ -230,6 +230,9 @@ static struct pl_dax_part *print_single(struct pl_dax_call *call, struct pl_byte
     return part;
 }
 
+/* Of a longer list of a batch only so much is translated, which is enough for the API to refuse it. */
+enum { PRINTED_KEYS_MAX = PL_DAX_PARTS_MAX + 1 };
+
 /* [consistent, projection or null, [key, ..]] */
 static void print_batch_gets(struct pl_dax_call *call, struct pl_bytes *in, struct pl_dax_part *part)
 {
@@ -245,8 +248,12 @@ static void print_batch_gets(struct pl_dax_call *call, struct pl_bytes *in, stru
     keys = pl_dax_enter(call, in, PL_CBOR_ARRAY);
     begin_member(call, "Keys", "[");
     while (pl_dax_next(call, in, &keys)) {
+        struct pl_bytes key = pl_dax_take_string(call, in);
+
+        if (keys.taken > PRINTED_KEYS_MAX)
+            continue;
         pl_dax_print(&call->json, keys.taken > 1 ? ",{" : "{");
-        pl_dax_print_key(call, pl_dax_take_string(call, in), part->table);
+        pl_dax_print_key(call, key, part->table);
         pl_dax_print(&call->json, "}");
     }
     pl_dax_leave(call, in, &fields);
@@ -263,8 +270,12 @@ static void print_batch_writes(struct pl_dax_call *call, struct pl_bytes *in, co
         struct pl_bytes key = pl_dax_take_string(call, in);
         bool is_delete;
 
-        pl_dax_print(&call->json, writes.taken > 1 ? ",{" : "{");
         pl_dax_require_next(call, in, &writes);
+        if (writes.taken / 2 > PRINTED_KEYS_MAX) {
+            pl_dax_take_raw(call, in);
+            continue;
+        }
+        pl_dax_print(&call->json, writes.taken > 2 ? ",{" : "{");
         is_delete = pl_dax_take_null(in);
         begin_member(call, is_delete ? "DeleteRequest" : "PutRequest", "{");
         print_keyed(call, part, key, is_delete ? NULL : in);

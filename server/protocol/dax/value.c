@@ -39,7 +39,8 @@ enum { MAGNITUDE_BYTES_MAX = 128 };
 static void print_big(struct pl_dax_call *call, struct pl_buf *out, struct pl_bytes magnitude,
                       bool is_negative)
 {
-    uint8_t digits[MAGNITUDE_BYTES_MAX * 3] = { 0 }; /* the lowest first */
+    enum { LIMB = 1000000000 };
+    uint32_t limbs[MAGNITUDE_BYTES_MAX / 3] = { 0 }; /* of nine digits, the lowest first */
     size_t count = 1;
 
     if (magnitude.len > MAGNITUDE_BYTES_MAX) {
@@ -47,19 +48,21 @@ static void print_big(struct pl_dax_call *call, struct pl_buf *out, struct pl_by
         return;
     }
     for (size_t i = 0; i <= magnitude.len; i++) { /* the last round adds 1 to a negative number's magnitude */
-        unsigned factor = i < magnitude.len ? 256 : 1;
-        unsigned carry = i < magnitude.len ? (uint8_t)magnitude.data[i] : is_negative;
+        uint64_t factor = i < magnitude.len ? 256 : 1;
+        uint64_t carry = i < magnitude.len ? (uint8_t)magnitude.data[i] : is_negative;
 
         for (size_t d = 0; d < count || carry > 0; d++) {
-            carry += digits[d] * factor;
-            digits[d] = (uint8_t)(carry % 10);
-            carry /= 10;
+            carry += limbs[d] * factor;
+            limbs[d] = (uint32_t)(carry % LIMB);
+            carry /= LIMB;
             count = d < count ? count : d + 1;
         }
     }
     pl_dax_print(out, is_negative ? "-" : "");
-    while (count > 0)
-        pl_buf_append_byte(out, (uint8_t)('0' + digits[--count]));
+    pl_dax_print_unsigned(out, limbs[--count]);
+    while (count-- > 0)
+        for (uint32_t unit = LIMB / 10; unit > 0; unit /= 10)
+            pl_buf_append_byte(out, (uint8_t)('0' + limbs[count] / unit % 10));
 }
 
 static void print_integer(struct pl_dax_call *call, struct pl_cbor_token token, struct pl_bytes *in,
