@@ -4,6 +4,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/read_set.h"
 #include "engine/records/place.h"
+#include "model/expr/cost.h"
 #include "model/record.h"
 
 #include <stdlib.h>
@@ -62,7 +63,9 @@ struct walk {
     uint64_t size_bytes; /* evaluated so far, before the filter */
     uint64_t page_bytes; /* the same, plus the items that were fetched: this is what a page's limit counts */
     uint64_t fetched_halves;
-    bool full; /* the page is */
+    uint64_t filter_cost; /* since the last look at the clock */
+    uint64_t deadline_ns; /* 0: there was no such look */
+    bool full;            /* the page is */
 };
 
 enum { GO_ON = 0, STOP = 1 };
@@ -151,6 +154,21 @@ static bool may_go_on(const struct pl_operation *op)
     return op->name != PL_OP_QUERY || op->plan.index != NULL || op->plan.table->keys.sort_count > 0;
 }
 
+/* The other clients of this thread wait while a page is read. See model/expr/cost.h. */
+static bool has_filtered_too_long(struct walk *walk, struct pl_item item)
+{
+    uint64_t now_ns;
+
+    walk->filter_cost += pl_condition_cost(walk->op->plan.filter, item.bytes.len);
+    if (walk->filter_cost < PL_FILTER_COST_MAX)
+        return false;
+    walk->filter_cost = 0;
+    now_ns = pl_clock_monotonic_ns(&walk->context->clock);
+    if (walk->deadline_ns == 0)
+        walk->deadline_ns = now_ns + PL_FILTER_TIME_MS_MAX * UINT64_C(1000000);
+    return now_ns >= walk->deadline_ns;
+}
+
 /* One item that the walk came to: GO_ON, STOP, or a failure. */
 static int visit(struct walk *walk, struct pl_item entry)
 {
@@ -175,7 +193,8 @@ static int visit(struct walk *walk, struct pl_item entry)
             return rc;
     }
     if ((walk->asked->limit > 0 && op->reply.scanned >= walk->asked->limit) ||
-        walk->page_bytes >= PL_READ_PAGE_BYTES_MAX) {
+        walk->page_bytes >= PL_READ_PAGE_BYTES_MAX ||
+        (op->plan.filter != NULL && has_filtered_too_long(walk, item))) {
         walk->full = true;
         rc = may_go_on(op) ? remember_last(walk, entry) : STOP;
         return rc != 0 || walk->asked->looks_ahead ? rc : STOP;

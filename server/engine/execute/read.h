@@ -15,12 +15,12 @@
  *     SCAN    a walk in hash order over every partition, or over a segment of the hash space
  *
  * A page ends after `limit` items, or with the item that takes it past 1 MB; items are
- * counted before the filter.
+ * counted before the filter. A filter that takes long ends it sooner (model/expr/cost.h).
  */
 struct pl_read_context {
     struct pl_snapshot *snapshot; /* renewed */
     uint32_t partition_count;
-    struct pl_clock clock;   /* read for provisioned tables only */
+    struct pl_clock clock;   /* read only for provisioned tables and costly filters */
     struct pl_arena scratch; /* a row's projection; emptied for each row */
     struct pl_buf row_bytes;
 };

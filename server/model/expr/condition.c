@@ -1,10 +1,21 @@
 /* SPDX-License-Identifier: MIT */
+#include "model/expr/cost.h"
 #include "model/expr/internal.h"
 
 struct pl_condition {
     struct pl_expr_node *root;
     struct pl_path_list paths;
+    uint32_t operand_count;
 };
+
+static uint32_t count_operands(const struct pl_expr_node *node)
+{
+    uint32_t count = node->child_count == 0;
+
+    for (uint32_t i = 0; i < node->child_count; i++)
+        count += count_operands(node->children[i]);
+    return count;
+}
 
 int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, struct pl_bytes text,
                        struct pl_condition **out, struct pl_reason *why)
@@ -26,6 +37,7 @@ int pl_condition_parse(struct pl_expr_params *params, enum pl_expr_kind kind, st
     if (rc != 0)
         return rc;
     condition->paths = (struct pl_path_list){ .paths = p.paths, .count = p.path_count };
+    condition->operand_count = count_operands(condition->root);
     *out = condition;
     return 0;
 }
@@ -39,6 +51,7 @@ int pl_condition_from_tree(struct pl_arena *arena, struct pl_expr_node *root,
         return PL_ENOMEM;
     condition->root = root;
     condition->paths = (struct pl_path_list){ .paths = paths, .count = count };
+    condition->operand_count = count_operands(root);
     *out = condition;
     return 0;
 }
@@ -51,6 +64,61 @@ const struct pl_expr_node *pl_condition_root(const struct pl_condition *conditio
 struct pl_path_list pl_condition_paths(const struct pl_condition *condition)
 {
     return condition->paths;
+}
+
+uint64_t pl_condition_cost(const struct pl_condition *condition, uint64_t item_bytes)
+{
+    return condition->operand_count * item_bytes;
+}
+
+/*
+ * Finding an attribute takes a walk through those before it. For a long condition on a large item, one walk marks attributes at
+ * equal distances, and each search begins at the nearest mark.
+ */
+enum { MARKS_MAX = 1024, MARKED_COST_MIN = 1 << 20 };
+
+struct subject {
+    const struct pl_item *item; /* NULL: there is none */
+    const uint32_t *marks;      /* offsets of attributes in the item's bytes */
+    uint32_t mark_count;
+};
+
+static uint32_t set_marks(struct pl_bytes attributes, uint32_t marks[MARKS_MAX])
+{
+    size_t distance = attributes.len / MARKS_MAX + 1, at = 0;
+    struct pl_bytes rest = attributes, name;
+    struct pl_value value;
+    uint32_t count = 0;
+
+    for (; pl_attribute_take(&rest, &name, &value); at = attributes.len - rest.len)
+        if (count == 0 || at >= marks[count - 1] + distance)
+            marks[count++] = (uint32_t)at;
+    return count;
+}
+
+static struct pl_bytes from_mark(const struct subject *subject, uint32_t i)
+{
+    return pl_bytes(subject->item->bytes.data + subject->marks[i],
+                    subject->item->bytes.len - subject->marks[i]);
+}
+
+static bool find(const struct pl_path *path, const struct subject *subject, struct pl_value *out)
+{
+    uint32_t low = 0, high = subject->mark_count;
+
+    if (high == 0)
+        return pl_path_find(path, subject->item, out);
+    while (high - low > 1) {
+        uint32_t middle = (low + high) / 2;
+        struct pl_bytes rest = from_mark(subject, middle), name;
+        struct pl_value value;
+
+        if (pl_attribute_take(&rest, &name, &value) && pl_bytes_compare(name, path->steps[0].name) <= 0)
+            low = middle;
+        else
+            high = middle;
+    }
+    return pl_path_find(path, &(struct pl_item){ .bytes = from_mark(subject, low) }, out);
 }
 
 /** The value of an operand. `value` may point into `number`, so a result must not be copied. */
@@ -108,15 +176,15 @@ static bool size_of(struct pl_value value, struct result *out)
 }
 
 /* False: the operand has no value. */
-static bool compute(const struct pl_expr_node *node, const struct pl_item *item, struct result *out)
+static bool compute(const struct pl_expr_node *node, const struct subject *subject, struct result *out)
 {
     if (node->kind == PL_EXPR_NODE_PATH)
-        return pl_path_find(node->path, item, &out->value);
+        return find(node->path, subject, &out->value);
     if (node->kind == PL_EXPR_NODE_VALUE) {
         out->value = node->value;
         return true;
     }
-    return compute(node->children[0], item, out) && size_of(out->value, out);
+    return compute(node->children[0], subject, out) && size_of(out->value, out);
 }
 
 static bool is_ordered(enum pl_type type)
@@ -133,10 +201,10 @@ static bool order_of(struct pl_value a, struct pl_value b, int *order)
     return true;
 }
 
-static bool compare(const struct pl_expr_node *node, const struct pl_item *item)
+static bool compare(const struct pl_expr_node *node, const struct subject *subject)
 {
     struct result left, right;
-    bool both = compute(node->children[0], item, &left) && compute(node->children[1], item, &right);
+    bool both = compute(node->children[0], subject, &left) && compute(node->children[1], subject, &right);
     int order;
 
     /* A missing attribute equals nothing, not even another missing one. */
@@ -160,24 +228,24 @@ static bool compare(const struct pl_expr_node *node, const struct pl_item *item)
     }
 }
 
-static bool between(const struct pl_expr_node *node, const struct pl_item *item)
+static bool between(const struct pl_expr_node *node, const struct subject *subject)
 {
     struct result value, low, high;
     int above = 0, below = 0;
 
-    return compute(node->children[0], item, &value) && compute(node->children[1], item, &low) &&
-           compute(node->children[2], item, &high) && order_of(value.value, low.value, &above) &&
+    return compute(node->children[0], subject, &value) && compute(node->children[1], subject, &low) &&
+           compute(node->children[2], subject, &high) && order_of(value.value, low.value, &above) &&
            order_of(value.value, high.value, &below) && above >= 0 && below <= 0;
 }
 
-static bool in(const struct pl_expr_node *node, const struct pl_item *item)
+static bool in(const struct pl_expr_node *node, const struct subject *subject)
 {
     struct result value, other;
 
-    if (!compute(node->children[0], item, &value))
+    if (!compute(node->children[0], subject, &value))
         return false;
     for (uint32_t i = 1; i < node->child_count; i++) {
-        if (compute(node->children[i], item, &other) && pl_value_equal(value.value, other.value))
+        if (compute(node->children[i], subject, &other) && pl_value_equal(value.value, other.value))
             return true;
     }
     return false;
@@ -224,10 +292,10 @@ static bool contains(struct pl_value whole, struct pl_value part)
     }
 }
 
-static bool call(const struct pl_expr_node *node, const struct pl_item *item)
+static bool call(const struct pl_expr_node *node, const struct subject *subject)
 {
     struct result first, second;
-    bool found = compute(node->children[0], item, &first);
+    bool found = compute(node->children[0], subject, &first);
 
     switch (node->function) {
     case PL_EXPR_FUNCTION_ATTRIBUTE_EXISTS:
@@ -237,34 +305,45 @@ static bool call(const struct pl_expr_node *node, const struct pl_item *item)
     case PL_EXPR_FUNCTION_ATTRIBUTE_TYPE:
         return found && first.value.type == node->wanted;
     case PL_EXPR_FUNCTION_BEGINS_WITH:
-        return found && compute(node->children[1], item, &second) && begins_with(first.value, second.value);
+        return found && compute(node->children[1], subject, &second) &&
+               begins_with(first.value, second.value);
     default:
-        return found && compute(node->children[1], item, &second) && contains(first.value, second.value);
+        return found && compute(node->children[1], subject, &second) && contains(first.value, second.value);
     }
 }
 
 /* The recursion is as deep as the parser allowed (PL_EXPR_DEPTH_MAX, and PL_EXPR_OPERATORS_MAX to the left). */
-static bool test(const struct pl_expr_node *node, const struct pl_item *item)
+static bool test(const struct pl_expr_node *node, const struct subject *subject)
 {
     switch (node->kind) {
     case PL_EXPR_NODE_OR:
-        return test(node->children[0], item) || test(node->children[1], item);
+        return test(node->children[0], subject) || test(node->children[1], subject);
     case PL_EXPR_NODE_AND:
-        return test(node->children[0], item) && test(node->children[1], item);
+        return test(node->children[0], subject) && test(node->children[1], subject);
     case PL_EXPR_NODE_NOT:
-        return !test(node->children[0], item);
+        return !test(node->children[0], subject);
     case PL_EXPR_NODE_BETWEEN:
-        return between(node, item);
+        return between(node, subject);
     case PL_EXPR_NODE_IN:
-        return in(node, item);
+        return in(node, subject);
     case PL_EXPR_NODE_CALL:
-        return call(node, item);
+        return call(node, subject);
     default:
-        return compare(node, item);
+        return compare(node, subject);
     }
+}
+
+static bool test_with_marks(const struct pl_expr_node *root, const struct pl_item *item)
+{
+    uint32_t marks[MARKS_MAX];
+    uint32_t count = set_marks(item->bytes, marks);
+
+    return test(root, &(struct subject){ item, marks, count });
 }
 
 bool pl_condition_test(const struct pl_condition *condition, const struct pl_item *item)
 {
-    return test(condition->root, item);
+    if (item != NULL && (uint64_t)condition->paths.count * item->bytes.len >= MARKED_COST_MIN)
+        return test_with_marks(condition->root, item);
+    return test(condition->root, &(struct subject){ .item = item });
 }

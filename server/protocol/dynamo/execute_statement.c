@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/base64.h"
+#include "model/expr/cost.h"
 #include "model/json/json.h"
 #include "protocol/dynamo/consumed.h"
 #include "protocol/dynamo/params.h"
@@ -35,9 +36,10 @@ static const struct pl_dynamo_shape input = PL_DYNAMO_STRUCTURE_OF("ExecuteState
 struct execution {
     struct pl_dynamo_statement statement;
     struct pl_partiql_walk walk;
-    uint32_t at;              /* which of the walk's reads */
-    uint32_t left;            /* items that may still be looked at; 0: as many as there are */
-    uint32_t page_bytes;      /* read so far */
+    uint32_t at;         /* which of the walk's reads */
+    uint32_t left;       /* items that may still be looked at; 0: as many as there are */
+    uint32_t page_bytes; /* read so far */
+    int64_t began_ms;
     struct pl_item start_key; /* of the first query; no bytes: none */
     struct pl_capacity capacity;
     struct pl_index_capacity indexes[PL_CAPACITY_INDEXES_MAX];
@@ -180,6 +182,7 @@ static int begin_select(struct pl_dynamo_request *request, struct execution *e)
         rc = read_token(request, e);
     if (rc != 0)
         return rc;
+    e->began_ms = request->context->now_ms;
     e->left = most != NULL ? (uint32_t)most->number : 0;
     pl_buf_append_bytes(&request->body, pl_str("{\"Items\":["));
     return look(request);
@@ -213,6 +216,13 @@ static int end_page(struct pl_dynamo_request *request, struct execution *e, bool
     return end_answer(request, e);
 }
 
+/* The engine ends a single read whose filter takes long, but a page may consist of thousands of short ones. */
+static bool has_filtered_too_long(const struct pl_dynamo_request *request, const struct execution *e)
+{
+    return e->walk.filter != NULL && pl_condition_cost(e->walk.filter, e->page_bytes) >= PL_FILTER_COST_MAX &&
+           request->context->now_ms >= e->began_ms + PL_FILTER_TIME_MS_MAX;
+}
+
 static int finish_select(struct pl_dynamo_request *request, struct execution *e)
 {
     const struct pl_reply *reply = &request->op.reply;
@@ -222,7 +232,7 @@ static int finish_select(struct pl_dynamo_request *request, struct execution *e)
     pl_capacity_add(&e->capacity, &reply->capacity);
     e->page_bytes = reply->page_bytes;
     full = e->page_bytes >= PAGE_BYTES_MAX || (e->left > 0 && reply->scanned >= e->left);
-    if (reply->has_last_key || !more || full)
+    if (reply->has_last_key || !more || full || has_filtered_too_long(request, e))
         return end_page(request, e, more);
     e->left -= e->left > 0 ? (uint32_t)reply->scanned : 0;
     e->at++;

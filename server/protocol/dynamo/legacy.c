@@ -3,6 +3,8 @@
 
 #include "protocol/dynamo/params.h"
 
+#include <stdlib.h>
+
 #define P             "One or more parameter values were invalid: "
 #define NAME(bytes)   (int)(bytes).len, (bytes).data
 #define FOR(node)     NAME((node)->name)
@@ -144,6 +146,33 @@ static int check_conditional_operator(struct pl_dynamo_request *request,
     return 0;
 }
 
+enum { REPEATS_MAX = 300 };
+
+static int compare_attributes(const void *a, const void *b)
+{
+    return pl_bytes_compare(*(const struct pl_bytes *)a, *(const struct pl_bytes *)b);
+}
+
+/* JSON can repeat a name, and each condition may search the attribute's whole value. No SDK sends that. */
+static int check_repeats(struct pl_dynamo_request *request, const struct pl_dynamo_node *map)
+{
+    struct pl_bytes *names;
+    uint32_t count = 0;
+
+    if (map->count <= REPEATS_MAX)
+        return 0;
+    names = pl_arena_zalloc(&request->arena, map->count, sizeof *names);
+    if (names == NULL)
+        return PL_ENOMEM;
+    for (const struct pl_dynamo_node *at = map->first; at != NULL; at = at->next)
+        names[count++] = at->name;
+    qsort(names, count, sizeof *names, compare_attributes);
+    for (uint32_t i = REPEATS_MAX; i < count; i++)
+        if (pl_bytes_equal(names[i - REPEATS_MAX], names[i]))
+            return refuse("An attribute can have at most %d conditions", REPEATS_MAX);
+    return 0;
+}
+
 static int make_condition(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                           const char *member, take_fn take, struct pl_operation *op,
                           struct pl_condition **out)
@@ -156,7 +185,9 @@ static int make_condition(struct pl_dynamo_request *request, const struct pl_dyn
     if (rc != 0 || map == NULL || map->count == 0)
         return rc;
     op->asked.walk.legacy = true;
-    rc = take_all(request, map, take, &all);
+    rc = check_repeats(request, map);
+    if (rc == 0)
+        rc = take_all(request, map, take, &all);
     return rc != 0 ? rc : pl_legacy_condition_make(&op->arena, all, map->count, any, out);
 }
 
@@ -166,33 +197,9 @@ int pl_dynamo_legacy_expected(struct pl_dynamo_request *request, const struct pl
     return make_condition(request, structure, "Expected", take_expected, op, &op->plan.condition);
 }
 
-/*
- * Unlike an expression, these filters have no limit. So a page with a long one ends after fewer items, and takes no longer than
- * with the longest expression.
- */
-enum { SHORT_FILTER_TERMS_MAX = 300, PAGE_TERMS_MAX = 1000000 };
-
-static void shorten_page(const struct pl_dynamo_node *filter, struct pl_operation *op)
-{
-    uint32_t terms = 0, items_max;
-
-    for (const struct pl_dynamo_node *at = filter->first; at != NULL; at = at->next) {
-        const struct pl_dynamo_node *values = pl_dynamo_get(at, "AttributeValueList");
-
-        terms += values != NULL && values->count > 0 ? values->count : 1;
-    }
-    if (terms <= SHORT_FILTER_TERMS_MAX)
-        return;
-    items_max = PAGE_TERMS_MAX / terms + 1;
-    if (op->asked.walk.limit == 0 || op->asked.walk.limit > items_max)
-        op->asked.walk.limit = items_max;
-}
-
 int pl_dynamo_legacy_filter(struct pl_dynamo_request *request, const struct pl_dynamo_node *structure,
                             const char *member, struct pl_operation *op)
 {
-    if (pl_dynamo_get(structure, member) != NULL)
-        shorten_page(pl_dynamo_get(structure, member), op);
     return make_condition(request, structure, member, take_condition, op, &op->plan.filter);
 }
 

@@ -40,10 +40,22 @@ describe("65,000 legacy", () => {
 
   it("conditions end a page early, and the next one continues", async () => {
     await db.makeTable("Many");
-    for (let i = 0; i < 20; i++) await ask("PutItem", { TableName: "Many", Item: { p: S(`${i}`) } });
-    const input = { TableName: "Many", ScanFilter: forEachName(ABSENT) };
-    const first = await ask("Scan", input), second = await ask("Scan", { ...input, ExclusiveStartKey: first.LastEvaluatedKey });
-    assert.deepEqual([first.Count, second.Count, second.LastEvaluatedKey], [16, 4, undefined]);
+    for (let first = 0; first < 1000; first += 25) {
+      const Many = Array.from({ length: 25 }, (_, i) => ({ PutRequest: { Item: { p: S(`${first + i}`), v: S("x".repeat(100)) } } }));
+      await db.ask("BatchWriteItem", { RequestItems: { Many } });
+    }
+    const first = await ask("Scan", { TableName: "Many", ScanFilter: forEachName(ABSENT) }); // all items need 65 million tests
+    assert.ok(first.Count > 0 && first.Count < 1000, `${first.Count}`);
+    const rest = await ask("Scan", { TableName: "Many", ExclusiveStartKey: first.LastEvaluatedKey });
+    assert.equal(new Set([...first.Items, ...rest.Items].map((item) => item.p.S)).size, 1000);
+    assert.equal(first.Count + rest.Count, 1000);
+  });
+
+  it("conditions find each attribute of a wide item, and no other", async () => {
+    const Key = { p: S("wide") }, even = names.filter((_, i) => i % 2 === 0);
+    await ask("PutItem", { Item: { ...Key, ...Object.fromEntries(even.map((name) => [name, { NULL: true }])) } });
+    const Expected = { "0": ABSENT, ...forEachName(ABSENT), ...Object.fromEntries(even.map((name) => [name, PRESENT])), p: PRESENT, z: ABSENT };
+    assert.deepEqual(await ask("DeleteItem", { Key, Expected }), {});
   });
 
   it("expectations guard a write", async () => assert.deepEqual(await ask("UpdateItem", { Key, Expected: forEachName({ Exists: false }) }), {}));

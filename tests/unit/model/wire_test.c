@@ -488,8 +488,14 @@ static void expect_repeated(const char *before, const char *middle, int count, c
 static void the_largest_trees_and_values_travel(void)
 {
 #define LISTS_8(inside) "{'L':[{'L':[{'L':[{'L':[{'L':[{'L':[{'L':[{'L':[" inside "]}]}]}]}]}]}]}]}"
-    expect_repeated("Scan{'TableName':'Flat','ScanFilter':{", "'a':{'ComparisonOperator':'NULL'},", 3000,
+    struct pl_buf absent = { 0 };
+
+    for (int i = 0; i < 10; i++)
+        pl_buf_append_format(&absent, "'a%d':{'ComparisonOperator':'NULL'},", i);
+    pl_buf_append_byte(&absent, '\0');
+    expect_repeated("Scan{'TableName':'Flat','ScanFilter':{", absent.data, 300,
                     "'p':{'ComparisonOperator':'NOT_NULL'}}}", "\"z\"");
+    pl_buf_deinit(&absent);
     expect_repeated("ExecuteStatement{'Statement':'SELECT * FROM Flat WHERE ", "NOT ", 600, "p = `z`'}",
                     "\"z\"");
     /* A key that is too long is cut inside a character. */
