@@ -92,7 +92,8 @@ static void write_cache(struct pl_cache *cache, struct pl_buf *out)
 static void write_client_memory(const struct pl_admin_subject *subject, struct pl_buf *out)
 {
     static const char name[] = "perilune_client_memory_bytes";
-    static const char *const parts[PL_BUDGET_PART_TOTAL] = { "unfinished", "running", "unsent" };
+    static const char *const parts[PL_BUDGET_PART_TOTAL] = { "unfinished", "running", "unsent", "held",
+                                                             "forwarded" };
     struct pl_buf labels = { 0 };
 
     pl_prometheus_write_head(out, name, "gauge", "Memory for the requests and replies of clients.");

@@ -10,6 +10,7 @@
 enum {
     UNAUTHORIZED_BYTES_MAX = 64 * 1024, /* of a request before a key is accepted */
     BATCH_ATTEMPTS_MAX = 10,            /* they are a tick apart */
+    SLICE_NS = 5 * 1000 * 1000,         /* after which a client's further requests wait for the next turn */
     SLICE_REQUESTS = 64,                /* of one client in one turn */
 };
 
@@ -334,6 +335,7 @@ static size_t receive(struct connection *c, struct pl_bytes in)
 static size_t consume(struct pl_client *client, struct pl_bytes in)
 {
     struct connection *c = of_client(client);
+    uint64_t start_ns = 0;
     size_t used = 0;
 
     if (c->state == TRANSLATES_NEXT && admit(c))
@@ -345,7 +347,9 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
         client->in_order = c->state != IDLE;
         if (client->blocked)
             break;
-        if (count == SLICE_REQUESTS) {
+        if (count == 1) /* usually there is only one request */
+            start_ns = uv_hrtime();
+        if (count == SLICE_REQUESTS || (count > 1 && uv_hrtime() - start_ns > SLICE_NS)) {
             pl_client_defer(client);
             break;
         }

@@ -57,6 +57,7 @@ static void release(struct pl_connection *c, struct pl_request *request)
     if (loop_of(c)->options.meter != NULL)
         pl_request_meter_end_line(loop_of(c)->options.meter, request);
     c->client.running_bytes -= request->line.text.len;
+    c->client.held_bytes -= request->held_bytes;
     pl_request_release(request);
     pl_client_release(&c->client);
 }
@@ -83,6 +84,54 @@ static struct pl_request *take_answerable(struct pl_connection *c)
         c->last = NULL;
     }
     return request;
+}
+
+/* The last request without a tag that has written something. NULL: none has. */
+static struct pl_request *last_written(const struct pl_connection *c)
+{
+    struct pl_request *written = NULL;
+
+    for (struct pl_request *request = c->first; request != NULL; request = request->next)
+        if (request->complete && pl_request_outcome(request) >= PL_OUTCOME_WRITTEN)
+            written = request;
+    return written;
+}
+
+/* The reply is known, but an earlier one is not. The flush counts it against the loop's budget. */
+static void hold_reply(struct pl_connection *c, struct pl_request *request)
+{
+    const struct pl_reply *reply = &request->op.reply;
+
+    c->client.held_bytes -= request->held_bytes;
+    request->held_bytes = request->reply.len + request->answer.len +
+                          (!request->written && reply->has_item ? reply->item.bytes.len : 0);
+    c->client.held_bytes += request->held_bytes;
+    mark_dirty(c);
+}
+
+/* The first request stays, so the connection does too. So does the last write, which forward_refused() looks for. */
+static void drop_held(struct pl_client *client)
+{
+    struct pl_connection *c = of_client(client);
+    struct pl_request *written = last_written(c), *request;
+
+    for (c->last = c->first; c->last != NULL && (request = c->last->next) != NULL;) {
+        if (request->complete && request != written) {
+            c->last->next = request->next;
+            release(c, request);
+        } else {
+            c->last = request;
+        }
+    }
+    for (request = c->first; request != NULL; request = request->next)
+        request->held_bytes = 0;
+    client->held_bytes = 0;
+}
+
+static void drop_held_if_closed(struct pl_connection *c)
+{
+    if (c->client.held_bytes > 0 && !pl_client_is_open(&c->client))
+        drop_held(&c->client);
 }
 
 /*
@@ -120,7 +169,10 @@ static void came_back(struct pl_request *request)
     /* Keep the connection while the requests below are released. */
     pl_client_hold(&c->client);
     request->complete = true;
-    if (request->in_order) {
+    if (request->in_order && request != c->first) {
+        hold_reply(c, request);
+        drop_held_if_closed(c);
+    } else if (request->in_order) {
         while ((request = take_answerable(c)) != NULL) {
             answer(c, request);
             release(c, request);
@@ -202,12 +254,9 @@ static void forward_in_turn(struct pl_connection *c, struct pl_request *request)
 /* All are back. As in retry_queue.h, nothing is repeated that a later write has overtaken. */
 static void forward_refused(struct pl_connection *c)
 {
-    struct pl_request *request, *written = NULL;
+    struct pl_request *written = last_written(c);
 
-    for (request = c->first; request != NULL; request = request->next)
-        if (request->complete && pl_request_outcome(request) >= PL_OUTCOME_WRITTEN)
-            written = request;
-    for (request = c->first; request != NULL; request = request->next) {
+    for (struct pl_request *request = c->first; request != NULL; request = request->next) {
         if (request == written)
             written = NULL;
         if (request->complete || !is_refused(request))
@@ -241,10 +290,14 @@ static void came_back_in_order(struct pl_connection *c, struct pl_request *reque
         c->has_refused = true;
     else if (request != c->first && request->op.name == PL_OP_GET)
         write_ahead(request);
+    if (request->complete && request != c->first)
+        hold_reply(c, request);
     if (c->has_refused && c->running == 0)
         forward_refused(c);
     if (c->first->complete)
         came_back(c->first);
+    else
+        drop_held_if_closed(c);
 }
 
 /* --- running --- */
@@ -291,6 +344,7 @@ static void finish(struct pl_connection *c, struct pl_request *request)
     if (request->in_order && c->first != NULL) {
         request->complete = true;
         queue_in_order(c, request);
+        hold_reply(c, request);
         return;
     }
     answer(c, request);
@@ -346,6 +400,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         request->authenticated = c;
     request->in_order = line->tag.len == 0;
     request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
+    c->may_be_slow = line->verb != &pl_verbs[PL_VERB_GET] && line->verb != &pl_verbs[PL_VERB_PUT];
     c->client.running_bytes += line->text.len;
     pl_client_hold(&c->client);
     if (!pl_request_run(request)) {
@@ -584,7 +639,7 @@ static void ignore_if_abandoned(struct pl_connection *c)
     mark_dirty(c);
 }
 
-/* A client with many requests delays the others by this time at most. */
+/* A client with many requests delays the others by this time, and by one request or a few gets and puts. */
 enum { SLICE_NS = 5 * 1000 * 1000, SLICE_LINES = 16 };
 
 static size_t consume(struct pl_client *client, struct pl_bytes in)
@@ -599,7 +654,8 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
         if (len == 0)
             break;
         used += len;
-        if (lines % SLICE_LINES == 0 && uv_hrtime() - start_ns > SLICE_NS) {
+        if ((c->may_be_slow || lines % SLICE_LINES == 0) && used < in.len &&
+            uv_hrtime() - start_ns > SLICE_NS) {
             pl_client_defer(client);
             break;
         }
@@ -673,6 +729,7 @@ const struct pl_client_kind pl_connection_kind = {
     .notified = notified,
     .is_quiet = is_quiet,
     .tick = tick,
+    .drop_held = drop_held,
     .deinit = deinit,
     .refuse = refuse,
 };

@@ -37,6 +37,7 @@ struct pl_connection {
     size_t scanned_bytes; /* how much of the input's last, unfinished line was searched for its end */
     bool skipping;        /* the line was too long: drop bytes up to its end */
     bool has_spoken;      /* its first line has come */
+    bool may_be_slow;     /* its latest request was no GET or PUT */
     uint64_t read_ns;     /* when the lines that are being consumed were read */
     struct pl_request *first, *last;       /* those without tags, in order */
     struct pl_operation_sequence sequence; /* of all but reads with a tag */

@@ -14,12 +14,15 @@ size_t pl_budget_limit_bytes(uint64_t setting_bytes, uint64_t machine_bytes, uin
                                        : bytes;
 }
 
-void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share, size_t unfinished_bytes,
-                     size_t running_bytes, size_t unsent_bytes)
+void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share,
+                     const size_t bytes[PL_BUDGET_PART_TOTAL])
 {
-    struct pl_budget_share now = { .bytes = { unfinished_bytes, running_bytes, unsent_bytes },
-                                   .total_bytes = unfinished_bytes + running_bytes + unsent_bytes };
+    struct pl_budget_share now = { .total_bytes = 0 };
 
+    for (int part = 0; part < PL_BUDGET_PART_TOTAL; part++) {
+        now.bytes[part] = bytes[part];
+        now.total_bytes += bytes[part];
+    }
     if (now.total_bytes < PL_BUDGET_COUNTED_BYTES_MIN)
         now = (struct pl_budget_share){ 0 };
     for (int part = 0; part < PL_BUDGET_PART_TOTAL; part++) {
@@ -31,16 +34,25 @@ void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share, si
     *share = now;
 }
 
+void pl_budget_forget(struct pl_budget *budget, struct pl_budget_share *share)
+{
+    pl_budget_count(budget, share, (size_t[PL_BUDGET_PART_TOTAL]){ 0 });
+}
+
 bool pl_budget_must_wait(const struct pl_budget *budget, const struct pl_budget_share *share)
 {
-    return budget->limit_bytes != 0 && budget->total_bytes > budget->limit_bytes / 2 &&
-           share->bytes[PL_BUDGET_RUNNING] + share->bytes[PL_BUDGET_UNSENT] > PL_BUDGET_SMALL_BYTES_MAX;
+    return pl_budget_is_tight(budget) &&
+           share->total_bytes - share->bytes[PL_BUDGET_UNFINISHED] > PL_BUDGET_SMALL_BYTES_MAX;
 }
 
 bool pl_budget_is_exceeded(const struct pl_budget *budget, const struct pl_budget_share *share,
                            size_t more_bytes)
 {
+    /* In a ring, a link may carry this client's own requests, so links are not among the other clients. */
+    size_t others_bytes = budget->total_bytes - share->total_bytes -
+                          atomic_load_explicit(&budget->bytes[PL_BUDGET_FORWARDED], memory_order_relaxed);
+
     return budget->limit_bytes != 0 && budget->total_bytes + more_bytes > budget->limit_bytes &&
            pl_budget_closable_bytes(share) + more_bytes > PL_BUDGET_SMALL_BYTES_MAX &&
-           budget->total_bytes - share->total_bytes > PL_BUDGET_SMALL_BYTES_MAX;
+           others_bytes > PL_BUDGET_SMALL_BYTES_MAX;
 }

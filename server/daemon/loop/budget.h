@@ -11,16 +11,19 @@
  * The memory that the clients of one I/O thread use together, whatever their protocol. This module counts and decides, and
  * client.c acts:
  *
- *     over half the limit   a client that has much running or unsent begins no further request
- *     over the limit        the client with the most unfinished and unsent bytes is closed, until the rest fits
+ *     over half the limit   a client that has much running, held or unsent begins no further request
+ *     over the limit        the client with the most unfinished, held and unsent bytes is closed, until the rest fits
  *
  * Running requests cannot be taken back, so nobody is closed for them. A client that is the only large one is never closed:
- * the limits of one request and one reply bound it.
+ * the limits of one request and one reply bound it. The link of a node that forwards requests has a share too. It serves many
+ * clients, so it waits but is never closed (daemon/rpc/rpc_server.c).
  */
 enum pl_budget_part {
     PL_BUDGET_UNFINISHED, /* requests that are partly read, or wait for their turn */
     PL_BUDGET_RUNNING,    /* requests that are at a shard, another node or the origin */
     PL_BUDGET_UNSENT,     /* replies that the kernel has not taken */
+    PL_BUDGET_HELD,       /* replies that wait for an earlier reply of their connection */
+    PL_BUDGET_FORWARDED,  /* requests that other nodes have forwarded to this one, and their replies */
     PL_BUDGET_PART_TOTAL
 };
 
@@ -47,8 +50,17 @@ struct pl_budget {
 size_t pl_budget_limit_bytes(uint64_t setting_bytes, uint64_t machine_bytes, uint32_t loop_count);
 
 /** Count the client of `share` with these bytes from now on. */
-void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share, size_t unfinished_bytes,
-                     size_t running_bytes, size_t unsent_bytes);
+void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share,
+                     const size_t bytes[PL_BUDGET_PART_TOTAL]);
+
+/** Count it no more. */
+void pl_budget_forget(struct pl_budget *budget, struct pl_budget_share *share);
+
+/** Is more than half of the limit in use? */
+static inline bool pl_budget_is_tight(const struct pl_budget *budget)
+{
+    return budget->limit_bytes != 0 && budget->total_bytes > budget->limit_bytes / 2;
+}
 
 /** Must the client wait for its own replies before it begins another request? */
 bool pl_budget_must_wait(const struct pl_budget *budget, const struct pl_budget_share *share);

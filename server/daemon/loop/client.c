@@ -103,7 +103,7 @@ static void leave_deferred(struct pl_client *c)
 
 static void leave_loop(struct pl_client *c)
 {
-    pl_budget_count(&c->loop->budget, &c->share, 0, 0, 0);
+    pl_budget_forget(&c->loop->budget, &c->share);
     if (c->dirty)
         leave_dirty(c);
     if (c->deferred)
@@ -136,8 +136,12 @@ static void notify(struct pl_client *c)
 
 static void count_memory(struct pl_client *c)
 {
-    pl_budget_count(&c->loop->budget, &c->share, c->input.len + c->gathered_bytes, c->running_bytes,
-                    pl_link_held_bytes(&c->link));
+    size_t bytes[PL_BUDGET_PART_TOTAL] = { [PL_BUDGET_UNFINISHED] = c->input.len + c->gathered_bytes,
+                                           [PL_BUDGET_RUNNING] = c->running_bytes,
+                                           [PL_BUDGET_UNSENT] = pl_link_held_bytes(&c->link),
+                                           [PL_BUDGET_HELD] = c->held_bytes };
+
+    pl_budget_count(&c->loop->budget, &c->share, bytes);
 }
 
 /*
@@ -163,6 +167,8 @@ static void evict(struct pl_client *c)
     } else {
         pl_link_abandon(&c->link);
     }
+    if (c->held_bytes > 0)
+        c->kind->drop_held(c);
     count_memory(c);
 }
 
@@ -196,7 +202,7 @@ static void keep_within_budget(struct pl_client *c)
 /* It may evict any client of the loop, so no kind may be in the middle of its work. */
 static inline void check_memory(struct pl_client *c)
 {
-    if (c->share.total_bytes + c->input.len + c->gathered_bytes + c->running_bytes +
+    if (c->share.total_bytes + c->input.len + c->gathered_bytes + c->running_bytes + c->held_bytes +
             pl_link_held_bytes(&c->link) >=
         PL_BUDGET_COUNTED_BYTES_MIN)
         keep_within_budget(c);
@@ -232,8 +238,8 @@ static void begin_move(struct pl_client *c)
     if (fd <= 0)
         return;
     c->moving_fd = fd;
-    pl_budget_count(&c->loop->budget, &c->share, 0, 0, 0); /* so that it is not evicted on its way */
-    pl_link_use_tls(&c->link, NULL);                       /* or closing would end the session */
+    pl_budget_forget(&c->loop->budget, &c->share); /* so that it is not evicted on its way */
+    pl_link_use_tls(&c->link, NULL);               /* or closing would end the session */
     pl_link_close(&c->link);
 }
 
@@ -280,6 +286,8 @@ static void closed(struct pl_link *link)
     if (c->moving_fd > 0 && end_move(c))
         return;
     c->gone = true;
+    if (c->held_bytes > 0)
+        c->kind->drop_held(c);
     count_memory(c);
     c->loop->touched = true;
     atomic_fetch_sub(&c->loop->connection_count, 1);
@@ -334,7 +342,7 @@ bool pl_client_has_room(struct pl_client *c)
 
     c->in_order = false;
     return c->in_flight < options->settings.in_flight_max &&
-           pl_link_unsent(&c->link) < options->unsent_bytes_max && !c->link.closing &&
+           pl_link_unsent(&c->link) + c->held_bytes < options->unsent_bytes_max && !c->link.closing &&
            (c->share.total_bytes == 0 || !pl_budget_must_wait(&c->loop->budget, &c->share));
 }
 

@@ -42,9 +42,10 @@ struct pl_client {
     size_t unsent_bytes; /* at the last tick: when it has become less, the client reads */
     uint64_t lingers_since_ms;
 
-    /* The kind sets these two. They are counted, with `input` and the link's output, after each consume() and flush. */
+    /* The kind sets these three. They are counted, with `input` and the link's output, after each consume() and flush. */
     size_t gathered_bytes; /* of an unfinished request that it keeps outside `input` */
     size_t running_bytes;  /* of the requests in flight */
+    size_t held_bytes;     /* of replies that wait for an earlier one */
     struct pl_budget_share share;
 };
 
@@ -73,6 +74,8 @@ struct pl_client_kind {
     bool (*is_quiet)(const struct pl_client *client);
     /** Free the `gathered_bytes`, and set them to 0. The client is then closed. NULL if the kind gathers none. */
     void (*drop_gathered)(struct pl_client *client);
+    /** Free the `held_bytes` of a client that is no longer open, and set them to 0. NULL if the kind holds none. */
+    void (*drop_held)(struct pl_client *client);
     /** Free the kind's own members of the struct. May be NULL. */
     void (*deinit)(struct pl_client *client);
     /** Append to `out` why a client cannot be served, before it is disconnected. `why` may be NULL. */

@@ -9,6 +9,7 @@
 enum {
     IN_FLIGHT_MAX = 8192,
     IN_FLIGHT_BYTES_MAX = 64 << 20,
+    TIGHT_IN_FLIGHT_BYTES_MAX = 1 << 20, /* while more than half of the loop's budget is in use */
     SESSIONS_MAX = 16384,
     LINGER_MS = 1000, /* for the other end to close first: a reset could take the last replies with it */
 };
@@ -23,6 +24,7 @@ struct pl_rpc_server {
     struct pl_buf frames;    /* of this turn */
     uint32_t in_flight;
     size_t in_flight_bytes;
+    struct pl_budget_share share;
     struct pl_rpc_session *sessions;
     uint32_t session_count;
     struct pl_operation_sequence gets;
@@ -98,6 +100,7 @@ static void closed(struct pl_peer_link *link)
 
 static void free_connection(struct pl_rpc_server *c)
 {
+    pl_budget_forget(&c->loop->budget, &c->share);
     c->loop->rpc_handlers->deinit(c);
     c->port->users--;
     c->loop->touched = true;
@@ -295,9 +298,22 @@ static int hear_open(struct pl_rpc_server *c, struct pl_bytes payload, struct pl
     return 0;
 }
 
+static void count_memory(struct pl_rpc_server *c)
+{
+    const struct pl_peer_link *link = &c->link;
+    size_t bytes = link->wire.len + link->plain.len + (link->reader.given ? 0 : link->reader.partial.len) +
+                   c->in_flight_bytes + c->frames.len + pl_link_held_bytes(&link->link);
+
+    if (c->share.total_bytes + bytes >= PL_BUDGET_COUNTED_BYTES_MIN)
+        pl_budget_count(&c->loop->budget, &c->share,
+                        (size_t[PL_BUDGET_PART_TOTAL]){ [PL_BUDGET_FORWARDED] = bytes });
+}
+
 bool pl_rpc_server_has_room(const struct pl_rpc_server *c)
 {
-    return c->in_flight < IN_FLIGHT_MAX && c->in_flight_bytes < IN_FLIGHT_BYTES_MAX &&
+    size_t bytes_max = pl_budget_is_tight(&c->loop->budget) ? TIGHT_IN_FLIGHT_BYTES_MAX : IN_FLIGHT_BYTES_MAX;
+
+    return c->in_flight < IN_FLIGHT_MAX && c->in_flight_bytes < bytes_max &&
            c->frames.len + pl_peer_link_unsent(&c->link) < c->loop->options.unsent_bytes_max;
 }
 
@@ -371,6 +387,7 @@ bool pl_rpc_servers_flush(struct pl_loop *loop)
             continue;
         }
         flush(c);
+        count_memory(c);
         more = more || may_resume(c);
         at = &c->next;
     }

@@ -3,6 +3,7 @@ local admin = require "admin"
 local client = require "line_client"
 local cluster = require "cluster"
 local server = require "server"
+local trio = require "trio"
 
 local MB = 1 << 20
 local LIMIT = 8 * MB
@@ -66,5 +67,88 @@ describe("the memory for clients #direct", function()
     assert.is_true(used "unsent" > LIMIT and used() < 2 * LIMIT)
     assert.are.equal("OK", reader:ask 'PUT Files {"Id":0}')
     assert.are.equal('OK {"Id":0}', reader:ask 'GET Files {"Id":0}')
+  end)
+end)
+
+describe("replies that wait for an earlier one #direct", function()
+  local folder, origin, cache, clients
+  local ITEM = ('{"Id":0,"Text":"%s"}'):format(("x"):rep(300000))
+
+  ---@param part? string
+  ---@return number?
+  local function used(part)
+    return admin.sum(admin.scrape(cache), "perilune_client_memory_bytes", part)
+  end
+
+  --- The first get waits for the paused origin, and the others are hits.
+  local function ask_behind_a_miss()
+    clients[#clients + 1] = client.connect(cache.address)
+    clients[#clients]:send('GET Files {"Id":%d}%s', #clients, ('\nGET Files {"Id":0}'):rep(20))
+  end
+
+  before_each(function()
+    folder, clients = server.new_folder(), {}
+    origin = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--sync", "never"))
+    local writer = client.connect(origin.address)
+    assert.matches("^OK", writer:ask 'CREATE Files {"partition_key":"Id:N"}')
+    assert.are.equal("OK", writer:ask("PUT Files %s", ITEM))
+    writer:close()
+    cache = assert(server.start_cache(folder .. "/cache.log", origin, "--io-threads", "1", "--client-memory-mb",
+      tostring(LIMIT // MB), "--admin", "127.0.0.1:0", "--max-stale-ms", "60000"))
+    local reader = client.connect(cache.address)
+    cluster.wait_until("the item is cached", function()
+      reader:ask 'GET Files {"Id":0}'
+      return admin.sum(admin.scrape(cache), "perilune_cache_item_hits_total") > 0
+    end)
+    reader:close()
+    server.execute("kill -STOP " .. origin.pid)
+  end)
+
+  after_each(function()
+    server.execute("kill -CONT " .. origin.pid)
+    for _, each in ipairs(clients) do each:close() end
+    cluster.wait_until("all memory is given back", function() return used() == 0 end)
+    assert.are.equal(0, cache:stop())
+    assert.are.equal(0, origin:stop())
+    server.remove(folder)
+  end)
+
+  it("are counted, hold back their connection, and arrive in order", function()
+    ask_behind_a_miss()
+    cluster.wait_until("they are held", function() return used "held" > MB end)
+    assert.is_true(used "held" < 2 * MB)
+    server.execute("kill -CONT " .. origin.pid)
+    assert.is_true(#clients[1]:reply() < #ITEM)
+    for _ = 1, 20 do assert.is_true(clients[1]:reply() == "OK " .. ITEM) end
+  end)
+
+  it("are freed when their connections are closed for the limit", function()
+    for _ = 1, 12 do ask_behind_a_miss() end
+    cluster.wait_until("one is closed", function() return cache:read_log():find "over %-%-client%-memory%-mb" end)
+    assert.is_true(used "held" <= LIMIT + 2 * MB)
+  end)
+end)
+
+describe("requests that a follower forwards #direct", function()
+  it("count at the leader, and all complete when they exceed its limit", function()
+    local nodes = trio.open({}, "--io-threads", "1", "--client-memory-mb", "2", "--admin", "127.0.0.1:0")
+    finally(cluster.close)
+    trio.must 'CREATE Files {"partition_key":"Id:N"}'
+    local function forwarded()
+      return admin.sum(admin.scrape(nodes[trio.leader()]), "perilune_client_memory_bytes", "forwarded")
+    end
+    cluster.wait_until("the leader counts them", function()
+      local writer = client.connect(nodes[trio.followers()].address)
+      local most = 0
+      for id = 1, 10 do
+        writer:send('PUT Files {"Id":%d,"Text":"%s"}', id, ("x"):rep(300000))
+        most = math.max(most, forwarded())
+      end
+      local done = 0
+      for _ = 1, 10 do done = done + (writer:reply() == "OK" and 1 or 0) end
+      writer:close()
+      return done == 10 and most > 300000
+    end)
+    cluster.wait_until("all memory is given back", function() return forwarded() == 0 end)
   end)
 end)
