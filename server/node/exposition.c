@@ -3,6 +3,7 @@
 
 #include "base/prometheus.h"
 #include "engine/records/ownership.h"
+#include "engine/script/sandbox.h"
 #include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"
@@ -293,6 +294,15 @@ static void add_all(struct exposition *e)
     }
 }
 
+/* STATS has only the Lua states of the shards. */
+static void write_lua_memory(struct pl_buf *out)
+{
+    static const char name[] = "perilune_lua_memory_bytes";
+
+    pl_prometheus_write_head(out, name, "gauge", "Memory of Lua on all threads.");
+    pl_prometheus_write_sample(out, name, &(struct pl_buf){ 0 }, (double)pl_sandbox_total_bytes());
+}
+
 void pl_exposition_write(struct pl_node *node, struct pl_buf *out)
 {
     struct exposition e = { .node = node };
@@ -311,6 +321,7 @@ void pl_exposition_write(struct pl_node *node, struct pl_buf *out)
         e.has_failed = e.has_failed || family->samples.failed;
         pl_buf_deinit(&family->samples);
     }
+    write_lua_memory(out);
     out->failed = out->failed || e.has_failed;
     pl_buf_deinit(&e.labels);
 }

@@ -21,6 +21,9 @@ void pl_call_end(struct pl_call *call)
     if (!call->open)
         return;
     call->open = false;
+    if (call->sandbox != NULL)
+        pl_sandbox_give_back(call->sandbox, call->copied_bytes);
+    call->copied_bytes = 0;
     call->engine->end(call);
 }
 
@@ -35,7 +38,7 @@ static struct pl_call *push_new_box(lua_State *L)
 {
     struct pl_call *call = lua_newuserdatauv(L, sizeof *call, 0);
 
-    *call = (struct pl_call){ .open = false };
+    *call = (struct pl_call){ .sandbox = pl_sandbox_of(L) };
     lua_rawgetp(L, LUA_REGISTRYINDEX, &engine_key);
     call->engine = lua_touserdata(L, -1);
     lua_pop(L, 1);
@@ -116,6 +119,17 @@ void pl_call_refused(lua_State *L, struct pl_call *call, int rc)
         call->engine->refused(L, call, rc);
 }
 
+/* A table that names one long string many times is small in Lua. Even an empty string needs its entry in a list. */
+void pl_call_count_copy(lua_State *L, struct pl_call *call, size_t bytes)
+{
+    enum { OVERHEAD_BYTES = 128 };
+
+    if (call->sandbox == NULL)
+        return;
+    pl_sandbox_reserve(L, bytes + OVERHEAD_BYTES);
+    call->copied_bytes += bytes + OVERHEAD_BYTES;
+}
+
 int pl_call_text(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_bytes *out)
 {
     struct pl_bytes text;
@@ -123,6 +137,7 @@ int pl_call_text(lua_State *L, int index, struct pl_call *call, const char *what
     text.data = lua_tolstring(L, index, &text.len);
     if (!pl_bytes_is_utf8(text))
         return pl_operation_refuse(call->op, PL_EINVALID, "the %s is not well-formed UTF-8", what);
+    pl_call_count_copy(L, call, text.len);
     text = pl_arena_copy(&call->op->arena, text);
     if (text.data == NULL)
         return PL_ENOMEM;
@@ -179,7 +194,10 @@ int pl_call_item(lua_State *L, int index, struct pl_call *call, struct pl_operat
     pl_item_build(L, index, &b);
     why.text[0] = '\0';
     rc = pl_builder_finish_item(&b, out, &why);
-    return rc == 0 ? 0 : pl_operation_fail(call->op, rc, &why);
+    if (rc != 0)
+        return pl_operation_fail(call->op, rc, &why);
+    pl_call_count_copy(L, call, out->bytes.len);
+    return 0;
 }
 
 /* "what: sentence" */
@@ -205,6 +223,7 @@ int pl_call_value(lua_State *L, int index, struct pl_call *call, const char *wha
     rc = pl_builder_finish_value(&b, &value, &why);
     if (rc != 0)
         return fail_at(call, what, rc, &why);
+    pl_call_count_copy(L, call, value.whole.len);
     copy = pl_arena_copy(&call->op->arena, value.whole);
     pl_buf_clear(call->rows);
     if (copy.data == NULL)

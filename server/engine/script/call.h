@@ -16,13 +16,17 @@
  * at the caller's line.
  */
 
+struct pl_sandbox;
+
 struct pl_call {
     const struct pl_call_engine *engine;
     bool open;   /* begun and not ended */
     void *owner; /* the engine's */
     struct pl_operation *op;
     struct pl_buf *rows; /* of QUERY, SCAN and BATCH_GET (model/rows.h); scratch before the call is run */
-    bool lost;           /* it is still running, so its reply must not be read */
+    struct pl_sandbox *sandbox; /* NULL: the state of an embedding program */
+    size_t copied_bytes;        /* see pl_call_count_copy() */
+    bool lost;                  /* it is still running, so its reply must not be read */
 };
 
 /**
@@ -67,6 +71,12 @@ int pl_call_fail_reply(lua_State *L, struct pl_call *call, int rc);
 
 /** Call this first for a write that asks for no result: the refusal may count as a failure of the program. */
 void pl_call_refused(lua_State *L, struct pl_call *call, int rc);
+
+/**
+ * The call keeps a copy of `bytes` outside Lua. Until the call ends, they count as memory of the script. Raises if it has no more.
+ * The functions below count their own copies.
+ */
+void pl_call_count_copy(lua_State *L, struct pl_call *call, size_t bytes);
 
 /** A copy of a string argument, which lives as long as the call. PL_EINVALID, with a reason, when it is no UTF-8. */
 int pl_call_text(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_bytes *out);

@@ -64,6 +64,7 @@ static int take_placeholder(lua_State *L, int index, struct pl_call *call, char 
         luaL_error(L, "%s: expected strings as keys, got a %s", sign == '#' ? "names" : "values",
                    luaL_typename(L, index));
     given.data = lua_tolstring(L, index, &given.len);
+    pl_call_count_copy(L, call, given.len);
     text = pl_arena_alloc(&call->op->arena, given.len + 1);
     if (text == NULL)
         return PL_ENOMEM;

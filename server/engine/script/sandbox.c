@@ -6,6 +6,7 @@
 #include "engine/script/settings.h"
 
 #include <lauxlib.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 /*
@@ -36,6 +37,7 @@ struct pl_sandbox {
     struct pl_loan loan;
 
     size_t used_bytes;
+    size_t published_bytes; /* its part of `total_bytes` */
     size_t peak_bytes;
     bool pressed;        /* over the limit, using the reserve: collect at the next instruction */
     bool refused;        /* the last request for more memory got NULL */
@@ -56,6 +58,22 @@ struct pl_sandbox {
     struct pl_traceback traceback;
     lua_CFunction cleanup; /* deferred; NULL: none */
 };
+
+static _Atomic size_t total_bytes;
+
+/* Small changes wait, so that threads seldom write the sum. */
+static void publish(struct pl_sandbox *s)
+{
+    if (s->used_bytes / BIG_BLOCK_BYTES == s->published_bytes / BIG_BLOCK_BYTES)
+        return;
+    atomic_fetch_add_explicit(&total_bytes, s->used_bytes - s->published_bytes, memory_order_relaxed);
+    s->published_bytes = s->used_bytes;
+}
+
+size_t pl_sandbox_total_bytes(void)
+{
+    return atomic_load_explicit(&total_bytes, memory_order_relaxed);
+}
 
 static void hook(lua_State *L, lua_Debug *ar);
 
@@ -78,6 +96,7 @@ static void end(struct pl_sandbox *s, enum ending ending)
 
 static void look_at_clock(struct pl_sandbox *s)
 {
+    publish(s);
     s->credit_bytes = CREDIT_BYTES;
     if (pl_clock_monotonic_ns(&s->clock) >= s->deadline_ns)
         end(s, OUT_OF_TIME);
@@ -271,6 +290,7 @@ void pl_sandbox_free(struct pl_sandbox *s)
     if (s == NULL)
         return;
     lua_close(s->L);
+    atomic_fetch_sub_explicit(&total_bytes, s->published_bytes, memory_order_relaxed);
     free(s);
 }
 
@@ -395,6 +415,7 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     if (s->cleanup != NULL && !s->worn)
         run_cleanup(s);
     notice_hoard(s);
+    publish(s);
     return rc;
 }
 
@@ -413,6 +434,25 @@ void pl_sandbox_charge(lua_State *L, size_t bytes)
         return;
     spend(s, bytes);
     pl_sandbox_check(L);
+}
+
+void pl_sandbox_reserve(lua_State *L, size_t bytes)
+{
+    struct pl_sandbox *s = pl_sandbox_of(L);
+
+    if (s->used_bytes + bytes > s->limits.memory_bytes)
+        lua_gc(L, LUA_GCCOLLECT);
+    if (s->used_bytes + bytes > s->limits.memory_bytes) {
+        end(s, OUT_OF_MEMORY);
+        pl_sandbox_check(L);
+    }
+    s->used_bytes += bytes;
+    publish(s);
+}
+
+void pl_sandbox_give_back(struct pl_sandbox *s, size_t bytes)
+{
+    s->used_bytes -= bytes;
 }
 
 void pl_sandbox_fail_memory(lua_State *L)

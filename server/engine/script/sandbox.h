@@ -67,6 +67,8 @@ void pl_sandbox_loaded(struct pl_sandbox *sandbox);
 bool pl_sandbox_is_exhausted(const struct pl_sandbox *sandbox);
 
 size_t pl_sandbox_used_bytes(const struct pl_sandbox *sandbox);
+/** The sum over all sandboxes of this process, exact to about a megabyte for each. Any thread may ask. */
+size_t pl_sandbox_total_bytes(void);
 /** The highest amount of memory that it has used. */
 size_t pl_sandbox_peak_bytes(const struct pl_sandbox *sandbox);
 /** The largest single block Lua may ask for. */
@@ -80,6 +82,13 @@ struct pl_sandbox *pl_sandbox_of(lua_State *L);
  * nothing in the state of an embedding program.
  */
 void pl_sandbox_charge(lua_State *L, size_t bytes);
+
+/**
+ * Count `bytes` that a C function holds for the script as its memory, until pl_sandbox_give_back(). May collect garbage. If they
+ * do not fit, the running call ends for lack of memory: this raises, and counts nothing. `L` belongs to a sandbox.
+ */
+void pl_sandbox_reserve(lua_State *L, size_t bytes);
+void pl_sandbox_give_back(struct pl_sandbox *sandbox, size_t bytes);
 
 /**
  * The machine has no memory: the running call ends with PL_ENOMEM at its next instruction, even if it catches
