@@ -3,11 +3,12 @@
 //   node bench/instructions.mjs [PERILUNE [WORD...]] [-- FLAG...]
 //
 // PERILUNE is the program to measure, by default build/release/perilune; valgrind runs it. With words, only operations whose
-// names begin with one of them are measured. The flags are given to `perilune serve`.
+// names begin with one of them are measured; a `$` marks the end of a name. The flags are given to `perilune serve`.
 //
 // With KEY=full, the client uses a key of --access-keys. With KEY=limited, it uses one of 100 keys of a keys file.
 // With CACHE=hits, it measures the hits of a cache in front of the server, which gets the flags. With CACHE=origin, it measures
 // the server while a cache watches the table Bench.
+// With TABLES=N, the database has so many other tables, which are older. With TAILS=N, so many of those have an idle TAIL.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
@@ -29,6 +30,7 @@ const SPAN = 4000; // each operation has so many keys of its own, so that none f
 const PAGES = 50; // partition keys with a hundred items each
 
 const { KEY, CACHE } = process.env;
+const TABLES = Number(process.env.TABLES ?? 0), TAILS = Number(process.env.TAILS ?? 0);
 const SECRET = "5".repeat(40);
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
 const sha256 = (text) => createHash("sha256").update(text).digest("hex");
@@ -81,7 +83,7 @@ const operations = {
   "DAX GetItem": (i) => `\x01\x1a\x0f\xb0\xcc\x6a\x45Bench\x4d${name(i)}\xf6`, // in CBOR: 1, the method, table, key, no options
 };
 
-const wanted = (name) => (only.length === 0 || only.some((word) => name.startsWith(word))) &&
+const wanted = (name) => (only.length === 0 || only.some((word) => `${name}$`.startsWith(word))) &&
   (CACHE !== "hits" || /get|query/i.test(name)) && !(KEY && name.startsWith("DAX"));
 const daxFlags = wanted("DAX GetItem") ? ["--dax", "127.0.0.1:0"] : [];
 
@@ -224,7 +226,27 @@ async function measure(pid, client, name) {
   return median(rounds.slice(1)) / requests;
 }
 
+async function createBystanders() {
+  const server = await startServer([program], ["--data", `${directory}/data`, "--sync", "never", ...keyFlags()]);
+  const line = await Client.open(server.line, 1, lineReply);
+  await line.ask(Array.from({ length: TABLES }, (_, i) =>
+    `CREATE Another${i} {"partition_key":"K:S"${i < TAILS ? ',"stream":"new_image"' : ""}}\n`));
+  line.close();
+  await server.stop();
+}
+
+async function openIdleTails(port) {
+  const tails = [];
+  for (let i = 0; i < TAILS; i++) {
+    tails.push(await Client.open(port, 1, lineReply));
+    tails[i].ends = (text) => lineReply(text) || text.indexOf("\n") + 1; // its first row is its position
+    await tails[i].ask([`TAIL Another${i}\n`]);
+  }
+  return tails;
+}
+
 async function fill() {
+  if (TABLES > 0) await createBystanders();
   const server = await start(program);
   const line = await Client.open(server.line, 1, lineReply);
   await line.ask([...filling()], 1000);
@@ -243,6 +265,7 @@ const server = CACHE === "hits" ? cache : origin;
 const line = await Client.open(server.line, 1, lineReply);
 const http = await Client.open(server.http, AT_ONCE, httpReply);
 const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
+const tails = await openIdleTails(server.line);
 instructions(server.pid); // the start
 for (const name of Object.keys(operations).filter(wanted)) {
   const count = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
@@ -250,6 +273,7 @@ for (const name of Object.keys(operations).filter(wanted)) {
 }
 line.close();
 http.close();
+for (const tail of tails) tail.close();
 dax?.close();
 if (cache) await cache.stop();
 await origin.stop();
