@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: MIT
+// The limits of requests, as docs/limits.md lists them, each with a way to send a request of any size.
+import { METHODS, encode, raw } from "../dax/wire.js";
+import { attribute, index, KEYS_ONLY } from "../lib/suite.js";
+import { N, S } from "../lib/values.js";
+
+/**
+ * The ways to a server with the empty tables Things (key `p`) and Pairs (`p` and `s`). Each resolves to the error message, or to
+ * undefined after a success.
+ * @typedef {object} Ways
+ * @property {(call: string, input: object | string) => Promise<string | undefined>} api
+ * @property {(request: string) => Promise<string | undefined>} line
+ * @property {(method: any, ...values: any[]) => Promise<string | undefined>} dax
+ * @property {(name: string, text: string) => Promise<string | undefined>} load imports a file into Things
+ */
+
+/**
+ * @typedef {object} Limit
+ * @property {string} what
+ * @property {number} most
+ * @property {number} bytes that each further unit adds to the request, at most
+ * @property {RegExp} error
+ * @property {(ways: Ways, n: number) => Promise<string | undefined>} send
+ */
+
+/** @type {(what: string, most: number, bytes: number, error: RegExp, send: Limit["send"]) => Limit} */
+const limit = (what, most, bytes, error, send) => ({ what, most, bytes, error, send });
+
+/** @type {<T>(n: number, each: (i: number) => T) => T[]} */
+const list = (n, each) => Array.from({ length: n }, (_, i) => each(i));
+/** @type {(n: number, prefix: string, each: (i: number) => unknown) => object} */
+const map = (n, prefix, each) => Object.fromEntries(list(n, (i) => [prefix + i, each(i)]));
+/** `before`, `filler` as often as makes `n` characters, and `after`. @param {number} n */
+const padded = (n, before, after = "", filler = " ") => before + filler.repeat(n - before.length - after.length) + after;
+const x = (/** @type {number} */ n) => "x".repeat(n);
+
+const TableName = "Things", Key = { p: S("a") }, THINGS = Buffer.from(TableName);
+const keyOf = (/** @type {number} */ i) => ({ p: S(`${i}`) });
+const put = (/** @type {Ways} */ { api }, attributes) => api("PutItem", { TableName, Item: { ...Key, ...attributes } });
+const scan = (/** @type {Ways} */ { api }, FilterExpression, more = {}) => api("Scan", { TableName, FilterExpression, ...more });
+const select = (/** @type {Ways} */ { api }, Statement) => api("ExecuteStatement", { Statement });
+const selects = (/** @type {number} */ n) => list(n, (i) => ({ Statement: `SELECT * FROM Things WHERE p='${i}'` }));
+const quoted = (/** @type {number} */ n) => list(n, (i) => `'${i}'`).join();
+
+let tables = 0;
+const create = (/** @type {Ways} */ { api }, more) => api("CreateTable", {
+  TableName: `New${++tables}`, BillingMode: "PAY_PER_REQUEST", KeySchema: index("", "p", "s").KeySchema,
+  AttributeDefinitions: [attribute("p"), attribute("s")], ...more,
+});
+const define = (/** @type {Ways} */ { line }, more) =>
+  line(`CREATE New${++tables} ${JSON.stringify({ partition_key: "p:S", sort_key: "s:S", ...more })}`);
+
+/** A projection with `n` nodes and steps: a[0] many times, which counts as three, and one longer path. @param {number} n */
+function daxPaths(n) {
+  const short = encode([18, "a", raw("d90cfc00")]), long = encode([18, ...list(3 + (n - 4) % 3, () => "b")]);
+  return raw(`9f${short.toString("hex").repeat(Math.floor((n - 4) / 3))}${long.toString("hex")}ff`);
+}
+
+const REQUEST_BYTES = 16 << 20;
+
+/** By the headings of the page. @type {Record<string, Limit[]>} */
+export const LIMITS = {
+  "Items": [
+    limit("Bytes of an item", 409600, 1, /Item size has exceeded/, (w, n) => put(w, { v: S(x(n - 3)) })),
+    limit("Bytes of a partition key", 2048, 1, /2048 bytes|Item size has exceeded/, (w, n) => put(w, { p: S(x(n)) })),
+    limit("Bytes of a sort key", 1024, 1, /1024 bytes|Item size has exceeded/, (w, n) =>
+      w.api("PutItem", { TableName: "Pairs", Item: { ...Key, s: S(x(n)) } })),
+    limit("Bytes of an attribute's name", 65535, 1, /name is too large/, (w, n) => put(w, { [x(n)]: N(1) })),
+    limit("Significant digits of a number", 38, 1, /38 significant digits|overflow/, (w, n) => put(w, { v: N("1".repeat(n)) })),
+    limit("Levels of nesting", 32, 8, /Nesting Levels have exceeded|SerializationException/, (w, n) =>
+      w.api("PutItem", `{"TableName":"Things","Item":{"p":{"S":"a"},"v":${'{"L":['.repeat(n - 1)}{"N":"1"}${"]}".repeat(n - 1)}}}`)),
+  ],
+  "Expressions": [
+    limit("Bytes of an expression, without its literals", 4096, 1, /Expression size has exceeded/, (w, n) => scan(w, padded(n, "a=b"))),
+    limit("Bytes of an expression with literals", 1 << 20, 1, /Expression size has exceeded/, (w, n) =>
+      w.line(`SCAN Things FILTER ${padded(n, `a IN ("${x(400000)}","${x(400000)}","`, '")', "x")}`)),
+    limit("Operators of an expression", 300, 6, /too many operators|Expression size has exceeded/, (w, n) =>
+      scan(w, (n % 2 === 0 ? "NOT " : "") + list((n + 1) >> 1, () => "a=b").join(" OR "))),
+    limit("Operands of `IN`", 100, 2, /too many operands|Expression size has exceeded/, (w, n) => scan(w, `a IN (${list(n, () => "b")})`)),
+    limit("Steps of a document path", 32, 2, /too many nesting levels|Expression size has exceeded/, (w, n) =>
+      scan(w, `${list(n, () => "a").join(".")}=b`)),
+    limit("Bytes of a placeholder", 255, 2, /Syntax error|exceeded the maximum allowed size/, (w, n) =>
+      scan(w, `a=:${x(n - 1)}`, { ExpressionAttributeValues: { [`:${x(n - 1)}`]: N(1) } })),
+  ],
+  "Tables": [
+    limit("Characters of a table's name", 255, 1, /255/, (w, n) => create(w, { TableName: x(n) })),
+    limit("Bytes of a key attribute's name", 255, 1, /255|1048576/, (w, n) => define(w, { sort_key: `${x(n)}:S` })),
+    limit("Local indexes", 5, 36, /5 local indexes|1048576/, (w, n) => define(w, { indexes: map(n, "Index", () => ({ sort_key: "l:S" })) })),
+    limit("Global indexes", 20, 42, /20 global indexes|1048576/, (w, n) =>
+      define(w, { indexes: map(n, "Index", () => ({ partition_key: "g:S" })) })),
+    limit("Partition key attributes of a global index", 4, 14, /at most 4 key|1048576/, (w, n) =>
+      define(w, { indexes: { ByG: { partition_key: list(n, (i) => `g${i}:S`) } } })),
+    limit("Projected attributes of all indexes", 100, 12, /at most 100 names|1048576/, (w, n) =>
+      define(w, { indexes: { ByG: { partition_key: "g:S", project: list(n, (i) => `a${i}`) } } })),
+    limit("Bytes of a definition's `dynamodb` field", 65536, 1, /65536 bytes|1048576/, (w, n) => define(w, { dynamodb: { a: x(n - 8) } })),
+    limit("Fields of an `ALTER`", 10000, 16, /10000 fields|1048576/, (w, n) => w.line(`ALTER Pairs ${JSON.stringify(map(n, "f", () => null))}`)),
+  ],
+  "DynamoDB's API": [
+    limit("Bytes of a request's body", REQUEST_BYTES, 1, /413/, (w, n) => w.api("ListTables", padded(n, "{}"))),
+    limit("Members, elements and entries of a request, outside of items", 131072, 12, /131072/, (w, n) =>
+      w.api("Scan", { TableName, ScanFilter: { a: { ComparisonOperator: "IN", AttributeValueList: list(n - 6, () => N(1)) } } })),
+    limit("`AttributesToGet`", 255, 12, /equal to 255/, (w, n) => w.api("GetItem", { TableName, Key, AttributesToGet: list(n, (i) => `a${i}`) })),
+    limit("Keys of `BatchGetItem`", 100, 24, /equal to 100|131072/, (w, n) => w.api("BatchGetItem", { RequestItems: { Things: { Keys: list(n, keyOf) } } })),
+    limit("Writes of `BatchWriteItem`", 25, 50, /equal to 25|131072/, (w, n) =>
+      w.api("BatchWriteItem", { RequestItems: { Things: list(n, (i) => ({ DeleteRequest: { Key: keyOf(i) } })) } })),
+    limit("Items of a transaction", 100, 64, /equal to 100/, (w, n) =>
+      w.api("TransactWriteItems", { TransactItems: list(n, (i) => ({ Delete: { TableName, Key: keyOf(i) } })) })),
+    limit("Characters of a transaction's token", 36, 1, /equal to 36/, (w, n) =>
+      w.api("TransactWriteItems", { TransactItems: [{ Delete: { TableName, Key } }], ClientRequestToken: x(n) })),
+    limit("Conditions on one attribute in `Expected`, `QueryFilter` or `ScanFilter`", 300, 36, /300 conditions|131072/, (w, n) =>
+      w.api("Scan", `{"TableName":"Things","ScanFilter":{${list(n, () => '"a":{"ComparisonOperator":"NULL"}')}}}`)),
+    limit("`NonKeyAttributes` of an index", 20, 12, /equal to 20/, (w, n) => create(w, {
+      GlobalSecondaryIndexes: [index("ByS", "s", undefined, { ...KEYS_ONLY, ProjectionType: "INCLUDE", NonKeyAttributes: list(n, (i) => `a${i}`) })],
+    })),
+    limit("Tags of a table", 50, 34, /Tags exceed the current limit|131072/, (w, n) => create(w, { Tags: list(n, (i) => ({ Key: `k${i}`, Value: "v" })) })),
+    limit("Characters of a tag's key", 128, 1, /Tag Key provided is invalid/, (w, n) => create(w, { Tags: [{ Key: x(n), Value: "v" }] })),
+    limit("Characters of a tag's value", 256, 1, /Tag Value provided is invalid/, (w, n) => create(w, { Tags: [{ Key: "k", Value: x(n) }] })),
+  ],
+  "PartiQL": [
+    limit("Characters of a statement", 8192, 1, /equal to 8192/, (w, n) => select(w, padded(n, "SELECT * FROM Things"))),
+    limit("Partition keys of a `SELECT`", 50, 10, /at most 50 values|equal to 8192/, (w, n) => select(w, `SELECT * FROM Things WHERE p IN [${quoted(n)}]`)),
+    limit("Keys and ranges of a `SELECT`", 5000, 1, /at most 5000 keys|equal to 8192/, (w, n) => select(w,
+      `SELECT * FROM Pairs WHERE p IN [${quoted(50)}] AND s IN [${quoted(100)}]${n > 5000 ? " OR p='0' AND s='z'".repeat(Math.ceil((n - 5000) / 19)) : ""}`)),
+    limit("Statements of a batch", 25, 64, /equal to 25/, (w, n) => w.api("BatchExecuteStatement", { Statements: selects(n) })),
+    limit("Statements of a transaction", 100, 64, /equal to 100/, (w, n) => w.api("ExecuteTransaction", { TransactStatements: selects(n) })),
+  ],
+  "Line protocol": [
+    limit("Bytes of a request (`--max-line-bytes`)", REQUEST_BYTES, 1, /16777216 bytes/, (w, n) => w.line(padded(n, "PING"))),
+    limit("Keys of `BATCH GET`", 100, 16, /Too many items|100/, (w, n) => w.line(`BATCH GET {"Things":[${list(n, (i) => `{"p":"${i}"}`)}]}`)),
+    limit("Writes of `BATCH WRITE`", 25, 16, /Too many items|25/, (w, n) =>
+      w.line(`BATCH WRITE {"Things":{"delete":[${list(n, (i) => `{"p":"${i}"}`)}]}}`)),
+    limit("Items of `TRANSACT`", 100, 40, /equal to 100/, (w, n) => w.line(`TRANSACT [${list(n, (i) => `{"get":"Things","key":{"p":"${i}"}}`)}]`)),
+    limit("Bytes of the source of `EVAL`", 1 << 20, 1, /cannot exceed 1 MB/, (w, n) => w.line(`EVAL "${padded(n, "return 1")}"`)),
+  ],
+  "DAX": [
+    limit("Bytes of a request", REQUEST_BYTES, 1, /16777216 bytes/, (w, n) => // an authorization has no reply, so another request follows
+      w.dax("authorize", "a", "b", Buffer.from("c"), null, x(n - 18), 1, METHODS.endpoints)),
+    limit("Elements of an expression", 4096, 4, /4096 elements/, (w, n) =>
+      w.dax("get", THINGS, Buffer.from("a"), new Map([[0, encode([1, daxPaths(n)])]]))),
+    limit("Writes of a batch", 25, 10, /equal to 25/, (w, n) =>
+      w.dax("batchWrite", new Map([[TableName, raw(`9f${list(n, (i) => `${encode(Buffer.from(`${i}`)).toString("hex")}f6`).join("")}ff`)]]), null)),
+  ],
+  "Import": [
+    limit("Columns of a CSV file", 16384, 10, /16384 columns/, (w, n) => w.load("in.csv", `p,${list(n - 1, (i) => `c${i}`)}\na${",".repeat(n - 1)}\n`)),
+  ],
+};
