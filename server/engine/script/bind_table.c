@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/bind_table.h"
 
+#include "engine/script/bind_number.h"
 #include "engine/script/sandbox.h"
 
 #include <lauxlib.h>
@@ -22,6 +23,10 @@ static int table_concat(lua_State *L)
     luaL_buffinit(L, &out);
     for (; i <= last; i++) {
         lua_geti(L, 1, i);
+        if (lua_isuserdata(L, -1) && pl_number_is(L, -1)) {
+            luaL_tolstring(L, -1, NULL); /* a decimal, as with the operator .. */
+            lua_remove(L, -2);
+        }
         if (!lua_isstring(L, -1))
             return luaL_error(L, "invalid value (at index %I) in table for 'concat'", (LUAI_UACINT)i);
         pl_sandbox_charge(L, STEP_BYTES + separator_len);

@@ -98,6 +98,7 @@ describe("a script", function()
   it("computes with a stored sum of floats, but a decimal of its own stays exact", function()
     local db = open { ["a.lua"] = module [[p = function(_, args)
       local sum = args.sum
+      assert(table.concat({ sum, 1 }, " ") == "8.83333333333333333 1")
       assert(not pcall(function() return perilune.decimal(sum) / 7 end))
       return { math.floor(sum), math.floor(sum / 7 * 100), math.floor(sum ^ 2), math.type(tonumber(-sum)), sum + 1 }
     end]] }
