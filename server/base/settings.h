@@ -26,6 +26,8 @@
  */
 #define PL_SETTINGS(ENGINE, CLIENTS, HTTP, CLUSTER, SERVER)                                                  \
     ENGINE(scripts, TEXT, "scripts", "", 0, 0, "DIR", "directory of Lua modules that define tables", 1)      \
+    SERVER(watches_scripts, CHOICE, "watch", "no", 0, 0, "no|yes",                                           \
+           "reload the Lua modules whenever one of their files is saved")                                    \
     ENGINE(path, TEXT, "data", "perilune.data", 1, 0, "DIR", "data directory, created if it does not exist", \
            1)                                                                                                \
     SERVER(in_memory, CHOICE, "in-memory", "no", 0, 0, "no|yes", "keep the data in memory only, for tests")  \

@@ -11,6 +11,7 @@
 #include "daemon/regions.h"
 #include "daemon/rpc/link_pool.h"
 #include "node/backup/scrub.h"
+#include "node/script_poller.h"
 #include "storage/disk/quarantine.h"
 
 #include <signal.h>
@@ -19,7 +20,7 @@
 /*
  * A node, the loops that serve its clients, the listeners, and the signals:
  *
- *     main thread    signals, accepting, one attachment of its own for RELOAD by SIGHUP
+ *     main thread    signals, accepting, one attachment of its own for RELOAD by SIGHUP or --watch
  *     loop threads   connections, each with an attachment
  *     regions thread one more loop, without clients, for global tables
  *     admin thread   probes and metrics, from before the first start until after the last stop
@@ -47,7 +48,8 @@ struct server {
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
     struct pl_attachment *attachment;
-    uint32_t reloads; /* under way: the attachment must wait for them */
+    struct pl_script_poller *poller; /* NULL: no --watch */
+    uint32_t reloads;                /* under way: the attachment must wait for them */
     bool stopping;
     int exit_code;
 
@@ -306,6 +308,8 @@ static int start_regions(struct server *server)
 static void close_own_handles(struct server *server)
 {
     pl_cluster_stop_waking(server->cluster);
+    pl_script_poller_stop(server->poller);
+    server->poller = NULL;
     uv_close((uv_handle_t *)&server->terminate, NULL);
     uv_close((uv_handle_t *)&server->interrupt, NULL);
     uv_close((uv_handle_t *)&server->hangup, NULL);
@@ -350,6 +354,35 @@ static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl
         pl_log(&server->logger, PL_LOG_ERROR, "kept the old Lua modules", "%s", pl_reason_text(why, rc));
 }
 
+/* Empty `modules`: those of the directory. */
+static void reload_modules(struct server *server, struct pl_bytes modules)
+{
+    int rc;
+
+    server->reloads++;
+    if (server->config->local.separates_pairs) {
+        struct pl_reason why = { { 0 } };
+
+        reloaded(server, pl_local_reload_pairs(server->local, &why), &why, pl_bytes(NULL, 0));
+        return;
+    }
+    rc = pl_node_reload(server->attachment, modules, reloaded, server);
+    if (rc != 0)
+        reloaded(server, rc, NULL, pl_bytes(NULL, 0));
+    pl_attachment_flush(server->attachment);
+}
+
+/* One reload at a time, so that older files cannot overtake newer ones. The end of a reload wakes the loop again. */
+static void reload_saved_modules(struct server *server)
+{
+    struct pl_buf modules = { 0 };
+
+    if (server->poller != NULL && server->reloads == 0 && !server->stopping &&
+        pl_script_poller_take(server->poller, &modules))
+        reload_modules(server, pl_buf_view(&modules));
+    pl_buf_deinit(&modules);
+}
+
 static void show_at_admin_port(struct server *server)
 {
     struct pl_admin_subject subject = {
@@ -368,7 +401,6 @@ static void show_at_admin_port(struct server *server)
 static void told_to_reload(uv_signal_t *handle, int number)
 {
     struct server *server = handle->data;
-    int rc;
 
     (void)number;
     pl_client_tls_reload(server->front.tls, &server->logger);
@@ -379,17 +411,7 @@ static void told_to_reload(uv_signal_t *handle, int number)
                "SIGHUP does not change them; RELOAD does");
         return;
     }
-    server->reloads++;
-    if (server->config->local.separates_pairs) {
-        struct pl_reason why = { { 0 } };
-
-        reloaded(server, pl_local_reload_pairs(server->local, &why), &why, pl_bytes(NULL, 0));
-        return;
-    }
-    rc = pl_node_reload(server->attachment, pl_bytes(NULL, 0), reloaded, server);
-    if (rc != 0)
-        reloaded(server, rc, NULL, pl_bytes(NULL, 0));
-    pl_attachment_flush(server->attachment);
+    reload_modules(server, pl_bytes(NULL, 0));
 }
 
 /* Returns the first failure of a shard. */
@@ -453,6 +475,7 @@ static void woken(uv_async_t *async)
     pl_router_release_snapshot(pl_attachment_router(server->attachment));
     if (atomic_exchange(&server->has_cluster_news, false))
         look_after_cluster(server);
+    reload_saved_modules(server);
     look_after_node(server);
 }
 
@@ -557,6 +580,25 @@ static int watch_signals(struct server *server)
     return 0;
 }
 
+/* Before the node reads the modules, so that no change is missed. */
+static int watch_scripts(struct server *server)
+{
+    const struct pl_config *config = server->config;
+    struct pl_reason why = { { 0 } };
+    int rc;
+
+    if (!config->server.watches_scripts)
+        return 0;
+    if (config->engine.scripts == NULL)
+        rc = pl_reason_set(&why, PL_ECONFIG, "--watch needs --scripts DIR");
+    else if (config->cluster.peer.host[0] != '\0')
+        rc = pl_reason_set(&why, PL_ECONFIG,
+                           "--watch is for a single server: change a cluster's modules with RELOAD");
+    else
+        rc = pl_script_poller_start(&config->engine, wake, server, &server->poller);
+    return rc == 0 ? 0 : failed(server, "cannot start", rc, &why);
+}
+
 /* --- start to end --- */
 
 static int start(struct server *server, FILE *out)
@@ -564,6 +606,8 @@ static int start(struct server *server, FILE *out)
     int rc;
 
     rc = pl_frontend_load_keys(&server->front);
+    if (rc == 0)
+        rc = watch_scripts(server);
     if (rc == 0)
         rc = read_regions(server);
     if (rc == 0)

@@ -26,6 +26,7 @@ add_library(pl_node STATIC
   reload_report.c
   ring_api.c
   script_folder.c
+  script_poller.c
   scripts.c
   stats.c
   stream_reader.c)

@@ -79,7 +79,7 @@ local FOLDERS = {
   { "daemon/proxy", "engine/execute", "node/router", "protocol/net", "protocol/line", "protocol/http",
     "protocol/dynamo", "daemon/loop", "daemon/line", "daemon/http", "daemon/cache" },
   { "daemon/admin", "node", "protocol/net", "protocol/http", "daemon/loop", "daemon/http", "daemon/cache" },
-  { "daemon", "storage/disk", "engine/execute", "node/backup", "protocol/net", "protocol/access",
+  { "daemon", "storage/disk", "engine/execute", "node", "node/backup", "protocol/net", "protocol/access",
     "daemon/membership", "daemon/loop", "daemon/rpc", "daemon/forward", "daemon/backup", "daemon/region",
     "daemon/line", "daemon/http", "daemon/proxy", "daemon/admin", "daemon/local" },
 
