@@ -36,7 +36,7 @@ void pl_version_take(struct pl_fields *in, struct pl_version *out);
 /** What a page consists of. */
 struct pl_version_row {
     struct pl_version version;
-    struct pl_item item; /* of a tombstone: the key attributes */
+    struct pl_item item; /* of a tombstone: the key attributes, or the item that has expired */
 };
 
 void pl_version_row_put(struct pl_buf *rows, const struct pl_version_row *row);

@@ -9,6 +9,7 @@
 #include "engine/execute/region_plan.h"
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
+#include "engine/records/early_expiry.h"
 #include "engine/records/history.h"
 #include "engine/records/stream.h"
 #include "engine/records/version.h"
@@ -46,7 +47,9 @@ struct write {
 };
 
 struct received_write {
-    const struct pl_received *version;
+    struct pl_version version;
+    uint64_t source;
+    bool has_image; /* the version is an expiry, and `new` is the item that has expired */
     struct pl_version_work work;
     struct pl_stored_version before;
     bool has_before, is_conflict;
@@ -336,6 +339,35 @@ static int locate_version(struct write *w, struct pl_version_work *out)
     return pl_version_locate_at(out, w->op->plan.pk, w->op->plan.tail, w->op->plan.place);
 }
 
+static bool is_expiry_of(struct pl_timestamp at, const struct pl_stored_version *stored)
+{
+    return at.is_expired && stored != NULL && !stored->version.is_deleted &&
+           at.time_us == stored->version.at.time_us && at.incarnation == stored->version.at.incarnation;
+}
+
+static int store_image(struct write *w, const struct pl_version_work *work,
+                       const struct pl_stored_version *before, struct pl_timestamp at)
+{
+    uint64_t source = w->received != NULL ? w->received->source : 0;
+
+    if (w->has_old && is_expiry_of(at, before))
+        return pl_image_set(work, at, w->old, before->sequence, source, &w->evaluator->change);
+    if (w->received != NULL && w->received->has_image)
+        return pl_image_set(work, at, w->new, 0, source, &w->evaluator->change);
+    return 0;
+}
+
+static bool has_only_key(const struct pl_table *table, struct pl_item item)
+{
+    struct pl_bytes name;
+    struct pl_value value;
+
+    while (pl_attribute_take(&item.bytes, &name, &value))
+        if (!pl_key_schema_has(&table->keys, name))
+            return false;
+    return true;
+}
+
 /* Store the version, with a stream record if the item has changed or a conflict must be reported. */
 static int store_version(struct write *w, const struct pl_version_work *work,
                          const struct pl_stored_version *before, const struct pl_version *version)
@@ -343,9 +375,11 @@ static int store_version(struct write *w, const struct pl_version_work *work,
     struct pl_evaluator *e = w->evaluator;
     struct pl_stored_version after = { *version, pl_sequences_draw(e->sequences, work->partition) };
     bool is_conflict = w->received != NULL && w->received->is_conflict;
-    int rc = pl_version_replace(work, before, &after, w->received != NULL ? w->received->version->source : 0,
+    int rc = pl_version_replace(work, before, &after, w->received != NULL ? w->received->source : 0,
                                 &e->scratch, &e->change);
 
+    if (rc == 0 && version->at.is_expired)
+        rc = store_image(w, work, before, version->at);
     if (rc == 0 && w->table->stream_id != 0 && (is_conflict || !changes_nothing(w))) {
         struct pl_stream_origin origin = pl_version_origin(w->table->global, version);
 
@@ -365,17 +399,21 @@ static int write_version(struct write *w)
     struct pl_stored_version stored;
     const struct pl_stored_version *before;
     struct pl_version_work work;
+    uint64_t second;
     int rc;
 
     if (received != NULL)
         return store_version(w, &received->work, received->has_before ? &received->before : NULL,
-                             &received->version->row.version);
+                             &received->version);
     rc = locate_version(w, &work);
     if (rc == 0)
         rc = pl_version_get(&work, w->has_old, &stored);
     before = rc == 0 ? &stored : NULL;
     if (rc == 0 || rc == PL_ENOTFOUND)
         rc = pl_version_make(&work, before, pl_clock_wall_ms(&w->evaluator->clock), &version);
+    if (rc == 0 && version.at.is_expired && pl_expiry_second(w->table, w->old, &second))
+        rc = pl_version_add_note(&version, (struct pl_expiry_note){ second, has_only_key(w->table, w->old) },
+                                 work.arena);
     return rc != 0 ? rc : store_version(w, &work, before, &version);
 }
 
@@ -630,28 +668,58 @@ int pl_evaluate_intent(struct pl_evaluator *evaluator, const struct pl_intent *i
     return rc != 0 ? rc : write_decided(&w);
 }
 
-/* A lost delete is no conflict. */
+/* A lost delete is no conflict. A revived version has the time of the write that it repeats. */
 static bool is_conflict(const struct pl_version *loser, const struct pl_version *winner, uint64_t own)
 {
-    return loser->at.incarnation == own && !loser->is_deleted && !pl_version_builds_on(winner, loser->at);
+    struct pl_timestamp write = { loser->at.time_us, own };
+
+    return !loser->is_deleted && pl_version_builds_on(loser, write) && !pl_version_builds_on(winner, write);
 }
 
 /*
- * Another region has expired the very version that is stored here, before its time has come here. It is left to this region's own
- * expiry, whose tombstone will be the same. Holding the row back instead would hold up all later changes.
+ * `note` is NULL if an older release has expired `item`. During a step, the earlier of the two times counts. Any other doubt leaves
+ * no trusted time at all.
  */
-static bool is_early_expiry(const struct write *w, struct pl_timestamp at, struct pl_timestamp stored)
+static bool is_early(const struct write *w, struct pl_item item, const struct pl_expiry_note *note)
 {
     struct pl_evaluator *e = w->evaluator;
-    uint64_t second, now_s;
+    int64_t step_ms = pl_trusted_clock_step_ms(e->trust);
+    int64_t now_ms = pl_clock_wall_ms(&e->clock) + (step_ms < 0 ? step_ms : 0);
+    uint64_t second = note != NULL ? note->second : 0, now_s = now_ms > 0 ? (uint64_t)now_ms / 1000 : 0;
 
-    if (!e->checks_expiries || !at.is_expired || !w->has_old || at.time_us != stored.time_us ||
-        at.incarnation != stored.incarnation || !pl_expiry_second(w->table, w->old, &second) ||
-        has_expired(w))
+    if (e->trust == NULL || (note == NULL && !pl_expiry_second(w->table, item, &second)))
         return false;
-    now_s = (uint64_t)pl_clock_wall_ms(&e->clock) / 1000;
+    if (step_ms == 0 && pl_trusted_clock_is_in_doubt(e->trust))
+        return true;
+    if (second < now_s || pl_expiry_is_due(w->table, item, now_ms))
+        return false;
     e->kept_items += second > now_s + PL_CLOCK_STEP_MS / 1000;
-    return second >= now_s;
+    return true;
+}
+
+/*
+ * If another region has expired an item before its time has come here, turn the tombstone into the version that has expired, and
+ * note that as kept (engine/records/early_expiry.h). Holding the row back instead would hold up all later changes. True if that
+ * version is stored already.
+ */
+static bool keep_if_early(struct write *w)
+{
+    struct received_write *r = w->received;
+    struct pl_version live = { .at = { r->version.at.time_us, r->version.at.incarnation },
+                               .seen = r->version.seen };
+    struct pl_expiry_note note;
+    bool has_note = pl_version_take_note(&live, &note);
+    bool is_stored = w->has_old && is_expiry_of(r->version.at, r->has_before ? &r->before : NULL);
+
+    r->has_image = has_note && (note.has_only_key || !has_only_key(w->table, w->new));
+    if ((!is_stored && !r->has_image) || !is_early(w, is_stored ? w->old : w->new, has_note ? &note : NULL))
+        return false;
+    pl_kept_set(&r->work, live.at, &w->evaluator->change);
+    r->version = live;
+    w->has_new = true;
+    w->op->name = PL_OP_PUT;
+    w->op->asked.actor = live.actor;
+    return is_stored;
 }
 
 int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_received *received,
@@ -665,7 +733,9 @@ int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_receive
                                          .tail = received->tail,
                                          .place = received->place,
                                          .partition = pl_get_be16(received->place.key.data) } };
-    struct received_write r = { .version = received, .left_out = &counts->left_out };
+    struct received_write r = { .version = *version,
+                                .source = received->source,
+                                .left_out = &counts->left_out };
     struct write w = { .evaluator = evaluator,
                        .op = &op,
                        .table = table,
@@ -688,8 +758,8 @@ int pl_evaluate_received(struct pl_evaluator *evaluator, const struct pl_receive
     r.has_before = rc == 0;
     if (r.has_before && pl_timestamp_compare(version->at, r.before.version.at) <= 0)
         return 0;
-    if (r.has_before && is_early_expiry(&w, version->at, r.before.version.at))
-        return 0;
+    if (version->at.is_expired && keep_if_early(&w))
+        return pl_buf_status(&evaluator->change);
     r.is_conflict = r.has_before && is_conflict(&r.before.version, version, table->global->own);
     rc = write_decided(&w);
     counts->conflicts += rc == 0 && r.is_conflict;

@@ -11,6 +11,8 @@
 #include "engine/script/script.h"
 #include "model/operation.h"
 
+struct pl_trusted_clock;
+
 /**
  * Evaluates one write: from the stored item, the condition, the update and the table's Lua functions it makes
  * a change, or a refusal. It runs on the shard, one write at a time, so what it read stays true until the
@@ -28,7 +30,7 @@ struct pl_evaluator {
     const struct pl_outbox_routes *routes; /* NULL: all index entries are written directly */
     struct pl_buf *intents;                /* not NULL during a prepare: receives each write (lock.h) */
     struct pl_history_clock history;       /* gives writes their times */
-    bool checks_expiries;                  /* of other regions, against `clock` */
+    struct pl_trusted_clock *trust;        /* of which `clock` is the view; NULL: all regions are believed */
     uint32_t kept_items;                   /* whose expiry arrived far too early; the owner resets it */
     struct pl_arena arena;                 /* emptied before each write */
     struct pl_buf new_bytes;               /* of the item an update or a script makes */

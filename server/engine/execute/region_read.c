@@ -2,6 +2,7 @@
 #include "engine/execute/region_read.h"
 
 #include "engine/execute/lock.h"
+#include "engine/records/early_expiry.h"
 #include "engine/records/region_record.h"
 #include "engine/records/version.h"
 #include "model/record.h"
@@ -134,7 +135,9 @@ static int add_version(struct reader *r, uint64_t sequence)
         return rc == PL_ENOTFOUND ? 0 : rc; /* a tombstone was purged meanwhile */
     if (row.version.at.incarnation == r->request->other && !row.version.at.is_expired)
         return 0; /* it was written there, and has come through a third region */
-    rc = row.version.is_deleted ? decode_key(r, &row.item) : 0;
+    rc = row.version.at.is_expired ? pl_image_get(&r->work, row.version.at, &row.item) : PL_ENOTFOUND;
+    if (rc == PL_ENOTFOUND)
+        rc = row.version.is_deleted ? decode_key(r, &row.item) : 0;
     if (rc == 0)
         pl_version_row_put(&r->rows, &row);
     r->result.row_count++;

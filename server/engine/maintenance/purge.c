@@ -2,6 +2,7 @@
 #include "engine/maintenance/purge.h"
 
 #include "engine/catalog/catalog.h"
+#include "engine/execute/expiry.h"
 #include "engine/records/counters.h"
 #include "engine/records/region_record.h"
 #include "engine/records/version.h"
@@ -127,14 +128,71 @@ static int sweep_list(struct sweep *s)
     return 0;
 }
 
+/* The item stays as it is, so neither its locks nor its indexes are concerned. */
+static int revive(struct sweep *s, const struct pl_stored_version *kept)
+{
+    struct pl_stored_version revived;
+    int rc = pl_version_revive(&kept->version, s->work.arena, &revived.version);
+
+    if (rc != 0)
+        return rc;
+    revived.sequence = pl_sequences_draw(s->writer->evaluator->sequences, s->work.partition);
+    return pl_version_replace(&s->work, kept, &revived, 0, &s->scratch, &s->change);
+}
+
+static int settle_kept(struct sweep *s, struct pl_timestamp at)
+{
+    int64_t now_ms = (int64_t)(s->now_us / 1000);
+    struct pl_stored_version stored;
+    struct pl_item item;
+    int rc = pl_place_get(&s->work.item_place, s->work.view, &item);
+
+    pl_buf_clear(&s->change);
+    if (rc == 0)
+        rc = pl_version_get(&s->work, true, &stored);
+    if (rc == 0 && pl_timestamp_compare(stored.version.at, at) == 0) {
+        if (pl_expiry_is_due(s->work.table, item, now_ms + PL_CLOCK_STEP_MS))
+            return 0;
+        rc = revive(s, &stored);
+    }
+    if (rc != 0 && rc != PL_ENOTFOUND)
+        return rc;
+    pl_kept_delete(&s->purge->kept, &s->change);
+    rc = pl_buf_status(&s->change);
+    return rc != 0
+               ? rc
+               : s->writer->append(s->writer, s->work.partition, pl_buf_view(&s->change), PL_JOURNAL_SHRINK);
+}
+
+/* 1: the partition has more. */
+static int sweep_kept(struct sweep *s)
+{
+    struct pl_timestamp at;
+    int rc = 0;
+
+    for (; rc == 0 && s->cost < STEP_COST; s->cost += TOMBSTONE_COST) {
+        pl_arena_reset(s->work.arena);
+        rc = pl_kept_next(&s->purge->kept, (uint16_t)s->purge->partition, &s->work, &at);
+        if (rc == PL_ENOTFOUND)
+            break;
+        if (rc == 0)
+            rc = settle_kept(s, at);
+    }
+    pl_buf_clear(&s->change);
+    return rc == PL_ENOTFOUND ? 0 : rc != 0 ? rc : 1;
+}
+
 static int visit(struct sweep *s)
 {
     uint16_t partition = (uint16_t)s->purge->partition;
     int rc, more;
 
-    if (!pl_writer_owns(s->writer, partition) ||
-        pl_counters_sum(s->writer->counters, s->work.table->versions_id, partition, partition).items == 0)
+    if (!pl_writer_owns(s->writer, partition))
         return 0;
+    rc = s->purge->has_horizon ? 0 : sweep_kept(s);
+    if (rc != 0 ||
+        pl_counters_sum(s->writer->counters, s->work.table->versions_id, partition, partition).items == 0)
+        return rc;
     s->cost += PARTITION_COST;
     rc = pl_region_head_get(s->work.view, s->work.table, partition, &s->head);
     s->stored = s->head;
@@ -170,7 +228,11 @@ int pl_purge_step(struct pl_purge *purge, struct pl_writer *writer)
     struct sweep s = {
         .purge = purge,
         .writer = writer,
-        .work = { writer->view, find_table(purge, writer->catalog->tables), writer->partition_count, &arena },
+        .work = { writer->view,
+                  find_table(purge, writer->catalog->tables),
+                  writer->partition_count,
+                  &arena,
+                  { writer->evaluator->run, pl_clock_monotonic_ns(writer->clock) } },
     };
     int64_t now_ms;
     int rc = 0;
@@ -181,7 +243,7 @@ int pl_purge_step(struct pl_purge *purge, struct pl_writer *writer)
     s.now_us = now_ms > 0 ? (uint64_t)now_ms * 1000 : 0;
     while (rc == 0 && s.cost++ < STEP_COST && purge->partition < writer->partition_count) {
         rc = visit(&s);
-        purge->has_horizon = rc == 1;
+        purge->has_horizon = purge->has_horizon && rc == 1;
         purge->partition += rc != 1; /* a partition that has failed waits for the next round */
     }
     if (purge->partition == writer->partition_count)

@@ -3,6 +3,7 @@ add_library(pl_engine_records STATIC
   change.c
   collection.c
   counters.c
+  early_expiry.c
   history.c
   inflight.c
   job_record.c

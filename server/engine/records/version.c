@@ -2,6 +2,7 @@
 #include "engine/records/version.h"
 
 #include "engine/records/change.h"
+#include "engine/records/early_expiry.h"
 
 enum { KIND_AT = 2, ID_AT = 3, SEQUENCE_AT = 7, ENTRY_HEAD_BYTES = 1 + 8 + 2 };
 
@@ -118,11 +119,12 @@ static int merge_seen(const struct pl_version *before, uint64_t own, struct pl_a
                       struct pl_bytes *out)
 {
     struct pl_timestamp entries[PL_SEEN_MAX + 1], entry;
-    struct pl_bytes rest = before->seen;
+    struct pl_version plain = *before;
     size_t count = 0, at;
     char *seen;
 
-    while (pl_seen_take(&rest, &entry))
+    (void)pl_version_take_note(&plain, &(struct pl_expiry_note){ 0 });
+    while (pl_seen_take(&plain.seen, &entry))
         if (entry.incarnation != own && entry.incarnation != before->at.incarnation)
             entries[count++] = entry;
     if (before->at.incarnation != own && before->at.incarnation != 0) {
@@ -164,6 +166,49 @@ int pl_version_make(const struct pl_version_work *work, const struct pl_stored_v
     return rc;
 }
 
+/* ---- expiries ----------------------------------------------------------------------------------------- */
+
+bool pl_version_take_note(struct pl_version *version, struct pl_expiry_note *out)
+{
+    const char *last;
+
+    if (version->seen.len < PL_SEEN_ENTRY_BYTES)
+        return false;
+    last = version->seen.data + version->seen.len - PL_SEEN_ENTRY_BYTES;
+    if (pl_get_le64(last) != UINT64_MAX)
+        return false;
+    *out = (struct pl_expiry_note){ pl_get_le64(last + 8) >> 1, (pl_get_le64(last + 8) & 1) != 0 };
+    version->seen.len -= PL_SEEN_ENTRY_BYTES;
+    return true;
+}
+
+int pl_version_add_note(struct pl_version *tombstone, struct pl_expiry_note note, struct pl_arena *arena)
+{
+    size_t len;
+    char *seen;
+
+    (void)pl_version_take_note(tombstone, &(struct pl_expiry_note){ 0 }); /* an older release has left it */
+    len = tombstone->seen.len;
+    len -= len == (size_t)PL_SEEN_MAX * PL_SEEN_ENTRY_BYTES ? PL_SEEN_ENTRY_BYTES : 0;
+    seen = pl_arena_alloc(arena, len + PL_SEEN_ENTRY_BYTES);
+    if (seen == NULL)
+        return PL_ENOMEM;
+    if (len > 0)
+        memcpy(seen, tombstone->seen.data, len);
+    pl_put_le64(seen + len, UINT64_MAX);
+    pl_put_le64(seen + len + 8, note.second << 1 | note.has_only_key);
+    tombstone->seen = pl_bytes(seen, len + PL_SEEN_ENTRY_BYTES);
+    return 0;
+}
+
+/* A later time could beat a write that builds on `before`. The next incarnation is nobody's, so no trigger takes it for a write. */
+int pl_version_revive(const struct pl_version *before, struct pl_arena *arena, struct pl_version *out)
+{
+    *out = *before;
+    out->at.incarnation++;
+    return merge_seen(before, out->at.incarnation, arena, &out->seen);
+}
+
 /* ---- storing a version -------------------------------------------------------------------------------- */
 
 struct pl_bytes pl_changed_key(uint8_t key[PL_STREAM_KEY_BYTES], uint16_t partition, uint32_t versions_id,
@@ -202,8 +247,10 @@ int pl_version_replace(const struct pl_version_work *work, const struct pl_store
     uint32_t id = work->table->versions_id;
     uint8_t key[PL_STREAM_KEY_BYTES];
     struct pl_item stored = { 0 };
-    int rc = 0;
+    int rc = before != NULL && before->version.at.is_expired ? pl_image_delete(work, change) : 0;
 
+    if (rc != 0)
+        return rc;
     if (before != NULL && before->sequence != 0)
         pl_change_delete(change, pl_changed_key(key, work->partition, id, before->sequence));
     pl_change_count(change, work->partition, id, is_tombstone(after) - is_tombstone(before), 0);

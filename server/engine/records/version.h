@@ -74,6 +74,23 @@ int pl_version_read(struct pl_item stored, struct pl_stored_version *out);
 int pl_version_make(const struct pl_version_work *work, const struct pl_stored_version *before,
                     int64_t now_ms, struct pl_version *version);
 
+/**
+ * What an expiry's tombstone says about its item. It is stored as a last entry of `seen`, whose incarnation is all ones, so older
+ * releases pass it on.
+ */
+struct pl_expiry_note {
+    uint64_t second;   /* at which it was due */
+    bool has_only_key; /* so the key is its image (early_expiry.h) */
+};
+
+int pl_version_add_note(struct pl_version *tombstone, struct pl_expiry_note note, struct pl_arena *arena);
+
+/** Remove the note from `version`. False if it has none. */
+bool pl_version_take_note(struct pl_version *version, struct pl_expiry_note *out);
+
+/** The version that beats the expiry of `before`, and loses to all that beat `before`. Every region makes the same one. */
+int pl_version_revive(const struct pl_version *before, struct pl_arena *arena, struct pl_version *out);
+
 /** Append the effects that replace `before` by `after`, which came from `source`. One of both may be NULL. */
 int pl_version_replace(const struct pl_version_work *work, const struct pl_stored_version *before,
                        const struct pl_stored_version *after, uint64_t source, struct pl_buf *scratch,

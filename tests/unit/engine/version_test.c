@@ -440,6 +440,59 @@ static void an_expiry_spares_a_newer_version_and_belongs_to_the_last_writer(void
     finish(0);
 }
 
+/* An hour early by the clock of us. */
+static void expire_early_in_eu(bool is_replicated)
+{
+    static struct pl_trusted_clock trust;
+
+    begin();
+    close_rig(&us, false);
+    pl_trusted_clock_init(&trust, &(struct pl_trusted_clock_options){ .source = us.options.clock });
+    us.options.trust = &trust;
+    open_rig(&us);
+    put(&eu, ITEM("\"T\":1003600"));
+    if (is_replicated)
+        exchange();
+    eu.wall_ms += 3600 * 1000;
+    pass_rounds(&eu, 1);
+    CHECK(look_up(&eu, KEY).at.is_expired);
+    eu.wall_ms = BEGIN_MS;
+}
+
+static void an_item_that_expires_early_before_it_is_replicated_comes_back(void)
+{
+    expire_early_in_eu(false);
+    exchange();
+    check_stream(&us, "insert eu remote, ");
+    pass_rounds(&us, 1);
+    exchange();
+    check_winner(KEY, EU + 1, true);
+    check_stream(&eu, "insert eu, remove eu, insert  remote, ");
+    finish(1);
+}
+
+static void an_early_expiry_is_undone_without_a_time_to_live_too(void)
+{
+    expire_early_in_eu(true);
+    CHECK(schema(&us, PL_OP_ALTER, "Things", "{\"ttl\":null}") == 0);
+    exchange();
+    pass_rounds(&us, 1);
+    exchange();
+    check_winner(KEY, EU + 1, true);
+    finish(1);
+}
+
+static void a_revived_item_loses_to_a_write_after_its_expiry(void)
+{
+    expire_early_in_eu(true);
+    exchange();
+    put(&eu, ITEM("\"N\":2")); /* in the same millisecond */
+    pass_rounds(&us, 1);
+    exchange();
+    check_winner(KEY, EU, true);
+    finish(1);
+}
+
 static void expiry_pauses_while_the_clocks_differ(void)
 {
     struct pl_global global = global_of(&us, PL_GLOBAL_ACTIVE);
@@ -952,6 +1005,9 @@ int main(void)
     RUN(a_transaction_gives_versions_to_its_writes_and_none_to_its_checks);
     RUN(seen_keeps_the_newest_writers_when_it_is_full);
     RUN(an_expiry_spares_a_newer_version_and_belongs_to_the_last_writer);
+    RUN(an_item_that_expires_early_before_it_is_replicated_comes_back);
+    RUN(an_early_expiry_is_undone_without_a_time_to_live_too);
+    RUN(a_revived_item_loses_to_a_write_after_its_expiry);
     RUN(expiry_pauses_while_the_clocks_differ);
     RUN(an_index_that_cannot_take_a_received_item_loses_its_entry);
     RUN(a_received_write_skips_before_write);
