@@ -89,6 +89,9 @@ struct region {
     enum pl_global_state state;
     struct region_key keys[REGION_KEYS];
     uint64_t streamed[REGION_PARTITIONS_MAX];
+
+    uint64_t wrong_until_ms;       /* its clock was last more than 10 s ahead then */
+    uint64_t seen_ms[REGION_KEYS]; /* when each key was last looked at */
 };
 
 /** An operation on its way to a leader and back. */
@@ -133,7 +136,10 @@ struct region_world {
     } writes[REGION_WRITES_MAX];
     uint32_t write_count;
     struct region_key handed_over[REGION_KEYS]; /* by regions that have left */
-    bool steps_clocks;    /* the last region's, by up to a year. Nodes then have trusted clocks */
+    bool
+        steps_clocks; /* by a second to a year. Nodes then have trusted clocks, and the items of odd keys outlive the run */
+    /* Any clock steps, and a wrong one may be believed. Otherwise only the last region's steps, and it never is. */
+    bool believes_wrong_clocks;
     bool is_time_true;    /* REGION_NEW_YEAR_MS + `now_ms` is the right time */
     bool may_lose_writes; /* a region was removed by force, or restored */
     uint64_t events[REGION_EVENTS];

@@ -5,7 +5,7 @@
 #include "unit/support/scratch_tree.h"
 #include "unit/support/test.h"
 
-enum { RUN_MS = 2500, SETTLE_MS = 60000, IDLE_MS = 600, PURGE_MS = 40 };
+enum { RUN_MS = 2500, SETTLE_MS = 60000, IDLE_MS = 600, PURGE_MS = 40, CLOCK_SETTLE_MS = 150 };
 enum kind { PUT, DELETE, TRANSACTION, EXPIRING, KINDS };
 enum fault {
     CRASH,
@@ -68,11 +68,12 @@ static uint16_t build_item(struct region *region, struct pl_operation *op, uint3
     char attributes[96] = "";
 
     if (region->world->steps_clocks)
-        at_ms = REGION_NEW_YEAR_MS + (int64_t)region->world->now_ms + (id % 2 == 0 ? 0 : 30000);
+        at_ms = REGION_NEW_YEAR_MS + (int64_t)region->world->now_ms + (write->key % 2 == 0 ? 0 : 30000);
     op->name = write->kind == DELETE ? PL_OP_DELETE : PL_OP_PUT;
     if (write->kind != DELETE)
         snprintf(attributes, sizeof attributes, ",\"Id\":%u,\"G\":%u,\"%s\":%lld", id, id % 5,
-                 write->kind == EXPIRING ? "E" : "F", (long long)at_ms / 1000);
+                 write->kind == EXPIRING || (region->world->steps_clocks && write->kind == PUT) ? "E" : "F",
+                 (long long)at_ms / 1000);
     return region_read_item(region, op, write->key, attributes);
 }
 
@@ -210,9 +211,9 @@ static void give_orders(struct run *run, struct region *region, struct region *o
         world->events[REGION_RESTORES]++;
     }
     if (strikes(run, ALTER)) {
-        /* An item that is kept after another region's expiry stays for good if its table loses the TTL. */
         region_submit(region, build_schema,
-                      FIRST_PATCH + (world->steps_clocks ? 0 : (uint32_t)chance(run, PATCHES)));
+                      FIRST_PATCH +
+                          (world->steps_clocks && chance(run, 2) == 0 ? 0 : (uint32_t)chance(run, PATCHES)));
         world->events[REGION_SCHEMA_CHANGES]++;
     }
     if (strikes(run, INSPECT))
@@ -221,32 +222,57 @@ static void give_orders(struct run *run, struct region *region, struct region *o
 
 /* ---- faults ------------------------------------------------------------------------------------------- */
 
-/* It takes over what the data directory would keep. No step ever holds for long enough to be believed. */
+static bool may_step(const struct region *region)
+{
+    return region->world->believes_wrong_clocks ||
+           region == &region->world->regions[region->world->count - 1];
+}
+
+static void step_clock(struct region *region)
+{
+    static const int64_t steps_ms[] = { 0, 0, 0, 0, 1000, 9000, 12000, 60000, 7200000, PL_DAY_MS, YEAR_MS };
+    int64_t step_ms = steps_ms[region_chance(region->world, sizeof steps_ms / sizeof *steps_ms)];
+
+    region->ring.machines.wall_ms =
+        REGION_NEW_YEAR_MS + (region_chance(region->world, 3) == 0 ? -step_ms : step_ms);
+    region->world->events[REGION_JUMPS]++;
+    /* Otherwise the next comparison nearly always comes before an expiry. */
+    if (step_ms != 0 && region_chance(region->world, 2) == 0)
+        region->cut_until_ms = region->world->now_ms + region_chance(region->world, 1500);
+}
+
+/* It takes over what the data directory would keep. */
 static void start_clock(struct machine *machine)
 {
     struct region *region = pl_container_of(machine->all, struct region, ring.machines);
+    struct region_world *world = region->world;
     struct pl_clock_suspicion suspicion = { 0 };
 
     if (machine->trust != NULL) {
         suspicion = pl_trusted_clock_suspicion(machine->trust);
         pl_trusted_clock_deinit(machine->trust);
     }
+    if (world->is_time_true && may_step(region) && region_chance(world, 3) > 0)
+        step_clock(region);
     machine->trust = &region->nodes[machine->place].trust;
-    pl_trusted_clock_init(
-        machine->trust, &(struct pl_trusted_clock_options){ .source = machine->clock,
-                                                            .settle_ms = PL_DAY_MS,
-                                                            .has_witness = { [PL_WITNESS_REGIONS] = true } });
-    if (region_chance(region->world, 2) == 0) /* a crash may come before the file is written */
+    pl_trusted_clock_init(machine->trust,
+                          &(struct pl_trusted_clock_options){
+                              .source = machine->clock,
+                              .settle_ms = world->believes_wrong_clocks ? CLOCK_SETTLE_MS : PL_DAY_MS,
+                              .has_witness = { [PL_WITNESS_REGIONS] = true } });
+    if (region_chance(world, 2) == 0) /* a crash may come before the file is written */
         pl_trusted_clock_inherit(machine->trust, suspicion);
 }
 
-static void step_clock(struct run *run)
+/* An operator may also confirm a wrong clock. */
+static void disturb_clock(struct run *run, struct region *region, struct machine *machine)
 {
-    static const int64_t steps_ms[] = { 0, 0, 0, 1000, 9000, 60000, 7200000, YEAR_MS };
-    int64_t step_ms = steps_ms[chance(run, sizeof steps_ms / sizeof *steps_ms)];
+    struct region_world *world = &run->world;
 
-    run->world.regions[run->world.count - 1].ring.machines.wall_ms =
-        REGION_NEW_YEAR_MS + (chance(run, 3) == 0 ? -step_ms : step_ms);
+    if (world->believes_wrong_clocks && chance(run, 4) == 0)
+        pl_trusted_clock_confirm(machine->trust);
+    else
+        step_clock(may_step(region) ? region : &world->regions[world->count - 1]);
 }
 
 static void strike(struct run *run)
@@ -274,12 +300,11 @@ static void strike(struct run *run)
         machines_cut_links(&ring->machines, node->machine->place);
     if (strikes(run, HAND_OVER) && region_find_owner(region, partition) != NULL)
         (void)pl_shard_leave(region_find_owner(region, partition)->shard);
-    if (strikes(run, JUMP)) {
-        if (world->steps_clocks)
-            step_clock(run);
-        else
-            ring->machines.wall_ms =
-                REGION_NEW_YEAR_MS + (int64_t)chance(run, chance(run, 2) == 0 ? 3000 : 60000);
+    if (world->steps_clocks && strikes(run, JUMP))
+        disturb_clock(run, region, node->machine);
+    if (!world->steps_clocks && strikes(run, JUMP)) {
+        ring->machines.wall_ms =
+            REGION_NEW_YEAR_MS + (int64_t)chance(run, chance(run, 2) == 0 ? 3000 : 60000);
         world->events[REGION_JUMPS]++;
     }
     if (metadata->group_count > 1 && strikes(run, MOVE))
@@ -296,6 +321,8 @@ static void pass_ms(struct run *run)
     world->now_ms++;
     for (struct region *region = world->regions; region < world->regions + world->count + world->has_twin;
          region++) {
+        if (region->ring.machines.wall_ms > REGION_NEW_YEAR_MS + PL_CLOCK_STEP_MS)
+            region->wrong_until_ms = world->now_ms;
         machines_pass_ms(&region->ring.machines);
         for (uint16_t i = 1; i <= region->ring.machines.count; i++) {
             struct ring_node *node = &region->ring.nodes[i];
@@ -555,6 +582,7 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
         run->density[CRASH] += 60;
         run->density[LEAVE] = run->density[FORCE] = run->density[RESTORE] = 0;
         world->is_time_true = true;
+        world->believes_wrong_clocks = chance(run, 3) > 0;
         world->may_lose_writes =
             true; /* a wrong start trims streams, and regions differ while one keeps an item */
     }

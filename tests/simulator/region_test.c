@@ -11,7 +11,7 @@
  *
  *     region_simulator [--clocks] [COUNT [FIRST_SEED]]
  *
- * With --clocks one region's clock steps by up to a year, and no item may expire early.
+ * With --clocks the clocks step by a second to a year, and no item may expire early in a region whose clock is right.
  * PL_REGION_SEEDS in the environment is the default of COUNT.
  */
 enum { COUNT = 500, ALL_EVENTS_COUNT = 500 };

@@ -6,7 +6,7 @@
 #include "model/json/json.h"
 #include "node/stream/lane.h"
 
-enum { LONG_KEY_BYTES = 600 };
+enum { LONG_KEY_BYTES = 600, SYNC_MS = 200 };
 
 const struct pl_table *region_table(const struct region *region)
 {
@@ -58,11 +58,6 @@ static void check_record(struct region *region, const struct pl_stream_record *r
     if (record->actor == PL_ACTOR_EXPIRY && record->has_old && !record->origin.is_remote &&
         !pl_item_find(record->old, pl_str("E"), &old) && pl_item_find(record->old, pl_str("Seen"), &seen))
         REGION_FAIL(world, "an item without a TTL has expired in %s", region->name.data);
-    if (world->is_time_true && record->actor == PL_ACTOR_EXPIRY && record->has_old &&
-        !record->origin.is_remote && pl_item_find(record->old, pl_str("E"), &old) &&
-        pl_number_decode_natural(old.payload, &id) &&
-        id * 1000 > REGION_NEW_YEAR_MS + (int64_t)world->now_ms + PL_CLOCK_STEP_MS)
-        REGION_FAIL(world, "an item has expired early in %s", region->name.data);
     if (world->steps_clocks || !record->has_new || !pl_item_find(record->new, pl_str("Id"), &new) ||
         !pl_number_decode_natural(new.payload, &id))
         return;
@@ -100,6 +95,21 @@ static void follow_stream(struct region *region, struct replica *replica, uint32
 
 /* ---- versions ----------------------------------------------------------------------------------------- */
 
+/* Since well before the key was last looked at. A cluster may take much longer to apply what it has decided. */
+static bool was_clock_right(const struct region *region, uint32_t key)
+{
+    return region->wrong_until_ms == 0 ||
+           (region->ring.machines.count == 1 && region->wrong_until_ms + SYNC_MS < region->seen_ms[key]);
+}
+
+/* The tombstone may also be of an item that has never been here. */
+static void check_expiry(struct region *region, uint32_t key)
+{
+    if (region->world->is_time_true && key % 2 == 1 && region->state == PL_GLOBAL_ACTIVE &&
+        (!region->world->believes_wrong_clocks || was_clock_right(region, key)))
+        REGION_FAIL(region->world, "key %u has expired early in %s", key, region->name.data);
+}
+
 static void note_digest(struct region *region, uint32_t key, const struct pl_region_digest *digest)
 {
     struct region_key *had = &region->keys[key], has = { digest->at, digest->hash, digest->at.time_us != 0 };
@@ -107,6 +117,13 @@ static void note_digest(struct region *region, uint32_t key, const struct pl_reg
 
     if (has.hash != 0 && !has.is_stored)
         return; /* it is from before a rejoin, and no client sees it */
+    if (order > 0 && has.at.is_expired)
+        check_expiry(region, key);
+    region->seen_ms[key] = region->world->now_ms;
+    /* A region that has kept an item may pass it on after its tombstone was purged. */
+    if (region->world->steps_clocks && had->at.is_expired && has.at.time_us == had->at.time_us &&
+        has.at.incarnation == had->at.incarnation)
+        order = 1;
     if (has.hash != 0 && (order < 0 || (order == 0 && has.hash != had->hash)))
         REGION_FAIL(region->world, "%s shows an older version of key %u than it has had", region->name.data,
                     key);
