@@ -322,18 +322,31 @@ static void go_on_reading(struct pl_loop *loop)
     }
 }
 
-/* Reading may begin a COUNT, so the list is taken afterwards. */
+/* All COUNTs together delay the other clients of this loop by this time, and by one page. */
+enum { COUNTS_NS = 5 * 1000 * 1000 };
+
+/* Reading may begin a COUNT, so the list is taken afterwards. Those that had no turn come first in the next. */
 static void go_on_counting(struct pl_loop *loop)
 {
-    struct pl_request *list = loop->counting;
+    struct pl_request *list = loop->counting, **end = &list;
+    uint64_t start_ns;
 
+    if (list == NULL)
+        return;
+    start_ns = uv_hrtime();
     loop->counting = NULL;
     while (list != NULL) {
         struct pl_request *request = list;
 
         list = request->next_counting;
         pl_request_count_on(request);
+        if (uv_hrtime() - start_ns > COUNTS_NS)
+            break;
     }
+    while (*end != NULL)
+        end = &(*end)->next_counting;
+    *end = loop->counting;
+    loop->counting = list;
 }
 
 /*
