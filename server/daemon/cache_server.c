@@ -88,7 +88,9 @@ static int open_admin_port(struct server *server)
 {
     struct pl_address *address = &server->config.server.admin;
     struct pl_reason why = { { 0 } };
-    int rc = server->front.has_admin ? pl_admin_port_open(address, &server->admin, &why) : 0;
+    int rc = server->front.has_admin
+                 ? pl_admin_port_open(address, server->config.http.origins, &server->admin, &why)
+                 : 0;
 
     if (rc != 0)
         pl_log(&server->logger, PL_LOG_ERROR, "cannot listen", "admin: %s", pl_reason_text(&why, rc));

@@ -792,7 +792,9 @@ int pl_server_run(const struct pl_config *config, FILE *out)
     int rc, exit_code;
 
     pl_descriptors_raise_limit();
-    rc = current.server.admin.host[0] == '\0' ? 0 : pl_admin_port_open(&current.server.admin, &admin, &why);
+    rc = current.server.admin.host[0] == '\0'
+             ? 0
+             : pl_admin_port_open(&current.server.admin, config->http.origins, &admin, &why);
     if (rc != 0) {
         pl_log(&logger, PL_LOG_ERROR, "cannot listen", "admin: %s", pl_reason_text(&why, rc));
         return rc == PL_ECONFIG ? PL_EXIT_CONFIG : PL_EXIT_FAILURE;

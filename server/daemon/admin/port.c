@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/admin/port.h"
 
+#include "daemon/http/web_origin.h"
 #include "protocol/http/http.h"
 
 #include <errno.h>
@@ -35,6 +36,7 @@ struct pl_admin_port {
     struct connection *connections[PL_ADMIN_CONNECTIONS_MAX]; /* the oldest first */
     uint32_t connection_count;
     struct pl_link_scratch scratch;
+    const char *origins;
 
     pthread_mutex_t lock; /* of the subject, and held while a page is written */
     struct pl_admin_subject subject;
@@ -126,6 +128,13 @@ static void serve(struct connection *c, const struct pl_http_head *head)
     pl_buf_deinit(&page);
 }
 
+/* This port asks for no access key, so the server's keys make no difference. */
+static bool is_from_foreign_page(const struct connection *c, const struct pl_http_head *head)
+{
+    return pl_http_has(head, PL_HTTP_ORIGIN) &&
+           !pl_web_origin_is_allowed(pl_http_value(head, PL_HTTP_ORIGIN), c->admin->origins);
+}
+
 /* The scan refuses a head that is too long, which bounds the input. Whatever follows the head is dropped. */
 static void received(struct pl_link *link, struct pl_bytes bytes)
 {
@@ -145,6 +154,11 @@ static void received(struct pl_link *link, struct pl_bytes bytes)
         status = pl_http_head_read(&head, pl_bytes(c->input.data, head_len));
     if (status != 0)
         refuse(c, status);
+    else if (is_from_foreign_page(c, &head))
+        answer(
+            c, 403,
+            pl_str("only web pages on loopback may use this port: add the page's origin to --http-origins\n"),
+            head.method != PL_HTTP_HEAD);
     else if (head.method != PL_HTTP_GET && head.method != PL_HTTP_HEAD)
         refuse(c, 405);
     else
@@ -268,7 +282,8 @@ static int cannot_start(int uv_rc, struct pl_reason *why)
                          uv_strerror(uv_rc));
 }
 
-int pl_admin_port_open(struct pl_address *address, struct pl_admin_port **out, struct pl_reason *why)
+int pl_admin_port_open(struct pl_address *address, const char *origins, struct pl_admin_port **out,
+                       struct pl_reason *why)
 {
     struct pl_admin_port *admin = calloc(1, sizeof *admin);
     int uv_rc = admin == NULL ? UV_ENOMEM : uv_loop_init(&admin->uv), rc;
@@ -278,6 +293,7 @@ int pl_admin_port_open(struct pl_address *address, struct pl_admin_port **out, s
         free(admin);
         return cannot_start(uv_rc, why);
     }
+    admin->origins = origins;
     pthread_mutex_init(&admin->lock, NULL);
     rc = pl_address_listen(address, admin->fds, &fd_count, why);
     if (rc == 0) {

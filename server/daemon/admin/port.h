@@ -16,8 +16,12 @@ struct pl_admin_port;
 
 enum { PL_ADMIN_CONNECTIONS_MAX = 32, PL_ADMIN_TIMEOUT_MS = 10000 };
 
-/** Listen and start the thread. A port 0 in `address` is replaced. Errors as pl_address_listen(), and PL_ENOMEM. */
-int pl_admin_port_open(struct pl_address *address, struct pl_admin_port **out, struct pl_reason *why);
+/**
+ * Listen and start the thread. A port 0 in `address` is replaced. `origins` lists the web pages that may ask
+ * (daemon/http/web_origin.h), and outlives the port. Errors as pl_address_listen(), and PL_ENOMEM.
+ */
+int pl_admin_port_open(struct pl_address *address, const char *origins, struct pl_admin_port **out,
+                       struct pl_reason *why);
 
 /**
  * Report on `subject` from now on. It is copied, and what it points to is lent until the next call, which waits for a page that
