@@ -32,7 +32,6 @@ struct pl_node_command {
     } kind;
     struct pl_bytes name;
     struct pl_planner_order order;
-    bool is_for_cache; /* RING_SHOW need not wait for answers of other nodes */
 };
 
 struct pl_replica_comparison;

@@ -79,10 +79,19 @@ static int print(const struct command *command, cJSON *reply, void (*for_people)
     return rc;
 }
 
+/* NODE LIST returns when each node has answered or counts as silent, so RING then shows none as present that has just died. */
+static int ask_for_ring(struct command *command, cJSON **ring, struct pl_reason *why)
+{
+    int rc = pl_admin_ask(&command->admin, "NODE LIST", NULL, why);
+
+    /* An older release refuses it. */
+    return rc != 0 && rc != PL_EINVALID ? rc : pl_admin_ask(&command->admin, "RING", ring, why);
+}
+
 static int show(struct command *command, struct pl_reason *why)
 {
     cJSON *ring = NULL;
-    int rc = pl_admin_ask(&command->admin, "RING", &ring, why);
+    int rc = ask_for_ring(command, &ring, why);
 
     return rc != 0 ? rc : print(command, ring, pl_ring_draw);
 }
@@ -157,7 +166,7 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
 
     cJSON_Delete(wait->ring);
     wait->ring = NULL;
-    rc = pl_admin_ask(&command->admin, "RING", &wait->ring, &wait->step);
+    rc = ask_for_ring(command, &wait->ring, &wait->step);
     if (rc != 0 &&
         (rc == PL_EAUTH || rc == PL_EMISMATCH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
          pl_admin_has_code(&wait->step, PL_ENEEDAUTH) || pl_admin_has_code(&wait->step, PL_EDENIED)))

@@ -116,9 +116,7 @@ static bool run_ring_question(struct pl_request *request)
     if (request->line.ring.action == PL_LINE_RING_WHERE)
         return run_where(request);
     if (pl_role_is_ring(request->loop->role))
-        return run_command(request,
-                           (struct pl_node_command){ .kind = PL_NODE_RING_SHOW,
-                                                     .is_for_cache = request->line.ring.is_for_cache });
+        return run_command(request, (struct pl_node_command){ .kind = PL_NODE_RING_SHOW });
     pl_node_ring(request->loop->options.node, &request->answer);
     return true;
 }

@@ -575,7 +575,7 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
     struct command command = { .neighbours = neighbours };
     struct pl_ring_request request = { .kind = PL_RING_LOOK };
     const struct pl_roster_node *leader;
-    bool asks_others = what->kind == PL_NODE_RING_SHOW && !what->is_for_cache, is_confirmed;
+    bool is_confirmed;
 
     command.began_ms = now_ms(&command);
     look(&command);
@@ -583,8 +583,6 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
     if (what->kind == PL_NODE_RING_SHOW && leader != NULL && !leads(&command) &&
         pl_health_is_heard(&command.roster, leader))
         return PL_ENOTLEADER;
-    if (asks_others)
-        await_answers(&command);
     is_confirmed = pl_roster_is_ring(&command.roster) && leads(&command) &&
                    ask_planner(&command, &request, LOOK_MS) == 0;
     if (is_confirmed) {
@@ -592,8 +590,6 @@ static int run_question(struct pl_neighbours *neighbours, const struct pl_node_c
         command.roster.board = request.view.board;
         note_newcomers(&command);
     }
-    if (asks_others)
-        distrust_unanswered(&command);
     if (what->kind == PL_NODE_RING_WHERE)
         pl_report_where(&command.roster, what->order.partition, answer);
     else
