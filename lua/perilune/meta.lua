@@ -385,7 +385,7 @@ function database:eval(source, args, options) end
 ---@field shard integer              records of one partition key are in the same shard, in order
 ---@field sequence string            grows within a shard
 ---@field at number                  seconds since 1970
----@field by? "expiry"               the item had expired, and was deleted by the database itself
+---@field by? "expiry"|"migration"   the database itself has deleted the expired item, or migrated it
 ---@field region? string             in a global table: where the write was made
 ---@field conflict? true             in a global table: `old` was written here, and has lost to this write
 ---@field keys perilune.item
@@ -480,6 +480,7 @@ function database:tail(table, options) end
 ---@field regions? string[]           makes it a global table on servers with --regions
 ---@field dynamodb? table<string, perilune.value> kept for DynamoDB's API and returned unchanged
 ---@field indexes? table<string, perilune.index_definition>
+---@field migrations? { name: string, run: fun(item: perilune.item): perilune.item? }[] each changes all items once
 ---@field before_write? fun(old: perilune.item?, new: perilune.item?): perilune.item?, string?
 ---@field conditions? table<string, fun(old: perilune.item?, new: perilune.item?, args: perilune.value): boolean>
 ---@field triggers? table<string, perilune.trigger_definition>

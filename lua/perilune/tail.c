@@ -116,8 +116,8 @@ static void push_record(lua_State *L, const struct pl_perilune_record *record)
     lua_setfield(L, -2, "sequence");
     lua_pushnumber(L, (lua_Number)record->at_ms / 1000);
     lua_setfield(L, -2, "at");
-    if (record->by_expiry) {
-        lua_pushliteral(L, "expiry");
+    if (record->by_expiry || record->by_migration) {
+        lua_pushstring(L, record->by_expiry ? "expiry" : "migration");
         lua_setfield(L, -2, "by");
     }
     set_item(L, "keys", record->keys);

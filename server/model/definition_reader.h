@@ -87,4 +87,9 @@ int pl_definition_take_throughput(const struct pl_definition_reader *l,
 int pl_definition_take_indexes(const struct pl_definition_reader *l, const cJSON *json);
 int pl_definition_take_triggers(const struct pl_definition_reader *l, const cJSON *json);
 
+/** The end of the message that refuses a migration, after the table's name. */
+#define PL_MIGRATION_IN_REGIONS                                                                              \
+    "is a global table, so each region would change its items again. Remove the migration. Instead, let "    \
+    "a job in one region rewrite the items, with a condition on an attribute that tells old from new ones"
+
 #endif

@@ -73,9 +73,10 @@ enum pl_actor {
     PL_ACTOR_TRIGGER,
     PL_ACTOR_EXPIRY,
     PL_ACTOR_RAW, /* a client's write that skips before_write and triggers; needs PL_FEATURE_RAW_WRITES */
+    PL_ACTOR_MIGRATION, /* no request has it */
 };
 
-/** "client", "trigger", "expiry". */
+/** "client", "trigger", "expiry", "migration". */
 const char *pl_actor_name(enum pl_actor actor);
 
 enum pl_select {

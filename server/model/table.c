@@ -114,7 +114,7 @@ bool pl_table_needs_module(const struct pl_table *table)
     for (uint32_t i = 0; i < table->index_count; i++)
         if (table->indexes[i].projection == PL_PROJECT_FUNCTION)
             return true;
-    return table->has_before_write;
+    return table->has_before_write || pl_table_migration_id(table) != 0;
 }
 
 bool pl_table_name_is_valid(struct pl_bytes name)

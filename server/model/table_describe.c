@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "model/json/json.h"
 #include "model/json/tree.h"
 #include "model/table.h"
 
@@ -138,6 +139,20 @@ static void add_regions(cJSON *to, const struct pl_table *table)
         pl_json_add_bytes(regions, NULL, table->regions[i]);
 }
 
+/* A finished one has only its name, so a table that is created from this has finished it too. */
+static void add_migrations(cJSON *to, const struct pl_table *table)
+{
+    cJSON *list = table->migration_count > 0 ? pl_json_add_array(to, "migrations") : NULL;
+
+    for (uint32_t i = 0; i < table->migration_count; i++) {
+        cJSON *json = pl_json_add_object(list, NULL);
+
+        pl_json_add_bytes(json, "name", table->migrations[i].name);
+        if (table->migrations[i].id != 0)
+            add_function(json, pl_str("run"));
+    }
+}
+
 static void add_dynamodb(cJSON *to, const struct pl_table *table)
 {
     if (table->dynamodb.len > 0)
@@ -163,7 +178,35 @@ static void add_table(cJSON *json, const struct pl_table *table)
     add_conditions(json, table);
     add_triggers(json, table);
     add_regions(json, table);
+    add_migrations(json, table);
     add_dynamodb(json, table);
+}
+
+int pl_key_schema_write_json(const struct pl_key_schema *keys, struct pl_item item, struct pl_arena *arena,
+                             struct pl_buf *out)
+{
+    struct pl_bytes in = item.bytes, name;
+    struct pl_buf bytes = { 0 };
+    struct pl_value value;
+    struct pl_builder b;
+    struct pl_item key;
+    int rc;
+
+    pl_builder_init(&b, &bytes, arena);
+    pl_builder_begin_item(&b);
+    while (pl_attribute_take(&in, &name, &value)) {
+        if (!pl_key_schema_has(keys, name))
+            continue;
+        pl_builder_name(&b, name);
+        pl_builder_value(&b, value);
+    }
+    pl_builder_end(&b);
+    rc = pl_builder_finish_item(&b, &key, NULL);
+    if (rc == 0)
+        pl_json_write_item(out, PL_JSON_PLAIN, key);
+    pl_buf_append_byte(out, '\0');
+    pl_buf_deinit(&bytes);
+    return rc != 0 ? rc : pl_buf_status(out);
 }
 
 cJSON *pl_table_to_json(const struct pl_table *table)

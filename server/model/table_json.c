@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+enum { MIGRATIONS_MAX = 4096 };
+
 #define NAME(name, regions, restore)   name,
 #define TRAITS(name, regions, restore) PL_TABLE_FIELD_##regions | PL_TABLE_FIELD_##restore,
 static const char *const field_names[] = { PL_TABLE_FIELDS(NAME) NULL };
@@ -152,6 +154,53 @@ static int take_regions(const struct pl_definition_reader *l, const cJSON *json)
     return rc;
 }
 
+static int take_migration(const struct pl_definition_reader *l, const struct pl_definition_place *at,
+                          const cJSON *json)
+{
+    static const char *const fields[] = { "name", "run", NULL };
+    struct pl_definition_place name_at = { .outer = at, .name = "name" },
+                               run_at = { .outer = at, .name = "run" };
+    struct pl_table *table = l->table;
+    struct pl_bytes *name = &table->migrations[table->migration_count].name;
+    const cJSON *text = pl_json_get(json, "name"), *run = pl_json_get(json, "run");
+    int rc;
+
+    if (!cJSON_IsObject(json) || pl_definition_is_function(json))
+        return pl_definition_expected(l, at, "an object with a name and the function run", json);
+    rc = pl_definition_check_fields(l, at, json, fields);
+    if (rc != 0 || !cJSON_IsString(text))
+        return rc != 0 ? rc : pl_definition_expected(l, &name_at, "the name of the migration", text);
+    rc = pl_definition_take_text(l, &name_at, text->valuestring, PL_TABLE_NAME_MAX, name);
+    for (uint32_t i = 0; i < table->migration_count && rc == 0; i++)
+        if (pl_bytes_equal(table->migrations[i].name, *name))
+            rc = pl_definition_wrong(l, &name_at, "\"%s\" is given twice", text->valuestring);
+    table->migration_count++;
+    if (rc == 0 && run != NULL && table->region_count > 0)
+        return pl_definition_wrong(l, at, "%.*s " PL_MIGRATION_IN_REGIONS, (int)table->name.len,
+                                   table->name.data);
+    return rc == 0 && run != NULL ? pl_definition_check_function(l, &run_at, run) : rc;
+}
+
+static int take_migrations(const struct pl_definition_reader *l, const cJSON *json)
+{
+    struct pl_definition_place at = { .name = "migrations" };
+    struct pl_table *table = l->table;
+    int rc;
+
+    if (json == NULL)
+        return 0;
+    if (!cJSON_IsArray(json) && !(cJSON_IsObject(json) && json->child == NULL))
+        return pl_definition_expected(l, &at, "a list such as { { name = \"cents\", run = function } }",
+                                      json);
+    if (cJSON_GetArraySize(json) > MIGRATIONS_MAX)
+        return pl_definition_wrong(l, &at, "expected at most %d: remove finished ones", MIGRATIONS_MAX);
+    rc = pl_definition_take_room(l, json, sizeof *table->migrations, &table->migrations);
+    for (const cJSON *child = json->child; child != NULL && rc == 0; child = child->next)
+        rc = take_migration(
+            l, &(struct pl_definition_place){ .outer = &at, .index = (int)table->migration_count }, child);
+    return rc;
+}
+
 static int take_name(const struct pl_definition_reader *l, const cJSON *json)
 {
     struct pl_definition_place at = { .name = "table" };
@@ -195,6 +244,8 @@ static int take_table(const struct pl_definition_reader *l, const cJSON *json)
         rc = pl_definition_take_triggers(l, pl_json_get(json, "triggers"));
     if (rc == 0)
         rc = take_dynamodb(l, pl_json_get(json, "dynamodb"));
+    if (rc == 0)
+        rc = take_migrations(l, pl_json_get(json, "migrations"));
     return rc;
 }
 

@@ -28,10 +28,11 @@
  * A table that needs PL_FEATURE_GLOBAL_TABLES has format 5, with `regions` before `builds`. One that needs
  * PL_FEATURE_RECOVERY has format 6, or 7 with regions, and `recovery` just before `builds`. PL_FEATURE_HISTORY_GAPS
  * adds 8 to the format, and after `recovery` the gaps of the history: count u8 ▸ for each: after_ms u64 ▸ before_ms u64.
+ * PL_FEATURE_MIGRATIONS adds 16, and after those: count ▸ for each migration: name ▸ id u32 ▸ begun_ms u64 ▸ ended_ms u64.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
-enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2, WITH_GAPS = 8 };
+enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2, WITH_GAPS = 8, WITH_MIGRATIONS = 16 };
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
@@ -75,6 +76,8 @@ uint32_t pl_table_features(const struct pl_table *table)
         features |= PL_FEATURE_RECOVERY;
     if (table->history.gap_count > 0)
         features |= PL_FEATURE_HISTORY_GAPS;
+    if (table->migration_count > 0)
+        features |= PL_FEATURE_MIGRATIONS;
     if (table->global != NULL && has_stream_tags(table))
         features |= PL_FEATURE_STREAM_TAGS;
     for (uint32_t i = 0; i < table->trigger_count; i++)
@@ -238,11 +241,23 @@ static void put_gaps(struct pl_buf *out, const struct pl_table_history *history)
     }
 }
 
+static void put_migrations(struct pl_buf *out, const struct pl_table *table)
+{
+    pl_buf_append_varint(out, table->migration_count);
+    for (uint32_t i = 0; i < table->migration_count; i++) {
+        put_text(out, table->migrations[i].name);
+        put_u32(out, table->migrations[i].id);
+        put_u64(out, (uint64_t)table->migrations[i].begun_ms);
+        put_u64(out, (uint64_t)table->migrations[i].ended_ms);
+    }
+}
+
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
     pl_buf_append_byte(out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) |
                                 (uses_recovery(table) ? WITH_RECOVERY : 0) |
-                                (table->history.gap_count > 0 ? WITH_GAPS : 0));
+                                (table->history.gap_count > 0 ? WITH_GAPS : 0) |
+                                (table->migration_count > 0 ? WITH_MIGRATIONS : 0));
     put_text(out, table->name);
     put_u32(out, table->id);
     put_u64(out, table->version);
@@ -274,6 +289,8 @@ void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
         put_recovery(out, table);
     if (table->history.gap_count > 0)
         put_gaps(out, &table->history);
+    if (table->migration_count > 0)
+        put_migrations(out, table);
 }
 
 void pl_table_encode(const struct pl_table *table, struct pl_buf *out)
@@ -594,9 +611,28 @@ static void take_gaps(struct decoder *d, struct pl_table_history *history)
     }
 }
 
+static void take_migrations(struct decoder *d, struct pl_table *table)
+{
+    uint32_t count = take_count(d);
+
+    if (count == 0)
+        fail(d, PL_ECORRUPT);
+    table->migrations = take_room(d, count, sizeof *table->migrations);
+    for (uint32_t i = 0; d->rc == 0 && i < count; i++) {
+        struct pl_migration *migration = &table->migrations[table->migration_count++];
+
+        migration->name = take_name(d);
+        migration->id = take_u32(d);
+        migration->begun_ms = (int64_t)take_u64(d);
+        migration->ended_ms = (int64_t)take_u64(d);
+        if (i > 0 && migration->id < migration[-1].id)
+            fail(d, PL_ECORRUPT);
+    }
+}
+
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS);
+    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS);
 
     if ((format & FORMAT) == 0)
         fail(d, PL_ECORRUPT);
@@ -627,6 +663,8 @@ static void take_table(struct decoder *d, struct pl_table *table)
         take_recovery(d, table);
     if ((format & WITH_GAPS) != 0)
         take_gaps(d, &table->history);
+    if ((format & WITH_MIGRATIONS) != 0)
+        take_migrations(d, table);
     if (d->in.len > 0)
         take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))

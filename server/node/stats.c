@@ -111,6 +111,9 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
     if (table != NULL) {
         rc = pl_table_stats(table, replica->counters, span, replica->left_out, &node->hot_keys,
                             &node->options.clock, json);
+        if (rc == 0 && pl_table_migration_id(table) != 0)
+            rc = pl_table_stats_add_migration(table, replica->counters, span, stream_snapshot(attachment),
+                                              json);
         if (rc == 0)
             rc = pl_triggers_stats(host->triggers, table, replica->counters, span,
                                    stream_snapshot(attachment), json);

@@ -835,6 +835,31 @@ return {
       say "check"
     end,
   },
+  {
+    name = "migration", format = 4, scripts = "migration", -- a stopped one, with its cursor, marks and stream records
+    make = function(stage)
+      server.execute(("cd %s && mv scripts/prices.lua ."):format(stage.folder))
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      tell(stage, [[
+        CREATE Prices {"partition_key":"P:S","sort_key":"K:N"}
+        PUT Prices {"P":"a","K":1,"N":1}
+        PUT Prices {"P":"a","K":2,"N":2,"Bad":true}
+        PUT Prices {"P":"a","K":3,"N":3}
+        PUT Prices {"P":"a","K":4,"N":4}
+      ]])
+      server.execute(("cd %s && mv prices.lua scripts"):format(stage.folder))
+      tell(stage, "RELOAD")
+      await(stage, "DESCRIBE Prices", '"stopped"')
+      tell(stage, 'UPDATE Prices {"P":"a","K":3} ADD N 1\nPUT Prices {"P":"a","K":5,"N":5}')
+      stage:kill()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, 'TAIL Prices FROM oldest\nSCAN Prices\nDEL Prices {"P":"a","K":2}')
+      say.await("DESCRIBE Prices", '"finished"')
+      all(say, "SCAN Prices\ncheck")
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

@@ -37,6 +37,9 @@ static int parse_tables(const cJSON *list, struct pl_backup_manifest *manifest)
         if (rc != 0 || !pl_manifest_count(json, "id", &table->id) ||
             !pl_manifest_count(json, "items", &table->item_count))
             return rc == PL_ENOMEM ? rc : PL_ECORRUPT;
+        for (const cJSON *migration = cJSON_GetArrayItem(pl_json_get(definition, "migrations"), 0);
+             migration != NULL; migration = migration->next)
+            table->is_migrating = pl_json_get(migration, "run") != NULL; /* the unfinished ones are last */
         manifest->needs_modules |= cJSON_IsTrue(pl_json_get(json, "has_module"));
         manifest->item_count += table->item_count;
     }

@@ -262,6 +262,12 @@ int pl_transfer_restore_table(const struct pl_transfer *transfer, struct pl_data
         rc = pl_backup_verify(transfer->path, why);
     if (rc == 0)
         rc = find_table(&restore);
+    if (rc == 0 && restore.table->is_migrating)
+        rc = pl_reason_set(
+            why, PL_EINVALID,
+            "the backup was made during a migration of %s, so only some of its items are migrated: "
+            "restore the whole backup, or use another one",
+            transfer->table);
     if (rc == 0)
         rc = choose_staging_name(&restore);
     if (rc == 0)

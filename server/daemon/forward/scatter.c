@@ -174,15 +174,16 @@ static int begin_sizes(struct walk *walk, struct pl_operation *op, struct pl_tab
 {
     pl_table_unref(walk->table);
     walk->table = pl_table_ref(table);
-    walk->sum.keyspace_count = 1 + table->index_count;
+    walk->sum.keyspace_count = pl_describe_count_sizes(table);
     walk->sum.keyspace_sizes =
-        pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *walk->sum.keyspace_sizes);
+        pl_arena_zalloc(&op->arena, walk->sum.keyspace_count, sizeof *walk->sum.keyspace_sizes);
     return walk->sum.keyspace_sizes == NULL ? PL_ENOMEM : 0;
 }
 
 static bool has_same_keyspaces(const struct pl_table *a, const struct pl_table *b)
 {
-    bool is_same = a != NULL && a->id == b->id && a->index_count == b->index_count;
+    bool is_same = a != NULL && a->id == b->id && a->index_count == b->index_count &&
+                   pl_table_migration_id(a) == pl_table_migration_id(b);
 
     for (uint32_t i = 0; is_same && i < a->index_count; i++)
         is_same = a->indexes[i].id == b->indexes[i].id;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/catalog/schema.h"
 
+#include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
 #include "model/enforcement.h"
@@ -475,6 +476,8 @@ int pl_schema_alter(struct pl_catalog *catalog, const struct pl_table *current,
     if (rc == 0)
         rc = pl_schema_carry_over_recovery(catalog, current, table, now_ms, change);
     if (rc == 0)
+        rc = pl_schema_carry_over_migrations(catalog, current, table, now_ms, change, why);
+    if (rc == 0)
         rc = pl_schema_compare(current, table, &same);
     if (rc != 0 || (same_code && same)) {
         pl_table_unref(table);
@@ -519,6 +522,8 @@ int pl_schema_discard(struct pl_catalog *catalog, const struct pl_table *table, 
         rc = pl_catalog_add_garbage(catalog, table->versions_id, PL_KIND_VERSION, change);
     for (uint32_t i = 0; i < table->index_count && rc == 0; i++)
         rc = pl_catalog_discard_index(catalog, &table->indexes[i], change);
+    if (rc == 0)
+        rc = pl_schema_discard_migrations(catalog, table, change);
     if (rc == 0)
         rc = discard_companions(catalog, table, NULL, now_ms, change);
     return rc != 0 ? rc : pl_schema_discard_items(catalog, table, now_ms, change);

@@ -3,6 +3,7 @@
 
 #include "base/timestamp.h"
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/records/history.h"
 
@@ -386,6 +387,9 @@ static int create_backup(const struct recovery *r)
     if (rc == 0)
         rc = pl_schema_check_copied(source, pl_operation_why(r->op));
     if (rc == 0)
+        rc =
+            pl_schema_check_migrated(source, "be backed up inside the database yet", pl_operation_why(r->op));
+    if (rc == 0)
         rc = check_backup_count(r);
     if (rc == 0)
         rc = copy_for_backup(source, &backup);
@@ -546,7 +550,8 @@ static int check_patched(const struct recovery *r, const struct pl_table *source
     return pl_schema_check_keys(source, target, true, pl_operation_why(r->op));
 }
 
-static int define_base(const struct pl_table *source, struct pl_table **out, struct pl_reason *why)
+static int define_base(const struct pl_table *source, uint32_t migration_count, struct pl_table **out,
+                       struct pl_reason *why)
 {
     static const char unrestored[] =
         "{\"dynamodb\":{\"tags\":null,\"stream_ms\":null,\"stream_tags\":null,\"replicas\":null}}";
@@ -558,17 +563,19 @@ static int define_base(const struct pl_table *source, struct pl_table **out, str
     copy->ttl_attribute = (struct pl_bytes){ 0 };
     copy->stream = PL_STREAM_OFF;
     copy->recovery_days = 0;
+    copy->migration_count = migration_count;
     rc = pl_schema_patch(copy, pl_str(copy->dynamodb.len > 0 ? unrestored : "{}"), out, why);
     pl_table_unref(copy);
     return rc;
 }
 
 /* `*out` may be set after a failure too. */
-static int define_target(const struct recovery *r, const struct pl_table *source, struct pl_table **out)
+static int define_target(const struct recovery *r, const struct pl_table *source, uint32_t migration_count,
+                         struct pl_table **out)
 {
     struct pl_bytes patch = r->request->patch.len > 0 ? r->request->patch : pl_str("{}");
     struct pl_table *base;
-    int rc = define_base(source, &base, pl_operation_why(r->op));
+    int rc = define_base(source, migration_count, &base, pl_operation_why(r->op));
 
     if (rc != 0)
         return rc;
@@ -598,6 +605,7 @@ static int restore(const struct recovery *r)
         r->request->backup_id != 0 ? find_backup(r)
                                    : pl_tables_find_recoverable(r->catalog->tables, r->op->asked.table_name);
     struct pl_table *target = NULL;
+    uint32_t migration_count;
     int rc = check_name(r, "table");
 
     if (rc != 0)
@@ -614,7 +622,11 @@ static int restore(const struct recovery *r)
     if (rc == 0 && pl_tables_find(r->catalog->tables, r->request->name) != NULL)
         rc = pl_operation_refuse(r->op, PL_EEXISTS, "Table already exists: %.*s", NAME(r->request->name));
     if (rc == 0)
-        rc = define_target(r, source, &target);
+        rc = pl_schema_count_migrations_at(source,
+                                           origin_of(r, source).is_timed ? r->request->at_ms : INT64_MAX,
+                                           &migration_count, pl_operation_why(r->op));
+    if (rc == 0)
+        rc = define_target(r, source, migration_count, &target);
     if (rc == 0) {
         target->origin = origin_of(r, source);
         rc = cut(r, source, target);

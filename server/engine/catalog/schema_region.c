@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "model/region_request.h"
 
@@ -322,6 +323,8 @@ int pl_schema_alter_region(struct pl_catalog *next, struct pl_operation *op, int
         return set_global(next, table, NULL, now_ms, change);
     if (a.request.kind == PL_REGION_DROP)
         return pl_schema_discard(next, table, now_ms, change);
+    if (pl_schema_check_migrated(table, "become global yet", a.why) != 0)
+        return PL_EINVALID;
     if (a.request.kind == PL_REGION_SET)
         return set(&a, table);
     return a.request.global != NULL && a.request.global->has_old_items ? finish(&a) : empty(&a, table);

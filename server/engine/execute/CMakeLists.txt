@@ -8,6 +8,8 @@ add_library(pl_engine_execute STATIC
   invalidations.c
   lock.c
   lock_table.c
+  migrate.c
+  migration_record.c
   prepare.c
   prepare_request.c
   prepare_transaction.c

@@ -107,15 +107,25 @@ enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
     return worst;
 }
 
-bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place)
+static bool is_held(const struct pl_lock_table *table, const struct pl_place *place, enum pl_lock_mode least)
 {
     struct pl_lock_key key = pl_lock_key_of(place, PL_LOCK_WRITE);
 
     for (const struct pl_lock *other = table->buckets[key.pk_hash % BUCKETS]; other != NULL;
          other = other->next)
-        if (other->request->is_held && overlap(&key, &other->key))
+        if (other->request->is_held && other->key.mode >= least && overlap(&key, &other->key))
             return true;
     return false;
+}
+
+bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place)
+{
+    return is_held(table, place, PL_LOCK_READ);
+}
+
+bool pl_lock_table_is_written(const struct pl_lock_table *table, const struct pl_place *place)
+{
+    return is_held(table, place, PL_LOCK_WRITE);
 }
 
 /* ---- adding and removing ------------------------------------------------------------------------------ */

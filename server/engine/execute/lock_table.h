@@ -55,6 +55,9 @@ enum pl_lock_verdict pl_lock_table_check(const struct pl_lock_table *table,
 /** True if a transaction holds a lock on this item that a write would have to wait for. */
 bool pl_lock_table_holds(const struct pl_lock_table *table, const struct pl_place *place);
 
+/** True if a transaction holds a write lock on this item. */
+bool pl_lock_table_is_written(const struct pl_lock_table *table, const struct pl_place *place);
+
 /** As a holder if `request->is_held`, and otherwise as a waiter. */
 void pl_lock_table_add(struct pl_lock_table *table, struct pl_lock_request *request);
 /** Writes go on at once. After that of a holder, call the next function when readers can see its result. */

@@ -6,6 +6,7 @@ add_library(pl_engine_maintenance STATIC
   expiry_cursors.c
   finished.c
   history_trim.c
+  migration.c
   purge.c
   restore.c
   scheduler.c

@@ -11,7 +11,6 @@
 #include "engine/records/change.h"
 #include "engine/records/collection.h"
 #include "engine/records/version.h"
-#include "model/json/json.h"
 #include "model/record.h"
 
 enum {
@@ -129,40 +128,13 @@ static int grow_collection(struct pl_backfill *job, const struct pl_index_work *
     return rc;
 }
 
-/* The item's key as JSON, with a zero behind it. */
-static int write_key(const struct pl_index_work *work, struct pl_item item, struct pl_buf *out)
-{
-    struct pl_bytes in = item.bytes, name;
-    struct pl_buf bytes = { 0 };
-    struct pl_value value;
-    struct pl_builder b;
-    struct pl_item key;
-    int rc;
-
-    pl_builder_init(&b, &bytes, work->arena);
-    pl_builder_begin_item(&b);
-    while (pl_attribute_take(&in, &name, &value)) {
-        if (!pl_key_schema_has(&work->table->keys, name))
-            continue;
-        pl_builder_name(&b, name);
-        pl_builder_value(&b, value);
-    }
-    pl_builder_end(&b);
-    rc = pl_builder_finish_item(&b, &key, NULL);
-    if (rc == 0)
-        pl_json_write_item(out, PL_JSON_PLAIN, key);
-    pl_buf_append_byte(out, '\0');
-    pl_buf_deinit(&bytes);
-    return rc != 0 ? rc : pl_buf_status(out);
-}
-
 /* Leave the item out of the index. The first such items are listed with the reason for the index's author. */
 static int leave_out(struct pl_backfill *job, const struct pl_index_work *work, const struct pl_index *index,
                      struct pl_item item, const struct pl_reason *why)
 {
     const struct pl_table *table = work->table;
     struct pl_buf key = { 0 };
-    int rc = write_key(work, item, &key);
+    int rc = pl_key_schema_write_json(&table->keys, item, work->arena, &key);
 
     if (rc == 0 && pl_left_out_add(job->options.left_out, index->id, key.data, why->text)) {
         struct pl_bytes told = pl_bytes_shortened(pl_str(key.data), KEY_BYTES_TOLD);

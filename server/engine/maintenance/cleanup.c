@@ -3,6 +3,7 @@
 
 #include "engine/catalog/catalog.h"
 #include "engine/execute/dead_letter.h"
+#include "engine/execute/migration_record.h"
 #include "engine/records/change.h"
 #include "engine/records/version.h"
 #include "model/record.h"
@@ -27,7 +28,8 @@ bool pl_cleanup_begin(struct pl_walk *walk, const struct pl_finished *finished,
 static bool is_counted(enum pl_key_kind kind)
 {
     return kind == PL_KIND_ITEM || kind == PL_KIND_LOCAL_INDEX || kind == PL_KIND_GLOBAL_INDEX ||
-           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION || kind == PL_KIND_HISTORY;
+           kind == PL_KIND_TRIGGER || kind == PL_KIND_VERSION || kind == PL_KIND_HISTORY ||
+           kind == PL_KIND_MIGRATION;
 }
 
 /* Of a trigger's records, only dead letters are counted. */
@@ -40,6 +42,17 @@ static void uncount_dead_letter(struct pl_bytes key, struct pl_bytes record, int
         return;
     *items -= 1;
     *size_bytes -= (int64_t)letter.record.len;
+}
+
+/* Of a migration's records, only cursors are counted. */
+static void uncount_cursor(struct pl_bytes key, struct pl_bytes record, int64_t *items, int64_t *size_bytes)
+{
+    struct pl_migration_cursor cursor;
+
+    if (!pl_migration_cursor_read(key, record, &cursor))
+        return;
+    *items -= (int64_t)cursor.items;
+    *size_bytes -= cursor.error.len > 0;
 }
 
 static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl_bytes key,
@@ -57,6 +70,8 @@ static void sweep_record(struct pl_buf *change, enum pl_key_kind kind, struct pl
     }
     if (kind == PL_KIND_TRIGGER)
         uncount_dead_letter(key, record, items, size_bytes);
+    else if (kind == PL_KIND_MIGRATION)
+        uncount_cursor(key, record, items, size_bytes);
     else if (is_counted(kind) && pl_record_open(record, &cursor) == 0)
         while (pl_record_next(&cursor, &entry)) {
             /* Of versions, only tombstones are counted. */

@@ -4,6 +4,7 @@
 #include "engine/catalog/catalog.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/lock_table.h"
+#include "engine/execute/migrate.h"
 #include "engine/execute/prepare.h"
 #include "model/record.h"
 
@@ -73,6 +74,15 @@ static int evaluate(struct step *step)
     return pl_evaluate(writer->evaluator, &step->op, step->table, script);
 }
 
+/* The migration may give the item a later expiry. While it cannot run, the item is kept like a locked one. */
+static int migrate(struct step *step)
+{
+    struct pl_reason why;
+    int rc = pl_migrate_item(step->writer, step->table, &step->op.plan.place, false, &why);
+
+    return rc == PL_EREJECTED || rc == PL_ESCRIPT || rc == PL_EFULL ? PL_ELOCKED : rc;
+}
+
 static int expire(struct step *step, struct pl_item keys)
 {
     struct pl_writer *writer = step->writer;
@@ -80,6 +90,8 @@ static int expire(struct step *step, struct pl_item keys)
 
     if (rc == 0 && writer->locks != NULL && pl_lock_table_holds(writer->locks, &step->op.plan.place))
         rc = PL_ELOCKED;
+    if (rc == 0 && pl_table_migration_id(step->table) != 0)
+        rc = migrate(step);
     if (rc == 0)
         rc = evaluate(step);
     if (rc == 0)

@@ -7,6 +7,7 @@
 #include "engine/maintenance/cleanup.h"
 #include "engine/maintenance/expiry.h"
 #include "engine/maintenance/history_trim.h"
+#include "engine/maintenance/migration.h"
 #include "engine/maintenance/purge.h"
 #include "engine/maintenance/tokens.h"
 #include "engine/maintenance/trim.h"
@@ -44,6 +45,12 @@ struct pl_maintenance {
     uint64_t background_batch; /* the next step waits until this batch is applied */
     int background_failure;    /* of the last step */
     uint64_t failed_ns;        /* when that step failed; 0: no retry is waiting */
+
+    enum { MIGRATIONS_UNKNOWN, MIGRATIONS_NONE, MIGRATIONS_WALKING, MIGRATIONS_RESTING } migrations;
+    struct pl_migration_round round;
+    uint64_t migration_batch; /* the next step waits until this batch is applied */
+    uint64_t migration_due_ns;
+    int migration_failure; /* of the last step */
 
     struct timed_work timed[TIMED_KINDS];
     struct pl_reaper reaper;
@@ -255,6 +262,7 @@ static bool step_timed(struct pl_maintenance *m, enum timed_kind kind, struct pl
 void pl_maintenance_hasten(struct pl_maintenance *m)
 {
     m->is_busy = false;
+    m->migration_due_ns = 0;
     for (int i = 0; i < TIMED_KINDS; i++)
         m->timed[i].due_ns = 0;
 }
@@ -290,6 +298,54 @@ static bool step_timed_work(struct pl_maintenance *m, struct pl_writer *writer,
     return more && m->timed_batch <= conditions->applied_batch;
 }
 
+/* ---- migrations --------------------------------------------------------------------------------------- */
+
+static void pace_migrations(struct pl_maintenance *m, int rc, uint64_t start_ns, uint64_t end_ns)
+{
+    if (rc < 0 && rc != m->migration_failure && rc != PL_ETHROUGHPUT)
+        pl_log(m->options.logger, PL_LOG_WARN, "timed work has failed for now", "cannot=migrate items %s",
+               pl_reason_text(NULL, rc));
+    m->migration_failure = rc < 0 ? rc : 0;
+    if (rc == 1) {
+        m->migrations = MIGRATIONS_WALKING;
+        m->migration_due_ns = m->is_busy ? end_ns + BUSY_REST * (end_ns - start_ns) : 0;
+        return;
+    }
+    m->migrations = MIGRATIONS_RESTING;
+    m->migration_due_ns = end_ns + RETRY_MS * PL_MS_NS;
+    m->round = (struct pl_migration_round){ 0 };
+}
+
+static bool step_migrations(struct pl_maintenance *m, struct pl_writer *writer,
+                            const struct pl_maintenance_conditions *conditions)
+{
+    uint64_t now_ns;
+    int rc;
+
+    if (m->migrations == MIGRATIONS_UNKNOWN) {
+        m->migrations = pl_migration_is_wanted(writer->catalog) ? MIGRATIONS_WALKING : MIGRATIONS_NONE;
+        m->round = (struct pl_migration_round){ 0 };
+        m->migration_due_ns = 0;
+        m->migration_batch = conditions->newest_batch; /* it may have items from before the migration */
+    }
+    if (m->migrations == MIGRATIONS_NONE || m->migration_batch > conditions->applied_batch ||
+        !conditions->has_memory || conditions->is_full || conditions->has_undelivered)
+        return false;
+    now_ns = pl_clock_monotonic_ns(writer->clock);
+    note_load(m, conditions->has_clients, now_ns);
+    if (now_ns < m->migration_due_ns || (m->is_busy && !conditions->joins_client_batch))
+        return false;
+    writer->last_batch = 0;
+    rc = writer->renew_view(writer);
+    if (rc == 0)
+        rc = pl_migration_step(&m->round, writer, m->options.logger, m->is_busy);
+    if (writer->last_batch != 0)
+        m->migration_batch = writer->last_batch;
+    if (m->migrations != MIGRATIONS_UNKNOWN) /* it is after the step has changed the catalog */
+        pace_migrations(m, rc, now_ns, pl_clock_monotonic_ns(writer->clock));
+    return rc == 1 && !m->is_busy && m->migration_batch <= conditions->applied_batch;
+}
+
 /* ---- the interface ------------------------------------------------------------------------------------ */
 
 bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
@@ -300,6 +356,7 @@ bool pl_maintenance_step(struct pl_maintenance *m, struct pl_writer *writer,
     if (m->is_stopped)
         return false;
     more = step_background_work(m, writer, conditions);
+    more = step_migrations(m, writer, conditions) || more;
     return step_timed_work(m, writer, conditions) || more;
 }
 
@@ -307,6 +364,7 @@ void pl_maintenance_wake(struct pl_maintenance *m)
 {
     m->is_pending = m->history.is_due = true;
     m->has_finished = false;
+    m->migrations = MIGRATIONS_UNKNOWN;
 }
 
 bool pl_maintenance_has_finished(const struct pl_maintenance *m, uint64_t applied_batch)
@@ -328,7 +386,7 @@ int pl_maintenance_conclude(struct pl_maintenance *m, struct pl_writer *writer)
 
 bool pl_maintenance_is_pending(const struct pl_maintenance *m)
 {
-    return m->is_pending && !m->is_stopped;
+    return (m->is_pending || m->migrations == MIGRATIONS_WALKING) && !m->is_stopped;
 }
 
 void pl_maintenance_stop(struct pl_maintenance *m)
@@ -350,6 +408,7 @@ void pl_maintenance_reset(struct pl_maintenance *m)
     m->tokens = (struct pl_token_sweeper){ 0 };
     m->purge = (struct pl_purge){ .period_ms = m->purge.period_ms };
     m->background_batch = m->timed_batch = 0;
+    m->migrations = MIGRATIONS_UNKNOWN;
 }
 
 struct pl_collection_count *pl_maintenance_counting(struct pl_maintenance *m)

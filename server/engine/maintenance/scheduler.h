@@ -8,6 +8,7 @@
  * A leader's maintenance, done in small steps between its clients' writes. The scheduler decides which step runs.
  *
  *     background work   backfill.h, cleanup.h           asked for by the catalog; one job at a time
+ *     migrations        migration.h                     in rounds, while the catalog has an unfinished one
  *     timed work        expiry.h, tokens.h, trim.h,     periodic
  *                       purge.h, history_trim.h
  *

@@ -295,6 +295,46 @@ int pl_functions_project(const struct pl_functions *functions, uint32_t i, const
     return 0;
 }
 
+static int migrate_body(lua_State *L)
+{
+    struct call *call = lua_touserdata(L, 1);
+
+    lua_settop(L, 0);
+    push_function(L, call, call->function);
+    push_item(L, call, call->new);
+    lua_call(L, 1, 2);
+    if (!lua_toboolean(L, 1) && lua_type(L, 2) == LUA_TSTRING)
+        call->rc = pl_sentence_set(call->why, PL_ESCRIPT, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
+    else if (lua_isnil(L, 1) || is_view_of(L, 1, call->new))
+        call->same = true;
+    else if (!lua_istable(L, 1) && !lua_isuserdata(L, 1))
+        nonsense(call, "return the new item, or nothing to keep the item. A migration cannot delete it");
+    else
+        take_item(L, call, 1);
+    return 0;
+}
+
+int pl_functions_migrate(const struct pl_functions *functions, int function, const struct pl_item *item,
+                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,
+                         struct pl_reason *why)
+{
+    struct call call = { .functions = functions,
+                         .what = "run",
+                         .function = function,
+                         .new = item,
+                         .arena = arena,
+                         .buf = buf,
+                         .why = why };
+    int rc = run(&call, migrate_body);
+
+    if (rc != 0)
+        return rc;
+    *is_kept = call.same;
+    if (!call.same)
+        *out = call.item;
+    return 0;
+}
+
 /* ---- triggers --------------------------------------------------------------------------------------- */
 
 /* The stack indexes of a record's field names. They are pushed once for a batch, because finding a string is costly. */

@@ -98,6 +98,10 @@ int pl_functions_condition(const struct pl_functions *functions, uint32_t i, con
 int pl_functions_project(const struct pl_functions *functions, uint32_t i, const struct pl_item *item,
                          struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
                          struct pl_reason *why);
+/** `function` is a reference from pl_module.migrations. */
+int pl_functions_migrate(const struct pl_functions *functions, int function, const struct pl_item *item,
+                         struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,
+                         struct pl_reason *why);
 int pl_functions_trigger(const struct pl_functions *functions, uint32_t i, struct pl_script_batch *batch,
                          struct pl_reason *why);
 int pl_functions_routine(struct pl_sandbox *sandbox, struct pl_script_log *log,

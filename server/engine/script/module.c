@@ -210,6 +210,20 @@ static const char *hint_for(const struct run *run, struct pl_bytes field, const 
                : ", procedures, jobs. If this is shared code, require it or move it to a subfolder";
 }
 
+/* Other definitions may name a finished migration without its function. In a module that is a mistake. */
+static int check_migrations(const cJSON *definition, struct pl_reason *why)
+{
+    const cJSON *migration;
+
+    cJSON_ArrayForEach(migration, cJSON_GetObjectItemCaseSensitive(definition, "migrations"))
+    {
+        if (cJSON_GetObjectItemCaseSensitive(migration, "run") == NULL)
+            return pl_reason_set(why, PL_EINVALID, "migrations: %s needs the function run",
+                                 cJSON_GetObjectItemCaseSensitive(migration, "name")->valuestring);
+    }
+    return 0;
+}
+
 /* The check of the definition gives the field and the sentence. The file and line are added here. */
 static int read_definition(lua_State *L, struct run *run)
 {
@@ -223,6 +237,8 @@ static int read_definition(lua_State *L, struct run *run)
     rc = pl_routines_take(run->definition, &run->module->routines, &why);
     if (rc == 0 && (run->module->routines.all == NULL || run->definition->child != NULL))
         rc = pl_table_from_json(run->definition, true, &run->table, &why);
+    if (rc == 0)
+        rc = check_migrations(run->definition, &why);
     if (rc == 0)
         return 0;
     if (rc == PL_ENOMEM)
@@ -273,6 +289,14 @@ static void find_functions(lua_State *L, struct pl_module *module)
         push_field(L, -1, table->indexes[i].name);
         push_field(L, -1, pl_str("project"));
         module->projects[i] = take_function(L);
+        lua_pop(L, 1);
+    }
+    lua_pop(L, 1);
+    push_field(L, -1, pl_str("migrations"));
+    for (uint32_t i = 0; i < table->migration_count && lua_istable(L, -1); i++) {
+        lua_rawgeti(L, -1, i + 1);
+        push_field(L, -1, pl_str("run"));
+        module->migrations[i] = take_function(L);
         lua_pop(L, 1);
     }
     lua_pop(L, 1);
@@ -328,8 +352,9 @@ static int keep_table(struct run *run)
     module->projects = new_references(run->table->index_count);
     module->runs = new_references(run->table->trigger_count);
     module->filters = new_references(run->table->trigger_count);
-    if (module->conditions == NULL || module->projects == NULL || module->runs == NULL ||
-        module->filters == NULL)
+    module->migrations = new_references(run->table->migration_count);
+    if (module->migrations == NULL || module->conditions == NULL || module->projects == NULL ||
+        module->runs == NULL || module->filters == NULL)
         return out_of_memory(run);
     module->table = run->table;
     run->table = NULL;
@@ -434,6 +459,7 @@ void pl_module_deinit(struct pl_module *module)
     free(module->routines.all);
     free(module->conditions);
     free(module->projects);
+    free(module->migrations);
     free(module->runs);
     free(module->filters);
     *module = (struct pl_module){ .before_write = LUA_NOREF };

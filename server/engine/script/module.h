@@ -18,6 +18,7 @@ struct pl_module {
     int before_write;
     int *conditions;
     int *projects;
+    int *migrations;
     int *runs;    /* of triggers */
     int *filters; /* LUA_NOREF: has none */
 };

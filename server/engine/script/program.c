@@ -176,8 +176,8 @@ static void examine_table(lua_State *L, struct pl_program_definition *definition
     const struct pl_table *table = definition->module.table;
     bool follows_code = false; /* some computed index has no version */
 
-    definition->has_table_functions =
-        table->has_before_write || table->condition_count > 0 || table->trigger_count > 0;
+    definition->has_table_functions = table->has_before_write || table->condition_count > 0 ||
+                                      table->trigger_count > 0 || table->migration_count > 0;
     lua_newtable(L);
     for (uint32_t i = 0; i < table->index_count; i++) {
         if (table->indexes[i].projection != PL_PROJECT_FUNCTION)

@@ -11,6 +11,7 @@
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
 
+#include <lauxlib.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -321,6 +322,8 @@ uint32_t pl_script_features(const struct pl_script *script)
 
         if (script->tables[i].module.table != NULL)
             features |= pl_table_features(script->tables[i].module.table);
+        if (script->tables[i].module.table != NULL && script->tables[i].module.table->migrations != NULL)
+            features |= PL_FEATURE_MIGRATIONS; /* even if the list is empty */
         if (script->tables[i].file->imports.needs_feature)
             features |= PL_FEATURE_LIBRARY;
         for (uint32_t j = 0; j < routines->count; j++)
@@ -415,6 +418,23 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
         return rc;
     rc = pl_functions_project(&table->functions, i, item, arena, buf, out, skipped, why);
     return tell(table, "indexes.", table->module.table->indexes[i].name, rc, why);
+}
+
+int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *item,
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,
+                      struct pl_reason *why)
+{
+    const struct pl_module *module = &table->module;
+    uint32_t i = module->table->migration_count;
+    int rc = refresh(table->script, why);
+
+    if (rc != 0)
+        return rc;
+    while (i > 0 && !pl_bytes_equal(module->table->migrations[i - 1].name, name))
+        i--;
+    rc = pl_functions_migrate(&table->functions, i == 0 ? LUA_NOREF : module->migrations[i - 1], item, arena,
+                              buf, out, is_kept, why);
+    return tell(table, "migrations.", name, rc, why);
 }
 
 int pl_script_trigger(struct pl_table_script *table, uint32_t i, struct pl_script_batch *batch,

@@ -107,6 +107,11 @@ int pl_script_project(struct pl_table_script *table, uint32_t i, const struct pl
                       struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *skipped,
                       struct pl_reason *why);
 
+/** run(item) of the migration `name`. When it returns nothing or the item itself, `*is_kept` is true. A refusal is PL_ESCRIPT too. */
+int pl_script_migrate(struct pl_table_script *table, struct pl_bytes name, const struct pl_item *item,
+                      struct pl_arena *arena, struct pl_buf *buf, struct pl_item *out, bool *is_kept,
+                      struct pl_reason *why);
+
 /**
  * triggers[i]: calls its filter with each record, and then its run(records, db) with those that pass, if any;
  * all in one call. `callbacks` run the requests that it makes with `db`.

@@ -19,6 +19,7 @@ add_library(pl_engine_shard STATIC
   maintain.c
   memory.c
   meter.c
+  migrations.c
   modules.c
   pipeline.c
   progress.c

@@ -4,16 +4,22 @@
 #include "engine/execute/commit.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 
 /* A final write skips before_write, which is right only for the version of the table that evaluated it. */
 static int refresh_table(struct pl_shard *shard, struct pl_operation *write)
 {
+    uint32_t migration_count = write->plan.table->migration_count;
+
     if (write->plan.is_final &&
         pl_tables_find_id(pl_shard_catalog(shard)->tables, write->plan.table->id) != write->plan.table)
         return PL_ECONFLICT;
     /* If the table was dropped meanwhile, the next run reports that with its line. */
-    return pl_shard_refresh_table(shard, write) == 0 ? 0 : PL_ECONFLICT;
+    if (pl_shard_refresh_table(shard, write) != 0)
+        return PL_ECONFLICT;
+    /* The function may have made its item in the shape from before a migration. */
+    return write->plan.table->migration_count == migration_count ? 0 : PL_ECONFLICT;
 }
 
 int pl_shard_refresh_writes(struct pl_shard *shard, struct pl_operation *op)
@@ -40,8 +46,11 @@ int pl_shard_explain_commit(struct pl_operation *op, int rc, bool out_of_time)
 int pl_shard_evaluate_commit(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_commit *commit = op->plan.commit;
-    int rc = commit == NULL ? 0 : pl_read_set_validate(commit->reads, commit->seed, &shard->evaluator.view);
+    int rc = pl_shard_migrate_for(shard, op, op->children, op->child_count,
+                                  commit == NULL ? pl_str("") : commit->reads);
 
+    if (rc == 0 && commit != NULL)
+        rc = pl_read_set_validate(commit->reads, commit->seed, &shard->evaluator.view);
     if (rc == 0 && commit != NULL && commit->failure != 0)
         return pl_operation_refuse(op, commit->failure, "%s", commit->message);
     if (rc == 0)
@@ -63,6 +72,8 @@ int pl_shard_dry_run(struct pl_shard *shard, struct pl_operation *op)
         rc = refresh_table(shard, dry_run->writes[i]);
     for (uint32_t i = 0; i < count && rc == 0; i++)
         rc = refresh_table(shard, &parts[i]);
+    if (rc == 0 && dry_run->stored == NULL)
+        rc = pl_shard_migrate_for(shard, op, parts, count, pl_str(""));
     if (rc == 0)
         rc = pl_transact_dry_run(&shard->transact, &shard->evaluator, op, pl_shard_script(shard));
     for (uint32_t i = 0; i < count; i++)

@@ -5,6 +5,8 @@
 #include "engine/catalog/schema_region.h"
 #include "engine/catalog/schema_request.h"
 #include "engine/execute/admission.h"
+#include "engine/execute/migrate.h"
+#include "engine/execute/migration_record.h"
 #include "engine/maintenance/scheduler.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
@@ -88,6 +90,20 @@ static int append(struct pl_shard *shard, struct pl_operation *op)
     return rc == 0 ? 0 : pl_operation_fail(op, rc, &why);
 }
 
+static int evaluate_after_migration(struct pl_shard *shard, struct pl_operation *op,
+                                    struct pl_table_script *script)
+{
+    struct pl_writer writer = pl_shard_writer(shard);
+    struct pl_evaluator *e = &shard->evaluator;
+    int needs_mark = pl_migrate_for_write(&writer, op);
+    int rc = needs_mark < 0 ? needs_mark : pl_evaluate(e, op, op->plan.table, script);
+
+    if (rc != 0 || needs_mark == 0)
+        return rc;
+    return pl_migration_mark(&e->view, pl_table_migration_id(op->plan.table), &op->plan.place, &e->scratch,
+                             &e->change);
+}
+
 static int evaluate_write(struct pl_shard *shard, struct pl_operation *op)
 {
     struct pl_table_script *script = NULL;
@@ -99,7 +115,10 @@ static int evaluate_write(struct pl_shard *shard, struct pl_operation *op)
         return rc;
     if (op->plan.table->module.len > 0 && pl_shard_script(shard) != NULL)
         script = pl_script_table(pl_shard_script(shard), op->plan.table->name);
-    rc = pl_evaluate(&shard->evaluator, op, op->plan.table, script);
+    if (pl_table_migration_id(op->plan.table) != 0)
+        rc = evaluate_after_migration(shard, op, script);
+    else
+        rc = pl_evaluate(&shard->evaluator, op, op->plan.table, script);
     if (rc == PL_ECONDITION)
         shard->stats.conditions_failed++;
     if (rc == 0 && shard->evaluator.change.len > 0)

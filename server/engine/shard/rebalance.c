@@ -15,6 +15,7 @@
 #include "engine/shard/leadership.h"
 #include "engine/shard/maintain.h"
 #include "engine/shard/meter.h"
+#include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 
@@ -23,6 +24,7 @@
 struct pl_rebalance {
     struct pl_mover mover;
     struct pl_meter meter;
+    struct pl_migration_watch migration_watch;
     uint64_t move_batch; /* with the mover's last change */
     uint64_t members_version, members_batch;
     struct pl_group_report applied; /* the parts of the report that may have newer values in flight */
@@ -48,7 +50,13 @@ void pl_rebalance_free(struct pl_rebalance *rebalance)
     if (rebalance == NULL)
         return;
     pl_mover_deinit(&rebalance->mover);
+    pl_migration_watch_deinit(&rebalance->migration_watch);
     free(rebalance);
+}
+
+struct pl_migration_watch *pl_shard_migration_watch(const struct pl_shard *shard)
+{
+    return &shard->rebalance->migration_watch;
 }
 
 static bool is_applied(const struct pl_shard *shard, uint64_t batch)
@@ -163,7 +171,7 @@ struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_FEATURES);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_MIGRATED);
     uint16_t from = pl_fields_take_u16(&in);
 
     if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
@@ -180,6 +188,8 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_take_catalog(shard, in.rest);
     else if (kind == PL_GROUP_RPC_HISTORY_GAP)
         pl_shard_take_history_gap(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_MIGRATED)
+        pl_shard_take_migration_report(shard, in.rest);
     else if (kind == PL_GROUP_RPC_FEATURES)
         pl_shard_take_feature_request(shard, in.rest);
 }

@@ -5,6 +5,7 @@
 #include "engine/records/token.h"
 #include "engine/shard/cross_group.h"
 #include "engine/shard/internal.h"
+#include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 
@@ -92,6 +93,8 @@ static int write_all(struct pl_shard *shard, struct pl_operation *op)
 
     if (rc == 1 && shard->crosses_groups)
         pl_shard_touch_queues(shard); /* the entries of the first request may still be queued */
+    if (rc == 0 && op->plan.commit == NULL)
+        rc = pl_shard_migrate_for(shard, op, op->children, op->child_count, pl_str(""));
     if (rc != 0)
         return rc == 1 ? 0 : rc;
     rc = op->plan.commit != NULL

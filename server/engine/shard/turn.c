@@ -11,6 +11,7 @@
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/maintain.h"
+#include "engine/shard/migrations.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
@@ -163,6 +164,7 @@ void pl_shard_tick(struct pl_shard *shard)
     pl_shard_end_schema_waits(shard, false);
     pl_shard_watch_space(shard, now_ns);
     pl_shard_watch_history_gaps(shard, now_ns);
+    pl_shard_report_migrations(shard, now_ns);
     pl_shard_begin_checkpoint(shard, now_ns);
     pl_shard_tick_pipeline(shard, now_ns);
     pl_maintenance_tick(shard->maintenance, now_ns);

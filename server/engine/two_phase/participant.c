@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/catalog/catalog.h"
+#include "engine/execute/migrate.h"
 #include "engine/records/history.h"
 #include "engine/two_phase/holds.h"
 #include "model/wire.h"
@@ -176,6 +177,12 @@ static int evaluate(struct pl_participant *participant, struct pl_leader_turn *t
     pl_buf_clear(&participant->intents);
     if (prepare->purpose == PL_PREPARE_RESERVATION)
         return 0;
+    if ((writer->catalog->features & PL_FEATURE_MIGRATIONS) != 0 && op->name != PL_OP_TRANSACT_GET) {
+        rc = pl_migrate_for_transaction(writer, writer->catalog->tables, op, op->children, op->child_count,
+                                        prepare->commit.reads);
+        if (rc != 0)
+            return rc;
+    }
     rc = pl_read_set_validate(prepare->commit.reads, prepare->commit.seed, writer->view);
     if (rc == 0 && grows(op))
         rc = turn->space_error;

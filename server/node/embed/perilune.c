@@ -588,6 +588,7 @@ static int keep_record(void *state, const struct pl_stream_record *record, struc
                                        .sequence = record->sequence,
                                        .at_ms = record->at_ms,
                                        .by_expiry = record->actor == PL_ACTOR_EXPIRY,
+                                       .by_migration = record->actor == PL_ACTOR_MIGRATION,
                                        .has_new = record->has_new,
                                        .has_old = record->has_old,
                                        .keys = keys,

@@ -113,7 +113,7 @@ struct pl_perilune_record {
     uint16_t partition;
     uint64_t sequence;
     int64_t at_ms;
-    bool by_expiry, has_new, has_old;
+    bool by_expiry, has_new, has_old, by_migration;
     struct pl_item keys, new, old; /* their bytes are contiguous, in this order */
 };
 /** PL_ENOTFOUND: no more for now. PL_ECLOSED; PL_EINUSE within the program's functions; PL_ETRIMMED, PL_ECORRUPT, PL_EIO, PL_ENOMEM. */

@@ -1,6 +1,7 @@
 add_library(pl_node_procedure STATIC
   call.c
   fetch.c
+  migrated.c
   run_lock.c
   runner.c
   write_buffer.c)

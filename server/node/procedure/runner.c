@@ -4,6 +4,7 @@
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "node/procedure/fetch.h"
+#include "node/procedure/migrated.h"
 #include "node/procedure/run_lock.h"
 
 enum { EXCLUSIVE_AFTER_CONFLICTS = 2 };
@@ -160,6 +161,9 @@ static int run_write(struct pl_runner *runner, struct pl_operation *request, str
     struct pl_operation *parts = pl_request_parts(request, &count);
     int rc = prepare_write(runner, request);
 
+    if (rc == 0 && !is_blind && is_spread(runner) &&
+        (rc = pl_migrate_items_of(runner->executor, request)) != 0)
+        fail_run(runner, request, rc, site);
     if (rc == 0 && !is_blind)
         rc = dry_run(runner, request, images);
     if (rc == PL_ECANCELLED && request->name == PL_OP_BATCH_WRITE) {
@@ -311,6 +315,22 @@ static int dispatch(struct pl_runner *runner, struct pl_operation *request, stru
     }
 }
 
+static int dispatch_migrated(struct pl_runner *runner, struct pl_operation *request, struct pl_call_site site)
+{
+    struct pl_migrated_page page;
+    int rc = pl_migrate_before_read(runner->executor, request, &page);
+
+    if (rc == 0) {
+        rc = dispatch(runner, request, site);
+        if (rc != 0 || !page.has_end)
+            return rc;
+        rc = pl_migrate_after_read(runner->executor, request, &page);
+    }
+    if (rc != 0)
+        fail_run(runner, request, rc, site);
+    return rc;
+}
+
 static void warn(const struct pl_runner *runner, const struct pl_operation *request, int rc,
                  struct pl_call_site site)
 {
@@ -342,7 +362,7 @@ static void note_error(void *state, const struct pl_operation *request, int rc, 
 static int run_request(void *state, struct pl_operation *request, struct pl_call_site site)
 {
     struct pl_runner *runner = state;
-    int rc = runner->failure != 0 ? runner->failure : dispatch(runner, request, site);
+    int rc = runner->failure != 0 ? runner->failure : dispatch_migrated(runner, request, site);
 
     request->reply.rc = rc;
     if (rc == 0)

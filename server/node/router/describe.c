@@ -41,6 +41,27 @@ static void add_ttl_state(cJSON *to, const struct pl_description *d)
         add_progress(to, d, d->table->expiry_id);
 }
 
+/* Unfinished migrations share one walk. */
+static void add_migrations(cJSON *to, const struct pl_description *d)
+{
+    const struct pl_table *table = d->table;
+
+    for (uint32_t i = 0; i < table->migration_count; i++) {
+        cJSON *at = pl_json_add_named_object(to, table->migrations[i].name);
+        struct pl_keyspace_size progress;
+
+        if (table->migrations[i].id == 0) {
+            pl_json_add_text(at, "state", "finished");
+            continue;
+        }
+        progress = d->sizes[1 + table->index_count];
+        pl_json_add_text(at, "state", progress.size_bytes > 0 ? "stopped" : "running");
+        pl_json_add_number(at, "items_done", progress.items);
+        if (progress.size_bytes > 0 && d->migration_error.len > 0)
+            pl_json_add_bytes(at, "error", d->migration_error);
+    }
+}
+
 static void add_global(cJSON *to, const struct pl_global *global)
 {
     struct pl_bytes region = pl_global_own_region(global);
@@ -103,6 +124,8 @@ static void add_state(cJSON *to, const struct pl_description *d)
     add_counts(to, d->sizes[0]);
     if (table->expiry_id != 0)
         add_ttl_state(pl_json_add_object(to, "ttl_state"), d);
+    if (table->migration_count > 0 && table->backup.kind == PL_BACKUP_NONE)
+        add_migrations(pl_json_add_object(to, "migration_state"), d);
     add_recovery(to, d);
     if (table->global != NULL)
         add_global(pl_json_add_object(to, "global"), table->global);

@@ -7,7 +7,8 @@
 
 struct pl_description {
     const struct pl_table *table;
-    const struct pl_keyspace_size *sizes; /* of the table, and then of its indexes */
+    const struct pl_keyspace_size *sizes; /* as many as pl_describe_count_sizes() says */
+    struct pl_bytes migration_error;      /* empty: there is none, or it is not known here */
     bool is_incomplete;                   /* they lack a group that could not be reached */
     bool lacks_space;                     /* its restore waits for that */
     /** How far a backfill has come ("items_done"). May be NULL. */
@@ -16,12 +17,19 @@ struct pl_description {
     int64_t now_ms; /* of the wall clock */
 };
 
+/** The table, then its indexes, and then the counters of its unfinished migration (engine/execute/migration_record.h), if it has one. */
+static inline uint32_t pl_describe_count_sizes(const struct pl_table *table)
+{
+    return 1 + table->index_count + (pl_table_migration_id(table) != 0);
+}
+
 /**
  * DESCRIBE's reply: the definition in the form of model/table.h, and the state of the table:
  *
  *     { "table": ..., (the definition) "id": 7, "state": "active", "created_ms": ...,
  *       "items": 12, "size_bytes": 3456,
  *       "index_state": { "ByUser": { "state": "active" | "backfilling", "items": 12, "size_bytes": 900 } },
+ *       "migration_state": { "cents": { "state": "running" | "stopped" | "finished", "items_done": 7 } },
  *       "ttl_state": { "state": "on" | "filling" } }
  *
  * An index that is rebuilt in place is "backfilling" with "readable": true.

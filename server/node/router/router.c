@@ -2,6 +2,7 @@
 #include "node/router/router.h"
 
 #include "engine/execute/dead_letter.h"
+#include "engine/execute/migration_record.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/prepare_transaction.h"
 #include "engine/execute/read.h"
@@ -303,7 +304,8 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
     struct pl_span span = pl_run_span(&op->asked.run, router->options.partition_count);
-    struct pl_keyspace_size *sizes = pl_arena_zalloc(&op->arena, 1 + table->index_count, sizeof *sizes);
+    struct pl_keyspace_size *sizes =
+        pl_arena_zalloc(&op->arena, pl_describe_count_sizes(table), sizeof *sizes);
     bool has_owner = is_in_ring(router);
     int rc = sizes == NULL ? PL_ENOMEM : has_owner ? take_snapshot(router) : 0;
     uint64_t epochs = 0;
@@ -314,8 +316,10 @@ static int measure(struct pl_router *router, struct pl_operation *op, const stru
         return rc;
     for (uint32_t i = 0; i <= table->index_count; i++)
         sizes[i] = size_of(router, i == 0 ? table->id : table->indexes[i - 1].id, span);
+    if (pl_table_migration_id(table) != 0)
+        sizes[1 + table->index_count] = size_of(router, pl_table_migration_id(table), span);
     op->reply.keyspace_sizes = sizes;
-    op->reply.keyspace_count = 1 + table->index_count;
+    op->reply.keyspace_count = pl_describe_count_sizes(table);
     if (op->name == PL_OP_DESCRIBE && op->asked.run.epochs.len > 0 && op->asked.wants_metrics)
         rc = callbacks->metrics(callbacks->state, table->name, span, &op->bytes);
     if (rc == 0 && has_owner)
@@ -341,6 +345,10 @@ static int describe_table(struct pl_router *router, struct pl_operation *op)
     op->plan.table = pl_table_ref(table);
     rc = measure(router, op, table);
     description.sizes = op->reply.keyspace_sizes;
+    if (pl_table_migration_id(table) != 0 && take_snapshot(router) == 0)
+        description.migration_error =
+            pl_migration_find_error(router->read_context.snapshot, pl_table_migration_id(table), 0,
+                                    (uint16_t)(router->options.partition_count - 1));
     description.lacks_space = table->origin.fill_id != 0 && pl_state_spare_bytes(router->replica.state) == 0;
     return rc != 0 || op->asked.run.epochs.len > 0 ? rc : pl_describe_table(&description, &op->bytes);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/router/table_stats.h"
 
+#include "engine/execute/migration_record.h"
 #include "model/json/json.h"
 #include "model/json/tree.h"
 
@@ -179,6 +180,27 @@ static void add_index(cJSON *to, const struct pl_index *index, struct pl_counter
     add_throughput(at, index->allowances, clock);
     if (index->global)
         add_hot_keys(at, index->id, &index->keys, set);
+}
+
+int pl_table_stats_add_migration(const struct pl_table *table, struct pl_counters *counters,
+                                 struct pl_span span, struct pl_snapshot *snapshot, cJSON *to)
+{
+    uint32_t id = pl_table_migration_id(table);
+    struct pl_bytes error;
+    cJSON *at;
+
+    if (id == 0)
+        return 0;
+    at = pl_json_add_object(to, "migration");
+    pl_json_add_bytes(at, "name", table->migrations[table->migration_count - 1].name);
+    pl_json_add_number(at, "items_done", pl_counters_sum(counters, id, span.first, span.last).items);
+    if (snapshot == NULL || pl_snapshot_renew(snapshot) != 0)
+        return pl_json_status(to);
+    error = pl_migration_find_error(snapshot, id, span.first, span.last);
+    if (error.len > 0)
+        pl_json_add_bytes(at, "error", error);
+    pl_snapshot_reset(snapshot);
+    return pl_json_status(to);
 }
 
 int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, struct pl_span span,

@@ -34,4 +34,8 @@ int pl_table_stats(const struct pl_table *table, struct pl_counters *counters, s
                    struct pl_left_out *left_out, struct pl_hot_keys_set *hot_keys,
                    const struct pl_clock *clock, struct cJSON *to);
 
+/** Add "migration" to `to` while the table has an unfinished one. The snapshot, which may be NULL, is renewed to find the error, and reset. */
+int pl_table_stats_add_migration(const struct pl_table *table, struct pl_counters *counters,
+                                 struct pl_span span, struct pl_snapshot *snapshot, struct cJSON *to);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/execute/commit.h"
+#include "node/procedure/migrated.h"
 #include "node/task/bind_http.h"
 
 bool pl_task_is_interrupted(int rc)
@@ -44,12 +45,15 @@ static int cause_of(const struct pl_operation *op, int rc)
 static int run_request(void *state, struct pl_operation *op, struct pl_call_site site)
 {
     struct pl_task *task = state;
+    struct pl_migrated_page page;
 
     (void)site;
     if (pl_task_check(task) != 0)
         return pl_operation_fail(op, task->failure, &task->why);
     pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);
-    pl_executor_run(task->options.executor, op);
+    if (pl_migrate_before_read(task->options.executor, op, &page) == 0 &&
+        pl_executor_run(task->options.executor, op) == 0)
+        pl_migrate_after_read(task->options.executor, op, &page);
     if (op->reply.rc == 0 && op->reply.unprocessed > 0)
         op->reply.rc = PL_ETHROUGHPUT; /* the rest of the batch would be lost, or look absent */
     task->request_error = cause_of(op, op->reply.rc);

@@ -21,6 +21,7 @@ enum pl_group_rpc_kind {
     PL_GROUP_RPC_MESSAGES,
     PL_GROUP_RPC_HISTORY_GAP, /* engine/shard/history_gaps.h. Older releases drop it */
     PL_GROUP_RPC_FEATURES,    /* engine/shard/features.h. Older releases drop it */
+    PL_GROUP_RPC_MIGRATED,    /* engine/shard/migrations.h */
 };
 
 enum pl_group_message_kind {

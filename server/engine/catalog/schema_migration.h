@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_CATALOG_SCHEMA_MIGRATION_H
+#define PL_ENGINE_CATALOG_SCHEMA_MIGRATION_H
+
+#include "engine/catalog/catalog.h"
+
+/** A table's list of migrations in the catalog. It only grows, so a name never runs twice. Changes fail as those of schema.h. */
+
+/**
+ * Give `table`, the next version of `current`, all migrations of that, and begin those that are new in its own list. Its history and
+ * regions must be set. PL_EINVALID: the list lacks an unfinished one, or the table is global.
+ */
+int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_table *current,
+                                    struct pl_table *table, int64_t now_ms, struct pl_buf *change,
+                                    struct pl_reason *why);
+
+/** Make the progress of the table's unfinished migrations garbage. */
+int pl_schema_discard_migrations(struct pl_catalog *catalog, const struct pl_table *table,
+                                 struct pl_buf *change);
+
+/** All items have passed all migrations, by writes whose times in the history are `ended_ms` at most. `table` may be freed. */
+int pl_schema_finish_migrations(struct pl_catalog *catalog, const struct pl_table *table, int64_t ended_ms,
+                                struct pl_buf *change);
+
+/** PL_EINUSE if the table has an unfinished migration. The message ends with "so it cannot `action`". */
+int pl_schema_check_migrated(const struct pl_table *table, const char *action, struct pl_reason *why);
+
+/** How many migrations the table had finished at `at_ms`. PL_ERESTORETIME if one was running then. */
+int pl_schema_count_migrations_at(const struct pl_table *table, int64_t at_ms, uint32_t *out,
+                                  struct pl_reason *why);
+
+#endif

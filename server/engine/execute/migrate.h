@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_ENGINE_EXECUTE_MIGRATE_H
+#define PL_ENGINE_EXECUTE_MIGRATE_H
+
+#include "engine/execute/writer.h"
+#include "model/tables.h"
+
+/**
+ * Passes single items through their table's unfinished migrations, exactly once. An item is *pending* until a cursor or a mark
+ * says otherwise (engine/execute/migration_record.h). The walk (engine/maintenance/migration.h) and every request that touches
+ * a pending item migrate it first, in a change of its own:
+ *
+ *     request ─▸ pending? ─▸ run the functions ─▸ append: the item, and its mark ─▸ the request is evaluated as usual
+ *
+ * A request that may create an item marks its key first, so new items are never pending. A transaction across groups does this when
+ * it is prepared, so only one that was prepared before the migration began can hold a write lock on a pending item.
+ *
+ * An item passes all its pending migrations at once and is written once, so before_write sees only the newest shape. Therefore
+ * only the newest migration gets marks and cursors, and those of earlier ones only say where an item begins.
+ *
+ * The failures of all functions here:
+ *
+ *     PL_EREJECTED   a function or a check of the write has failed for this item, which stays pending
+ *     PL_ESCRIPT     the table's module is not loaded
+ *     PL_ECONFLICT   a transaction from before the migration has locked the item
+ *     PL_EFULL, PL_ETHROUGHPUT (the queue of a global index is full), PL_ENOMEM, PL_EIO, PL_ECORRUPT
+ */
+
+/** The index of the first of the table's migrations that the item at `place` has not passed, or `migration_count`. */
+int pl_migrate_find_pending(const struct pl_write_view *view, const struct pl_table *table,
+                            const struct pl_place *place, uint32_t *out);
+
+/**
+ * Put the effects of migrating the item into `writer->evaluator->change`, which stays empty if nothing changes. Returns 1 if there is a
+ * pending item, and otherwise 0. The caller must add a mark or a cursor to the change, and append it.
+ */
+int pl_migrate_evaluate(struct pl_writer *writer, const struct pl_table *table, const struct pl_place *place,
+                        struct pl_reason *why);
+
+/** Migrate the item, if it is pending, and append the change. With `may_create` an absent item is marked too. */
+int pl_migrate_item(struct pl_writer *writer, const struct pl_table *table, const struct pl_place *place,
+                    bool may_create, struct pl_reason *why);
+
+/**
+ * Call this before a single write of `op->plan.table` is evaluated. Returns 1 for a PUT that replaces an item for which the migration
+ * fails: add its mark to the PUT's own change. A failure is the `rc` for the reply, which has its message.
+ */
+int pl_migrate_for_write(struct pl_writer *writer, struct pl_operation *op);
+
+/** The same for the `count` parts of a transaction or dry run `op`, and for the entries of its read set. Never returns 1. */
+int pl_migrate_for_transaction(struct pl_writer *writer, const struct pl_tables *tables,
+                               struct pl_operation *op, const struct pl_operation *parts, uint32_t count,
+                               struct pl_bytes reads);
+
+#endif
