@@ -60,7 +60,10 @@ static uint64_t lowest_limit(const char *mount_path, const char *controller, con
         if (text[0] >= '1' && text[0] <= '9') { /* otherwise "max" */
             uint64_t limit = strtoull(text, NULL, 10);
 
-            lowest = smaller(lowest, subtracts_use ? limit - smaller(limit, used_bytes(path)) : limit);
+            /* Version 1 writes "no limit" as a huge number, and its statistics are slow to read. */
+            if (subtracts_use && limit < UINT64_C(1) << 62)
+                limit -= smaller(limit, used_bytes(path));
+            lowest = smaller(lowest, limit);
         }
         if (slash == NULL)
             return lowest;

@@ -19,6 +19,7 @@ enum {
     DELAY,
     VERSION,
     STRICT,
+    MAX_PAIRS,
     EXIT_WITH_STDIN,
     JAR,
     TELEMETRY,
@@ -38,6 +39,8 @@ static const struct pl_flag flags[FLAG_COUNT + 1] = {
                 "report tables and indexes as CREATING or UPDATING for a second", 0 },
     [VERSION] = { "-version", "", "print the version, then exit", 0 },
     [STRICT] = { "--strict", "", "also refuse the mistakes that AWS refuses and DynamoDB Local accepts", 0 },
+    [MAX_PAIRS] = { "--max-pairs", "N", "maximum number of pairs of access key and region, up to 256 [64]",
+                    0 },
     [EXIT_WITH_STDIN] = { "--exit-with-stdin", "",
                           "stop at the end of standard input, such as a pipe from a test run", 0 },
     [JAR] = { "-jar", "FILE", NULL, 0 },
@@ -52,12 +55,13 @@ void pl_local_command_line_print_flags(FILE *out)
           out);
 }
 
-enum { ADDED_WORDS_MAX = 10 };
+enum { ADDED_WORDS_MAX = 10, PAIRS_DEFAULT = 64 };
 
 struct command_line {
     const char *values[FLAG_COUNT]; /* NULL: not given */
     char **words;                   /* for pl_config_read_local() */
     int word_count;
+    uint32_t pairs_max;
     char folder[PATH_MAX], address[PL_ADDRESS_TEXT_MAX];
 };
 
@@ -148,6 +152,23 @@ static void add(struct command_line *line, const char *flag, const char *value)
     line->words[line->word_count++] = (char *)value;
 }
 
+/* Without the flag, `out` keeps its value. */
+static int read_number(const struct command_line *line, int row, uint32_t least, uint32_t most, uint32_t *out,
+                       struct pl_reason *why)
+{
+    const char *text = line->values[row];
+    unsigned long long number;
+
+    if (text == NULL)
+        return 0;
+    number = strtoull(text, NULL, 10);
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' || number < least || number > most)
+        return pl_reason_set(why, PL_EINVALID, "%s: expected a number from %u to %u, found '%s'",
+                             flags[row].name, least, most, pl_config_shown(text));
+    *out = (uint32_t)number;
+    return 0;
+}
+
 static int translate(struct command_line *line, struct pl_reason *why)
 {
     const char *const *values = line->values;
@@ -172,6 +193,7 @@ static int read_settings(struct command_line *line, struct pl_config *config, ch
                          struct pl_reason *why)
 {
     struct pl_local_mode mode = { .imitates_local = true,
+                                  .pairs_max = line->pairs_max,
                                   .separates_pairs = line->values[SHARED_DB] == NULL,
                                   .is_lenient = line->values[STRICT] == NULL };
 
@@ -182,13 +204,12 @@ static int read_settings(struct command_line *line, struct pl_config *config, ch
 /* The host is the one that the settings have without -port. */
 static int add_port(struct command_line *line, struct pl_address address, struct pl_reason *why)
 {
-    const char *text = line->values[PORT];
-    size_t len = strspn(text, "0123456789");
+    uint32_t port = address.port;
+    int rc = read_number(line, PORT, 0, UINT16_MAX, &port, why);
 
-    if (len == 0 || text[len] != '\0' || strtoull(text, NULL, 10) > UINT16_MAX)
-        return pl_reason_set(why, PL_EINVALID, "-port: expected a number from 0 to 65535, found '%s'",
-                             pl_config_shown(text));
-    address.port = (uint16_t)strtoull(text, NULL, 10);
+    if (rc != 0)
+        return rc;
+    address.port = (uint16_t)port;
     pl_address_format(&address, line->address);
     add(line, "--http", line->address);
     return 0;
@@ -220,10 +241,13 @@ static int watch_input(void)
 int pl_local_command_line_read(struct pl_config *config, int count, char *const *args,
                                char *const *environment, struct pl_reason *why)
 {
-    struct command_line line = { .words = calloc((size_t)count + ADDED_WORDS_MAX, sizeof(char *)) };
+    struct command_line line = { .words = calloc((size_t)count + ADDED_WORDS_MAX, sizeof(char *)),
+                                 .pairs_max = PAIRS_DEFAULT };
     int rc = line.words == NULL ? PL_ENOMEM : read_words(&line, count, args, why);
 
     *config = (struct pl_config){ 0 };
+    if (rc == 0)
+        rc = read_number(&line, MAX_PAIRS, 1, PL_LOCAL_PAIRS_MAX, &line.pairs_max, why);
     if (rc == 0)
         rc = translate(&line, why);
     if (rc == 0)

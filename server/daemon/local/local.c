@@ -254,11 +254,11 @@ static int add_pair(struct pl_local *local, struct pl_bytes name, struct pl_reas
         return pl_reason_set(why, PL_EINVALID,
                              "the access key ID and the region must together be shorter than %d bytes",
                              PL_LOCAL_PAIR_BYTES_MAX);
-    if (count == PL_LOCAL_PAIRS_MAX)
+    if (count == local->options.mode.pairs_max)
         return pl_reason_set(why, PL_EINVALID,
-                             "this server has reached its limit of %d pairs of access key and region: use "
-                             "one key for each worker, or -sharedDb",
-                             PL_LOCAL_PAIRS_MAX);
+                             "this server has reached its limit of %u pairs of access key and region: use "
+                             "one key for each worker, -sharedDb, or --max-pairs",
+                             count);
     name_directory(name, directory);
     rc = open_database(local, directory, &pair->database, why);
     if (rc != 0)

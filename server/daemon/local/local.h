@@ -23,6 +23,8 @@ enum { PL_LOCAL_PAIRS_MAX = 256, PL_LOCAL_PAIR_BYTES_MAX = 256 };
 struct pl_local_mode {
     bool imitates_local; /* GET / is an error, as in DynamoDB Local */
     bool separates_pairs;
+    uint32_t
+        pairs_max; /* at most PL_LOCAL_PAIRS_MAX. Each pair has threads, which use some CPU time even when idle */
     bool is_lenient; /* see protocol/dynamo/leniency.h */
 };
 

@@ -83,11 +83,12 @@ test("gives each pair of key and region its own tables, triggers and streams", a
   await server.stop();
 });
 
-test("limits the number of pairs", { skip: Boolean(process.env.PL_QUICK) && "it opens 256 databases" }, async () => {
-  const server = await startLocal("-inMemory");
-  for (let i = 0; i < 256; i++) await tablesOf(clientOf(server, `key${i}`));
-  await refuses(clientOf(server, "more"), "ListTables", {}, "ValidationException", /limit of 256 pairs/);
-  await makeTable(clientOf(server, "key255"), "Last");
+test("limits the number of pairs", async () => {
+  fails(2, /--max-pairs: expected a number from 1 to 256/, "-inMemory", "--max-pairs", "257");
+  const server = await startLocal("-inMemory", "--max-pairs", "2");
+  for (const key of ["one", "two"]) await tablesOf(clientOf(server, key));
+  await refuses(clientOf(server, "more"), "ListTables", {}, "ValidationException", /limit of 2 pairs/);
+  await makeTable(clientOf(server, "two"), "Last");
   await server.stop();
 });
 
