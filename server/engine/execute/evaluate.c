@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/evaluate.h"
 
+#include "base/deadline.h"
 #include "base/trusted_clock.h"
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
@@ -444,6 +445,24 @@ static int update_collection(struct write *w)
     return rc == PL_COLLECTION_UNCOUNTED ? 0 : rc;
 }
 
+/* DynamoDB accepts such an item, so the write goes on. */
+static void warn_of_wrong_ttl(struct write *w)
+{
+    enum { PAUSE_MS = 60 * 60 * 1000 };
+    struct pl_evaluator *e = w->evaluator;
+    const struct pl_table *table = w->table;
+    uint64_t *quiet_until_ns =
+        &e->ttl_quiet_until_ns[table->id % (sizeof e->ttl_quiet_until_ns / sizeof(uint64_t))];
+    const char *found = w->has_new && e->logger != NULL ? pl_expiry_find_mistake(table, w->new) : NULL;
+
+    if (found == NULL || pl_clock_monotonic_ns(&e->clock) < *quiet_until_ns)
+        return;
+    *quiet_until_ns = pl_clock_monotonic_ns(&e->clock) + PAUSE_MS * PL_MS_NS;
+    pl_log(e->logger, PL_LOG_WARN, "an item will not expire",
+           "table %.*s: %.*s holds %s: write a number of seconds since 1970", (int)table->name.len,
+           table->name.data, (int)table->ttl_attribute.len, table->ttl_attribute.data, found);
+}
+
 /* Nothing changes, but the reply shows the collection's size. */
 static int tell_collection(struct write *w)
 {
@@ -496,6 +515,7 @@ static int write_effects(struct write *w)
             return rc;
     }
     if (w->table->expiry_id != 0) {
+        warn_of_wrong_ttl(w);
         rc = pl_expiry_update(&work, w->has_old ? &w->old : NULL, w->has_new ? &w->new : NULL);
         if (rc != 0)
             return rc;

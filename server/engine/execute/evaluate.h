@@ -3,6 +3,7 @@
 #define PL_ENGINE_EXECUTE_EVALUATE_H
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "engine/execute/lock.h"
 #include "engine/records/history_clock.h"
 #include "engine/records/outbox.h"
@@ -32,6 +33,8 @@ struct pl_evaluator {
     struct pl_history_clock history;       /* gives writes their times */
     struct pl_trusted_clock *trust;        /* of which `clock` is the view; NULL: all regions are believed */
     uint32_t kept_items;                   /* whose expiry arrived far too early; the owner resets it */
+    const struct pl_logger *logger;        /* for likely mistakes in items; NULL: none are reported */
+    uint64_t ttl_quiet_until_ns[16];       /* of such reports, by the remainder of the table's id */
     struct pl_arena arena;                 /* emptied before each write */
     struct pl_buf new_bytes;               /* of the item an update or a script makes */
     struct pl_buf script_bytes;

@@ -152,6 +152,7 @@ static int open_evaluator(struct pl_shard *shard)
 {
     shard->evaluator.partition_count = shard->partition_count;
     shard->evaluator.clock = shard->options.clock;
+    shard->evaluator.logger = shard->options.logger;
     shard->evaluator.trust = shard->options.trust;
     shard->evaluator.collection_bytes_max = shard->options.settings.item_collection_bytes;
     shard->evaluator.view.inflight = shard->inflight;
