@@ -4,8 +4,8 @@ local perilune = require "perilune.values"
 
 ---@param options string|perilune.connect_options
 function perilune.connect(options, ...)
-  if type((...)) == "table" then
-    error("too many arguments: put the address into the table of options, as in connect { address, ... }", 2)
+  if type((...)) == "table" and next((...)) ~= nil then
+    require("perilune.client.failure").warn "too many arguments: a table is ignored, so write connect { address, ... }"
   end
   local db, message, code = require("perilune.client.database").connect(options)
   if db then return db end

@@ -468,6 +468,8 @@ static int stats(lua_State *L)
     pl_perilune_stats(pl_database_check(L, 1), pl_str(table), call->rows);
     if (pl_buf_status(call->rows) != 0 || call->rows->len == 0)
         return pl_call_fail(L, PL_ENOMEM, NULL);
+    if (table[0] != '\0' && pl_bytes_equal(pl_buf_view(call->rows), pl_str("{}")))
+        pl_diagnostics_warn_caller(L, "stats is empty, because there is no such table: check its name");
     return pl_lua_json_push_report(L, pl_buf_view(call->rows));
 }
 

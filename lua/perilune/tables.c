@@ -61,15 +61,25 @@ static int alter_table(lua_State *L)
 
     if (rc == 0)
         rc = take_definition(L, 3, call);
+    if (rc == 0 && pl_bytes_equal(call->op->asked.definition, pl_str("{}")))
+        pl_diagnostics_warn_caller(
+            L, "alter_table has no changes: to remove a field, set it to perilune.null instead of nil");
     return answer(L, call, rc);
+}
+
+static bool could_name_index(const char *text)
+{
+    size_t len = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-");
+
+    return len >= 3 && text[len] == '\0';
 }
 
 static int drop_table(lua_State *L)
 {
     struct pl_call *call;
 
-    /* It may be the name of an index, and then the table must stay. */
-    if (lua_type(L, 3) == LUA_TSTRING)
+    /* The caller may mean an index, and then the table must stay. Other text may come from assert(name, "a message"). */
+    if (lua_type(L, 3) == LUA_TSTRING && could_name_index(lua_tostring(L, 3)))
         return luaL_error(
             L, "too many arguments: drop_table deletes a whole table, and alter_table removes an index");
     call = begin(L, 2, PL_OP_DROP);

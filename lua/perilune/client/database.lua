@@ -52,18 +52,19 @@ local ARGUMENT_COUNTS = {
   describe = 1, dead_letters = 2, replay_dead_letters = 2, purge_dead_letters = 2, run_job = 1, stop_job = 1,
 }
 
----A table after the last argument is likely meant as the options. Other values may be further results of a call.
+---A table after the last argument is likely meant as the options. It may also be a further result of a call.
 ---@param name string of the method
-local function refuse_surplus(name, ...)
+local function check_surplus(name, ...)
   local count = ARGUMENT_COUNTS[name]
   if not count then return end
-  if name == "drop_table" and type((select(2, ...))) == "string" then
+  local index = name == "drop_table" and select(2, ...)
+  if type(index) == "string" and #index >= 3 and not index:find "[^A-Za-z0-9_.-]" then
     error("too many arguments: drop_table deletes a whole table, and alter_table removes an index", 3)
   end
   for i = count + 1, select("#", ...) do
     local value = select(i, ...)
     if type(value) == "table" and next(value) ~= nil then
-      error("too many arguments: the method would ignore a table, so check the place of its options", 3)
+      failure.warn "too many arguments: a table is ignored, so check the place of the options"
     end
   end
 end
@@ -87,7 +88,7 @@ for _, builders in ipairs {
   for name, build in pairs(builders) do
     Database[name] = function(db, ...)
       local session = session_of(db)
-      refuse_surplus(name, ...)
+      check_surplus(name, ...)
       local request, refusal = prepare(build, ...)
       if refusal then return nil, refusal.message, refusal.code end
       local outcome = session:run(request)
@@ -98,7 +99,7 @@ for _, builders in ipairs {
       if getmetatable(pipeline) ~= Pipeline or not pipeline.entries then
         error("expected a pipeline: call its methods with a colon, inside the function of db:pipeline", 2)
       end
-      refuse_surplus(name, ...)
+      check_surplus(name, ...)
       local request, refusal = prepare(build, ...)
       table.insert(pipeline.entries, refusal and { outcome = reply.failed(refusal) } or request)
     end
@@ -129,7 +130,7 @@ end
 local function iterating(name, start)
   return function(db, ...)
     local session = session_of(db)
-    refuse_surplus(name, ...)
+    check_surplus(name, ...)
     local walking, refusal = prepare(start, ...)
     if refusal then raise(refusal.message, refusal.code) end
     local page, message, code = unpack(session:run(walking:request()), 1, 3)
@@ -159,7 +160,7 @@ end
 
 function Database:count(source, where, given, ...)
   local session, sum = session_of(self), 0
-  refuse_surplus("count", source, where, given, ...)
+  check_surplus("count", source, where, given, ...)
   local walking, refusal = prepare(start_count, source, where, given)
   if refusal then return nil, refusal.message, refusal.code end
   repeat

@@ -44,6 +44,30 @@ function failure.expect(holds, expected)
   if not holds then failure.throw("ProtocolException", "expected %s", expected) end
 end
 
+local WARNINGS_MAX = 256
+local warned, warned_count = {}, 0
+
+---@return string position of the innermost line that is not the client's own
+local function find_caller()
+  for level = 3, 20 do
+    local frame = debug.getinfo(level, "Sl")
+    if not frame then break end
+    local is_own = frame.source:find "perilune[/\\]client[/\\]" or frame.source:find "[@/\\]perilune%.lua$"
+    if frame.currentline > 0 and not is_own then return frame.short_src .. ":" .. frame.currentline end
+  end
+  return "?"
+end
+
+---Reports a likely mistake of the calling program on stderr, once for each line.
+---@param message string
+function failure.warn(message)
+  local text = find_caller() .. ": " .. message
+  if warned[text] then return end
+  if warned_count == WARNINGS_MAX then warned, warned_count = {}, 0 end
+  warned[text], warned_count = true, warned_count + 1
+  io.stderr:write("perilune: warning: " .. text .. "\n")
+end
+
 ---Calls a function that has one result. Errors that are not failures pass through.
 ---@param action function
 ---@param ... any

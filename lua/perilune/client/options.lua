@@ -96,6 +96,9 @@ function options.accepting(names)
       rules[name](value, name)
       checked[name] = value
     end
+    if checked.args ~= nil and not (checked.condition or ""):find "^@." then
+      failure.warn 'args is ignored without a named condition: add condition = "@name", or use values'
+    end
     return checked
   end
 end

@@ -2,6 +2,7 @@
 #include "engine/script/call_options.h"
 
 #include "engine/script/call.h"
+#include "engine/script/diagnostics.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -453,6 +454,9 @@ int pl_options_read(lua_State *L, int index, uint32_t allowed, struct pl_call *c
     lua_settop(L, top);
     if (rc != 0)
         return rc;
+    if (call->op->asked.condition_args != NULL && call->op->asked.condition_name.len == 0)
+        pl_diagnostics_warn_caller(
+            L, "args is ignored without a named condition: add condition = \"@name\", or use values");
     return check_segment(L, index, call);
 }
 

@@ -89,6 +89,31 @@ void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, con
         pl_diagnostics_log(log, text.text);
 }
 
+void pl_diagnostics_warn_at(lua_State *L, const char *position, const char *message)
+{
+    struct pl_script_log *log = pl_diagnostics_find_log(L);
+    struct pl_reason text;
+
+    pl_reason_set(&text, 0, "%s: %s", position, message);
+    if (log != NULL && is_first_warning(L, text.text))
+        pl_diagnostics_log(log, text.text);
+}
+
+void pl_diagnostics_warn_caller(lua_State *L, const char *message)
+{
+    struct pl_reason text;
+    lua_Debug line;
+    int level = 1;
+
+    if (pl_sandbox_of(L) != NULL || pl_program_running_clock(L) != NULL) {
+        pl_diagnostics_warn(L, message, "", "");
+    } else if (find_line(L, &level, &line)) {
+        pl_reason_set(&text, 0, "%s:%d: %s", line.short_src, line.currentline, message);
+        if (is_first_warning(L, text.text))
+            (void)fprintf(stderr, "perilune: warning: %s\n", text.text);
+    }
+}
+
 /* Other values may be the further results of a call, as in db:get(name, key, assert(options, "message")). */
 static bool has_surplus_table(lua_State *L, int count)
 {
@@ -103,16 +128,12 @@ static bool has_surplus_table(lua_State *L, int count)
 
 void pl_diagnostics_drop_surplus(lua_State *L, int count)
 {
-    static const char text[] =
-        "too many arguments: the method would ignore a table, so check the place of its options";
+    bool is_slip = has_surplus_table(L, count);
 
-    if (has_surplus_table(L, count)) {
-        lua_settop(L, count);
-        if (pl_sandbox_of(L) == NULL && pl_program_running_clock(L) == NULL)
-            luaL_error(L, "%s", text);
-        pl_diagnostics_warn(L, text, "", "");
-    }
     lua_settop(L, count);
+    if (is_slip)
+        pl_diagnostics_warn_caller(
+            L, "too many arguments: a table is ignored, so check the place of the options");
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------- */
@@ -156,6 +177,12 @@ static void push_contents(lua_State *L)
         lua_pop(L, 1);
 }
 
+/* A numeric `for` asks no metamethod. A stored number can be a decimal although the script has only written floats. */
+static bool is_about_decimal_in_loop(const char *message)
+{
+    return strstr(message, "'for' ") != NULL && strstr(message, "got perilune.decimal)") != NULL;
+}
+
 void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
 {
     bool is_text = lua_type(L, 1) == LUA_TSTRING;
@@ -178,6 +205,9 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
     lua_settop(L, 1);
     if (!is_text && !pl_sandbox_has_ended(L))
         push_contents(L);
+    else if (is_text && pl_sandbox_of(L) != NULL && !pl_sandbox_has_ended(L) &&
+             is_about_decimal_in_loop(lua_tostring(L, 1)))
+        lua_pushfstring(L, "%s: convert it with tonumber or math.floor", lua_tostring(L, 1));
 }
 
 void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,

@@ -21,11 +21,17 @@ void pl_diagnostics_log(struct pl_script_log *log, const char *text);
  */
 void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after);
 
+/** The same at `position`, which is a file and a line. */
+void pl_diagnostics_warn_at(lua_State *L, const char *position, const char *message);
+
+/** pl_diagnostics_warn() for a method that a program can call too. A program's own code has no log, so its warnings go to stderr. */
+void pl_diagnostics_warn_caller(lua_State *L, const char *message);
+
 void pl_diagnostics_drop_surplus(lua_State *L, int count);
 
 /**
  * lua_settop() for a method that takes `count` arguments, including its object. A further table with contents is likely meant as its
- * options. That is an error in a program, and a warning in a module or closure, whose failure could stop a table's writes.
+ * options. It may also be a further result of a call, so it only causes a warning.
  */
 static inline void pl_diagnostics_take_arguments(lua_State *L, int count)
 {

@@ -120,10 +120,21 @@ static void push_item(lua_State *L, const struct call *call, const struct pl_ite
         pl_item_push(L, call->functions->loan, item);
 }
 
-static void nonsense(struct call *call, const char *sentence)
+/* The function has returned, so only the line at which it begins is known. */
+static const char *push_position(lua_State *L, const struct call *call)
+{
+    lua_Debug function;
+
+    push_function(L, call, call->function);
+    lua_getinfo(L, ">S", &function);
+    return function.linedefined > 0 ? lua_pushfstring(L, "%s:%d", function.short_src, function.linedefined)
+                                    : lua_pushstring(L, call->functions->file);
+}
+
+static void nonsense(lua_State *L, struct call *call, const char *sentence)
 {
     call->rc =
-        pl_reason_set(call->why, PL_ESCRIPT, "%s: %s: %s", call->functions->file, call->what, sentence);
+        pl_reason_set(call->why, PL_ESCRIPT, "%s: %s: %s", push_position(L, call), call->what, sentence);
 }
 
 /* The view of `item` itself, not of something in it. */
@@ -148,7 +159,7 @@ static void take_item(lua_State *L, struct call *call, int index)
     if (rc == PL_ENOMEM)
         call->rc = pl_reason_set(call->why, rc, "%s", pl_error_sentence(rc));
     else if (rc != 0)
-        nonsense(call, pl_reason_text(&why, rc));
+        nonsense(L, call, pl_reason_text(&why, rc));
 }
 
 /* nil or false was returned, and perhaps a reason at 2. */
@@ -159,13 +170,13 @@ static void take_refusal(lua_State *L, struct call *call)
     if (lua_type(L, 2) == LUA_TSTRING) {
         call->rc = pl_sentence_set(why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
     } else if (!lua_isnil(L, 2)) {
-        nonsense(call, "the reason of a refusal is a string");
+        nonsense(L, call, "the reason of a refusal is a string");
     } else if (lua_isboolean(L, 1)) {
         call->rc = pl_reason_set(why, PL_EREJECTED, "%s", pl_error_sentence(PL_EREJECTED));
     } else if (call->new == NULL) {
         call->same = true; /* `return new` of a delete */
     } else {
-        nonsense(call, "it returned nothing: return the item to store, or nil and a reason");
+        nonsense(L, call, "it returned nothing: return the item to store, or nil and a reason");
     }
 }
 
@@ -188,7 +199,7 @@ static int before_write_body(lua_State *L)
     else if (lua_isboolean(L, 1) || is_view_of(L, 1, call->new))
         call->same = true;
     else if (call->new == NULL)
-        nonsense(call, "for a delete it returns true, or nil and a reason");
+        nonsense(L, call, "for a delete it returns true, or nil and a reason");
     else if (is_view_of(L, 1, call->old))
         call->item = *call->old;
     else
@@ -308,7 +319,7 @@ static int migrate_body(lua_State *L)
     else if (lua_isnil(L, 1) || is_view_of(L, 1, call->new))
         call->same = true;
     else if (!lua_istable(L, 1) && !lua_isuserdata(L, 1))
-        nonsense(call, "return the new item, or nothing to keep the item. A migration cannot delete it");
+        nonsense(L, call, "return the new item, or nothing to keep the item. A migration cannot delete it");
     else
         take_item(L, call, 1);
     return 0;
@@ -430,7 +441,7 @@ static void take_failed(lua_State *L, struct call *call, int index)
 
     lua_pushliteral(L, "failed");
     if (lua_rawget(L, index) != LUA_TTABLE) {
-        nonsense(call,
+        nonsense(L, call,
                  "expected to return nothing, nil or false and a reason, or { failed = { sequence, ... } }");
         return;
     }
@@ -441,7 +452,7 @@ static void take_failed(lua_State *L, struct call *call, int index)
 
         if (!is_integer || sequence < batch->records[0].sequence ||
             sequence > batch->records[batch->count - 1].sequence) {
-            nonsense(call, "failed: expected the sequence numbers of records of this batch");
+            nonsense(L, call, "failed: expected the sequence numbers of records of this batch");
             return;
         }
         if (batch->failed_from == 0 || sequence < batch->failed_from)
@@ -460,9 +471,9 @@ static void take_outcome(lua_State *L, struct call *call)
     else if (lua_type(L, 2) == LUA_TSTRING)
         call->rc = pl_sentence_set(call->why, PL_EREJECTED, pl_bytes(lua_tostring(L, 2), lua_rawlen(L, 2)));
     else if (call->routine != NULL && !lua_isnil(L, 2))
-        nonsense(call, "the message of a refusal must be a string");
+        nonsense(L, call, "the message of a refusal must be a string");
     else
-        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s returned false", call->functions->file,
+        call->rc = pl_reason_set(call->why, PL_EREJECTED, "%s: %s returned false", push_position(L, call),
                                  call->what);
 }
 
@@ -515,7 +526,7 @@ static int trigger_body(lua_State *L)
     }
     lua_call(L, lua_gettop(L) - 1, 2);
     if (http != NULL && names_record_as_failed(L, call))
-        nonsense(call, "the function named the record as failed");
+        nonsense(L, call, "the function named the record as failed");
     else if (http != NULL)
         take_task_outcome(L, call, http);
     else if (lua_istable(L, 1))
@@ -545,9 +556,12 @@ static void take_result(lua_State *L, struct call *call)
     struct pl_routine_call *routine = call->routine;
     struct pl_builder builder;
     struct pl_reason why;
-    lua_Debug function;
     int rc;
 
+    if (!lua_isnil(L, 2))
+        pl_diagnostics_warn_at(
+            L, push_position(L, call),
+            "only the first result of a procedure is returned: put the results into one table");
     why.text[0] = '\0';
     pl_builder_init(&builder, routine->buf, routine->arena);
     pl_value_build(L, 1, &builder);
@@ -556,10 +570,8 @@ static void take_result(lua_State *L, struct call *call)
         rc = pl_reason_set(&why, PL_ELIMIT, "it exceeds the limit of 400 KB");
     if (rc == 0)
         return;
-    push_function(L, call, call->function);
-    lua_getinfo(L, ">S", &function);
-    call->rc = pl_reason_set(call->why, rc == PL_EINVALID ? PL_ESCRIPT : rc, "%s:%d: the result of %s: %s",
-                             function.short_src, function.linedefined, call->what, pl_reason_text(&why, rc));
+    call->rc = pl_reason_set(call->why, rc == PL_EINVALID ? PL_ESCRIPT : rc, "%s: the result of %s: %s",
+                             push_position(L, call), call->what, pl_reason_text(&why, rc));
 }
 
 static int routine_body(lua_State *L)

@@ -276,7 +276,7 @@ static void check_constructors(struct lint *lint)
     lua_settop(L, known - 1);
 }
 
-/* An item's own attribute `event` can have any value. */
+/* An item's own attribute `event` can have any value, so only the usual names of a record count. */
 static void check_event_names(struct lint *lint)
 {
     struct pl_bytes owner = pl_str("");
@@ -284,8 +284,10 @@ static void check_event_names(struct lint *lint)
     for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
         if (is_among(s.token, " . "))
             owner = s.before;
+        else if (is_among(s.token, " event ") && !is_among(s.before, " . "))
+            owner = pl_str("");
         if (is_among(s.token, " == ~= ") && is_among(s.before, " event ") && s.after.len > 2 &&
-            !is_among(owner, " new old keys item args ") && strchr("\"'", s.after.data[0]) != NULL &&
+            is_among(owner, " r rec record ") && strchr("\"'", s.after.data[0]) != NULL &&
             is_among(pl_bytes(s.after.data + 1, s.after.len - 2),
                      " INSERT MODIFY REMOVE put create update delete "))
             warn_at_token(lint, s.after, "a record's event is never ",

@@ -378,25 +378,10 @@ case("calls procedures and jobs #uncached", function(db)
 end)
 
 case("overlooks no slip in the arguments of a method", function(db)
-  local SURPLUS, unless = "too many arguments", { condition = "attribute_not_exists(P)" }
-  local where, filter = { P = "p" }, { filter = "A = 1" }
+  local where = { P = "p" }
   -- A part of the error, the method, and its arguments.
   for _, slip in ipairs {
-    { SURPLUS, "put", "Things", key(1), {}, unless },
-    { SURPLUS, "get", "Things", key(1), {}, { consistent = true } },
-    { SURPLUS, "delete", "Things", key(1), {}, unless },
-    { SURPLUS, "update", "Things", key(1), "SET A = 1", {}, unless },
-    { SURPLUS, "query", "Things", where, {}, filter },
-    { SURPLUS, "query_page", "Things", where, {}, filter },
-    { SURPLUS, "scan", "Things", {}, filter },
-    { SURPLUS, "scan_page", "Things", {}, filter },
-    { SURPLUS, "count", "Things", where, {}, filter },
-    { SURPLUS, "batch_get", { Things = { key(1) } }, {}, { consistent = true } },
-    { SURPLUS, "transact", { { put = "Things", item = key(1) } }, {}, { token = "t" } },
-    { SURPLUS, "call", "echo", {}, {}, { token = "t" } },
-    { SURPLUS, "create_table", { table = "Others", partition_key = "P:S" }, { ttl = "Until" } },
-    { SURPLUS, "drop_table", "Things", "ByColor" },
-    { SURPLUS, "run_job", "mark", { day = 1 } },
+    { "too many arguments", "drop_table", "Things", "ByColor" },
     { "no option 'A'", "put", "Things", key(1), { A = 1 } },
     { "no option 'v'", "update", "Things", key(1), "SET A = :v", { v = 1 } },
     { "no option 'A'", "scan_page", "Things", { A = 1 } },
@@ -412,7 +397,7 @@ case("overlooks no slip in the arguments of a method", function(db)
     local unpack = rawget(table, "unpack") or rawget(_G, "unpack")
     raises(slip[1], function() db[slip[2]](db, unpack(slip, 3)) end)
   end
-  raises(SURPLUS, function() perilune.connect("127.0.0.1:1", { timeout_ms = 1 }) end)
+  same("ResourceNotFoundException", (select(3, db:drop_table(assert("Missing", "a message is no index")))))
   same(0, db:count("Things", nil, assert({}, "the further results of a call are no slip")))
 end)
 

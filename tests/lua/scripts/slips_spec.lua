@@ -34,12 +34,12 @@ local ERRORS = {
   { "regions = 'us-east-1'", "a.lua:2: regions: expected" },
   { "beforeWrite = function() end", "a.lua:2: beforeWrite: there is no such field" },
   { "before_write = true", "a.lua:2: before_write: expected a function" },
-  { "before_write = function() end", "it returned nothing: return the item to store" },
+  { "before_write = function() end", "a.lua:2: before_write: it returned nothing: return the item to store" },
   { "before_write = function() return { P = 'b' } end", "before_write must not change the item's key" },
   { "before_write = function(_, new) new.V = 1 end", "a.lua:2: an item is read-only: change a copy" },
   { "indexes = { { partition_key = 'X:S' } }", "a.lua:2: indexes: expected an object with an index under each name" },
   { index "project = { A = true }", 'a.lua:2: indexes.ByX.project: expected "all"' },
-  { index "project = function(item) return item.P end", "project: an item is a table of names and values" },
+  { index "project = function(item) return item.P end", "a.lua:2: project: an item is a table" },
   { index "project = function() return { X = 1 } end", "indexes.ByX.project: X must be a non-empty S" },
   { "triggers = { t = { run = function() end } }", "a.lua:2: triggers: triggers run from the stream" },
   { STREAM .. "triggers = { t = function() end }", "a.lua:2: triggers.t: expected a table such as { run = ... }" },
@@ -47,7 +47,7 @@ local ERRORS = {
   { trigger "on = { 'update' }, run = function() end", 'a.lua:2: triggers.t.on[1]: expected "insert"' },
   { trigger "paused = 'false', run = function() end", "a.lua:2: triggers.t.paused: expected true or false" },
   { trigger "batch = 5, deliver = function() end", "a.lua:2: triggers.t.deliver: it gets one record at a time" },
-  { trigger "run = function() return { fail = { 1 } } end", "expected to return nothing" },
+  { trigger "run = function() return { fail = { 1 } } end", "a.lua:2: run: expected to return nothing" },
   { trigger "run = function(records) return { failed = records } end", "failed: expected the sequence numbers" },
   { trigger "run = function(_, db) db.put('Things', {}) end", "a.lua:2: bad argument #1 to 'put'" },
   { trigger "deliver = function(_, _, http) http:request {} end", "a.lua:2: http.request: expected one table" },
@@ -57,6 +57,7 @@ local ERRORS = {
   { "procedures = { p = { run = function() end } }", "a.lua:2: procedures.p: expected a function" },
   { "procedures = { p = function(db) return db:scan 'Things' end }", "a.lua:2: the result of p: a function", "p" },
   { "procedures = { p = function(db) db:batch_write { Things = 1 } end }", "a.lua:2: batch_write: expected", "p" },
+  { "procedures = { p = function() for _ = 1, perilune.decimal '2' do end end }", "convert it with tonumber", "p" },
 }
 
 -- The fields, and the warning after the file's name. With `call`, it comes from running the procedure of that name.
@@ -93,6 +94,9 @@ local WARNINGS = {
     call = "c" },
   { "procedures = { d = function(db) db:scan('Fine', nil, { filter = 'A = 1' }) end }", "2: too many arguments",
     call = "d" },
+  { "procedures = { e = function(db) db:delete('Fine', { P = 'e' }, { args = 1 }) end }", "2: args is ignored",
+    call = "e" },
+  { "procedures = { f = function() return 1, 2 end }", "2: only the first result", call = "f", reply = "1\n" },
 }
 
 -- Much like the mistakes above, but correct.
@@ -103,7 +107,8 @@ local FINE = [[
   local function wanted(r)
     local a, b = r.new, r.old
     local c, b = a, b
-    return r.event == "insert" and r.new.event == "delete"
+    local row, event = r.new, r.new.Kind
+    return r.event == "insert" and event == "create" and r.new.event == "delete" and row.event == "update"
   end
   return { table = "Fine", partition_key = "P:S", ttl = Until, stream = "new_image", before_write = before_write,
     deletion_protection = false, sort_key = nil,
@@ -132,11 +137,79 @@ describe("a slip is an error:", function()
   end
 end)
 
-describe("perilune.open", function()
-  it("does not overlook options after a path", function()
-    finally(scratch.clean)
-    assert.matches("too many arguments", select(2, pcall(perilune.open, scratch.directory(), { sync = "never" })))
+-- The start of the warning, and a line of a program that goes on.
+local PROGRAM_WARNINGS = {
+  { "too many arguments", "assert(db:put('Things', key, {}, extra))" },
+  { "too many arguments", "assert(db:get('Things', key, {}, extra))" },
+  { "too many arguments", "assert(db:update('Things', key, 'SET A = 1', {}, extra))" },
+  { "too many arguments", "assert(db:query('Things', key, {}, extra))" },
+  { "too many arguments", "assert(db:query_page('Things', key, {}, extra))" },
+  { "too many arguments", "assert(db:scan('Things', {}, extra))" },
+  { "too many arguments", "assert(db:scan_page('Things', {}, extra))" },
+  { "too many arguments", "assert(db:count('Things', key, {}, extra))" },
+  { "too many arguments", "assert(db:batch_get({ Things = { key } }, {}, extra))" },
+  { "too many arguments", "assert(db:transact({ { put = 'Things', item = key } }, {}, extra))" },
+  { "too many arguments", "assert(db:delete('Things', key, {}, extra))" },
+  { "too many arguments", "assert(not db:call('none', {}, {}, extra))" },
+  { "too many arguments", "assert(not db:run_job('none', extra))" },
+  { "too many arguments", "assert(not db:create_table({ table = 'Things', partition_key = 'P:S' }, extra))" },
+  { "too many arguments", "assert(open(where, extra)):close()" },
+  { "args is ignored", "assert(db:put('Things', key, { args = 1 }))" },
+  { "args is ignored", "assert(db:transact { { put = 'Things', item = key, args = 1, condition = 'P <> Q' } })" },
+  { "alter_table has no changes", "db:alter_table('Things', { ttl = nil })" },
+}
+
+describe("a program's slip is one warning on stderr, and the program goes on: #direct", function()
+  after_each(scratch.clean)
+
+  ---@param opening string code that defines `open` and `where`
+  local function check(opening)
+    local lines = { opening .. " local db, key, extra = assert(open(where)), { P = 'p' }, { A = 1 }",
+      "assert(db:create_table { table = 'Things', partition_key = 'P:S' }) for _ = 1, 2 do" }
+    for i, row in ipairs(PROGRAM_WARNINGS) do lines[i + 2] = row[2] end
+    local folder = scratch.scripts { ["app.lua"] = table.concat(lines, "\n") .. "\nend db:close()" }
+    local text, code = server.execute(("%s %s"):format(os.getenv "PL_LUA", server.quote(folder .. "/app.lua")))
+    assert.are.equal(0, code, text)
+    for i, row in ipairs(PROGRAM_WARNINGS) do
+      assert.matches(("app.lua:%d: %s"):format(i + 2, row[1]), text, 1, true)
+    end
+    assert.are.equal(#PROGRAM_WARNINGS, select(2, text:gsub("perilune: warning: ", "")), text)
+  end
+
+  it("embedded", function()
+    check "local open, where = require('perilune').open, { memory = true, partitions = 1 }"
   end)
+
+  it("for the metrics of a table that an embedded database lacks", function()
+    local text = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote [[
+      local db <close> = assert(require("perilune").open { memory = true, partitions = 1 })
+      assert(next(db:stats "Missing") == nil)]])
+    assert.matches("^perilune: warning: [^\n]*:2: stats is empty[^\n]*\n$", text)
+  end)
+
+  it("with the client", function()
+    local folder = scratch.directory()
+    local running = assert(server.start(folder .. "/log", "--data", folder .. "/db", "--partitions", "1"))
+    finally(function() running:stop() end)
+    check(("local open, where = require('perilune').connect, %q"):format(running.address))
+  end)
+end)
+
+describe("a TTL that will never expire", function()
+  for value, found in pairs {
+    ["os.time() * 1000"] = "milliseconds", ["tostring(os.time())"] = "a string",
+    ["os.time()"] = false, ["253402300799"] = false, ["0"] = false,
+  } do
+    it((found and "is one warning: " or "is not suspected in ") .. value, function()
+      local text, code = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote(([[
+        local db <close> = assert(require("perilune").open { memory = true, partitions = 1 })
+        assert(db:create_table { table = "Things", partition_key = "P:N", ttl = "Until" })
+        for i = 1, 3 do assert(db:put("Things", { P = i, Until = %s })) end]]):format(value)))
+      assert.are.equal(0, code, text)
+      assert.are.equal(found and 1 or 0, select(2, text:gsub("an item will not expire", "")), text)
+      if found then assert.matches("table Things: Until holds " .. found, text, 1, true) end
+    end)
+  end
 end)
 
 describe("a slip is a warning: #direct", function()
@@ -167,7 +240,7 @@ describe("a slip is a warning: #direct", function()
 
   for i, row in ipairs(WARNINGS) do
     it((row.top or "") .. " " .. row[1], function()
-      if row.call then assert.are.equal("OK\n", (running:shell("-c", "CALL " .. row.call))) end
+      if row.call then assert.are.equal(row.reply or "OK\n", (running:shell("-c", "CALL " .. row.call))) end
       for _ in polling() do
         if not row.call or #warnings_of("m" .. i) > 0 then break end
       end

@@ -148,7 +148,7 @@ static void before_write_may_store_change_refuse_and_fail(void)
     CHECK(strstr(f.why.text, "before_write: it returned nothing") != NULL);
     CHECK(write_text(&f, "wrong", &out, &unchanged) == PL_ESCRIPT);
     CHECK_MSG(strcmp(f.why.text,
-                     "messages.lua: before_write: Text[2].a: NaN is not a number that can be stored") == 0,
+                     "messages.lua:15: before_write: Text[2].a: NaN is not a number that can be stored") == 0,
               "%s", f.why.text);
     CHECK(write_text(&f, "loop", &out, &unchanged) == PL_ESCRIPT);
     CHECK_MSG(strcmp(f.why.text, "messages.lua:24: the function ran longer than 100 ms") == 0, "%s",

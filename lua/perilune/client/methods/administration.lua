@@ -35,6 +35,9 @@ end
 
 function administration.alter_table(table_name, changes)
   local json = encode.item(options.table(changes, "changes"))
+  if json == "{}" then
+    failure.warn "alter_table has no changes: to remove a field, set it to perilune.null instead of nil"
+  end
   return { line = "ALTER " .. syntax.table(table_name) .. " " .. json, writes = true, results = report_or_true }
 end
 
