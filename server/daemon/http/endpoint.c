@@ -331,16 +331,37 @@ static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes b
         fail(x, PL_ENOMEM, NULL);
 }
 
+/* The value of a field that only caches send; NULL data: there is none. */
+static struct pl_bytes find_field(const struct pl_http_head *head, struct pl_bytes name)
+{
+    for (uint16_t i = 0; i < head->field_count; i++)
+        if (head->fields[i].name.len == name.len &&
+            pl_http_word_equal(pl_http_text(head, head->fields[i].name), name))
+            return pl_http_text(head, head->fields[i].value);
+    return (struct pl_bytes){ 0 };
+}
+
 /* A cache that asks a cache could get old data for a fill, or its own request. */
 static bool is_from_cache(const struct pl_http_head *head)
 {
-    static const char name[] = "x-perilune-cache";
+    return find_field(head, pl_str("x-perilune-cache")).data != NULL;
+}
 
-    for (uint16_t i = 0; i < head->field_count; i++)
-        if (head->fields[i].name.len == sizeof name - 1 &&
-            pl_http_word_equal(pl_http_text(head, head->fields[i].name), pl_str(name)))
-            return true;
-    return false;
+/* A cache names its origin if it could not check the connection first. */
+static bool refuses_other_database(struct pl_exchange *x)
+{
+    static const struct pl_reason is_other = { "the request is for another database" };
+    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database"));
+    char id[PL_NODE_DATABASE_ID_LEN + 1];
+
+    if (wanted.len == 0 || loop_of(x)->options.node == NULL)
+        return false;
+    pl_node_database_id(loop_of(x)->options.node, id);
+    if (pl_bytes_equal(wanted, pl_str(id)))
+        return false;
+    write_database(x);
+    fail(x, PL_ECLOSED, &is_other);
+    return true;
 }
 
 static void call(struct pl_exchange *x, struct pl_bytes body)
@@ -368,7 +389,8 @@ static void call(struct pl_exchange *x, struct pl_bytes body)
             pl_key_set_unref(x->keys);
             x->keys = pl_key_set_ref(loop_of(x)->keys);
         }
-        run(x, target, body);
+        if (!refuses_other_database(x))
+            run(x, target, body);
         return;
     }
     if (refusal.key_id.len > 0)

@@ -18,6 +18,7 @@
  *
  * Only the reply to a fill names the database. So if the origin has several addresses, any other call waits until its connection
  * has answered a fill, which is a ListTables if need be. A URL that keeps no connection open is checked each second instead.
+ * Calls to it name the database in X-Perilune-Database, and any other database refuses them, unless it is of an older release.
  */
 struct pl_origin_answer {
     /**

@@ -114,6 +114,18 @@ describe("a cache in front of Perilune", () => {
     assert.match(await ask(ours, "COUNT Things"), /"count":32/);
   });
 
+  it("sends no write to another database behind a URL that closes every connection", async (t) => {
+    const [ours, other] = await Promise.all([startOrigin(t), startOrigin(t)]), target = { endpoint: ours.endpoint };
+    const relay = await own(t, startRelay(target, { closes: true }));
+    const cache = await own(t, startCache([relay, { endpoint: ours.endpoint }], "--io-threads", "1"));
+    assert.equal((await put(cache, "a")).status, 200);
+    assert.equal(relay.calls("PutItem").length, 1);
+    target.endpoint = other.endpoint;
+    await until(async () => (await put(cache, "b")).status === 200);
+    assert.match(await ask(other, "COUNT Things"), /"count":0/);
+    assert.match(await ask(ours, "COUNT Things"), /"count":2/);
+  });
+
   it("repeats a read whose connection breaks together with that of the check of identity", async (t) => {
     const origin = await startOrigin(t), relay = await own(t, startRelay(origin));
     const cache = await own(t, startCache({ endpoint: relay.endpoint, line: origin.line }, "--io-threads", "1"));

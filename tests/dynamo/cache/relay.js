@@ -13,8 +13,8 @@ export async function call(server, name, input) {
   return { ...reply, cache: reply.headers.get("x-perilune-cache"), error: reply.json?.__type?.replace(/.*#/, "") };
 }
 
-/** `tls` has a key and a certificate. */
-export async function startRelay(target, { tls, port = 0 } = {}) {
+/** `tls` has a key and a certificate. With `closes`, each connection ends after one reply. */
+export async function startRelay(target, { tls, port = 0, closes = false } = {}) {
   const faults = [], calls = [];
   const forward = (request, body) => new Promise((resolve, reject) => {
     http.request(target.endpoint, { method: "POST", headers: request.headers, agent: false }, async (reply) => {
@@ -27,6 +27,7 @@ export async function startRelay(target, { tls, port = 0 } = {}) {
     calls.push({ name, headers: request.headers, input });
     const at = faults.findIndex((fault) => fault.name === name && fault.suits(input)), [fault] = at < 0 ? [] : faults.splice(at, 1);
     const reply = await forward(request, body);
+    if (closes) reply.headers.connection = "close";
     const send = () => response.writeHead(reply.status, reply.headers).end(reply.body);
     return fault ? fault.act({ response, reply, send }) : send();
   };
