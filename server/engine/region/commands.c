@@ -12,6 +12,7 @@ struct command {
     bool has_begun;             /* an earlier attempt has sent its request, or blocked the table */
     bool is_forced, drops, always_stores;
     bool has_token;            /* it has renewed the token */
+    bool has_founded;          /* it has made the table global */
     uint32_t refusals;         /* of its request */
     uint32_t doubts;           /* attempts in which another region has not confirmed the token */
     uint64_t token_at_address; /* of the region that asks; 0: unknown */
@@ -207,15 +208,21 @@ static void refuse_copy(struct pl_flow *flow)
 
 /*
  * The address has no token while a node of an older release leads there. If it does not answer, the table's other regions have
- * confirmed the request. Without any, the table stays joining until the address has the same incarnation.
+ * confirmed the request. A table that the request has made global is unrelated to any other copy, so nothing is ever pulled unless
+ * the address has it. Otherwise the request says "unconfirmed", and the address must answer.
  */
 static void join_if_confirmed(struct pl_flow *flow)
 {
     const struct pl_region_view *asker = &((const struct command *)flow->state)->view;
     struct pl_region_view view;
+    struct pl_reason why;
+    int rc = pl_region_identity_view(flow, &view, &why);
 
-    if (pl_region_identity_view(flow, &view, NULL) == 0 &&
-        (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
+    if (rc != 0 && pl_message_flag(&flow->request, "unconfirmed"))
+        pl_flow_fail(flow, PL_EREGION, "%.*s cannot confirm the request at the address of %.*s: %s",
+                     PL_SHOWN(flow->regions->options.name), PL_SHOWN(flow->region), why.text);
+    else if (rc == 0 &&
+             (view.global.own != asker->global.own || (view.token != 0 && view.token != asker->token)))
         refuse_copy(flow);
     else
         join(flow);
@@ -342,6 +349,8 @@ static void joined(struct pl_flow *flow)
 
 static void invite(struct pl_flow *flow)
 {
+    struct command *command = flow->state;
+
     if (!has_incarnation(flow->table)) {
         pl_flow_retry(flow);
         return;
@@ -354,8 +363,10 @@ static void invite(struct pl_flow *flow)
     }
     if (renews_token(flow))
         return;
-    ((struct command *)flow->state)->has_begun = true;
+    command->has_begun = true;
     pl_flow_begin_request(flow, "JOIN", flow->words[0]);
+    pl_message_put_flag(&flow->out, "unconfirmed",
+                        !command->has_founded && !pl_global_has_others(flow->table->global));
     pl_region_view_write(flow);
     pl_region_put_definition(&flow->out, flow->table);
     pl_flow_send(flow, flow->words[0]);
@@ -446,6 +457,7 @@ static void check_and_invite(struct pl_flow *flow)
                           PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]), PL_SHOWN(flow->table->module));
     if (rc == 0 && global != NULL)
         rc = check_others(flow, &why);
+    ((struct command *)flow->state)->has_founded |= global == NULL;
     if (rc != 0)
         pl_flow_refuse(flow, rc, &why);
     else if (global == NULL)
