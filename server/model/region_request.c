@@ -223,3 +223,11 @@ bool pl_region_digest_take(struct pl_fields *in, struct pl_region_digest *out)
     out->hash = pl_fields_take_u64(in);
     return !in->failed;
 }
+
+/* COPYING replaces LEAVING if a rejoin is interrupted, so it may hide that. */
+bool pl_region_was_rolled_back(const struct pl_global *global)
+{
+    const struct pl_incarnation *own = pl_global_find(global, global->own);
+
+    return own != NULL && (own->state == PL_GLOBAL_LEAVING || own->state == PL_GLOBAL_COPYING);
+}

@@ -29,7 +29,8 @@ enum pl_region_kind {
      * detached. After any other failure the position is unchanged, but some rows may be stored: pull again after a pause.
      */
     PL_REGION_APPLY,
-    /* Store that `other` has all of `arc` up to `after`. Nothing is written unless that is more than before. */
+    /* Store that `other` has all of `arc` up to `after`. Nothing is written unless that is more than before.
+     * With `is_old_copy`, give all histories a gap instead, which begins when `other` last acknowledged anything. */
     PL_REGION_ACKNOWLEDGE,
 
     /*
@@ -57,6 +58,12 @@ static inline uint16_t pl_arc_partition(struct pl_arc arc, uint32_t partition_co
     return (uint16_t)(arc.index / (arc.count / partition_count));
 }
 
+/**
+ * Whether the table was detached as a backup or an old copy, or has not finished its rejoin after that. Its triggers may then have
+ * handled more than their checkpoints say. The state of the own incarnation stores this as LEAVING, which older releases ignore.
+ */
+bool pl_region_was_rolled_back(const struct pl_global *global);
+
 /** A field is zero for the kinds that do not use it. */
 struct pl_region_request {
     enum pl_region_kind kind;
@@ -73,8 +80,12 @@ struct pl_region_request {
     uint32_t rows_max, bytes_max; /* 0: PL_REGION_PAGE_ROWS_MAX, PL_REGION_PAGE_BYTES */
     uint32_t wait_ms; /* how long the front may hold it while it finds nothing; the engine ignores this */
 
+    union {                /* They share a field of the wire form. */
+        bool is_old_copy;  /* ACKNOWLEDGE, with `after` 0, so that older nodes do nothing */
+        bool is_caught_up; /* APPLY: the page was, so `complete` of the channel is stored too */
+    };
+
     /* APPLY */
-    bool is_caught_up;    /* the page was, so `complete` of the channel is stored too */
     struct pl_bytes rows; /* see pl_version_row_put() */
     uint64_t to, clock_floor_us;
     uint64_t gc_horizon; /* of this partition, from a result that came before the pull was sent */

@@ -4,6 +4,7 @@
 #include "base/fields.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/records/change.h"
+#include "engine/records/stream.h"
 #include "engine/script/pack.h"
 #include "model/key.h"
 
@@ -338,7 +339,15 @@ static int restore_table_record(struct pl_bytes value, struct pl_catalog_restore
     if (rc != 0)
         return rc;
     if (table->global != NULL) {
-        pl_schema_detach(table, pl_schema_lacks_copy(table));
+        bool lacks_copy = pl_schema_lacks_copy(table);
+        struct pl_incarnation *own =
+            (struct pl_incarnation *)pl_global_find(table->global, table->global->own);
+
+        if (own != NULL)
+            own->state = PL_GLOBAL_LEAVING; /* see pl_region_was_rolled_back() */
+        pl_schema_detach(table, lacks_copy);
+        if (table->trigger_count > 0)
+            restore->features |= PL_FEATURE_HISTORY_GAPS;
         table->global->is_dropped = false;
         restore->has_global_tables = true;
     }
@@ -356,7 +365,9 @@ int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct
                               struct pl_buf *out)
 {
     if (key.len != KEY_BYTES || key.data[2] != PL_KIND_CATALOG || value.len == 0)
-        return 0;
+        return restore->has_global_tables && (restore->features & PL_FEATURE_HISTORY_GAPS) != 0
+                   ? pl_stream_restore_record(key, value, out)
+                   : 0;
     if (value.data[0] == RECORD_TABLE)
         return restore_table_record(value, restore, out);
     if (value.data[0] != RECORD_FEATURES || value.len != 5)

@@ -87,7 +87,7 @@ struct pl_catalog_restore {
 /**
  * Give it the records of a backup in the order of their keys. It returns 1 after appending the value to restore instead, and
  * otherwise 0. Histories get the gap. Global tables are detached, because their items may have outlived tombstones that the
- * other regions have purged. PL_ENOMEM, PL_ECORRUPT.
+ * other regions have purged. Their stream records are marked, because triggers may have handled them since. PL_ENOMEM, PL_ECORRUPT.
  */
 int pl_catalog_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_catalog_restore *restore,
                               struct pl_buf *out);

@@ -385,7 +385,8 @@ static int store_version(struct write *w, const struct pl_version_work *work,
         struct pl_stream_origin origin = pl_version_origin(w->table->global, version);
 
         origin.is_conflict = is_conflict;
-        origin.is_from_rejoin = pl_version_has_old_items(w->table);
+        origin.is_from_rejoin =
+            pl_version_has_old_items(w->table) && pl_region_was_rolled_back(w->table->global);
         tell_stream(w, origin);
     }
     return rc != 0 ? rc : pl_buf_status(&e->change);

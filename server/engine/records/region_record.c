@@ -117,6 +117,30 @@ void pl_region_channel_mark_set(struct pl_buf *change, const struct pl_table *ta
     set_numbers(change, mark_key(key, table, partition, entry), numbers, sizeof numbers / sizeof numbers[0]);
 }
 
+static struct pl_bytes time_key(uint8_t key[KEY_BYTES_MAX], const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel *channel)
+{
+    key_of(key, table, partition, channel);
+    key[CHANNEL_KEY_BYTES] = 2;
+    return pl_bytes(key, CHANNEL_KEY_BYTES + 1);
+}
+
+int pl_region_channel_time_get(const struct pl_write_view *view, const struct pl_table *table,
+                               uint16_t partition, const struct pl_region_channel *channel, uint64_t *at_ms)
+{
+    uint8_t key[KEY_BYTES_MAX];
+
+    return get_numbers(view, time_key(key, table, partition, channel), &at_ms, 1);
+}
+
+void pl_region_channel_time_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel *channel, uint64_t at_ms)
+{
+    uint8_t key[KEY_BYTES_MAX];
+
+    set_numbers(change, time_key(key, table, partition, channel), &at_ms, 1);
+}
+
 /* ---- runs --------------------------------------------------------------------------------------------- */
 
 enum {

@@ -11,10 +11,11 @@
  *     head      partition u16 ▸ REGION ▸ versions id u32 ▸ 0 u64                      ─▸ the fields below, in their order
  *     channel   partition u16 ▸ REGION ▸ versions id u32 ▸ incarnation u64 ▸ arc u32  ─▸ position ▸ acknowledged ▸ complete
  *     mark      the key of a channel ▸ 1 u8                                           ─▸ position ▸ run ▸ sequence
+ *     time      the key of a channel ▸ 2 u8                                           ─▸ the wall time of its last acknowledgement, in ms
  *     run       the key of the head ▸ 0 u64                                           ─▸ run ▸ sequence ▸ writer ▸ began ns ▸ kept
  *     past run  the key of the head ▸ the run's number u64                            ─▸ run ▸ the last sequence that it has listed
  *
- * Releases without marks (model/region_request.h) never read the last three, and delete them with the rest. What they list or
+ * Releases without marks (model/region_request.h) never read the last four, and delete them with the rest. What they list or
  * receive leaves every stored mark true, so marks need no feature.
  *
  * A missing record reads as zeroes. Readers fail with PL_EIO or PL_ECORRUPT. Writers append an effect to `change`.
@@ -44,6 +45,12 @@ int pl_region_channel_mark_get(const struct pl_write_view *view, const struct pl
                                uint16_t partition, struct pl_region_channel_mark *entry);
 void pl_region_channel_mark_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
                                 const struct pl_region_channel_mark *entry);
+
+/** When the channel's `acknowledged` last rose; 0: unknown. Only `other` and `arc_index` of `channel` are used. */
+int pl_region_channel_time_get(const struct pl_write_view *view, const struct pl_table *table,
+                               uint16_t partition, const struct pl_region_channel *channel, uint64_t *at_ms);
+void pl_region_channel_time_set(struct pl_buf *change, const struct pl_table *table, uint16_t partition,
+                                const struct pl_region_channel *channel, uint64_t at_ms);
 
 /** The mark of the partition's list. */
 int pl_region_mark_get(const struct pl_write_view *view, const struct pl_table *table, uint16_t partition,

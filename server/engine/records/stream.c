@@ -205,6 +205,17 @@ static bool take_parts(struct pl_bytes in, uint8_t parts, struct pl_stream_recor
            (!out->has_old || take_part(&in, &out->old)) && in.len == 0;
 }
 
+int pl_stream_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out)
+{
+    if (key.len != PL_STREAM_KEY_BYTES || key.data[2] != PL_KIND_STREAM || value.len <= HEAD_BYTES ||
+        value.data[0] != GLOBAL_FORMAT)
+        return 0;
+    pl_buf_append(out, value.data, HEAD_BYTES);
+    pl_buf_append_byte(out, (uint8_t)value.data[HEAD_BYTES] | REJOIN);
+    pl_buf_append(out, value.data + HEAD_BYTES + 1, value.len - HEAD_BYTES - 1);
+    return pl_buf_status(out) != 0 ? PL_ENOMEM : 1;
+}
+
 static void take_origin(struct pl_fields *in, struct pl_stream_origin *out)
 {
     uint64_t flags = pl_fields_take(in, 1, REMOTE | CONFLICT | REJOIN);

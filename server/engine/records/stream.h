@@ -36,13 +36,17 @@ struct pl_stream_origin {
     bool is_remote; /* that is not this database's incarnation */
     bool
         is_conflict; /* the old item was written here, and this write did not build on it. The images may be equal */
-    /** The copy of a rejoin has brought it. A trigger may have handled it before this database was restored. */
+    /** It was in a backup, or a rejoin has brought it after a restore. A trigger may have handled it before that restore. */
     bool is_from_rejoin;
 };
 
 /** Why such a record becomes a dead letter, if running it again could repeat an effect that the restore has not undone. */
 #define PL_STREAM_REJOIN_ERROR                                                                               \
-    "the table has rejoined, and the trigger may have handled this change before: replay or purge it"
+    "the table has rejoined or was restored, and the trigger may have handled this change before: replay "   \
+    "or purge it"
+
+/** If this is a record of a global table's stream, append it with `is_from_rejoin` and return 1. Otherwise 0, or PL_ENOMEM. */
+int pl_stream_restore_record(struct pl_bytes key, struct pl_bytes value, struct pl_buf *out);
 
 /** Views into the bytes from which it was read. */
 struct pl_stream_record {

@@ -176,7 +176,7 @@ static void loaded(struct pl_region_call *call)
         return;
     }
     if (stored.position < channel->acknowledged) {
-        pl_region_detach(call->regions, table, region_of(channel->source));
+        pl_region_detach(call->regions, table, region_of(channel->source), channel->source->id, channel->arc);
         fail(channel, "this region has lost changes that it had acknowledged");
         return;
     }
@@ -584,11 +584,12 @@ static void put_page(struct pl_buf *out, const struct pl_region_result *result)
 static bool refuses_page(struct pl_flow *flow)
 {
     const struct pl_regions *regions = flow->regions;
+    const struct served *served = flow->state;
 
     if (flow->calls->rc != 0) {
         pl_flow_fail_with(flow, flow->calls, pl_str(""));
     } else if (flow->calls->result.is_ahead) {
-        pl_region_detach(flow->regions, flow->table, flow->region);
+        pl_region_detach(flow->regions, flow->table, flow->region, served->read.other, served->read.arc);
         pl_flow_fail(flow, PL_EREGION, "%.*s has lost changes that it had sent",
                      PL_SHOWN(regions->options.name));
     } else if (regions->links[pl_regions_index(regions, flow->region)].is_paused) {

@@ -16,6 +16,22 @@ static struct pl_incarnation new_incarnation(const struct pl_regions *regions, e
                                     .state = state };
 }
 
+/* See pl_region_was_rolled_back(). A lack of memory ends the flow at its next step. */
+static void note_rollback(struct pl_flow *flow, struct pl_global *global, bool was_rolled_back)
+{
+    struct pl_incarnation *list = pl_arena_zalloc(&flow->arena, global->incarnation_count, sizeof *list);
+
+    flow->lacks_memory |= list == NULL;
+    if (list == NULL)
+        return;
+    for (uint32_t i = 0; i < global->incarnation_count; i++) {
+        list[i] = global->incarnations[i];
+        if (list[i].id == global->own)
+            list[i].state = was_rolled_back ? PL_GLOBAL_LEAVING : PL_GLOBAL_ACTIVE;
+    }
+    global->incarnations = list;
+}
+
 /* ---- founding and joining ----------------------------------------------------------------------------- */
 
 void pl_region_found(struct pl_flow *flow, pl_flow_step *step)
@@ -108,6 +124,8 @@ void pl_region_join(struct pl_flow *flow, const struct pl_region_view *view, enu
     /* Whoever has read the stream must learn only what the copy changes, and also what it removes. */
     global.has_old_items =
         kind == PL_REGION_EMPTY && flow->table->stream_id != 0 && flow->table->global->own != 0;
+    if (rc == 0 && global.has_old_items && pl_region_was_rolled_back(flow->table->global))
+        note_rollback(flow, &global, true);
     if (rc == 0)
         pl_flow_change(flow, kind, &global, definition, step);
     else
@@ -355,6 +373,8 @@ static void check_copy(struct pl_flow *flow)
         has_source = has_source || has_copy ||
                      (other->id != global.own && !other->is_removed && other->state >= PL_GLOBAL_ACTIVE);
     }
+    if (global.state == PL_GLOBAL_ACTIVE && pl_region_was_rolled_back(&global))
+        note_rollback(flow, &global, false);
     if (global.state == PL_GLOBAL_ACTIVE || has_source)
         pl_flow_store(flow, &global, pl_flow_end);
     else
@@ -473,30 +493,47 @@ static void store_detached(struct pl_flow *flow, pl_flow_step *step)
 {
     struct pl_global global = *flow->table->global;
 
+    note_rollback(flow, &global, true);
     global.state = PL_GLOBAL_DETACHED;
     global.is_dropped = false;
     pl_flow_store(flow, &global, step);
 }
 
+static void detach_old_copy(struct pl_flow *flow)
+{
+    store_detached(flow, log_detached);
+}
+
+/* The table is detached even if its gap cannot be reported, because it would otherwise go on taking writes that nobody pulls. */
 static void begin_detaching(struct pl_flow *flow)
 {
     const struct pl_global *current = flow->table != NULL ? flow->table->global : NULL;
+    const struct pl_region_request *report = flow->state;
 
-    if (current == NULL || current->own != *(uint64_t *)flow->state || current->state == PL_GLOBAL_DETACHED)
+    if (current == NULL || current->own != report->own || current->state == PL_GLOBAL_DETACHED) {
         pl_flow_end(flow);
-    else
-        store_detached(flow, log_detached);
+        return;
+    }
+    pl_flow_run(flow, *report);
+    pl_flow_then(flow, detach_old_copy);
 }
 
 /* If this fails, the next pull shows the same again. */
-void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, struct pl_bytes witness)
+void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, struct pl_bytes witness,
+                      uint64_t other, struct pl_arc arc)
 {
     struct pl_flow *flow = pl_flow_new(regions, table->name, begin_detaching);
-    uint64_t *own = flow != NULL ? pl_flow_state(flow, sizeof *own) : NULL;
+    struct pl_region_request *report = flow != NULL ? pl_flow_state(flow, sizeof *report) : NULL;
 
-    if (own == NULL)
+    if (report == NULL)
         return;
-    *own = table->global->own;
+    *report =
+        (struct pl_region_request){ PL_REGION_ACKNOWLEDGE,
+                                    .partition = pl_arc_partition(arc, regions->options.partition_count),
+                                    .own = table->global->own,
+                                    .other = other,
+                                    .arc = arc,
+                                    .is_old_copy = true };
     flow->region = regions->options.names[pl_regions_index(regions, witness)];
     pl_flow_begin(flow);
 }

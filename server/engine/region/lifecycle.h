@@ -62,7 +62,8 @@ void pl_region_leave(struct pl_flow *flow, bool is_forced, bool drops, pl_flow_s
 /** True: the flow has failed, because the table is not the incarnation that the request names as "source", or is detached. */
 bool pl_region_refuses_source(struct pl_flow *flow);
 
-/** `witness` has shown that this database has lost changes of the table, so it must not go on. */
-void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, struct pl_bytes witness);
+/** The channel with `other` in `witness` has shown that this database has lost changes. The table stops, and histories get a gap. */
+void pl_region_detach(struct pl_regions *regions, const struct pl_table *table, struct pl_bytes witness,
+                      uint64_t other, struct pl_arc arc);
 
 #endif

@@ -14,6 +14,7 @@ enum {
     LOOK_MS = 500,
     RESERVE_MS = 10000, /* while new writes lengthen a gap, so that not every look changes the catalog */
     REPEAT_MS = 5000,   /* after the end of a suspected gap, in case its RPC was lost */
+    LOST_REPEAT_MS = 60000,
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
@@ -68,7 +69,8 @@ static void add_gap(struct pl_shard *shard, const struct pl_table *table, struct
     pl_timestamp_format(gap.after_ms, after);
     pl_timestamp_format(gap.before_ms, before);
     pl_log(shard->options.logger, PL_LOG_WARN, "a history has a gap",
-           "a clock was wrong, so the table %.*s cannot be restored to times between %s and %s",
+           "a clock was wrong, or this data directory is an old copy, so the table %.*s cannot be restored "
+           "to times between %s and %s",
            (int)table->name.len, table->name.data, after, before);
 }
 
@@ -89,6 +91,27 @@ void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
         if (table->history.id == history_id && table->recovery_days != 0)
             add_gap(shard, table, gap);
     pl_tables_unref(tables);
+}
+
+/* Several channels may report it. Each knows a time that was before the copy, so the latest one is right. */
+void pl_shard_report_lost_history(struct pl_shard *shard, struct pl_history_gap gap)
+{
+    struct pl_history_gap *lost = &shard->gap_watch.lost;
+
+    if (gap.before_ms < lost->before_ms + LOST_REPEAT_MS && gap.after_ms < lost->after_ms)
+        gap.after_ms = lost->after_ms;
+    *lost = gap;
+    shard->gap_watch.looked_ns = 0;
+}
+
+static void add_lost_history(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms)
+{
+    struct pl_history_gap gap = shard->gap_watch.lost;
+
+    if (gap.after_ms < table->history.since_ms)
+        gap.after_ms = table->history.since_ms;
+    if (table->recovery_days != 0 && now_ms < gap.before_ms + LOST_REPEAT_MS)
+        add_gap(shard, table, gap);
 }
 
 static bool find_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms,
@@ -194,5 +217,9 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
         if (!has_jumped || !remove_jumped_gaps(shard, table, last.looked_ms, now_ms))
             look_for_gap(shard, table, now_ms, is_ahead);
+    pl_tables_unref(tables);
+    tables = pl_tables_ref(pl_shard_catalog(shard)->tables); /* with the gaps that were just stored */
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        add_lost_history(shard, table, now_ms);
     pl_tables_unref(tables);
 }

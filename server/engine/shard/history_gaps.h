@@ -24,10 +24,14 @@ struct pl_gap_watch {
     int64_t
         stepped_from_ms; /* before a recent step forward that was too small for doubt; 0: there was none */
     struct pl_history_gap suspect; /* zeroes: none */
+    struct pl_history_gap lost;    /* see pl_shard_report_lost_history(); zeroes: none */
 };
 
 /** Call this with each tick. It runs while the clock is in doubt too, and tries again after a failure. */
 void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns);
+
+/** This database is an old copy. The next ticks give all its histories the gap, and keep trying for a minute. */
+void pl_shard_report_lost_history(struct pl_shard *shard, struct pl_history_gap gap);
 
 /** The leader has received the body of that RPC. */
 void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body);

@@ -5,6 +5,7 @@
 #include "engine/records/region_record.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/health.h"
+#include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/pipeline.h"
@@ -135,6 +136,36 @@ static int apply(struct page *page)
     return append(page, PL_JOURNAL_SHRINK);
 }
 
+/*
+ * The copy was made after the last acknowledgement that it has of this channel. Other channels may have a later one. But they may
+ * also have gone on since the copy was put back, so their recent ones do not count.
+ */
+static int open_gap(struct page *page)
+{
+    enum { RECENT_MS = 300000 };
+    struct pl_shard *shard = page->shard;
+    const struct pl_incarnation *other = pl_global_find(page->table->global, page->channel.other);
+    struct pl_history_gap gap = { page->table->created_ms, pl_clock_wall_ms(&shard->options.clock) + 1 };
+
+    for (uint32_t p = 0; other != NULL && p < shard->partition_count; p++) {
+        struct pl_region_channel channel = page->channel;
+        bool is_witness = p == page->plan->request.partition;
+        struct pl_arc first;
+        uint64_t at_ms;
+        int rc;
+
+        pl_arcs_of(p, shard->partition_count, other->partition_count, &first);
+        channel.arc_index = is_witness ? channel.arc_index : first.index;
+        rc = pl_region_channel_time_get(&shard->evaluator.view, page->table, (uint16_t)p, &channel, &at_ms);
+        if (rc != 0)
+            return rc;
+        if ((int64_t)at_ms > gap.after_ms && (int64_t)at_ms < gap.before_ms - (is_witness ? 0 : RECENT_MS))
+            gap.after_ms = (int64_t)at_ms;
+    }
+    pl_shard_report_lost_history(shard, gap);
+    return 0;
+}
+
 /* A position beyond the list would also acknowledge the tombstones that get those numbers later. */
 static int acknowledge(struct page *page)
 {
@@ -142,6 +173,8 @@ static int acknowledge(struct page *page)
     struct pl_buf *change = &page->shard->evaluator.change;
     int rc;
 
+    if (request->is_old_copy)
+        return open_gap(page);
     if (request->after > pl_sequences_applied(&page->shard->sequences, request->partition))
         return pl_operation_refuse(page->op, PL_EINVALID, "the position is beyond the end of partition %u",
                                    request->partition);
@@ -150,6 +183,8 @@ static int acknowledge(struct page *page)
     page->channel.acknowledged = request->after;
     pl_buf_clear(change);
     pl_region_channel_set(change, page->table, request->partition, &page->channel);
+    pl_region_channel_time_set(change, page->table, request->partition, &page->channel,
+                               (uint64_t)pl_clock_wall_ms(&page->shard->options.clock));
     rc = pl_region_runs_trim(&page->shard->evaluator.view, page->table, request->partition,
                              page->shard->partition_count, &page->channel, change);
     return rc != 0 ? rc : append(page, PL_JOURNAL_SHRINK);

@@ -90,12 +90,18 @@ static bool has_rejoin_record(const struct pl_lane_record *records, uint32_t rec
 
 /*
  * A restore has undone what the trigger had written to local tables, so those need the record again. Its writes to global tables
- * have survived in other regions. A run that is too large for a transaction cannot be checked before it commits.
+ * have survived in other regions, unless the items are this database's own, as after KEEP. A detached table refuses the commit.
  */
+static bool has_survived_restore(const struct pl_global *global)
+{
+    return global != NULL && global->state != PL_GLOBAL_DETACHED && global->own != global->founder;
+}
+
+/* A run that is too large for a transaction cannot be checked before it commits. */
 static bool may_write_twice(const struct pl_runner *runner, int rc)
 {
     for (uint32_t i = 0; rc == 0 && i < runner->buffer.count; i++)
-        if (runner->buffer.writes[i].plan.table->global != NULL)
+        if (has_survived_restore(runner->buffer.writes[i].plan.table->global))
             return true;
     return pl_trigger_is_failure(rc) && runner->exceeds_limit;
 }

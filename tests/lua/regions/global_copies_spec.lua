@@ -69,6 +69,64 @@ describe("a copy of a region", function()
     says(must("us", "COUNT Things"), '"count":6')
   end)
 
+  it("gives all its histories a gap when it learns that it is old", function()
+    local function time_between()
+      local function now_ms() return tonumber(must("us", "DESCRIBE Local"):match '"latest_ms":(%d+)') end
+      local at_ms = now_ms() + 3
+      cluster.wait_until("time passes", function() return now_ms() > at_ms end)
+      return at_ms
+    end
+    local function incarnation(name, other)
+      return must(name, 'REGION SYNC Kept {"from":"%s","to":"%s"}', other, name):match '"incarnation":(%d+)'
+    end
+    for _, name in ipairs { "Local", "Kept" } do
+      must("us", 'CREATE %s {"partition_key":"K:S","recovery_days":1}', name)
+      must("us", 'PUT %s {"K":"first"}', name)
+    end
+    local early_ms = time_between()
+    must("us", "REGION ADD Kept eu")
+    wait_for("eu", "COUNT Kept", '"count":1')
+    for arc = 0, 1 do
+      cluster.wait_until("eu has acknowledged the item", function()
+        local said = must("us", 'REGION PULL Kept {"from":"eu","to":"us","incarnation":%s,"source":%s,"arc":%d,'
+          .. '"arcs":2,"after":0,"bytes":1000}', incarnation("eu", "us"), incarnation("us", "eu"), arc)
+        return said:find '"acknowledged":[1-9]', said
+      end)
+    end
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    assert(regions.start_node "us")
+    for _, name in ipairs { "Local", "Kept" } do must("us", 'PUT %s {"K":"lost"}', name) end
+    wait_for("eu", "COUNT Kept", '"count":2')
+    local lost_ms = time_between()
+    cluster.stop "us"
+    run "rm -r @/us && mv @/copy @/us"
+    assert(regions.start_node "us")
+    for _, name in ipairs { "Local", "Kept" } do
+      cluster.wait_for("us", ("an old copy, so the table %s cannot be restored"):format(name))
+      says(ask("us", "RECOVERY RESTORE %s AS Wrong AT %d", name, lost_ms), "InvalidRestoreTimeException")
+      must("us", "RECOVERY RESTORE %s AS Early%s AT %d", name, name, early_ms)
+      wait_for("us", "COUNT Early" .. name, '"count":1')
+    end
+  end)
+
+  it("cannot add a region to a table without others while nobody can confirm it", function()
+    must("us", "REGION REMOVE Things eu FORCE")
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    for _, name in ipairs { "us", "ap" } do assert(regions.start_node(name)) end
+    regions.set_links("cut", "ap", "us", true)
+    start_spare()
+    cluster.wait_until("the copy is refused", function()
+      local said = spare:shell("-c", "REGION ADD Things ap")
+      assert(not said:find "^OK", said)
+      return said:find "ap cannot confirm the request", said
+    end)
+    says(ask("ap", "DESCRIBE Things"), "ResourceNotFoundException")
+    regions.set_links("up", "ap", "us", true)
+    wait_for("us", "REGION ADD Things ap", "OK")
+  end)
+
   it("cannot make another region leave, and is detached while its original goes on", function()
     cluster.stop "us"
     run "cp -a @/us @/copy"

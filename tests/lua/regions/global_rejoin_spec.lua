@@ -116,21 +116,53 @@ describe("triggers that had run after the backup from which their region rejoins
       return { table = "Users", partition_key = "Name:S", stream = "keys_only", regions = { "us", "eu" }, triggers = {
         mail = { from = "all", region = "us", run = add_to "Mails" },
         copy = { from = "all", region = "us", run = add_to "Copies" },
-        hook = { from = "all", region = "us", deliver = function(r, db) add_to "Hooks" ({ r }, db) end } } }]],
+        hook = { from = "all", region = "us", deliver = function(r, db)
+          assert(r.keys.Name ~= "pending" or db:get("Hooks", { Name = "ready" }), "not ready")
+          add_to "Hooks" ({ r }, db)
+        end } } }]],
   }
+  local folder, nodes
 
-  after_each(regions.close)
+  local function sign_up(name) wait_for("eu", ('PUT Users {"Name":"%s"}'):format(name), "OK") end
+  local function expect(name, count) wait_for("us", "COUNT " .. name, ('"count":%d,'):format(count)) end
 
-  it("fill local tables again, and keep what could happen twice as dead letters", function()
-    local folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
-    local function sign_up(name) wait_for("eu", ('PUT Users {"Name":"%s"}'):format(name), "OK") end
-    local function expect(name, count) wait_for("us", "COUNT " .. name, ('"count":%d,'):format(count)) end
+  before_each(function()
+    folder, nodes = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
     server.execute(("mkdir %s/tables"):format(folder))
     for name, text in pairs(modules) do
       assert(io.open(("%s/tables/%s.lua"):format(folder, name), "w")):write(text):close()
     end
     regions.start("--scripts", folder .. "/tables")
     for _, name in ipairs { "Users", "Mails" } do expect(name, 0) end
+  end)
+  after_each(regions.close)
+
+  it("run for all differences if the region was only removed", function()
+    wait_for("eu", "REGION REMOVE Users us FORCE", "OK")
+    wait_for("us", "DESCRIBE Users", '"state":"detached"')
+    sign_up "missed"
+    wait_for("us", "REGION REJOIN Users DISCARD", "OK")
+    for _, name in ipairs { "Mails", "Copies", "Hooks" } do expect(name, 1) end
+  end)
+
+  it("do not deliver again what was pending in the backup", function()
+    sign_up "pending"
+    expect("Users", 1)
+    assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
+    cluster.stop "us"
+    server.remove(folder .. "/us")
+    assert.are.equal(0, select(2, server.run("restore", folder .. "/backup", folder .. "/us")))
+    assert(regions.start_node "us")
+    cluster.wait_until("the record is a dead letter", function()
+      local _, letters = ask("us", "DEADLETTERS Users/hook")
+      return letters[1] and letters[1]:find "may have handled this change before", letters[1]
+    end)
+    wait_for("us", 'PUT Hooks {"Name":"ready"}', "OK")
+    says(ask("us", "DEADLETTERS Users/hook REPLAY ALL"), "OK")
+    expect("Hooks", 2)
+  end)
+
+  it("fill local tables again, and keep what could happen twice as dead letters", function()
     assert.are.equal(0, select(2, server.run("backup", "--connect", nodes.us.address, folder .. "/backup")))
     sign_up "greeted"
     wait_for("eu", "COUNT Mails", '"count":1')
