@@ -11,6 +11,7 @@
 
 enum { GROUPS_MAX = 16, CORES_FOR_A_GROUP = 8 };
 enum { QUIET_WAIT_MS = 5000 }; /* a shorter wait for the voters is not reported */
+enum { JOIN_WAIT_MS = 5000 };  /* for an address of --join that neither answers nor refuses */
 
 struct pl_cluster {
     struct pl_cluster_options options;
@@ -458,6 +459,33 @@ static void dial_all(struct pl_peers *peers, const struct pl_address_list *addre
         (void)pl_peers_dial(peers, &addresses->each[i]);
 }
 
+/* The list is empty until the peers thread has taken the orders to dial. */
+static bool has_tried_all(struct pl_peers *peers)
+{
+    struct pl_peer_status links[PL_PEERS_MAX];
+    uint32_t count = pl_peers_list(peers, links);
+
+    for (const struct pl_peer_status *link = links; link < links + count; link++)
+        if (!link->connected && link->trouble.text[0] == '\0')
+            return false;
+    return count > 0;
+}
+
+/* A cluster's only member acknowledges writes at once, so it first finds out whether --join leads to another cluster. */
+static int poll_join(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct pl_cluster *cluster = state;
+    struct pl_members members = pl_node_standing(cluster->node).members;
+    bool is_over;
+    int rc;
+
+    if (members.voter_count + members.learner_count != 1)
+        return 0;
+    is_over = elapsed_ms >= JOIN_WAIT_MS || has_tried_all(peers_of(cluster));
+    rc = pl_neighbours_tick(&cluster->neighbours, why);
+    return rc != 0 || is_over ? rc : PL_WAITING;
+}
+
 /* A write that the founder acknowledged as the only voter would be lost with its disk, so clients wait until there are three. */
 static int poll_voters(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
@@ -511,7 +539,9 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     dial_all(peers, &cluster->options.settings.join);
     dial_all(peers, &cluster->discovery.met);
     pl_neighbours_dial(&cluster->neighbours, peers);
-    return pl_waiting_run(poll_voters, cluster, cluster->options.out, why);
+    if (cluster->options.settings.join.count > 0 && !is_given(&cluster->discovery.listen))
+        rc = pl_waiting_run(poll_join, cluster, cluster->options.out, why);
+    return rc != 0 ? rc : pl_waiting_run(poll_voters, cluster, cluster->options.out, why);
 }
 
 void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin)

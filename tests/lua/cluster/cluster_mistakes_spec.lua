@@ -54,9 +54,15 @@ describe("a cluster of three #long", function()
 
     start("n4", { "--bootstrap-expect", "1", "--name", "n4" })
     cluster.stop "n4"
+    local said, code = cluster.words_of("--data", folder .. "/n4", "--peer", nodes.n4.peer, "--join", nodes.n1.peer)
+    assert.are.equal(78, code)
+    cluster.says(said, "this directory has a cluster of its own")
+
+    cluster.stop "n1"
+    cluster.stop "n2"
     start("n4", { "--join", nodes.n1.peer })
+    start "n1"
     assert.are.equal(78, cluster.wait_for_end "n4")
-    cluster.wait_for("n4", "this directory has a cluster of its own")
   end)
 
   it("keeps its voters when only the leader has --voters 1", function()
