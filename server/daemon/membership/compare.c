@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 enum {
-    LOOK_MS = 250,      /* between two looks for nodes that were lost during a round */
+    LOOK_MS = 250,      /* between two looks for nodes and frames that were lost during a round */
     ANSWER_MS = 5000,   /* for a request that reads nothing */
     READ_MS = 60000,    /* for a range on a slow disk */
     LAGGARD_MS = 3000,  /* for a replica that does not reach an entry that others have reached */
@@ -193,6 +193,7 @@ static int run_round(struct step *step, struct pl_digest_round *round)
             if (now_ms(step) >= until_ms ||
                 !is_heard(&step->roster, pl_roster_find(&step->roster, call->node)))
                 pl_digest_round_give_up(&neighbours->digests, call);
+        pl_digest_round_repeat(&neighbours->digests, neighbours->node, neighbours->peers, round);
     }
     pl_digest_round_end(&neighbours->digests, round);
     return rc;

@@ -71,7 +71,7 @@ static void take_answer(struct pl_digest_service *service, uint16_t from, uint64
     for (round = service->rounds; round != NULL && round->number != number;)
         round = round->next;
     for (uint32_t i = 0; round != NULL && i < round->count; i++)
-        if (round->calls[i].node == from) {
+        if (round->calls[i].node == from && !round->calls[i].is_over) {
             round->calls[i].answer = *answer;
             round->calls[i].is_over = true;
         }
@@ -165,13 +165,25 @@ static bool start_reader(const struct pl_digest_reader *asked)
     return is_started;
 }
 
+static bool is_being_served(const struct pl_digest_reader *asked)
+{
+    const struct pl_digest_reader *reader;
+
+    pthread_mutex_lock(&asked->service->lock);
+    reader = asked->service->readers;
+    while (reader != NULL && (reader->from != asked->from || reader->number != asked->number))
+        reader = reader->next;
+    pthread_mutex_unlock(&asked->service->lock);
+    return reader != NULL;
+}
+
 static void serve(const struct pl_digest_reader *asked)
 {
     struct pl_digest_answer answer = { .status = PL_DIGEST_BUSY };
 
     if (asked->request.action != PL_DIGEST_READ)
         pl_digest_serve(asked->node, &asked->request, &answer);
-    else if (start_reader(asked))
+    else if (is_being_served(asked) || start_reader(asked))
         return;
     send_answer(asked, &answer);
 }
@@ -213,27 +225,46 @@ static void send_request(const struct pl_digest_reader *asked, uint16_t to)
     post(asked->peers, to, payload, &request->from);
 }
 
-void pl_digest_round_begin(struct pl_digest_service *service, struct pl_node *node, struct pl_peers *peers,
-                           struct pl_digest_round *round)
+static bool is_over(struct pl_digest_service *service, const struct pl_digest_call *call)
+{
+    bool result;
+
+    pthread_mutex_lock(&service->lock);
+    result = call->is_over;
+    pthread_mutex_unlock(&service->lock);
+    return result;
+}
+
+void pl_digest_round_repeat(struct pl_digest_service *service, struct pl_node *node, struct pl_peers *peers,
+                            struct pl_digest_round *round)
 {
     struct pl_digest_reader asked = { .service = service,
                                       .node = node,
                                       .peers = peers,
                                       .from = pl_node_facts(node)->node,
+                                      .number = round->number,
                                       .request = round->request };
 
-    pthread_mutex_lock(&service->lock);
-    asked.number = round->number = ++service->last_number;
-    round->next = service->rounds;
-    service->rounds = round;
-    pthread_mutex_unlock(&service->lock);
     for (const struct pl_digest_call *call = round->calls; call < round->calls + round->count; call++) {
+        if (is_over(service, call))
+            continue;
         asked.request.replica = call->replica;
         if (call->node == asked.from)
             serve(&asked);
         else
             send_request(&asked, call->node);
     }
+}
+
+void pl_digest_round_begin(struct pl_digest_service *service, struct pl_node *node, struct pl_peers *peers,
+                           struct pl_digest_round *round)
+{
+    pthread_mutex_lock(&service->lock);
+    round->number = ++service->last_number;
+    round->next = service->rounds;
+    service->rounds = round;
+    pthread_mutex_unlock(&service->lock);
+    pl_digest_round_repeat(service, node, peers, round);
 }
 
 /* Under the lock. */

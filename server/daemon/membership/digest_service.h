@@ -53,6 +53,10 @@ bool pl_digest_service_hear(struct pl_digest_service *service, struct pl_node *n
 void pl_digest_round_begin(struct pl_digest_service *service, struct pl_node *node, struct pl_peers *peers,
                            struct pl_digest_round *round);
 
+/** Send those requests again that have no answer yet, because a link that breaks loses its frames. */
+void pl_digest_round_repeat(struct pl_digest_service *service, struct pl_node *node, struct pl_peers *peers,
+                            struct pl_digest_round *round);
+
 /** 0 once all calls are over. PL_EINUSE after `ms`. PL_ECLOSED: the service is stopped. */
 int pl_digest_round_wait(struct pl_digest_service *service, struct pl_digest_round *round, uint32_t ms);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
-#include "node/node.h"
+#include "node/backup/scrub.h"
+#include "node/comparison.h"
+#include "node/internal.h"
 
 #include "test.h"
 
@@ -257,6 +259,43 @@ static void check_finds_all_well(void)
     end(&f);
 }
 
+struct endless_comparison {
+    int steps, reports, rc;
+};
+
+static int compare_for_ever(void *state, struct pl_replica_comparison *comparison)
+{
+    (void)comparison;
+    ((struct endless_comparison *)state)->steps++;
+    return PL_COMPARISON_UNFINISHED;
+}
+
+static bool wants_three_steps(void *state)
+{
+    return ((struct endless_comparison *)state)->steps < 3;
+}
+
+static void take_end(void *state, int rc, struct pl_bytes report)
+{
+    struct endless_comparison *endless = state;
+
+    (void)report;
+    endless->reports++;
+    endless->rc = rc;
+}
+
+static void a_comparison_ends_when_it_is_no_longer_wanted(void)
+{
+    struct endless_comparison endless = { 0 };
+    struct fixture f;
+
+    start(&f);
+    f.node->cluster.roster = (struct pl_node_roster){ .compare = compare_for_ever, .state = &endless };
+    CHECK(pl_scrub_all(f.attachment, pl_str("{\"ok\":true}"), wants_three_steps, take_end, &endless) == 0);
+    CHECK(endless.steps == 3 && endless.reports == 1 && endless.rc == PL_ECLOSED);
+    end(&f);
+}
+
 static void pages_follow_each_other_without_gap(void)
 {
     struct fixture f;
@@ -352,6 +391,7 @@ int main(void)
     RUN(an_index_added_to_a_live_table_is_filled);
     RUN(a_dropped_table_is_gone_and_its_name_is_free);
     RUN(check_finds_all_well);
+    RUN(a_comparison_ends_when_it_is_no_longer_wanted);
     RUN(pages_follow_each_other_without_gap);
     RUN(patient_gets_are_done_together_at_the_end_of_the_turn);
     return test_summary();
