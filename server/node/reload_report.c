@@ -130,6 +130,9 @@ static void compare_table(struct report *r, struct pl_table *before, const struc
                    "recovery", after, pl_str(""));
     compare_triggers(r, before, after);
     compare_regions(r, before, after);
+    for (uint32_t i = before->migration_count; i < after->migration_count; i++)
+        if (after->migrations[i].id != 0)
+            add_change(r, "create", "migration", after, after->migrations[i].name);
 }
 
 /* ---- the report --------------------------------------------------------------------------------------- */

@@ -80,7 +80,7 @@ static int migrate(struct step *step)
     struct pl_reason why;
     int rc = pl_migrate_item(step->writer, step->table, &step->op.plan.place, false, &why);
 
-    return rc == PL_EREJECTED || rc == PL_ESCRIPT || rc == PL_EFULL ? PL_ELOCKED : rc;
+    return rc == PL_EREJECTED || rc == PL_ESCRIPT || rc == PL_EFULL || rc == PL_ETHROUGHPUT ? PL_ELOCKED : rc;
 }
 
 static int expire(struct step *step, struct pl_item keys)

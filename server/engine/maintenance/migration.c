@@ -14,6 +14,7 @@ enum { STEP_RECORDS = 2048, STEP_BYTES = 1 << 20, STEP_MS = 5, BUSY_STEP_MS = 1 
 
 struct step {
     struct pl_writer *writer;
+    struct pl_migration_round *round;
     const struct pl_logger *logger;
     uint64_t deadline_ns;
     uint32_t records;
@@ -113,6 +114,8 @@ static int migrate_record(struct step *s, struct pl_bytes key, struct pl_bytes r
     }
     if (rc < 0)
         return rc;
+    s->round->has_changed |= entries.bucket || s->writer->evaluator->change.len > 0;
+    s->round->kept += rc == 1 && s->writer->evaluator->change.len == 0;
     if (entries.bucket)
         pl_buf_clear(&s->writer->evaluator->change);
     rc = store(s, next);
@@ -132,8 +135,7 @@ static int stop(struct step *s)
 
     if (pl_bytes_equal(s->cursor.error, pl_str(s->why.text)))
         return PL_EREJECTED;
-    if (s->cursor.error.len == 0)
-        pl_log(s->logger, PL_LOG_ERROR, "a migration has stopped", "%s", s->why.text);
+    pl_log(s->logger, PL_LOG_ERROR, "a migration has stopped", "%s", s->why.text);
     rc = store_without_item(s, false, s->why.text);
     return rc != 0 ? rc : PL_EREJECTED;
 }
@@ -187,9 +189,20 @@ int pl_migration_finish(struct pl_writer *writer, const struct pl_table *table, 
     return rc;
 }
 
-/* 0: nothing more can be done for the table in this round. 1: the step is over. */
-static int walk_table(struct step *s, struct pl_migration_round *round)
+static void warn_if_unchanged(const struct step *s)
 {
+    if (s->round->kept > 0 && !s->round->has_changed)
+        pl_log(s->logger, PL_LOG_WARN, "a migration has left its items unchanged",
+               "table %.*s, migration %.*s, items=%llu: if run lacks a return of the new item, correct it "
+               "and give it another name",
+               NAME(s->table->name), NAME(s->table->migrations[s->table->migration_count - 1].name),
+               (unsigned long long)s->round->kept);
+}
+
+/* 0: nothing more can be done for the table in this round. 1: the step is over. */
+static int walk_table(struct step *s)
+{
+    struct pl_migration_round *round = s->round;
     struct pl_writer *writer = s->writer;
     int rc;
 
@@ -197,13 +210,14 @@ static int walk_table(struct step *s, struct pl_migration_round *round)
     for (; round->partition < writer->partition_count; round->partition++) {
         s->walk.partition = round->partition;
         rc = pl_writer_owns(writer, round->partition) ? walk_partition(s) : 0;
-        if (rc == PL_EREJECTED || rc == PL_ESCRIPT)
+        if (rc == PL_EREJECTED || rc == PL_ESCRIPT || rc == PL_ETHROUGHPUT)
             return 0;
         if (rc == PL_ECONFLICT)
             round->is_held_up = true;
         else if (rc != 0)
             return rc;
     }
+    warn_if_unchanged(s);
     if (round->is_held_up || writer->shares_catalog)
         return 0;
     rc = pl_migration_finish(writer, s->table,
@@ -215,6 +229,7 @@ int pl_migration_step(struct pl_migration_round *round, struct pl_writer *writer
                       const struct pl_logger *logger, bool is_busy)
 {
     struct step s = { .writer = writer,
+                      .round = round,
                       .logger = logger,
                       .deadline_ns = pl_clock_monotonic_ns(writer->clock) +
                                      (is_busy ? BUSY_STEP_MS : STEP_MS) * PL_MS_NS };
@@ -222,7 +237,7 @@ int pl_migration_step(struct pl_migration_round *round, struct pl_writer *writer
 
     while (rc == 0 && round->table < writer->catalog->tables->count) {
         s.table = writer->catalog->tables->tables[round->table];
-        rc = pl_table_migration_id(s.table) == 0 ? 0 : walk_table(&s, round);
+        rc = pl_table_migration_id(s.table) == 0 ? 0 : walk_table(&s);
         if (rc == 0)
             *round = (struct pl_migration_round){ .table = round->table + 1 };
     }

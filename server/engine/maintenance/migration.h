@@ -15,7 +15,9 @@
 struct pl_migration_round {
     uint32_t table; /* an index into the catalog's tables, so a new catalog needs a new round */
     uint32_t partition;
-    bool is_held_up; /* one of the table's partitions was passed over, because of a lock */
+    bool is_held_up;  /* one of the table's partitions was passed over, because of a lock */
+    bool has_changed; /* one of the table's items */
+    uint64_t kept;    /* items of the table that the functions have left as they were */
 };
 
 /** True if some table has an unfinished migration. */

@@ -235,3 +235,42 @@ int pl_migrate_before_read(struct pl_executor *executor, struct pl_operation *re
     return request->name == PL_OP_QUERY ? migrate_query(executor, request)
                                         : migrate_scan(executor, table, request, page);
 }
+
+/* ---- code from before a migration --------------------------------------------------------------------- */
+
+/* A module may omit a finished migration, so only a waiting script shows that this one may be older than that. */
+static bool predates(struct pl_script *script, bool is_replaced, const struct pl_table *table)
+{
+    const struct pl_migration *last;
+    const struct pl_table_script *module;
+    const struct pl_table *listed;
+
+    if (table->migration_count == 0)
+        return false;
+    last = &table->migrations[table->migration_count - 1];
+    if (last->begun_ms == 0 || (last->id == 0 && !is_replaced))
+        return false;
+    module = script == NULL ? NULL : pl_script_table(script, table->name);
+    if (module == NULL)
+        return is_replaced;
+    listed = pl_table_script_definition(module);
+    for (uint32_t i = 0; i < listed->migration_count; i++)
+        if (pl_bytes_equal(listed->migrations[i].name, last->name))
+            return false;
+    return true;
+}
+
+bool pl_migrate_has_outdated(struct pl_executor *executor, struct pl_script *script, bool is_replaced,
+                             const struct pl_operation *commit)
+{
+    const struct pl_tables *tables = is_replaced ? executor->tables(executor) : NULL;
+
+    for (uint32_t i = 0; tables != NULL && i < tables->count; i++)
+        if (predates(script, true, tables->tables[i]))
+            return true;
+    /* In a ring, a group has the new tables before it has loaded the modules. */
+    for (uint32_t i = 0; i < commit->child_count; i++)
+        if (predates(script, is_replaced, commit->children[i].plan.table))
+            return true;
+    return false;
+}

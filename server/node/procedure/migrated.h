@@ -2,6 +2,7 @@
 #ifndef PL_NODE_PROCEDURE_MIGRATED_H
 #define PL_NODE_PROCEDURE_MIGRATED_H
 
+#include "engine/script/script.h"
 #include "node/procedure/executor.h"
 
 /**
@@ -29,5 +30,12 @@ int pl_migrate_after_read(struct pl_executor *executor, struct pl_operation *req
 
 /** The same for the items of any request that names single items, also one that writes. */
 int pl_migrate_items_of(struct pl_executor *executor, struct pl_operation *request);
+
+/**
+ * True if the function behind `commit` has run in a `script` from before a migration, and so must run again in the new one. Its items
+ * would keep the old shape for ever. `is_replaced`: a newer script is waiting. `script` may be NULL.
+ */
+bool pl_migrate_has_outdated(struct pl_executor *executor, struct pl_script *script, bool is_replaced,
+                             const struct pl_operation *commit);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "model/json/tree.h"
 #include "node/procedure/call.h"
+#include "node/procedure/migrated.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,6 +110,9 @@ static void run(struct worker *worker, struct pl_operation *op)
                               &worker->scratch);
     if (rc == 0)
         rc = check_serving(worker->procedures); /* a stop looks like a time-out to the function */
+    if (rc == 0 && pl_migrate_has_outdated(&worker->base->executor, worker->base->script,
+                                           atomic_load(&worker->base->has_next_script), op))
+        rc = PL_ECONFLICT;
     op->next = NULL;
     op->reply.rc = rc;
     if (rc == 0)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/worker.h"
 
+#include "node/procedure/migrated.h"
 #include "node/worker/worker_relay.h"
 
 void pl_workers_init(struct pl_workers *pool, const struct pl_workers_options *options, uint32_t count)
@@ -117,6 +118,12 @@ static void submit(struct pl_executor *executor, struct pl_operation *op)
 {
     struct pl_worker *worker = pl_container_of(executor, struct pl_worker, executor);
 
+    /* A trigger gets its new script only between two steps. After a conflict it would run again in the old one. */
+    if (op->name == PL_OP_UPDATE_PROGRESS && op->child_count > 0 &&
+        pl_migrate_has_outdated(executor, worker->script, atomic_load(&worker->has_next_script), op)) {
+        op->reply.rc = pl_operation_refuse(op, PL_EOVERLOAD, "a migration was loaded during its run");
+        return;
+    }
     if (pl_worker_relay_submit(worker, op))
         return;
     op->owner = worker;

@@ -1,5 +1,6 @@
 --- Migrations: what passes through them, what stops them, and restores. ring_migration_spec has kills and moves.
 local line_client = require "line_client"
+local polling = require "polling"
 local recovery = require "recovery"
 local scratch = require "scratch"
 local server = require "server"
@@ -46,7 +47,19 @@ describe("a migration #direct", function()
     return db:ask "RELOAD"
   end
 
-  local function start() db = recovery.serve(folder, "data", "--partitions 1 --scripts " .. scripts) end
+  ---@param flags? string
+  local function start(flags)
+    db = recovery.serve(folder, "data", ("--partitions 1 --scripts %s %s"):format(scripts, flags or ""))
+  end
+
+  ---@param pattern string
+  local function await_log(pattern)
+    for _ in polling() do
+      if server.execute(("cat %s/log"):format(folder)):find(pattern) then return end
+    end
+    error("the log lacks " .. pattern, 2)
+  end
+
   local function await(state) return db:wait_for("DESCRIBE Things", '"double":{"state":"' .. state) end
   local function put(k, rest) db:must('PUT Things {"P":"a","K":%d,%s}', k, rest) end
   local function get(k, name) return db:number(('GET %s {"P":"a","K":%d}'):format(name or "Things", k), "N") end
@@ -133,6 +146,47 @@ describe("a migration #direct", function()
       return sum
     end }]]))
     assert.are.equal("99", db:must "CALL sum {}")
+  end)
+
+  it("makes a procedure and a trigger that began before it run again with the new code", function()
+    local functions = [[
+      procedures = { late = function(db) return put_late(db, 1) end },
+      triggers = { late = { filter = function(record) return record.keys.P == "start" end,
+        run = function(_, db) put_late(db, 2) end } }]]
+    local function load(migrations, n)
+      scratch.write_scripts(scripts, { ["things.lua"] = ([[
+        local function put_late(db, k)
+          print("began " .. k)
+          repeat until db:count("Seen", { By = "go" }, { unvalidated = true }) > 0
+          db:put("Things", { P = "a", K = k, N = %d })
+        end]]):format(n) .. MODULE:format("Things", migrations, functions) })
+      db:must "RELOAD"
+    end
+    db:stop()
+    start "--trigger-time-ms 60000"
+    load("", 1)
+    local caller = line_client.connect(db.node.address):send "CALL late {}"
+    db:must 'PUT Things {"P":"start","K":0,"N":0}'
+    await_log "began 1"
+    await_log "began 2"
+    load(DOUBLE, 2)
+    await "finished"
+    db:must 'PUT Seen {"By":"go"}'
+    assert.are.equal("OK", caller.from:read "l")
+    caller:close()
+    db:wait_for('GET Things {"P":"a","K":2}', '"N"')
+    assert.are.same({ 2, 2 }, { get(1), get(2) })
+  end)
+
+  it("is listed by RELOAD CHECK, and logs each new error and a forgotten return", function()
+    stop_at_first()
+    assert.matches("^OK", reload '{ name = "double", run = function() return {} end }')
+    await_log "a migration has stopped: [^\n]*must return the whole item"
+    assert.matches("^OK", reload '{ name = "double", run = function() end }')
+    await_log "left its items unchanged: table Things, migration double, items=10"
+    scratch.write_scripts(scripts, { ["things.lua"] = MODULE:format("Things", DOUBLE .. ", plus", FUNCTIONS) })
+    assert.matches('"table":"Things"},{"action":"create","kind":"migration","table":"Things","name":"plus"}]',
+      db:must "RELOAD CHECK", 1, true)
   end)
 
   it("that is added to an unfinished one runs after it", function()
