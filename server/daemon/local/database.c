@@ -17,6 +17,7 @@ static int open_in_memory(struct pl_local_database *database, struct pl_node_opt
 
     if (rc != 0)
         return rc;
+    pl_disk_memory_keep_reserve();
     disk = pl_disk_memory_functions(database->memory);
     options.disk = &disk;
     options.settings.path = pl_disk_memory_path(database->memory);

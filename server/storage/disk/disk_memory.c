@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/disk/disk_memory.h"
 
+#include "base/clock.h"
+#include "base/deadline.h"
 #include "base/folder.h"
+#include "base/machine.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -323,4 +327,56 @@ void pl_disk_memory_free(struct pl_disk_memory *memory)
         drop(&memory->entries);
     pthread_mutex_destroy(&memory->lock);
     free(memory);
+}
+
+/* ---- room ------------------------------------------------------------------------------------------- */
+
+enum { RESERVE_BYTES = 128 << 20, PLENTY_BYTES = 1 << 30, READING_MS = 250 };
+
+static atomic_bool keeps_reserve;
+
+/* Measuring reads several files, and each database asks several times a second. So all share a reading while it shows plenty. */
+static struct {
+    pthread_mutex_t lock;
+    uint64_t total_bytes, free_bytes;
+    uint64_t read_ns;
+} machine = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t without(uint64_t bytes, uint64_t part)
+{
+    return bytes - smaller(part, bytes);
+}
+
+void pl_disk_memory_keep_reserve(void)
+{
+    atomic_store(&keeps_reserve, true);
+}
+
+static uint64_t room_above_reserve(uint64_t file_bytes)
+{
+    struct pl_clock clock = pl_clock_system();
+    uint64_t now_ns, bytes;
+
+    pthread_mutex_lock(&machine.lock);
+    now_ns = pl_clock_monotonic_ns(&clock);
+    if (machine.free_bytes < PLENTY_BYTES || pl_deadline_passed(now_ns, machine.read_ns, READING_MS)) {
+        machine.total_bytes = pl_machine_memory_bytes();
+        machine.free_bytes = pl_machine_free_memory_bytes();
+        machine.read_ns = now_ns;
+    }
+    bytes = smaller(without(machine.total_bytes, file_bytes), machine.free_bytes);
+    bytes = without(bytes, smaller(machine.total_bytes / 4, RESERVE_BYTES));
+    pthread_mutex_unlock(&machine.lock);
+    return bytes;
+}
+
+uint64_t pl_disk_memory_room(uint64_t file_bytes)
+{
+    return atomic_load(&keeps_reserve) ? room_above_reserve(file_bytes)
+                                       : without(pl_machine_memory_bytes(), file_bytes);
 }

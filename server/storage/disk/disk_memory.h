@@ -24,4 +24,13 @@ const char *pl_disk_memory_path(const struct pl_disk_memory *memory);
 /** Remove the temporary directory. No store can be opened afterwards. */
 void pl_disk_memory_hide(struct pl_disk_memory *memory);
 
+/** By how many bytes a file in memory that has `file_bytes` may still grow. Any thread. */
+uint64_t pl_disk_memory_room(uint64_t file_bytes);
+
+/**
+ * From now on, the room in this process is the memory that is really free, less a reserve for requests and deletes. That is
+ * for a server. A program that embeds a database may fill its memory with other things, and its small puts must still work.
+ */
+void pl_disk_memory_keep_reserve(void);
+
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "storage/store/store_internal.h"
 
-#include "base/machine.h"
+#include "storage/disk/disk_memory.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -19,7 +19,6 @@ enum {
     DELETES_MAX_BYTES = 32 << 20,
     FREE_SHARE = 8, /* of the disk's free space: the largest headroom */
     STAT_BLOCK_BYTES = 512,
-    MEMORY_RESERVE_BYTES = 128 << 20,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -64,16 +63,10 @@ static uint64_t reserve_bytes(const struct pl_store *store, const struct statvfs
     return disk->f_blocks == 0 ? HEADROOM_MIN_BYTES : smaller(share, RESERVE_DEFAULT);
 }
 
-/* A file system in memory that has no limit reports no blocks at all. Some memory is left for requests and for deletes. */
+/* A file system in memory that has no limit reports no blocks at all. */
 static uint64_t free_bytes_of(const struct statvfs *disk, uint64_t file_bytes)
 {
-    uint64_t memory_bytes, free_bytes;
-
-    if (disk->f_blocks != 0)
-        return (uint64_t)disk->f_bavail * disk->f_frsize;
-    memory_bytes = pl_machine_memory_bytes();
-    free_bytes = smaller(without(memory_bytes, file_bytes), pl_machine_free_memory_bytes());
-    return without(free_bytes, smaller(memory_bytes / 4, MEMORY_RESERVE_BYTES));
+    return disk->f_blocks != 0 ? (uint64_t)disk->f_bavail * disk->f_frsize : pl_disk_memory_room(file_bytes);
 }
 
 int pl_store_room(struct pl_store *store, struct pl_store_room *out)

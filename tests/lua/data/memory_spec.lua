@@ -3,6 +3,7 @@ local check = require "client.check"
 local lfs = require "lfs"
 local perilune = require "perilune"
 local scratch = require "scratch"
+local server = require "server"
 
 local DAY = 86400
 
@@ -60,6 +61,20 @@ describe("a database in memory", function()
     end
     assert.are.equal(("299 "):rep(25000), db:get("Things", { Id = 99 }).Text)
     assert.are.same({ 100, true }, { db:count "Things", db:check().ok })
+  end)
+
+  it("takes puts when other things have filled the machine's memory", function()
+    local _, refused = server.execute "unshare --mount mount --bind /proc/version /proc/meminfo"
+    if refused ~= 0 then return pending "this machine cannot mount" end
+    local folder = scratch.scripts {
+      meminfo = "MemTotal: 9000000 kB\nMemAvailable: 10000 kB\n",
+      ["program.lua"] = [[
+        local db <close> = assert(require("perilune").open { memory = true })
+        assert(db:create_table { table = "Things", partition_key = "Id:N" })
+        assert(db:put("Things", { Id = 1 }))]],
+    }
+    local line = ("mount --bind %s/meminfo /proc/meminfo && $PL_LUA %s/program.lua"):format(folder, folder)
+    assert.are.same({ "", 0 }, { server.execute("unshare --mount sh -c " .. server.quote(line)) })
   end)
 
   it("raises mistakes in the options at the caller's line", function()
