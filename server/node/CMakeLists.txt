@@ -29,5 +29,6 @@ add_library(pl_node STATIC
   script_poller.c
   scripts.c
   stats.c
-  stream_reader.c)
+  stream_reader.c
+  tokens.c)
 target_link_libraries(pl_node PUBLIC pl_node_worker m)

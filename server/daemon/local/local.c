@@ -3,6 +3,7 @@
 
 #include "base/folder.h"
 #include "daemon/local/database.h"
+#include "node/tokens.h"
 #include "protocol/dynamo/leniency.h"
 
 #include <errno.h>
@@ -67,6 +68,8 @@ static int reset(struct pl_local *local, struct pl_local_session *session, struc
 {
     int rc = pl_local_session_drop_tables(session, why);
 
+    if (rc == 0)
+        rc = pl_node_forget_tokens(pl_attachment_node(session->attachment));
     if (rc == 0)
         rc = reload(local, session, why);
     return rc != 0 ? rc : apply_seed(local, session, why);

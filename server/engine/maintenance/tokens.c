@@ -62,3 +62,21 @@ int pl_token_sweeper_step(struct pl_token_sweeper *sweeper, struct pl_writer *wr
     pl_buf_deinit(&change);
     return rc != 0 ? rc : damage;
 }
+
+int pl_token_forget_all(struct pl_writer *writer)
+{
+    struct pl_buf next = { 0 }, change = { 0 };
+    int rc = writer->renew_view(writer);
+
+    for (uint32_t partition = 0; rc == 0 && partition < writer->partition_count;) {
+        pl_buf_clear(&change);
+        rc = pl_token_forget(writer->view, (uint16_t)partition, &next, &change);
+        if (rc == 0 && change.len > 0)
+            rc = writer->append(writer, (uint16_t)partition, pl_buf_view(&change), PL_JOURNAL_SHRINK);
+        if (next.len == 0)
+            partition++;
+    }
+    pl_buf_deinit(&next);
+    pl_buf_deinit(&change);
+    return rc;
+}

@@ -13,4 +13,7 @@ struct pl_token_sweeper {
 /** The view must be renewed. Returns 1 if tokens were deleted and more may be due, otherwise 0 or an error. */
 int pl_token_sweeper_step(struct pl_token_sweeper *sweeper, struct pl_writer *writer);
 
+/** Delete all tokens of the applied state at once, also those that have not expired. */
+int pl_token_forget_all(struct pl_writer *writer);
+
 #endif

@@ -156,6 +156,30 @@ int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_
     return rc == 0 || rc == PL_ENOTFOUND ? pl_buf_status(change) : rc;
 }
 
+int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct pl_buf *next,
+                    struct pl_buf *change)
+{
+    struct pl_bytes key, value, token;
+    struct key first;
+    uint64_t time_ms;
+    int rc;
+
+    make_key(&first, PL_KIND_TOKEN_AGE, partition, 0, pl_bytes(NULL, 0));
+    rc = pl_snapshot_seek(view->snapshot, next->len > 0 ? pl_buf_view(next) : view_of(&first), &key, &value);
+    pl_buf_clear(next);
+    for (int i = 0; rc == 0 && take_age(key, partition, &time_ms, &token); i++) {
+        if (i == PL_TOKEN_STEP_RECORDS) {
+            pl_buf_append_bytes(next, key);
+            rc = pl_buf_status(next);
+            break;
+        }
+        rc = forget(view, partition, time_ms, token, 0, change);
+        if (rc == 0)
+            rc = pl_snapshot_next(view->snapshot, &key, &value);
+    }
+    return rc == 0 || rc == PL_ENOTFOUND ? pl_buf_status(change) : rc;
+}
+
 /* ---- checking --------------------------------------------------------------------------------------- */
 
 bool pl_token_is_in(struct pl_bytes key)

@@ -43,6 +43,13 @@ void pl_token_set(struct pl_bytes token, uint16_t partition, const struct pl_tok
 int pl_token_sweep(const struct pl_write_view *view, uint16_t partition, uint64_t now_ms,
                    struct pl_buf *change, uint64_t *oldest_ms);
 
+/**
+ * Append the removal of at most PL_TOKEN_STEP_RECORDS tokens of the partition, of any age. `next` is empty for the first call.
+ * It receives the key at which the next call continues, and is empty again when no token is left.
+ */
+int pl_token_forget(const struct pl_write_view *view, uint16_t partition, struct pl_buf *next,
+                    struct pl_buf *change);
+
 /** Is a token of that time still remembered? */
 bool pl_token_is_alive(uint64_t time_ms, uint64_t now_ms);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/shard/maintain.h"
 
+#include "engine/maintenance/tokens.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
@@ -121,6 +122,14 @@ bool pl_shard_maintain(struct pl_shard *shard, bool has_queued_operations)
 void pl_shard_hasten_timed_work(struct pl_shard *shard)
 {
     pl_maintenance_hasten(shard->maintenance);
+}
+
+int pl_shard_forget_tokens(struct pl_shard *shard)
+{
+    struct pl_writer writer = pl_shard_writer(shard);
+    int rc = pl_shard_check_running(shard);
+
+    return rc != 0 ? rc : pl_token_forget_all(&writer);
 }
 
 bool pl_shard_has_background_work(const struct pl_shard *shard)

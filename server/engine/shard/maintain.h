@@ -13,4 +13,7 @@ void pl_shard_hasten_timed_work(struct pl_shard *shard);
 /** For work that makes its own changes, on a leader. */
 struct pl_writer pl_shard_writer(struct pl_shard *shard);
 
+/** Delete all request tokens, so that a repeated transaction is applied again. Only for a single server. */
+int pl_shard_forget_tokens(struct pl_shard *shard);
+
 #endif

@@ -114,6 +114,23 @@ test("resets only the caller's tables, including protected ones and those of mod
   await server.stop();
 });
 
+test("applies a transaction again whose token was used before the reset", async () => {
+  for (const [partitions, count] of [["1", 300], ["8", 20]]) {
+    const server = await startLocal("-inMemory", "-sharedDb", "--partitions", partitions, "--seed", folderWith({ "t.json": table("Users") }));
+    const add = (i) => ask(server.client, "TransactWriteItems", {
+      ClientRequestToken: `token-${i}`,
+      TransactItems: [{ Update: { TableName: "Users", Key: { p: { S: "a" } }, UpdateExpression: "ADD n :n", ExpressionAttributeValues: { ":n": { N: "1" } } } }],
+    });
+    for (let round = 0; round < 2; round++) {
+      for (let i = 0; i < count; i += 20) await Promise.all(Array.from({ length: 20 }, (_, j) => add(i + j)));
+      await add(0); // a repetition within one test still changes nothing
+      assert.equal((await ask(server.client, "GetItem", { TableName: "Users", Key: { p: { S: "a" } } })).Item?.n.N, `${count}`);
+      assert.equal(await (await reset(server)).text(), "{}");
+    }
+    await server.stop();
+  }
+});
+
 test("leaves nothing of a trigger that ran during the reset, and triggers run afterwards", async () => {
   const server = await startLocal("-inMemory", "-sharedDb", "--scripts", "examples/chat");
   const post = (user) => ask(server.client, "PutItem", { TableName: "Messages", Item: { ChatID: { S: user }, MsgID: { S: "m" }, UserID: { S: user }, Text: { S: "hi" } } });
