@@ -19,6 +19,7 @@ local NOT_RUN = {
   ['aws dynamodb export-table-to-point-in-time --table-arn "$ARN" --s3-bucket "$BUCKET" --s3-prefix users'] =
     "it needs an account at AWS",
   ["podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune"] = "it needs a container engine",
+  ["services:"] = "it needs Compose and a container engine",
   ["build/release/perilune serve --scripts examples/chat --data chat.data"] = "it serves until it is stopped",
   ["ASAN_OPTIONS=detect_leaks=0 gdb build/sanitize/tests/unit/model/key_test"] = "a debugger waits for a person",
 }
