@@ -119,15 +119,25 @@ void pl_call_refused(lua_State *L, struct pl_call *call, int rc)
         call->engine->refused(L, call, rc);
 }
 
+/* If the call raises, the registry must not keep its box, or its copies would count until the next call begins. */
+static void stop_reusing_box(lua_State *L)
+{
+    luaL_checkstack(L, 1, NULL);
+    lua_pushnil(L);
+    lua_rawsetp(L, LUA_REGISTRYINDEX, &box_key);
+}
+
 /* A table that names one long string many times is small in Lua. Even an empty string needs its entry in a list. */
 void pl_call_count_copy(lua_State *L, struct pl_call *call, size_t bytes)
 {
-    enum { OVERHEAD_BYTES = 128 };
+    enum { OVERHEAD_BYTES = 128, REUSED_BYTES_MAX = 64 * 1024 };
 
     if (call->sandbox == NULL)
         return;
     pl_sandbox_reserve(L, bytes + OVERHEAD_BYTES);
     call->copied_bytes += bytes + OVERHEAD_BYTES;
+    if (call->copied_bytes > REUSED_BYTES_MAX)
+        stop_reusing_box(L);
 }
 
 int pl_call_text(lua_State *L, int index, struct pl_call *call, const char *what, struct pl_bytes *out)

@@ -37,6 +37,7 @@ struct pl_sandbox {
     struct pl_loan loan;
 
     size_t used_bytes;
+    size_t reserved_bytes;  /* the part of them that is outside Lua */
     size_t published_bytes; /* its part of `total_bytes` */
     size_t peak_bytes;
     bool pressed;        /* over the limit, using the reserve: collect at the next instruction */
@@ -399,6 +400,7 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
                     struct pl_reason *why)
 {
     lua_State *L = s->L;
+    size_t reserved_before = s->reserved_bytes;
     int status, rc = 0;
 
     PL_ASSERT(!s->running);
@@ -414,6 +416,9 @@ int pl_sandbox_call(struct pl_sandbox *s, uint32_t time_ms, lua_CFunction body, 
     lua_settop(L, 0);
     if (s->cleanup != NULL && !s->worn)
         run_cleanup(s);
+    /* A finalizer gives back what a failed request has reserved. Lua runs none when an allocation is refused. */
+    if (s->reserved_bytes > reserved_before + BIG_BLOCK_BYTES)
+        lua_gc(L, LUA_GCCOLLECT);
     notice_hoard(s);
     publish(s);
     return rc;
@@ -447,12 +452,14 @@ void pl_sandbox_reserve(lua_State *L, size_t bytes)
         pl_sandbox_check(L);
     }
     s->used_bytes += bytes;
+    s->reserved_bytes += bytes;
     publish(s);
 }
 
 void pl_sandbox_give_back(struct pl_sandbox *s, size_t bytes)
 {
     s->used_bytes -= bytes;
+    s->reserved_bytes -= bytes;
 }
 
 void pl_sandbox_fail_memory(lua_State *L)

@@ -38,6 +38,13 @@ return { table = "Notes", partition_key = "Id:N", procedures = {
     end
     return "done"
   end,
+  raise = function(db)
+    local text = ("x"):rep(60000)
+    return db:get("Notes", { Id = 1 }, { project = times(28, function(i) return i < 28 and text or {} end) })
+  end,
+  fill = function()
+    return #times(3, function() return ("x"):rep(800000) end)
+  end,
   keep = function()
     kept = long():rep(3)
   end,
@@ -68,6 +75,11 @@ describe("a script with 4 MB #direct", function()
 
   it("gets the memory back when a request ends", function()
     assert.are.equal('OK "done"', connection:ask "CALL one_after_another")
+  end)
+
+  it("gets the memory back when a request raises an error", function()
+    for _ = 1, 4 do assert.matches("expected attributes' names", connection:ask "CALL raise") end
+    for _ = 1, 4 do assert.are.equal("OK 3", connection:ask "CALL fill") end
   end)
 
   it("shows its memory in a metric", function()
