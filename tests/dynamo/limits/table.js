@@ -9,6 +9,7 @@ import { N, S } from "../lib/values.js";
  * undefined after a success.
  * @typedef {object} Ways
  * @property {(call: string, input: object | string) => Promise<string | undefined>} api
+ * @property {(line: string, fields: string) => Promise<string | undefined>} http sends the head of a request as it is
  * @property {(request: string) => Promise<string | undefined>} line
  * @property {(method: any, ...values: any[]) => Promise<string | undefined>} dax
  * @property {(name: string, text: string) => Promise<string | undefined>} load imports a file into Things
@@ -18,7 +19,7 @@ import { N, S } from "../lib/values.js";
  * @typedef {object} Limit
  * @property {string} what
  * @property {number} most
- * @property {number} bytes that each further unit adds to the request, at most
+ * @property {number} bytes that each further unit adds to the request, at most. Infinity: the limit is that of a number
  * @property {RegExp} error
  * @property {(ways: Ways, n: number) => Promise<string | undefined>} send
  */
@@ -32,6 +33,8 @@ const list = (n, each) => Array.from({ length: n }, (_, i) => each(i));
 const map = (n, prefix, each) => Object.fromEntries(list(n, (i) => [prefix + i, each(i)]));
 /** `before`, `filler` as often as makes `n` characters, and `after`. @param {number} n */
 const padded = (n, before, after = "", filler = " ") => before + filler.repeat(n - before.length - after.length) + after;
+/** Part `i` of `n`, which is divided into `count` nearly equal parts. @type {(n: number, count: number, i: number) => number} */
+const share = (n, count, i) => Math.floor((n + i) / count);
 const x = (/** @type {number} */ n) => "x".repeat(n);
 
 const TableName = "Things", Key = { p: S("a") }, THINGS = Buffer.from(TableName);
@@ -56,7 +59,10 @@ function daxPaths(n) {
   return raw(`9f${short.toString("hex").repeat(Math.floor((n - 4) / 3))}${long.toString("hex")}ff`);
 }
 
-const REQUEST_BYTES = 16 << 20;
+/** A list of `n` keys, each followed by the bytes `hex`. @type {(n: number, hex: string) => unknown} */
+const daxKeys = (n, hex) => raw(`9f${list(n, (i) => encode(Buffer.from(`${i}`)).toString("hex") + hex).join("")}ff`);
+
+const REQUEST_BYTES = 16 << 20, GET = "GET / HTTP/1.1\r\n";
 
 /** By the headings of the page. @type {Record<string, Limit[]>} */
 export const LIMITS = {
@@ -79,6 +85,7 @@ export const LIMITS = {
     limit("Operands of `IN`", 100, 2, /too many operands|Expression size has exceeded/, (w, n) => scan(w, `a IN (${list(n, () => "b")})`)),
     limit("Steps of a document path", 32, 2, /too many nesting levels|Expression size has exceeded/, (w, n) =>
       scan(w, `${list(n, () => "a").join(".")}=b`)),
+    limit("Index of a list in a document path", 2147483647, Infinity, /not within the allowable range/, (w, n) => scan(w, `a[${n}]=b`)),
     limit("Bytes of a placeholder", 255, 2, /Syntax error|exceeded the maximum allowed size/, (w, n) =>
       scan(w, `a=:${x(n - 1)}`, { ExpressionAttributeValues: { [`:${x(n - 1)}`]: N(1) } })),
   ],
@@ -90,21 +97,36 @@ export const LIMITS = {
       define(w, { indexes: map(n, "Index", () => ({ partition_key: "g:S" })) })),
     limit("Partition key attributes of a global index", 4, 14, /at most 4 key|1048576/, (w, n) =>
       define(w, { indexes: { ByG: { partition_key: list(n, (i) => `g${i}:S`) } } })),
+    limit("Sort key attributes of a global index", 4, 14, /at most 4 key|1048576/, (w, n) =>
+      define(w, { indexes: { ByG: { partition_key: "g:S", sort_key: list(n, (i) => `s${i}:S`) } } })),
     limit("Projected attributes of all indexes", 100, 12, /at most 100 names|1048576/, (w, n) =>
       define(w, { indexes: { ByG: { partition_key: "g:S", project: list(n, (i) => `a${i}`) } } })),
+    limit("Bytes of a definition, with its name as the field `table`", 1 << 20, 1, /1048576 bytes/, (w, n) =>
+      w.line(`CREATE Wide ${padded(n - '"table":"Wide",'.length, '{"partition_key":"p:S"', "}")}`)),
     limit("Bytes of a definition's `dynamodb` field", 65536, 1, /65536 bytes|1048576/, (w, n) => define(w, { dynamodb: { a: x(n - 8) } })),
     limit("Fields of an `ALTER`", 10000, 16, /10000 fields|1048576/, (w, n) => w.line(`ALTER Pairs ${JSON.stringify(map(n, "f", () => null))}`)),
   ],
   "DynamoDB's API": [
+    limit("Bytes of the HTTP request line", 16384, 1, /^400/, (w, n) => w.http(padded(n, "GET /?", " HTTP/1.1\r\n", "x"), "Host: a\r\n\r\n")),
+    limit("Bytes of the HTTP header fields", 16384, 1, /^400/, (w, n) => w.http(GET, padded(n, "Host: a\r\nA: ", "\r\n\r\n", "x"))),
+    limit("HTTP header fields", 100, 6, /^400/, (w, n) => w.http(GET, `Host: a\r\n${"A: b\r\n".repeat(n - 1)}\r\n`)),
     limit("Bytes of a request's body", REQUEST_BYTES, 1, /413/, (w, n) => w.api("ListTables", padded(n, "{}"))),
     limit("Members, elements and entries of a request, outside of items", 131072, 12, /131072/, (w, n) =>
       w.api("Scan", { TableName, ScanFilter: { a: { ComparisonOperator: "IN", AttributeValueList: list(n - 6, () => N(1)) } } })),
+    limit("Levels of JSON in an unknown member", 2000, 2, /SerializationException/, (w, n) => w.api("ListTables", `{"Unknown":${"[".repeat(n)}0${"]".repeat(n)}}`)),
+    limit("Bytes of all placeholders with their names and values", 2 << 20, 1, /2097152 bytes|Item size has exceeded/, (w, n) =>
+      scan(w, `a IN (${list(8, (i) => `:${i}`)})`, { ExpressionAttributeValues: map(8, ":", (i) => S(x(share(n, 8, i) - 2))) })),
+    limit("`TotalSegments`", 1000000, Infinity, /equal to 1000000/, (w, n) => w.api("Scan", { TableName, Segment: 0, TotalSegments: n })),
+    limit("`Limit` of `ListTables`", 100, Infinity, /equal to 100/, (w, n) => w.api("ListTables", { Limit: n })),
     limit("`AttributesToGet`", 255, 12, /equal to 255/, (w, n) => w.api("GetItem", { TableName, Key, AttributesToGet: list(n, (i) => `a${i}`) })),
     limit("Keys of `BatchGetItem`", 100, 24, /equal to 100|131072/, (w, n) => w.api("BatchGetItem", { RequestItems: { Things: { Keys: list(n, keyOf) } } })),
     limit("Writes of `BatchWriteItem`", 25, 50, /equal to 25|131072/, (w, n) =>
       w.api("BatchWriteItem", { RequestItems: { Things: list(n, (i) => ({ DeleteRequest: { Key: keyOf(i) } })) } })),
     limit("Items of a transaction", 100, 64, /equal to 100/, (w, n) =>
       w.api("TransactWriteItems", { TransactItems: list(n, (i) => ({ Delete: { TableName, Key: keyOf(i) } })) })),
+    limit("Bytes of a transaction's items, table names and expressions", 4 << 20, 1, /cannot exceed 4MB|Item size has exceeded/, (w, n) => w.api("TransactWriteItems", {
+      TransactItems: list(16, (i) => ({ Put: { TableName, Item: { p: S(i.toString(16)), v: S(x(share(n, 16, i) - TableName.length - 3)) } } })),
+    })),
     limit("Characters of a transaction's token", 36, 1, /equal to 36/, (w, n) =>
       w.api("TransactWriteItems", { TransactItems: [{ Delete: { TableName, Key } }], ClientRequestToken: x(n) })),
     limit("Conditions on one attribute in `Expected`, `QueryFilter` or `ScanFilter`", 300, 36, /300 conditions|131072/, (w, n) =>
@@ -126,6 +148,7 @@ export const LIMITS = {
   ],
   "Line protocol": [
     limit("Bytes of a request (`--max-line-bytes`)", REQUEST_BYTES, 1, /16777216 bytes/, (w, n) => w.line(padded(n, "PING"))),
+    limit("Bytes of a request's tag", 64, 1, /at most 64 bytes/, (w, n) => w.line(`#${x(n)} PING`)),
     limit("Keys of `BATCH GET`", 100, 16, /Too many items|100/, (w, n) => w.line(`BATCH GET {"Things":[${list(n, (i) => `{"p":"${i}"}`)}]}`)),
     limit("Writes of `BATCH WRITE`", 25, 16, /Too many items|25/, (w, n) =>
       w.line(`BATCH WRITE {"Things":{"delete":[${list(n, (i) => `{"p":"${i}"}`)}]}}`)),
@@ -135,10 +158,12 @@ export const LIMITS = {
   "DAX": [
     limit("Bytes of a request", REQUEST_BYTES, 1, /16777216 bytes/, (w, n) => // an authorization has no reply, so another request follows
       w.dax("authorize", "a", "b", Buffer.from("c"), null, x(n - 18), 1, METHODS.endpoints)),
+    limit("Keys of a batch of gets", 100, 10, /equal to 100/, (w, n) =>
+      w.dax("batchGet", new Map([[TableName, [raw("f4"), null, daxKeys(n, "")]]]), null)),
     limit("Elements of an expression", 4096, 4, /4096 elements/, (w, n) =>
       w.dax("get", THINGS, Buffer.from("a"), new Map([[0, encode([1, daxPaths(n)])]]))),
     limit("Writes of a batch", 25, 10, /equal to 25/, (w, n) =>
-      w.dax("batchWrite", new Map([[TableName, raw(`9f${list(n, (i) => `${encode(Buffer.from(`${i}`)).toString("hex")}f6`).join("")}ff`)]]), null)),
+      w.dax("batchWrite", new Map([[TableName, daxKeys(n, "f6")]]), null)),
   ],
   "Import": [
     limit("Columns of a CSV file", 16384, 10, /16384 columns/, (w, n) => w.load("in.csv", `p,${list(n - 1, (i) => `c${i}`)}\na${",".repeat(n - 1)}\n`)),

@@ -33,6 +33,13 @@ describe("a limit", () => {
       const { status, text } = await post(server.process.endpoint, `DynamoDB_20120810.${call}`, typeof input === "string" ? input : JSON.stringify(input));
       return status === 200 ? undefined : `${status} ${text}`;
     },
+    async http(line, fields) {
+      const connection = await openLine(new URL(server.process.endpoint).host);
+      connection.send(line + fields);
+      const status = (await connection.next())?.split(" ")[1] ?? "400, lost in the reset of the connection";
+      connection.close();
+      return status === "200" ? undefined : status;
+    },
     async line(request) {
       const reply = await neighbour.ask(request);
       return reply.startsWith("ERR") ? reply : undefined;
