@@ -208,6 +208,10 @@ int pl_history_load_clock(struct pl_history_clock *clock, struct pl_snapshot *sn
 
 void pl_history_follow_tables(struct pl_history_clock *clock, const struct pl_tables *tables)
 {
+    int64_t before_ms = clock->last_ms;
+
     for (uint32_t i = 0; i < tables->count; i++)
         pl_history_clock_raise(clock, tables->tables[i]->history.floor_ms);
+    /* A cluster restores to times that are a little ahead of its clock. Writes until then get a later time than their own. */
+    clock->was_raised = clock->was_raised || clock->last_ms > before_ms;
 }

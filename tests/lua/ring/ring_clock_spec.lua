@@ -41,3 +41,20 @@ it("refuses a restore that would omit the writes of a further group, also after 
     return said:find "a clock was wrong", said
   end)
 end)
+
+it("refuses a restore that would omit the writes after a restore to a time in the future", function()
+  local _, nodes = ring.open("--voters", "1", "--partitions", "1", "--clock-settle-s", "300")
+  finally(ring.close)
+  ring.start_in_zones(1)
+  local db = recovery.connect(nodes.n1)
+  db:wait_for('CREATE Things {"partition_key":"Id:N","recovery_days":1}', "^OK")
+  local future_ms = db:moment "Things" + 9000
+  db:must("%s", recovery.restore_request("Things", "Future", "AT " .. future_ms))
+  db:must 'PUT Things {"Id":1}'
+  local after_ms = db:moment "Things"
+  if after_ms < future_ms - 1000 then -- Otherwise the machine was so slow that the future has come.
+    cluster.wait_for("n1", "a history has a gap")
+    assert.matches("InvalidRestoreTime", db:ask("%s", recovery.restore_request("Things", "Back", "AT " .. after_ms)))
+  end
+  db.client:close()
+end)
