@@ -758,6 +758,48 @@ return {
     end,
   },
   {
+    name = "early_expiry", format = 4, -- a tombstone with its note and its image, and a kept item
+    make = function(stage)
+      local folder = regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" } }
+      local due_s = os.time() + 3600
+      local function must(name, request, ...) regions.wait_for(name, request:format(...), "OK") end
+      local function restart(name, ahead_s)
+        cluster.stop(name)
+        regions.set_clock(name, ahead_s)
+        assert(regions.start_node(name))
+      end
+      regions.start()
+      must("us", 'CREATE Early {"partition_key":"K:S","ttl":"Until"}')
+      must("us", "REGION ADD Early eu")
+      regions.wait_for("eu", "COUNT Early", '"count":0')
+      regions.set_links("cut", "eu")
+      must("eu", 'PUT Early {"K":"kept","Until":%d}', due_s)
+      restart("eu", 7200)
+      must("eu", "NODE CONFIRM CLOCK")
+      regions.wait_for("eu", "COUNT Early", '"count":0')
+      restart("eu", 0)
+      regions.set_links("up", "us", "eu", true)
+      regions.wait_for("us", "COUNT Early", '"count":1')
+      must("us", 'PUT Early {"K":"expired","Until":%d}', os.time() - 60)
+      regions.wait_for("us", "STATS Early", '"tombstones":1')
+      local view = regions.ask("us", 'REGION SYNC Early {"from":"eu","to":"us"}')
+      cluster.kill "us"
+      server.execute(("cp -r %s/us %s/data && rm -r %s/scripts/*"):format(folder, stage.folder, stage.folder))
+      regions.close()
+      return { us = view:match '"id":(%d+),"region":"us"', eu = view:match '"id":(%d+),"region":"eu"' }
+    end,
+    -- The other region gets the expired item in full, and then the kept one.
+    ask = function(say, ids)
+      say.at(BEGIN_MS, "--region", "us", "--regions", "eu=NOWHERE", "--tombstone-round-ms", "100",
+        "--clock-settle-s", "0")
+      say "SCAN Early"
+      local pull = ('REGION PULL Early {"from":"eu","to":"us","source":%s,"incarnation":%s,"arcs":1,"bytes":9999}')
+        :format(ids.us, ids.eu)
+      say.await(pull, 'binary":"' .. ('[^"]'):rep(150)) -- one row is shorter
+      say "check"
+    end,
+  },
+  {
     name = "recovery", format = 4, -- a history, a user's backup, a system backup and a restored table
     make = function(stage)
       stage:serve(BEGIN_MS, "--partitions", "2")

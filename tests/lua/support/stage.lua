@@ -37,7 +37,7 @@ local function place_nodes(self)
   end
 end
 
---- Start a server at that time. What more there is are its flags.
+--- Start a server at that time. What more there is are its flags, in which NOWHERE stands for an unused address.
 function stage:serve(wall_ms, ...)
   self:stop()
   if lfs.attributes(self.folder .. "/n2") then place_nodes(self) end
@@ -53,7 +53,9 @@ function stage:serve(wall_ms, ...)
   if self.peer or server.execute("cat " .. self.folder .. "/data/format"):find "\ncluster " then
     table.move({ "--peer", self.peer or "127.0.0.1:0" }, 1, 2, #words + 1, words)
   end
-  for i, word in ipairs(words) do words[i] = server.quote(word) end
+  for i, word in ipairs(words) do
+    words[i] = server.quote((tostring(word):gsub("NOWHERE", function() return cluster.free_address() end)))
+  end
   self.running = assert(server.start_by(("sh -c 'echo $$; exec \"$@\"' sh %s 2>>%s"):format(
     table.concat(words, " "), server.quote(self.folder .. "/log"))), "the server did not start: see its log")
   self.from, self.to = wire.connect(self.running.address)

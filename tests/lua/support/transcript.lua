@@ -16,7 +16,7 @@ local ITEMS = { new = true, old = true, keys = true, next = true, record = true,
                 Keys = true, NewImage = true, OldImage = true }
 
 -- Good for whoever was given them, and for nobody to look into.
-local OPAQUE = { position = true, ShardIterator = true, NextShardIterator = true }
+local OPAQUE = { position = true, mark = true, ShardIterator = true, NextShardIterator = true }
 
 --- Is everything that was told told again? An object may have come to tell more; an item, and a list, may not.
 local function tells(new, old, is_item)
