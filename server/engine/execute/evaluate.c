@@ -706,13 +706,18 @@ static bool is_early(const struct write *w, struct pl_item item, const struct pl
     struct pl_evaluator *e = w->evaluator;
     int64_t step_ms = pl_trusted_clock_step_ms(e->trust);
     int64_t now_ms = pl_clock_wall_ms(&e->clock) + (step_ms < 0 ? step_ms : 0);
-    uint64_t second = note != NULL ? note->second : 0, now_s = now_ms > 0 ? (uint64_t)now_ms / 1000 : 0;
+    uint64_t own = 0, now_s = now_ms > 0 ? (uint64_t)now_ms / 1000 : 0;
+    bool expires_here = pl_expiry_second(w->table, item, &own);
+    uint64_t second = note != NULL ? note->second : own;
 
-    if (e->trust == NULL || (note == NULL && !pl_expiry_second(w->table, item, &second)))
+    if (e->trust == NULL || (note == NULL && !expires_here))
         return false;
     if (step_ms == 0 && pl_trusted_clock_is_in_doubt(e->trust))
         return true;
     if (second < now_s || pl_expiry_is_due(w->table, item, now_ms))
+        return false;
+    /* With another time to live, or none, the item would be sent back only to expire again. */
+    if ((!expires_here || own != second) && second < now_s + PL_CLOCK_STEP_MS / 1000)
         return false;
     e->kept_items += second > now_s + PL_CLOCK_STEP_MS / 1000;
     return true;
@@ -732,6 +737,9 @@ static bool keep_if_early(struct write *w)
     bool has_note = pl_version_take_note(&live, &note);
     bool is_stored = w->has_old && is_expiry_of(r->version.at, r->has_before ? &r->before : NULL);
 
+    /* An older release makes no note, but copies that of an earlier item with the same key. */
+    if (is_stored && pl_bytes_equal(r->version.seen, r->before.version.seen))
+        has_note = false;
     r->has_image = has_note && (note.has_only_key || !has_only_key(w->table, w->new));
     if ((!is_stored && !r->has_image) || !is_early(w, is_stored ? w->old : w->new, has_note ? &note : NULL))
         return false;

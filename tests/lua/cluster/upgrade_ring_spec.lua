@@ -227,6 +227,111 @@ describe("a global table beside the release with rings #long #direct", function(
     end
   end)
 
+  --- Start the regions of a layout, and share a table with a time to live among them.
+  ---@param layout table<string, table>
+  ---@param programs table<string, string>
+  local function share_expiring_table(layout, programs)
+    folder, nodes = regions.open(layout)
+    regions.programs = programs
+    for name in pairs(layout) do regions.set_clock(name, 0) end
+    regions.start("--partitions", "1", "--ttl-sweep-ms", "20", "--tombstone-round-ms", "100")
+    tell("us", 'CREATE Things {"partition_key":"Id:N","ttl":"Until","stream":"new_and_old_images"}')
+    for name in pairs(layout) do
+      if name ~= "us" then tell("us", "REGION ADD Things %s", name) end
+      regions.wait_for(name, "COUNT Things", '"count":0')
+    end
+  end
+
+  ---@param name string
+  ---@param ahead_s integer
+  ---@param program? string
+  local function restart(name, ahead_s, program)
+    cluster.stop(name)
+    run(program or server.program, "check " .. name)
+    regions.set_clock(name, ahead_s)
+    regions.programs[name] = program
+    assert(regions.start_node(name))
+  end
+
+  ---@param name string
+  ---@param ... integer
+  local function put_for_an_hour(name, ...)
+    for _, id in ipairs { ... } do tell(name, 'PUT Things {"Id":%d,"Until":%d}', id, os.time() + 3600) end
+  end
+
+  --- Let a region of this release, whose links are cut, expire all its items. Its clock stays wrong.
+  ---@param name string
+  local function expire_early(name)
+    restart(name, 7200)
+    tell(name, "NODE CONFIRM CLOCK")
+    regions.wait_for(name, "COUNT Things", '"count":0')
+  end
+
+  ---@param count integer
+  ---@param ... string
+  local function wait_for_items(count, ...)
+    for _, name in ipairs { ... } do regions.wait_for(name, "COUNT Things", ('"count":%d,'):format(count)) end
+  end
+
+  it("gives a region that went back the items that it expired early, but none that a client replaced", function()
+    share_expiring_table({ us = {}, eu = {} }, {})
+    put_for_an_hour("eu", 1, 2, 3)
+    wait_for_items(3, "us")
+    regions.set_links("cut", "eu")
+    put_for_an_hour("eu", 4) -- Its tombstone has an image, which the previous release ignores.
+    expire_early "eu"
+    restart("eu", 0, PREVIOUS)
+    tell("eu", 'DEL Things {"Id":2}')
+    tell("eu", 'PUT Things {"Id":3}')
+    regions.set_links("up", "eu")
+    regions.wait_for("eu", 'GET Things {"Id":1}', "Until")
+    regions.wait_for("eu", "REGION WAIT Things 1", '"done":true')
+    restart("eu", 0)
+    for _, name in ipairs { "us", "eu" } do
+      regions.wait_for(name, 'GET Things {"Id":3}', 'OK {"Id":3}')
+      assert.are.equal("OK", (regions.ask(name, 'GET Things {"Id":2}')))
+    end
+    says(regions.command("us", "verify", "Things"), "the same in eu and us")
+  end)
+
+  it("sends expired items to a previous region, and stores them at a previous follower", function()
+    share_expiring_table({ us = {}, eu = { nodes = 2 }, ap = {} }, { eu2 = PREVIOUS, ap = PREVIOUS })
+    regions.set_links("cut", "us")
+    regions.set_links("cut", "ap")
+    put_for_an_hour("us", 1)
+    tell("us", 'PUT Things {"Id":2,"Until":%d}', os.time() - 60)
+    expire_early "us"
+    restart("us", 0)
+    regions.set_links("up", "ap", "us")
+    regions.wait_for("ap", "STATS Things", '"tombstones":2')
+    regions.set_links("cut", "ap")
+    regions.set_links("up", "eu", "us")
+    regions.wait_for("us", 'GET Things {"Id":1}', "Until")
+    regions.set_links("up", "ap")
+    wait_for_items(1, "us", "eu", "eu2", "ap")
+    for name, program in pairs(regions.programs) do
+      cluster.stop(name)
+      run(program, "check " .. name)
+    end
+  end)
+
+  it("keeps an item that a previous region expires early, although an earlier one had its key", function()
+    share_expiring_table({ us = {}, eu = {} }, { eu = PREVIOUS })
+    cluster.stop "eu"
+    tell("us", 'PUT Things {"Id":1,"Until":%d}', os.time() - 60)
+    wait_for_items(0, "us")
+    assert(regions.start_node("eu", "--ttl-sweep-ms", "20")) -- It purges no tombstone soon.
+    regions.wait_for("eu", "STATS Things", '"tombstones":1')
+    put_for_an_hour("eu", 1)
+    wait_for_items(1, "us")
+    regions.set_links("cut", "eu")
+    restart("eu", 7200, PREVIOUS)
+    wait_for_items(0, "eu")
+    restart("eu", 0, PREVIOUS)
+    regions.set_links("up", "eu")
+    wait_for_items(1, "eu", "us")
+  end)
+
   it("goes back with its marks, token and stamps, and forth again", function()
     folder, nodes = regions.open { us = { "--partitions", "2" }, eu = { "--partitions", "1" } }
     regions.start()

@@ -440,16 +440,22 @@ static void an_expiry_spares_a_newer_version_and_belongs_to_the_last_writer(void
     finish(0);
 }
 
-/* An hour early by the clock of us. */
-static void expire_early_in_eu(bool is_replicated)
+static void begin_with_trusted_clock_in_us(struct pl_trusted_clock_options options)
 {
     static struct pl_trusted_clock trust;
 
     begin();
     close_rig(&us, false);
-    pl_trusted_clock_init(&trust, &(struct pl_trusted_clock_options){ .source = us.options.clock });
+    options.source = us.options.clock;
+    pl_trusted_clock_init(&trust, &options);
     us.options.trust = &trust;
     open_rig(&us);
+}
+
+/* An hour early by the clock of us. */
+static void expire_early_in_eu(bool is_replicated)
+{
+    begin_with_trusted_clock_in_us((struct pl_trusted_clock_options){ 0 });
     put(&eu, ITEM("\"T\":1003600"));
     if (is_replicated)
         exchange();
@@ -491,6 +497,45 @@ static void a_revived_item_loses_to_a_write_after_its_expiry(void)
     exchange();
     check_winner(KEY, EU, true);
     finish(1);
+}
+
+static void a_revived_item_loses_to_a_delete_after_its_tombstone_was_purged(void)
+{
+    expire_early_in_eu(false);
+    exchange();
+    pass_rounds(&eu, 3);
+    CHECK(tombstones(&eu) == 0);
+    eu.wall_ms = BEGIN_MS - 5000;
+    CHECK(write_with(&eu, PL_OP_DELETE, KEY, NULL) == 0);
+    pass_rounds(&us, 1);
+    carry_to(&us);
+    exchange();
+    check_winner(KEY, EU, false);
+    finish(0);
+}
+
+static void a_region_without_the_time_to_live_sends_no_due_item_back(void)
+{
+    begin_with_trusted_clock_in_us((struct pl_trusted_clock_options){ 0 });
+    CHECK(schema(&us, PL_OP_ALTER, "Things", "{\"ttl\":null}") == 0);
+    put(&eu, ITEM("\"T\":1000001"));
+    exchange();
+    pass_rounds(&eu, 1);
+    exchange();
+    check_winner(KEY, EU, false);
+    finish(0);
+}
+
+static void nothing_expires_before_the_clocks_are_compared(void)
+{
+    begin_with_trusted_clock_in_us((struct pl_trusted_clock_options){
+        .settle_ms = PL_CLOCK_SETTLE_MS, .has_witness[PL_WITNESS_REGIONS] = true });
+    put(&us, ITEM("\"T\":1000010"));
+    pass_rounds(&us, 1);
+    check_agreement(&us, 1);
+    pl_trusted_clock_compare(us.options.trust, PL_WITNESS_REGIONS, PL_COMPARISON_AGREES, us.wall_ms);
+    pass_rounds(&us, 1);
+    finish(0);
 }
 
 static void expiry_pauses_while_the_clocks_differ(void)
@@ -1008,6 +1053,9 @@ int main(void)
     RUN(an_item_that_expires_early_before_it_is_replicated_comes_back);
     RUN(an_early_expiry_is_undone_without_a_time_to_live_too);
     RUN(a_revived_item_loses_to_a_write_after_its_expiry);
+    RUN(a_revived_item_loses_to_a_delete_after_its_tombstone_was_purged);
+    RUN(a_region_without_the_time_to_live_sends_no_due_item_back);
+    RUN(nothing_expires_before_the_clocks_are_compared);
     RUN(expiry_pauses_while_the_clocks_differ);
     RUN(an_index_that_cannot_take_a_received_item_loses_its_entry);
     RUN(a_received_write_skips_before_write);
