@@ -1,4 +1,4 @@
-# One library a folder, linked only to those that it may see (see docs/architecture.md).
+# One library a folder, linked only to those that it may see (see docs/internals/architecture.md).
 add_subdirectory(base)
 add_subdirectory(model)
 add_subdirectory(storage)

@@ -1,5 +1,5 @@
 --- The pages are true: their examples do what they show, their tables agree with the program, their links lead
--- somewhere. docs/developing.md says how a block of code is marked.
+-- somewhere. docs/internals/developing.md says how a block of code is marked.
 local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
@@ -27,9 +27,7 @@ local NOT_RUN = {
 local checkout = lfs.currentdir()
 
 local pages = { "README.md" }
-for name in lfs.dir("docs") do
-  if name:match("%.md$") then pages[#pages + 1] = "docs/" .. name end
-end
+for path in server.execute("find docs -name '*.md'"):gmatch "%S+" do pages[#pages + 1] = path end
 table.sort(pages)
 
 local function write(path, text)
