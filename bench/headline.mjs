@@ -1,6 +1,6 @@
 // Compares Perilune with Redis in paired runs: node bench/headline.mjs DIRECTORY [--quick]
 //
-// Both servers sync every write before they acknowledge it. Prints the table "Small tables" of docs/performance.md.
+// Both servers sync every write before they acknowledge it. Prints the table "Small tables" of docs/internals/benchmarks.md.
 import { mkdirSync, rmSync } from "node:fs";
 import { CONNECTIONS, load, startPerilune, startRedis, VALUE_BYTES } from "./contenders.mjs";
 import { run } from "./nodes.mjs";
