@@ -20,7 +20,6 @@ local NOT_RUN = {
     "it needs an account at AWS",
   ["podman run -p 127.0.0.1:8000:8000 -v perilune:/var/lib/perilune perilune"] = "it needs a container engine",
   ["services:"] = "it needs Compose and a container engine",
-  ["build/release/perilune serve --scripts examples/chat --data chat.data"] = "it serves until it is stopped",
   ["ASAN_OPTIONS=detect_leaks=0 gdb build/sanitize/tests/unit/model/key_test"] = "a debugger waits for a person",
 }
 
@@ -417,7 +416,9 @@ describe("the program and its pages agree about", function()
   end
 
   it("flags and their defaults", function()
-    table_agrees("docs/operating.md", "Flags", flags_of "serve", flag_in)
+    local listed = {}
+    for i, row in ipairs(markdown.rows(markdown.read("docs/flags.md"))) do listed[i] = assert(flag_in(row)[1]) end
+    agree(listed, flags_of "serve")
   end)
 
   it("the flags of a cache, as far as they are not those of a server", function()
@@ -510,7 +511,7 @@ describe("the program and its pages agree about", function()
       if not seen[code] then codes[#codes + 1], seen[code] = code, true end
     end
     assert(#codes > 15, "hardly any code")
-    table_agrees("docs/line-protocol.md", "Error codes", codes)
+    table_agrees("docs/errors.md", "Error codes", codes)
   end)
 
   it("the operations of DynamoDB's API", function()
