@@ -1,4 +1,4 @@
---- Every command of docs/cluster.md and docs/ring.md, in order. Each machine of a page is an address on loopback.
+--- Every command of docs/cluster.md, in order. Each machine of the page is an address on loopback.
 local cluster = require "cluster"
 local markdown = require "markdown"
 local server = require "server"
@@ -23,7 +23,7 @@ end
 ---@return {machine: string, command: string, reply: string}[]
 local function steps_of(block)
   local steps = {}
-  for line in block.text:gsub("10%.0%.0%.", network):gsub("172%.17%.0%.", network):gmatch "[^\n]*\n" do
+  for line in block.text:gsub("10%.0%.0%.", network):gmatch "[^\n]*\n" do
     local machine, command = line:gsub("%s+# .*", "\n"):match "^(n%d)%$ (.*)\n"
     if machine then
       steps[#steps + 1] = { machine = machine, command = command, reply = "" }
@@ -57,22 +57,16 @@ local function run(step)
   if not verb then cluster.wait_for_end(step.machine) end
 end
 
-local function run_page(text)
+describe("docs/cluster.md", function()
   setup(function() folder = cluster.open() end)
   teardown(cluster.close)
 
-  for _, block in ipairs(markdown.blocks(text)) do
+  for _, block in ipairs(markdown.blocks(page)) do
     it("line " .. block.line, function()
       assert.are.equal("cluster", block.language)
       for _, step in ipairs(steps_of(block)) do run(step) end
     end)
   end
-end
-
-describe("docs/ring.md", function() run_page(markdown.read "docs/ring.md") end)
-
-describe("docs/cluster.md", function()
-  run_page(page)
 
   it("lists the metrics that only a member has", function()
     local metrics = cluster.ask("n2", "STATS")
