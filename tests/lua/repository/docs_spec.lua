@@ -8,7 +8,6 @@ local wire = require "wire"
 -- Examples that are not run: their first line, and why.
 local NOT_RUN = {
   ["./dev serve"] = "it builds, and serves until it is stopped",
-  ["./dev serve --scripts tables --data tutorial.data"] = "it builds, and serves until it is stopped",
   ["./dev build sanitize"] = "this test is part of that",
   ["examples/regions/run"] = "it builds, and examples_spec runs it",
   ["./dev bench"] = "it takes minutes",
@@ -72,6 +71,19 @@ function workspace:save_module(block)
   local path = self.folder .. "/tables/" .. module_name(block)
   server.execute("mkdir -p " .. server.quote(path:match("^.*/")))
   write(path, block.text)
+end
+
+-- The tutorial works in a new project, and its modules appear only when the page shows them.
+local function open_project()
+  local self = setmetatable({ folder = server.new_folder() }, workspace)
+  self.log = self.folder .. "/log"
+  local said, code = server.execute(([[
+cd %s && mkdir -p build/release && ln -s %s build/release/perilune && ln -s "$PL_LUA" build/release/lua5.4 &&
+build/release/perilune new .]]):format(self.folder, server.program))
+  assert(code == 0, said)
+  self.server = assert(server.start(self.log, "--scripts", self.folder .. "/tables", "--data", self.folder .. "/data",
+    "--dax", "127.0.0.1:0"))
+  return self
 end
 
 local function open_workspace(blocks)
@@ -215,6 +227,8 @@ function run.tcp(at, block)
 end
 
 function run.lua(at, block)
+  local spec = block.text:match("^%-%- (spec/[%w_]+%.lua)\n")
+  if spec then return write(at.folder .. "/" .. spec, block.text) end -- the page runs busted
   at:program(block, "program.lua", "%-%->", server.quote(os.getenv("PL_LUA")))
 end
 
@@ -322,7 +336,7 @@ for _, path in ipairs(pages) do
     local text = markdown.read(path)
     local blocks = markdown.blocks(text)
     local at
-    setup(function() at = open_workspace(blocks) end)
+    setup(function() at = path == "docs/tutorial.md" and open_project() or open_workspace(blocks) end)
     teardown(function() at:close() end)
 
     for _, block in ipairs(blocks) do
