@@ -462,7 +462,7 @@ describe("the program and its pages agree about", function()
 
   it("the options of perilune.open", function()
     local known = select(2, pcall(require("perilune").open, { nope = 1 })):match("there are (.*)$")
-    table_agrees("docs/lua.md", "Options of perilune.open", all(known:gsub(" and ", ", "), "[%w_]+"))
+    table_agrees("docs/embedding.md", "Options of perilune.open", all(known:gsub(" and ", ", "), "[%w_]+"))
   end)
 
   it("the methods of db, each of which has a heading", function()
