@@ -205,6 +205,12 @@ function daxReply(text) {
 
 let dumps = 0;
 
+// Until then valgrind runs the server several times as fast, which matters for a start with many tables.
+function startCounting(pid) {
+  const asked = spawnSync("vgdb", [`--pid=${pid}`, "instrumentation", "on"], { encoding: "utf8" });
+  if (asked.status !== 0) throw new Error(`vgdb could not reach valgrind: ${asked.stderr}`);
+}
+
 // Of all threads, since the last call.
 function instructions(pid) {
   const asked = spawnSync("vgdb", [`--pid=${pid}`, "dump"], { encoding: "utf8" });
@@ -258,7 +264,7 @@ rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
 await fill();
 const counted = ["valgrind", "--quiet", "--tool=callgrind", `--callgrind-out-file=${directory}/callgrind`,
-  "--separate-threads=yes", "--fair-sched=yes", program];
+  "--separate-threads=yes", "--instr-atstart=no", "--fair-sched=yes", program];
 const origin = await start(...(CACHE === "hits" ? [program] : counted));
 const cache = CACHE && await startWarmCache(origin, ...(CACHE === "hits" ? counted : [program]));
 const server = CACHE === "hits" ? cache : origin;
@@ -266,7 +272,7 @@ const line = await Client.open(server.line, 1, lineReply);
 const http = await Client.open(server.http, AT_ONCE, httpReply);
 const dax = server.dax ? await Client.open(server.dax, AT_ONCE, daxReply) : undefined;
 const tails = await openIdleTails(server.line);
-instructions(server.pid); // the start
+startCounting(server.pid);
 for (const name of Object.keys(operations).filter(wanted)) {
   const count = await measure(server.pid, name.startsWith("HTTP") ? http : name.startsWith("DAX") ? dax : line, name);
   console.log(`${name.padEnd(36)} ${Math.round(count).toLocaleString("en").padStart(9)}`);

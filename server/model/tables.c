@@ -87,7 +87,7 @@ static struct pl_tables *copy_without(const struct pl_tables *tables, uint32_t i
     copy->version = tables->version + 1;
     for (uint32_t i = 0; i < tables->count; i++)
         if (tables->tables[i]->id != id)
-            insert_sorted(copy, pl_table_ref(tables->tables[i]));
+            copy->tables[copy->count++] = pl_table_ref(tables->tables[i]);
     for (uint32_t i = 0; i < tables->closed_stream_count; i++)
         if (tables->closed_streams[i].table->stream_id != stream_id)
             insert_closed(copy, pl_table_ref(tables->closed_streams[i].table),

@@ -240,7 +240,8 @@ int pl_trim_step(struct pl_trim *trim, struct pl_writer *writer)
     for (int i = 0; i < STEP_SHARDS && left > 0 && rc == 0; i++) {
         struct pl_stream_walk walk = { .snapshot = writer->view->snapshot };
 
-        if (!find_stream(trim, writer))
+        /* The search passes all tables. A stream cannot disappear during a step. */
+        if ((i == 0 || trim->partition == 0) && !find_stream(trim, writer))
             return 0;
         if (trim->partition == 0)
             rc = forget_when_old(trim, writer);
