@@ -639,21 +639,54 @@ void pl_config_print(const struct pl_config *config, FILE *out)
     }
 }
 
-static void print_flags(bool is_cache, FILE *out)
+/* The headings of `perilune help serve`. The last one takes the settings that no other lists. */
+static const struct {
+    const char *heading;
+    const char *names; /* each has a space before and after it */
+} groups[] = {
+    { "Common", " scripts watch data in-memory seed listen http " },
+    { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins " },
+    { "Monitoring", " log-format log-level slow-ms admin " },
+    { "Storage",
+      " partitions sync memory-mb scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },
+    { "Connections", " io-threads max-connections max-line-bytes max-in-flight client-memory-mb idle-timeout "
+                     "stall-timeout drain-timeout " },
+    { "Lua", " script-time-ms script-memory-mb script-settings script-hosts script-ca trigger-threads "
+             "trigger-time-ms task-threads task-time-ms " },
+    { "DynamoDB API and DAX",
+      " dax advertise-dax account table-delay-ms provisioned-throughput item-collection-bytes " },
+    { "Cluster", " peer join bootstrap-expect advertise advertise-peer found name cluster-secret voters "
+                 "copy-bytes-per-second election-timeout-ms " },
+    { "Ring", " zone ring replace-after-s balance-window-s balance-min-writes groups " },
+    { "Regions", " region regions region-user region-ca tombstone-round-ms " },
+    { "Other", "" },
+};
+enum { GROUP_COUNT = sizeof groups / sizeof groups[0] };
+
+static int group_of(const struct pl_setting *setting)
+{
+    char word[64];
+    int group = 0;
+
+    snprintf(word, sizeof word, " %s ", setting->name);
+    while (group < GROUP_COUNT - 1 && strstr(groups[group].names, word) == NULL)
+        group++;
+    return group;
+}
+
+static void print_flag(const struct pl_setting *setting, FILE *out)
 {
     char flag[64];
 
-    for (int n = 0; n < PL_CONFIG_COUNT; n++) {
-        int i = is_cache ? (n + PL_CONFIG_SERVE_COUNT) % PL_CONFIG_COUNT : n; /* its own come first */
+    snprintf(flag, sizeof flag, "--%s %s", setting->name, setting->argument);
+    fprintf(out, "  %-44s %s", flag, setting->help);
+    if (*setting->fallback != '\0')
+        fprintf(out, " [%s]", setting->fallback);
+    fputc('\n', out);
+}
 
-        if (!applies(is_cache, i))
-            continue;
-        snprintf(flag, sizeof flag, "--%s %s", settings[i].name, settings[i].argument);
-        fprintf(out, "  %-44s %s", flag, settings[i].help);
-        if (*settings[i].fallback != '\0')
-            fprintf(out, " [%s]", settings[i].fallback);
-        fputc('\n', out);
-    }
+static void print_file_flags(bool is_cache, FILE *out)
+{
     fprintf(out, "  %-44s configuration file with key = value lines [%s]\n", "--config FILE",
             default_file(is_cache));
     fprintf(out, "  %-44s %s\n", "--print-config", "print every setting and its source, then exit");
@@ -661,12 +694,30 @@ static void print_flags(bool is_cache, FILE *out)
 
 void pl_config_print_flags(FILE *out)
 {
-    print_flags(false, out);
+    for (int group = 0; group < GROUP_COUNT; group++) {
+        int count = 0;
+
+        for (int i = 0; i < PL_CONFIG_SERVE_COUNT; i++) {
+            if (group_of(&settings[i]) != group)
+                continue;
+            if (count++ == 0)
+                fprintf(out, "\n%s:\n", groups[group].heading);
+            print_flag(&settings[i], out);
+        }
+        if (group == 0)
+            print_file_flags(false, out);
+    }
 }
 
 void pl_config_print_cache_flags(FILE *out)
 {
-    print_flags(true, out);
+    for (int n = 0; n < PL_CONFIG_COUNT; n++) {
+        int i = (n + PL_CONFIG_SERVE_COUNT) % PL_CONFIG_COUNT; /* its own come first */
+
+        if (applies(true, i))
+            print_flag(&settings[i], out);
+    }
+    print_file_flags(true, out);
 }
 
 void pl_config_deinit(struct pl_config *config)

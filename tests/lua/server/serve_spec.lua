@@ -263,6 +263,8 @@ describe("perilune serve", function()
     for _, flag in ipairs { "--scripts", "--data", "--listen", "--sync", "--max-connections" } do
       assert.is_truthy(said:find(flag, 1, true), flag)
     end
+    assert.is_truthy(said:find("^[^\n]+\n[^\n]+\n\nCommon:\n  %-%-scripts "), said)
+    assert.is_nil(said:match("\nOther:\n.*"), "each flag belongs under a heading")
   end)
 end)
 
