@@ -6,7 +6,8 @@ import { secretOf } from "../lib/keys.js";
 
 export const METHODS = {
   authorize: 1489122155, endpoints: 455855874, keySchema: -742646399, numberOfList: -1230579644, listOfNumber: 670678385,
-  get: 263244906, put: -2106490455, update: 1425579023, query: -931250863, batchWrite: 116217951, batchGet: -697851100,
+  get: 263244906, put: -2106490455, update: 1425579023, query: -931250863, scan: -1875390620,
+  batchWrite: 116217951, batchGet: -697851100,
 };
 
 /** Bytes that encode() leaves as they are. @param {string} hex */
