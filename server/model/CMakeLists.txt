@@ -8,6 +8,7 @@ add_library(pl_model STATIC
   definition_indexes.c
   definition_triggers.c
   enforcement.c
+  exceeded.c
   global.c
   item.c
   key.c

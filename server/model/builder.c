@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/base64.h"
+#include "model/exceeded.h"
 #include "model/item.h"
 
 #include <stdarg.h>
@@ -110,7 +111,7 @@ static bool begin_value(struct pl_builder *b)
 static bool fits_length(struct pl_builder *b, size_t len)
 {
     if (len > UINT32_MAX)
-        pl_builder_fail(b, PL_EINVALID, "Item size has exceeded the maximum allowed size");
+        pl_builder_fail(b, PL_EINVALID, PL_ITEM_SIZE_EXCEEDED);
     return b->rc == 0;
 }
 

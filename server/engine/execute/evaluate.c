@@ -15,6 +15,7 @@
 #include "engine/records/stream.h"
 #include "engine/records/version.h"
 #include "engine/script/sentence.h"
+#include "model/exceeded.h"
 
 void pl_evaluator_deinit(struct pl_evaluator *evaluator)
 {
@@ -250,9 +251,7 @@ static int run_before_write(struct write *w)
 static int refuse_size(struct write *w)
 {
     return pl_reason_set(&w->evaluator->why, PL_EINVALID, "%s",
-                         w->op->name == PL_OP_UPDATE
-                             ? "Item size to update has exceeded the maximum allowed size"
-                             : "Item size has exceeded the maximum allowed size");
+                         w->op->name == PL_OP_UPDATE ? PL_UPDATED_SIZE_EXCEEDED : PL_ITEM_SIZE_EXCEEDED);
 }
 
 static int check_size(struct write *w)

@@ -4,6 +4,7 @@
 #include "engine/execute/index.h"
 #include "engine/records/place.h"
 #include "engine/records/version.h"
+#include "model/exceeded.h"
 
 #include <stdlib.h>
 
@@ -225,7 +226,7 @@ static int prepare_put(struct pl_operation *op)
     rc = check_index_keys(op);
     if (rc == 0 && op->asked.item.size_bytes + pl_index_local_bytes_of(op->plan.table, op->asked.item) >
                        PL_ITEM_SIZE_MAX)
-        rc = pl_prepare_refuse(op, "Item size has exceeded the maximum allowed size");
+        rc = pl_prepare_refuse(op, PL_ITEM_SIZE_EXCEEDED);
     return rc;
 }
 
@@ -328,7 +329,7 @@ static int check_carried_size(struct pl_operation *op)
 {
     if (op->parent == NULL && op->asked.update_text.data != NULL &&
         pl_update_carried_bytes(op->plan.update) > PL_ITEM_SIZE_MAX)
-        return pl_prepare_refuse(op, "Item size to update has exceeded the maximum allowed size");
+        return pl_prepare_refuse(op, PL_UPDATED_SIZE_EXCEEDED);
     return 0;
 }
 

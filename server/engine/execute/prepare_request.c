@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/prepare_internal.h"
 
+#include "model/exceeded.h"
+
 /* The checks that need no table. */
 
 static int check_returns(struct pl_operation *op)
@@ -24,7 +26,7 @@ static int check_has_condition(struct pl_operation *op)
 int pl_prepare_check_size(struct pl_operation *op)
 {
     if (op->name == PL_OP_PUT && op->asked.item.size_bytes > PL_ITEM_SIZE_MAX)
-        return pl_prepare_refuse(op, "Item size has exceeded the maximum allowed size");
+        return pl_prepare_refuse(op, PL_ITEM_SIZE_EXCEEDED);
     return 0;
 }
 

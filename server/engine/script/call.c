@@ -3,6 +3,7 @@
 
 #include "engine/script/bind_value.h"
 #include "engine/script/sandbox.h"
+#include "model/exceeded.h"
 
 #include <lauxlib.h>
 
@@ -91,11 +92,13 @@ struct pl_call_site pl_call_site_of(lua_State *L)
 
 int pl_call_fail(lua_State *L, int rc, const struct pl_reason *why)
 {
+    struct pl_reason room;
+
     /* The trigger may ignore that the write was refused, and would then lose it. */
     if (rc == PL_ENOMEM)
         pl_sandbox_fail_memory(L);
     lua_pushnil(L);
-    lua_pushstring(L, pl_reason_text(why, rc));
+    lua_pushstring(L, pl_exceeded_name_limit(rc, pl_reason_text(why, rc), &room));
     lua_pushstring(L, pl_error_code(rc));
     return 3;
 }

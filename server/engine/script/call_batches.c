@@ -20,9 +20,10 @@ struct batch {
     uint32_t room;  /* for children; 0: they are being counted */
 };
 
-static int too_many(struct pl_call *call, const char *operation)
+static int too_many(struct pl_call *call, const char *operation, uint32_t most)
 {
-    return pl_operation_refuse(call->op, PL_EINVALID, "Too many items requested for the %s call", operation);
+    return pl_operation_refuse(call->op, PL_EINVALID, "Too many items requested for the %s call (limit: %u)",
+                               operation, most);
 }
 
 /* Raises an error about the value on top of the stack. */
@@ -115,7 +116,7 @@ static int take(lua_State *L, struct pl_call *call)
     bool writes = call->op->name == PL_OP_BATCH_WRITE;
     const char *name = writes ? "BatchWriteItem" : "BatchGetItem";
     struct batch batch = { .call = call };
-    uint32_t total;
+    uint32_t total, most = writes ? BATCH_WRITE_MAX : BATCH_GET_MAX;
     int rc;
 
     luaL_checktype(L, REQUEST, LUA_TTABLE);
@@ -127,8 +128,8 @@ static int take(lua_State *L, struct pl_call *call)
     if (total == 0)
         return pl_operation_refuse(call->op, PL_EINVALID, "The requestItems parameter is required for %s",
                                    name);
-    if (total > (writes ? BATCH_WRITE_MAX : BATCH_GET_MAX))
-        return too_many(call, name);
+    if (total > most)
+        return too_many(call, name, most);
     call->op->children = pl_arena_zalloc(&call->op->arena, total, sizeof *call->op->children);
     if (call->op->children == NULL)
         return PL_ENOMEM;

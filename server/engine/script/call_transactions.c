@@ -6,6 +6,7 @@
 #include "engine/script/call_options.h"
 #include "engine/script/call_update.h"
 #include "engine/script/diagnostics.h"
+#include "model/exceeded.h"
 #include "model/transaction.h"
 
 /*
@@ -151,13 +152,14 @@ static int take(lua_State *L, struct pl_call *call)
 static void push_reason(lua_State *L, const struct pl_reply *reply)
 {
     struct pl_bytes code = pl_transaction_reason_code(reply->rc);
+    struct pl_reason room;
 
     lua_newtable(L);
     lua_pushlstring(L, code.data, code.len);
     lua_setfield(L, -2, "code");
     if (reply->rc == 0)
         return;
-    lua_pushstring(L, pl_reply_sentence(reply));
+    lua_pushstring(L, pl_exceeded_name_limit(reply->rc, pl_reply_sentence(reply), &room));
     lua_setfield(L, -2, "message");
     if (!reply->has_item)
         return;

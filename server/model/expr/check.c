@@ -2,6 +2,7 @@
 #include "model/expr/internal.h"
 
 #include "model/base64.h"
+#include "model/exceeded.h"
 
 /*
  * Checks on a tree that has been read. DynamoDB checks one condition after the other. For each it asks in
@@ -109,9 +110,7 @@ static int check_count(struct pl_expr_parser *p, struct pl_expr_node *node)
             "number of operands: %u",
             pl_expr_function_name(node->function), node->child_count);
     if (node->kind == PL_EXPR_NODE_IN && node->child_count - 1 > PL_EXPR_IN_MAX)
-        return pl_expr_parser_fail(
-            p, "The IN operator is provided with too many operands; number of operands: %u",
-            node->child_count - 1);
+        return pl_expr_parser_fail(p, PL_OPERANDS_EXCEEDED "; number of operands: %u", node->child_count - 1);
     return 0;
 }
 

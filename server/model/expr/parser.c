@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "model/exceeded.h"
 #include "model/expr/internal.h"
 #include "model/json/json.h"
 
@@ -62,7 +63,7 @@ int pl_expr_parser_fail_memory(struct pl_expr_parser *p)
     return p->rc;
 }
 
-#define SIZE_SENTENCE "Expression size has exceeded the maximum allowed size; expression size: %zu"
+#define SIZE_SENTENCE PL_EXPR_SIZE_EXCEEDED "; expression size: %zu"
 
 /* DynamoDB looks at the size first. Here literals do not count, and they are known once they are read: but what has no
  * quote has no long one. */
@@ -71,6 +72,17 @@ static bool is_too_long_without_literals(const struct pl_expr_parser *p)
     struct pl_bytes text = p->lexer.text;
 
     return text.len > PL_EXPR_TEXT_MAX && memchr(text.data, '"', text.len) == NULL;
+}
+
+/* DynamoDB reports a long placeholder as a syntax error. The line protocol and Lua, which have literals, add the limit. */
+static const char *limit_of_token(const struct pl_expr_parser *p, struct pl_bytes text)
+{
+    _Static_assert(PL_EXPR_PLACEHOLDER_MAX == 255, "the message names this number");
+
+    if (!p->params->literals || text.len <= PL_EXPR_PLACEHOLDER_MAX ||
+        (text.data[0] != '#' && text.data[0] != ':'))
+        return "";
+    return " (limit: 255 bytes of a placeholder)";
 }
 
 /* "near" runs from the token before to the token after, as written. */
@@ -87,8 +99,9 @@ int pl_expr_parser_fail_syntax(struct pl_expr_parser *p)
     if (current->kind == PL_EXPR_TOKEN_END)
         return pl_expr_parser_fail(p, "Syntax error; token: \"<EOF>\", near: \"%.*s\"",
                                    (int)p->lexer.previous.text.len, p->lexer.previous.text.data);
-    return pl_expr_parser_fail(p, "Syntax error; token: \"%.*s\", near: \"%.*s\"", (int)current->text.len,
-                               current->text.data, (int)(end - start), start);
+    return pl_expr_parser_fail(p, "Syntax error; token: \"%.*s\", near: \"%.*s\"%s", (int)current->text.len,
+                               current->text.data, (int)(end - start), start,
+                               limit_of_token(p, current->text));
 }
 
 int pl_expr_parser_init(struct pl_expr_parser *p, struct pl_expr_params *params, enum pl_expr_kind kind,
@@ -119,8 +132,7 @@ int pl_expr_parser_conclude(struct pl_expr_parser *p)
     if (size > PL_EXPR_TEXT_MAX)
         pl_expr_parser_note(p, PL_RANK_LIMIT, SIZE_SENTENCE, size);
     if (p->operator_count > PL_EXPR_OPERATORS_MAX)
-        pl_expr_parser_note(p, PL_RANK_LIMIT,
-                            "The expression contains too many operators; operator count: %u",
+        pl_expr_parser_note(p, PL_RANK_LIMIT, PL_OPERATORS_EXCEEDED "; operator count: %u",
                             p->operator_count);
     if (p->problem_rank != PL_RANK_NONE)
         return pl_expr_parser_fail(p, "%s", p->problem.text);
@@ -148,8 +160,7 @@ int pl_expr_parser_expect_end(struct pl_expr_parser *p)
 int pl_expr_parser_enter(struct pl_expr_parser *p)
 {
     if (p->depth == PL_EXPR_DEPTH_MAX)
-        return pl_expr_parser_fail(p, "The expression has too many nesting levels; nesting levels: %u",
-                                   p->depth + 1);
+        return pl_expr_parser_fail(p, PL_EXPR_DEPTH_EXCEEDED "; nesting levels: %u", p->depth + 1);
     p->depth++;
     return 0;
 }
@@ -261,8 +272,8 @@ static int read_index(struct pl_expr_parser *p, struct pl_path_step *out)
     for (size_t i = 0; i < digits.len && index <= PL_EXPR_INDEX_MAX; i++)
         index = index * 10 + (uint64_t)(digits.data[i] - '0');
     if (index > PL_EXPR_INDEX_MAX)
-        pl_expr_parser_note(p, PL_RANK_LIMIT, "List index is not within the allowable range; index: [%.*s]",
-                            (int)digits.len, digits.data);
+        pl_expr_parser_note(p, PL_RANK_LIMIT, PL_LIST_INDEX_EXCEEDED "; index: [%.*s]", (int)digits.len,
+                            digits.data);
     *out = (struct pl_path_step){ .is_index = true, .index = (uint32_t)index };
     pl_expr_lexer_advance(&p->lexer);
     return pl_expr_parser_expect_sign(p, "]");
@@ -310,8 +321,7 @@ __attribute__((noinline)) static struct pl_path *read_path(struct pl_expr_parser
     if (read_name(p, &steps[0]) != 0 || read_steps(p, steps, &count) != 0)
         return NULL;
     if (count > PL_EXPR_PATH_MAX) {
-        pl_expr_parser_note(p, PL_RANK_LIMIT,
-                            "The document path has too many nesting levels; nesting levels: %u", count);
+        pl_expr_parser_note(p, PL_RANK_LIMIT, PL_PATH_STEPS_EXCEEDED "; nesting levels: %u", count);
         count = PL_EXPR_PATH_MAX;
     }
     path = pl_arena_zalloc(p->params->arena, 1, sizeof *path);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/json/json.h"
 
+#include "model/exceeded.h"
 #include "model/json/run.h"
 
 #include <stdio.h>
@@ -523,7 +524,7 @@ static int skip_within(struct pl_json_reader *r, char *owed, size_t depth_max, s
             return rc;
         if (more) {
             if (depth == depth_max)
-                return pl_reason_set(why, PL_ESYNTAX, "more than %zu levels of nesting at byte %zu",
+                return pl_reason_set(why, PL_ESYNTAX, "more than %zu " PL_JSON_DEPTH_EXCEEDED " at byte %zu",
                                      depth_max, offset(r, r->at));
             owed[depth++] = close;
         }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "protocol/dynamo/input.h"
 
+#include "model/exceeded.h"
 #include "model/json/json.h"
 #include "model/json/typed.h"
 
@@ -411,12 +412,17 @@ static int take(struct input *in, const struct pl_dynamo_shape *shape, bool elem
     return rc;
 }
 
-bool pl_dynamo_input_is_json(struct pl_bytes text)
+static bool is_json(struct pl_bytes text, struct pl_reason *why)
 {
     struct pl_json_reader r;
 
     pl_json_reader_init(&r, text, NULL);
-    return pl_json_skip_deep(&r, NULL) == 0 && pl_json_take_end(&r, NULL) == 0;
+    return pl_json_skip_deep(&r, why) == 0 && pl_json_take_end(&r, why) == 0;
+}
+
+bool pl_dynamo_input_is_json(struct pl_bytes text)
+{
+    return is_json(text, NULL);
 }
 
 int pl_dynamo_input_read(const struct pl_dynamo_shape *shape, struct pl_bytes text, struct pl_arena *arena,
@@ -437,8 +443,11 @@ int pl_dynamo_input_read(const struct pl_dynamo_shape *shape, struct pl_bytes te
     rc = take(&in, shape, false, root);
     if (rc == 0)
         rc = pl_json_take_end(&in.r, why);
-    if (rc == PL_ESYNTAX && !pl_dynamo_input_is_json(text))
-        why->text[0] = '\0'; /* reported before anything else, and without a sentence */
+    /* Invalid JSON is reported before anything else, and without a message, as DynamoDB does. Only the limit of nesting
+     * outside of attribute values is named. */
+    if (rc == PL_ESYNTAX && !is_json(text, why) &&
+        (in.culprit != NULL || strstr(why->text, PL_JSON_DEPTH_EXCEEDED) == NULL))
+        why->text[0] = '\0';
     root->very_deep = in.very_deep;
     if (rc == 0)
         *out = root;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "model/exceeded.h"
 #include "model/transaction.h"
 #include "protocol/line/line_parser.h"
 
@@ -48,10 +49,12 @@ static void write_sentence(struct pl_buf *out, const char *text)
 
 void pl_line_write_error(struct pl_buf *out, struct pl_bytes tag, int rc, const struct pl_reason *why)
 {
+    struct pl_reason room;
+
     begin(out, tag, "ERR ");
     pl_buf_append_bytes(out, pl_str(pl_error_code(rc)));
     pl_buf_append_byte(out, ' ');
-    write_sentence(out, pl_reason_text(why, rc));
+    write_sentence(out, pl_exceeded_name_limit(rc, pl_reason_text(why, rc), &room));
     end(out);
 }
 
@@ -249,8 +252,10 @@ static void write_reason(struct pl_buf *out, const struct pl_reply *reply)
     pl_buf_append_bytes(out, pl_str("{\"code\":"));
     pl_json_write_string(out, pl_transaction_reason_code(reply->rc));
     if (reply->rc != 0) {
+        struct pl_reason room;
+
         pl_buf_append_bytes(out, pl_str(",\"message\":"));
-        pl_json_write_string(out, pl_str(pl_reply_sentence(reply)));
+        pl_json_write_string(out, pl_str(pl_exceeded_name_limit(reply->rc, pl_reply_sentence(reply), &room)));
     }
     if (reply->rc != 0 && reply->has_item) {
         pl_buf_append_bytes(out, pl_str(",\"item\":"));

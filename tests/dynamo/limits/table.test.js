@@ -17,6 +17,9 @@ import { LIMITS } from "./table.js";
 // What the largest request spends on the thing that is limited. `./dev campaign limits` fills the 16 MiB that a request can hold.
 const FAR_BYTES = Number(process.env.PL_FAR_BYTES ?? 200_000);
 
+// Only DynamoDB's API has these limits, and it answers as DynamoDB does: without the number.
+const UNNAMED = /HTTP|request's body|^Tags|of a tag's/;
+
 it("the manual lists the same limits", () => {
   const page = readFileSync(new URL("../../../docs/limits.md", import.meta.url), "utf8");
   const listed = page.split("\n## ").flatMap((section) =>
@@ -27,12 +30,16 @@ it("the manual lists the same limits", () => {
 describe("a limit", () => {
   let server, folder, neighbour;
 
+  /** @type {(service: string) => import("./table.js").Ways["api"]} */
+  const caller = (service) => async (call, input) => {
+    const { status, text } = await post(server.process.endpoint, `${service}_20120810.${call}`, typeof input === "string" ? input : JSON.stringify(input));
+    return status === 200 ? undefined : `${status} ${text}`;
+  };
+
   /** @type {import("./table.js").Ways} */
   const ways = {
-    async api(call, input) {
-      const { status, text } = await post(server.process.endpoint, `DynamoDB_20120810.${call}`, typeof input === "string" ? input : JSON.stringify(input));
-      return status === 200 ? undefined : `${status} ${text}`;
-    },
+    api: caller("DynamoDB"),
+    streams: caller("DynamoDBStreams"),
     async http(line, fields) {
       const connection = await openLine(new URL(server.process.endpoint).host);
       connection.send(line + fields);
@@ -69,11 +76,14 @@ describe("a limit", () => {
   });
 
   for (const [heading, limits] of Object.entries(LIMITS)) {
-    for (const { what, most, bytes, error, send } of limits) {
+    for (const { what, most, bytes, error, send, line } of limits) {
       it(`${heading}: ${what}`, async () => {
         const refusal = async (/** @type {number} */ n) => (await send(ways, n))?.replace(/^(.{300}).+(.{300})$/s, "$1 ... $2");
         assert.equal(await refusal(most), undefined);
-        assert.match(await refusal(most + 1) ?? "one more was accepted", error);
+        const said = await refusal(most + 1) ?? "one more was accepted";
+        assert.match(said, error);
+        if (line) assert.match(await ways.line(line(most + 1)) ?? "", new RegExp(` \\(limit: ${most}\\b`));
+        else if (!UNNAMED.test(what)) assert.match(said, new RegExp(`(?<!\\d)(${most}\\b|${most / 2 ** 20} ?MB)`));
         const far = Math.floor(FAR_BYTES / bytes);
         if (far > most + 1) assert.match(await refusal(far) ?? "far more were accepted", error);
         assert.equal(await ways.line("PING"), undefined);

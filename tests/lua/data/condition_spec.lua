@@ -206,7 +206,7 @@ describe("a condition", function()
         { condition = case[1], values = case[3], names = { zz = "Num" } })
       assert.is_nil(got)
       assert.are.equal("ValidationException", code)
-      assert.are.equal("Invalid ConditionExpression: " .. case[2], why)
+      assert.are.equal("Invalid ConditionExpression: " .. case[2], scratch.dynamo_words(why))
     end)
   end
 

@@ -129,7 +129,8 @@ describe("put", function()
       assert(db:put("Messages", whole))
       whole.Filler = whole.Filler .. "x"
       local _, why = db:put("Messages", whole)
-      assert.are.equal("Item size has exceeded the maximum allowed size", why, scratch.dump(case[1]))
+      assert.are.equal("Item size has exceeded the maximum allowed size (limit: 409600 bytes)", why,
+        scratch.dump(case[1]))
     end
   end)
 
@@ -143,7 +144,7 @@ describe("put", function()
     assert(db:put("Messages", item { Deep = deep })) -- the attribute is level 1
     local _, why, code = db:put("Messages", item { Deep = { deep } })
     assert.are.equal("ValidationException", code)
-    assert.is_truthy(why:find("^Deep.*: Nesting Levels have exceeded supported limits$"), why)
+    assert.is_truthy(why:find("^Deep.*: Nesting Levels have exceeded supported limits %(limit: 32 levels%)$"), why)
   end)
 
   describe("raises at the caller's line", function()

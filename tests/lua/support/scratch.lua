@@ -83,9 +83,9 @@ function scratch.clean()
   end
 end
 
---- DynamoDB's words, without the table or attribute that Lua and the line protocol name after them.
+--- DynamoDB's words, without the table, attribute or limit that Lua and the line protocol name after them.
 function scratch.dynamo_words(why)
-  return why and (why:gsub(" %(table .*%)$", ""):gsub(" %(attribute .*%)$", ""))
+  return why and (why:gsub(" %(table .*%)$", ""):gsub(" %(attribute .*%)$", ""):gsub(" %(limit: .*%)$", ""))
 end
 
 --- Must be what a refusal looks like: nil, this sentence, this code.

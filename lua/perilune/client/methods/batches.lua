@@ -56,7 +56,9 @@ local function encode_batch(batch, encode_table, operation, count_max)
     members[table_name] = encode_table(entries, table_name, tally)
   end
   if tally.count == 0 then failure.invalid("The requestItems parameter is required for %s", operation) end
-  if tally.count > count_max then failure.invalid("Too many items requested for the %s call", operation) end
+  if tally.count > count_max then
+    failure.invalid("Too many items requested for the %s call (limit: %d)", operation, count_max)
+  end
   return assert(clauses.object(members)), members
 end
 
