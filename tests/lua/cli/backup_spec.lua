@@ -266,7 +266,8 @@ describe("a plain copy of a live directory #direct", function()
         fill(300 // round, tostring(round):rep(3000))
         at:ask "CHECK"
         moments[at:run "perilune export $AT Things 2>/dev/null | md5sum"] = true
-        at:run(("kill -STOP %d; cp -r data copy%d; kill -CONT %d"):format(at.server.pid, round, at.server.pid))
+        server.pause(at.server.pid)
+        at:run(("cp -r data copy%d; kill -CONT %d"):format(round, at.server.pid))
         if round > 1 then at:run(("rm -r copy%d/%s && cp -r copy1/%s copy%d"):format(round, early, early, round)) end
       end
       for round = 1, 5 do

@@ -239,7 +239,7 @@ describe("a client of a cluster #long #direct", function()
       wait_for_writes()
       local old = leader_other_than "none"
       if round % 5 == 0 then
-        server.execute("kill -STOP " .. nodes[old].pid)
+        server.pause(nodes[old].pid)
         local _ <close> = setmetatable({}, { __close = function() server.execute("kill -CONT " .. nodes[old].pid) end })
         leader_other_than(old)
         wait_for_writes()

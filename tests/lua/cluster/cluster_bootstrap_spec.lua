@@ -134,7 +134,7 @@ describe("nodes with one command line #long", function()
       end
     end,
     function(name)
-      server.execute("kill -STOP " .. nodes[name].pid)
+      server.pause(nodes[name].pid)
       return function() server.execute("kill -CONT " .. nodes[name].pid) end
     end,
     function(name)

@@ -107,7 +107,7 @@ describe("perilune node #threads", function()
   it("removes no voter that a majority needs, and keeps a dead one out through restarts", function()
     cluster.start_three()
     command("n1", "lead", "n1")
-    server.execute("kill -STOP " .. nodes.n3.pid) -- its links are still there
+    server.pause(nodes.n3.pid) -- its links are still there
     local said = server.run("node", "remove", "n2", "--connect", nodes.n1.address)
     kill "n3"
     says(said, "without n2 no majority would be up, because n3 is missing")
@@ -155,7 +155,7 @@ describe("perilune node wait #long", function()
     cluster.start_three()
     local both = nodes.n3.address .. "," .. nodes.n1.address
     local function wait(seconds) return (server.run("node", "wait", "--timeout", seconds, "--connect", both)) end
-    server.execute("kill -STOP " .. nodes.n3.pid)
+    server.pause(nodes.n3.pid)
     local short, long = wait "1", wait "12"
     kill "n3"
     says(short, "timed out after 1 s: no answer from " .. nodes.n3.address .. "\n")

@@ -97,7 +97,7 @@ describe("a cluster", function()
   it("is asked at the next address when the first is a node that is paused", function()
     cluster.start_three()
     local all = table.concat({ nodes.n3.address, nodes.n2.address, nodes.n1.address }, ",")
-    server.execute("kill -STOP " .. nodes.n3.pid)
+    server.pause(nodes.n3.pid)
     local pinged = server.run("shell", "--connect", all, "-c", "PING")
     local listed = server.run("node", "list", "--connect", all)
     kill "n3"

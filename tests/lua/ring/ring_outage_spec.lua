@@ -181,10 +181,7 @@ local function expect_a_pipeline_to_wait()
       if partition == group.partitions[1] then later = keys[partition] end
     end
   end
-  server.execute("kill -STOP " .. pids)
-  cluster.wait_until("all their threads are paused", function()
-    return not server.execute(("cat %s"):format(pids:gsub("%d+", "/proc/%0/task/*/stat"))):find "%) [^T] "
-  end)
+  server.pause(pids)
   client:send('PUT Things {"P":"%s","V":1}\nPUT Things {"P":"%s","V":"later"}', keys[outage.lost[1]], later)
   server.execute "sleep 0.3"
   local seen = nodes[at]:shell("-c", ('GET Things {"P":"%s"} CONSISTENT'):format(later))

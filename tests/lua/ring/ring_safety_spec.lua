@@ -66,7 +66,7 @@ describe("a ring of four #long #direct", function()
 
   it("lists no node as up that has been silent since the question", function()
     local at = its_group.followers[1]
-    server.execute("kill -STOP " .. nodes[outsider].pid)
+    server.pause(nodes[outsider].pid)
     finally(function() server.execute("kill -CONT " .. nodes[outsider].pid) end)
     local said = server.run("node", "list", "--connect", nodes[at].address)
     assert.matches(outsider .. " [^\n]* missing", said)

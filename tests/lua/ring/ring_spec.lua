@@ -106,7 +106,7 @@ describe("a ring", function()
     for _, name in ipairs(now.nodes) do
       if name ~= "n7" and not has(now.holders, name) then pair[2] = name end
     end
-    server.execute(("kill -STOP %d %d"):format(nodes[pair[1]].pid, nodes[pair[2]].pid))
+    server.pause(nodes[pair[1]].pid, nodes[pair[2]].pid)
     for _, name in ipairs(pair) do cluster.kill(name) end
     ring.wait_for_answer("n7", "ring", "repair is paused while 2 of 5 nodes are")
     server.execute "sleep 3"

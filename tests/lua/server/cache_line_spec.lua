@@ -174,7 +174,7 @@ describe("a cache's line port #direct", function()
   it("refuses requests when too many wait for the origin, and answers each one once", function()
     local clients, lines, refused = {}, {}, 0
     for i = 1, 1000 do lines[i] = "#t GET " .. key "none" .. " CONSISTENT" end
-    signal(origin, "STOP")
+    server.pause(origin.pid)
     finally(function() signal(origin, "CONT") end)
     for i = 1, 11 do clients[i] = connect(cache):send(table.unpack(lines)):send "#last PING" end
     for _, client in ipairs(clients) do
@@ -232,7 +232,7 @@ describe("a cache's line port #direct", function()
 
   it("answers hits behind a miss in their order, and tagged ones at once", function()
     hit(c, "GET " .. key("a", 2))
-    signal(origin, "STOP")
+    server.pause(origin.pid)
     finally(function() signal(origin, "CONT") end)
     local leaver = connect(cache):send("GET " .. key "cold", 'QUERY Things WHERE P = "cold"')
     c:send("GET " .. key "cold", "GET " .. key("a", 2), "#t GET " .. key("a", 2))
@@ -321,7 +321,7 @@ describe("a cache that loses its origin #direct", function()
     assert.are.equal("OK", connect(origin):ask(add))
     eventually("it sees the write", function() return c:ask("GET " .. key "n") == "OK " .. item("n", 1) end)
     assert.are.equal("OK " .. item("n", 1), hit(c, "GET " .. key "n"))
-    signal(origin, "STOP")
+    server.pause(origin.pid)
     finally(function() signal(origin, "CONT") end)
     assert.matches("^ERR InternalServerError the write may or may not have happened", c:ask(add))
     assert.matches("^ERR ServiceUnavailable", c:ask("GET " .. key "n"))

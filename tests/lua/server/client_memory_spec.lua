@@ -101,7 +101,7 @@ describe("replies that wait for an earlier one #direct", function()
       return admin.sum(admin.scrape(cache), "perilune_cache_item_hits_total") > 0
     end)
     reader:close()
-    server.execute("kill -STOP " .. origin.pid)
+    server.pause(origin.pid)
   end)
 
   after_each(function()

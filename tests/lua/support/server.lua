@@ -36,6 +36,17 @@ function server.run(...)
   return server.execute(command_line({ "timeout", "60", program, ... }))
 end
 
+--- Stop processes with SIGSTOP. `kill` returns before their threads have stopped, and one could still answer a request.
+---@param ... integer|string process ids
+function server.pause(...)
+  local pids = table.concat({ ... }, " ")
+  server.execute("kill -STOP " .. pids)
+  for _ in polling() do
+    if server.execute("grep -sv ') [TZ] '" .. (" " .. pids):gsub("%d+", "/proc/%0/task/*/stat")) == "" then return end
+  end
+  error("these never stopped: " .. pids)
+end
+
 --- A fresh folder, to be removed by server.remove().
 function server.new_folder()
   local text, code = server.execute("mktemp -d")
