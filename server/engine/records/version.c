@@ -159,6 +159,9 @@ int pl_version_make(const struct pl_version_work *work, const struct pl_stored_v
         version->seen = before->version.seen;
         return 0;
     }
+    /* The tombstone of an item that a rejoin has discarded has the earliest time. It may stand for a purged, later one. */
+    if (before != NULL && before->version.is_deleted && before->version.at.time_us == 1)
+        before = NULL;
     rc = before != NULL ? merge_seen(&before->version, own, work->arena, &version->seen)
                         : pl_region_head_get(work->view, work->table, work->partition, &head);
     last_us = before != NULL ? before->version.at.time_us : head.clock_floor_us;
