@@ -206,7 +206,9 @@ describe("a ring of six nodes #long", function()
     cluster.stop(name)
     server.execute(("cd %s && cp -r %s old"):format(folder, name))
     ring.start(name)
-    ring.wait_for_balance(name, 6)
+    -- It gets its lead back only after 30 s. Stopping a leader would bring a new one, which can let the old copy
+    -- store entries in the moment before it is refused. Then the directory that is put aside below lacks those.
+    cluster.wait_until_safe(name)
     for i = 1, 40 do must(name, ('PUT Things {"P":"k%d"}'):format(i)) end
     cluster.wait_until_safe(name) -- all have heard from it since
     cluster.stop(name)
