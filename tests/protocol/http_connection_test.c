@@ -720,6 +720,7 @@ static void a_stopping_loop_answers_what_was_asked(void)
     half = stage_client(&stage);
     atomic_store(&stage.standin.hold, true);
     say(half, "GET / HTTP/1.1\r\nHost");
+    wait_until_read(half);
     say_call(fd, "PutItem", put_one);
     while (atomic_load(&stage.standin.pending) == 0)
         sched_yield();

@@ -10,6 +10,8 @@
 #include "daemon/io_thread.h"
 #include "test.h"
 
+#include <sched.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -89,6 +91,15 @@ static inline void say_bytes(int fd, struct pl_bytes bytes)
 static inline void say(int fd, const char *text)
 {
     say_bytes(fd, pl_str(text));
+}
+
+/** A socket that is closed with unread bytes gives its peer an error instead of the end of the stream. */
+static inline void wait_until_read(int fd)
+{
+    int unread;
+
+    while (ioctl(fd, TIOCOUTQ, &unread) == 0 && unread > 0)
+        sched_yield();
 }
 
 /** A call of the API as SDKs send it, signed in form. */
