@@ -28,6 +28,7 @@ struct pl_leadership {
     /* How far a follower is behind its leader. */
     struct pl_leader_clock leader_clock;
     uint64_t told_commit; /* the oldest commit index from a leader that is not applied yet; 0: none */
+    uint64_t told_term;   /* of that leader */
     uint64_t told_ns;     /* when the leader sent it */
     uint64_t current_ns;  /* see struct pl_shard_stats */
 };
@@ -127,6 +128,16 @@ static void begin_to_lead(struct pl_shard *shard, uint64_t term)
         decline_lead(shard, term);
 }
 
+/* Until a leader has committed an entry of its own term, it may know of fewer commits than the one before it has made. */
+static bool has_applied_told(const struct pl_shard *shard)
+{
+    const struct pl_leadership *leadership = shard->leadership;
+    uint64_t applied = pl_shard_applied(shard)->entry;
+
+    return leadership->told_commit != 0 && leadership->told_commit <= applied &&
+           pl_consensus_term_of(pl_group_consensus(shard->group), applied) >= leadership->told_term;
+}
+
 /* What readers may rely on, once they know the tables as they are applied. */
 static void note_readable(struct pl_shard *shard)
 {
@@ -138,7 +149,7 @@ static void note_readable(struct pl_shard *shard)
         pl_sequences_suspend(&shard->sequences, false);
         pl_shard_wake_stream_readers(shard);
     }
-    if (leadership->told_commit != 0 && leadership->told_commit <= pl_shard_applied(shard)->entry) {
+    if (has_applied_told(shard)) {
         leadership->current_ns = leadership->told_ns;
         leadership->told_commit = 0;
     }
@@ -191,6 +202,7 @@ static void note_commit(struct pl_shard *shard, const struct pl_consensus_messag
     if (leadership->told_commit != 0 || sent_ns == 0)
         return;
     leadership->told_commit = message->commit;
+    leadership->told_term = message->term;
     leadership->told_ns = sent_ns;
 }
 

@@ -219,7 +219,7 @@ describe("a client of a cluster #long #direct", function()
     local function wait_for_writes()
       local before = lfs.attributes(folder .. "/progress", "size") or 0
       cluster.wait_until("the client writes", function()
-        if lfs.attributes(folder .. "/ended") then error(writer:read "a") end
+        if lfs.attributes(folder .. "/ended") then error(writer:read "a" .. cluster.logs()) end
         return (lfs.attributes(folder .. "/progress", "size") or 0) > before + 3
       end)
     end

@@ -429,6 +429,39 @@ static void a_write_whose_place_another_entry_has_taken_did_not_happen(void)
     end(&r);
 }
 
+/* The leader before may have committed an entry, and died before it told anybody. */
+static void a_follower_is_not_current_until_its_new_leader_has_committed(void)
+{
+    struct pl_consensus_message append = { .kind = PL_CONSENSUS_APPEND };
+    struct pl_buf entry = { 0 };
+    uint64_t before_ns;
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    follow_another(&r);
+    append.index = append.last = append.commit = pl_shard_stats(r.shard).applied_entry;
+    append.term = append.index_term = pl_shard_stats(r.shard).term;
+    pass_ms(&r, 100);
+    say(&r, 3, append, pl_str(""));
+    before_ns = pl_shard_stats(r.shard).current_ns;
+    CHECK(before_ns != 0);
+
+    pass_ms(&r, 100);
+    append.entry_term = ++append.term;
+    say(&r, 2, append, pl_str(""));
+    append.last++;
+    say(&r, 2, append, nothing_at(&entry, append.last, append.term));
+    CHECK(pl_shard_stats(r.shard).current_ns == before_ns);
+
+    append.index = append.commit = append.last;
+    append.index_term = append.term;
+    say(&r, 2, append, pl_str(""));
+    CHECK(pl_shard_stats(r.shard).current_ns > before_ns);
+    pl_buf_deinit(&entry);
+    end(&r);
+}
+
 /* A delete of what is not there, although it must be. */
 static void prepare_refused(struct rig *r, struct pl_operation *op)
 {
@@ -902,6 +935,7 @@ int main(void)
     RUN(a_write_whose_entry_was_cut_may_still_happen);
     RUN(only_the_leader_does_what_nobody_asks_for);
     RUN(a_write_whose_place_another_entry_has_taken_did_not_happen);
+    RUN(a_follower_is_not_current_until_its_new_leader_has_committed);
     RUN(after_three_seconds_without_news_a_write_may_have_happened);
     RUN(modules_that_the_next_leader_has_cut_off_are_not_led_with);
     RUN(modules_that_are_refused_or_the_same_leave_nothing_behind);
