@@ -1,4 +1,4 @@
---- What `cmake --install` and LuaRocks leave under a prefix, used from outside the checkout.
+--- What `cmake --install` leaves under a prefix, used from outside the checkout.
 local lfs = require "lfs"
 local server = require "server"
 
@@ -221,37 +221,4 @@ describe("cmake --install #long", function()
       end)
     end)
   end
-end)
-
-describe("the rock #long", function()
-  local version = server.run("version"):match("^perilune (.-)\n$")
-  local file = ("rocks/perilune-%s-1.rockspec"):format(version)
-  local rock = {}
-
-  setup(function()
-    folder = server.new_folder()
-    assert(loadfile(file, "t", rock))()
-  end)
-
-  teardown(function() server.remove(folder) end)
-
-  it("has the program's version, in its name too", function()
-    assert.are.equal(version .. "-1", rock.version)
-  end)
-
-  -- The build finds programs and pkg-config's files of the packages that the rockspec names, of LuaRocks, of those that
-  -- every Debian has, and of what they depend on. Headers are all there: LuaRocks looks for Lua's beside its programs.
-  it_with("luarocks", "builds with no other packages than those that it names", function()
-    local packages = assert(rock.description.detailed:match "apt%-get install ([%w%.%s-]+)$", "it names no packages")
-    run(([[mkdir -p usr/bin pkgconfig copy && ln -s /usr/include usr
-      { dpkg-query -W -f '${Essential} ${Package}\n' | sed -n 's/^yes //p'; printf '%%s\n' luarocks lua5.4 %s; } |
-        xargs apt-cache depends --recurse --installed --no-recommends --no-suggests --no-enhances --no-conflicts \
-          --no-breaks --no-replaces | grep '^[a-z]' | sort -u | xargs dpkg-query -L 2>/dev/null >files
-      sed -nE 's,^(/usr)?/bin/,/usr/bin/,p' files | sort -u | xargs ln -st usr/bin
-      grep '\.pc$' files | xargs ln -st pkgconfig]]):format(packages:gsub("%s+", " ")))
-    run(("(cd %s && git ls-files -z | tar --null --files-from=- -c) | tar -x -C copy"):format(lfs.currentdir()))
-    run(([[cd copy && env -i PATH=%s/usr/bin PKG_CONFIG_LIBDIR=%s/pkgconfig HOME=%s LC_ALL=C.UTF-8 \
-      luarocks --lua-version 5.4 --tree %s/tree make %s]]):format(folder, folder, folder, folder, file))
-    opens_a_database(folder .. "/tree", "lua5.4")
-  end)
 end)

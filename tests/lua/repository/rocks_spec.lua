@@ -1,4 +1,4 @@
---- Both rocks install, and work outside the checkout. install_spec.lua builds the engine's rock from the checkout.
+--- Both rocks install, and work outside the checkout.
 local rig = require "client.rig"
 local server = require "server"
 
@@ -12,6 +12,12 @@ local function read_rockspec(name)
 end
 
 describe("each rockspec", function()
+  it("has the program's version, in its name too", function()
+    local version = server.run("version"):match "^perilune (.-)\n$" .. "-1"
+    assert.are.same({ version, version, version },
+      { VERSION, read_rockspec(ENGINE).version, read_rockspec(CLIENT).version })
+  end)
+
   it("lists every Lua module", function()
     local modules = {}
     for path in server.execute("find lua -name '*.lua'"):gmatch "%S+" do
@@ -42,6 +48,20 @@ describe("LuaRocks #long", function()
     return run(("eval \"$(%s path)\" && lua%s -e %s"):format(luarocks(lua, tree), lua, server.quote(program)))
   end
 
+  --- Returns what goes before a command, so that it finds only the programs and pkg-config's files of the packages
+  -- that the engine's rockspec names, of LuaRocks, of those that every Debian has, and of what they depend on.
+  -- Headers are all there: LuaRocks looks for Lua's beside its programs.
+  local function with_named_packages_only()
+    local packages = read_rockspec(ENGINE).description.detailed:match "apt%-get install ([%w%.%s-]+)$"
+    run(([[mkdir -p usr/bin pkgconfig && ln -s /usr/include usr
+      { dpkg-query -W -f '${Essential} ${Package}\n' | sed -n 's/^yes //p'; printf '%%s\n' luarocks lua5.4 %s; } |
+        xargs apt-cache depends --recurse --installed --no-recommends --no-suggests --no-enhances --no-conflicts \
+          --no-breaks --no-replaces | grep '^[a-z]' | sort -u | xargs dpkg-query -L 2>/dev/null >files
+      sed -nE 's,^(/usr)?/bin/,/usr/bin/,p' files | sort -u | xargs ln -st usr/bin
+      grep '\.pc$' files | xargs ln -st pkgconfig]]):format(assert(packages, "it names no packages"):gsub("%s+", " ")))
+    return (("env -i PATH=@/usr/bin PKG_CONFIG_LIBDIR=@/pkgconfig HOME=@ LC_ALL=C.UTF-8 "):gsub("@", folder))
+  end
+
   setup(function()
     folder, served = server.new_folder(), rig.serve()
     run(("mkdir client perilune && (cd %s && git ls-files -z --cached --others --exclude-standard"
@@ -62,12 +82,14 @@ describe("LuaRocks #long", function()
     assert.are.equal("Notes\n", prints("5.1", "made", "print(db:tables()[1])"))
   end)
 
-  it("installs the client from a git URL, and then the engine beside it", function()
+  it("installs the client from a git URL, and then the engine, with only the packages that it names", function()
     run(luarocks("5.4", "fetched") .. "build " .. CLIENT)
     assert.are.equal("Notes\n", prints("5.4", "fetched", "print(db:tables()[1])"))
     -- Without optimisation, the engine compiles in a fraction of the time.
     run [[printf '#!/bin/sh\nexec "$@" -O0 -g0\n' >quickly && chmod +x quickly]]
-    run("CMAKE_C_COMPILER_LAUNCHER=$PWD/quickly " .. luarocks("5.4", "fetched") .. "build " .. ENGINE)
+    run(luarocks("5.4", "fetched") .. "unpack " .. ENGINE)
+    run(("cd perilune-%s/perilune && %s CMAKE_C_COMPILER_LAUNCHER=%s/quickly %s make rocks/%s")
+      :format(VERSION, with_named_packages_only(), folder, luarocks("5.4", "fetched"), ENGINE))
     local program = [[
       local embedded = assert(perilune.open "embedded")
       assert(embedded:create_table { table = "Notes", partition_key = "Id:S" })
@@ -78,5 +100,6 @@ describe("LuaRocks #long", function()
     assert.are.equal(expected, prints("5.4", "fetched", program))
     run("rm -r embedded && " .. luarocks("5.4", "fetched") .. "remove perilune-client")
     assert.are.equal(expected, prints("5.4", "fetched", program))
+    run "test -f fetched/share/lua/5.4/perilune/meta.lua"
   end)
 end)
