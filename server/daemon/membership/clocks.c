@@ -5,6 +5,12 @@
 
 #define WALL_MS_MAX (INT64_MAX / 4) /* differences do not overflow */
 
+enum {
+    PRECISE_MS = 500,
+    TRAVEL_MS = 100, /* a median that is lower by no more than this shows no error */
+    LOWER_MS = 5000, /* a lower median that lasts this long does not come from delays */
+};
+
 uint64_t pl_clocks_now_ms(const struct pl_clocks *clocks)
 {
     return pl_clock_monotonic_ns(&clocks->machine) / 1000000;
@@ -23,6 +29,8 @@ void pl_clocks_init(struct pl_clocks *clocks, struct pl_clock machine)
     clocks->machine = machine;
     clocks->began_ms = pl_clocks_now_ms(clocks);
     atomic_init(&clocks->agreed_offset_ms, offset_of(clocks, pl_clock_wall_ms(&machine)));
+    atomic_init(&clocks->is_precise, false);
+    clocks->lower_since_ms = 0;
 }
 
 void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node, int64_t wall_ms)
@@ -71,6 +79,27 @@ static bool are_near(int64_t a_ms, int64_t b_ms)
     return llabs(a_ms - b_ms) <= PL_CLOCK_STEP_MS;
 }
 
+/* While this machine's clock is right, it is the best reading. So after a step, its earlier time goes on exactly. */
+static void agree(struct pl_clocks *clocks, int64_t own_ms, int64_t median_ms, bool is_precise)
+{
+    int64_t agreed_ms = atomic_load(&clocks->agreed_offset_ms);
+    bool continues = is_precise && atomic_load(&clocks->is_precise) && are_near(median_ms, agreed_ms);
+    bool is_right = is_precise && llabs(own_ms - median_ms) <= PRECISE_MS;
+    uint64_t now_ms = pl_clocks_now_ms(clocks);
+
+    if (!continues || is_right || median_ms >= agreed_ms - TRAVEL_MS)
+        clocks->lower_since_ms = 0;
+    else if (clocks->lower_since_ms == 0)
+        clocks->lower_since_ms = now_ms;
+    if (is_right)
+        agreed_ms = own_ms;
+    else if (!continues || median_ms > agreed_ms ||
+             (clocks->lower_since_ms != 0 && now_ms - clocks->lower_since_ms >= LOWER_MS))
+        agreed_ms = median_ms;
+    atomic_store(&clocks->agreed_offset_ms, agreed_ms);
+    atomic_store(&clocks->is_precise, is_precise);
+}
+
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster)
 {
     struct pl_roster_node *self = &roster->each[0];
@@ -88,7 +117,7 @@ enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_rost
     clocks->agreeing = near;
     if (2 * near <= all.count)
         return PL_CLOCK_DISPUTED;
-    atomic_store(&clocks->agreed_offset_ms, median_ms);
+    agree(clocks, self->clock_offset_ms, median_ms, all.count >= 3);
     return are_near(self->clock_offset_ms, median_ms) ? PL_CLOCK_RIGHT : PL_CLOCK_WRONG;
 }
 
@@ -128,10 +157,11 @@ static uint64_t monotonic_ns(void *state)
 static int64_t corrected_ms(void *state)
 {
     struct pl_clocks *clocks = state;
+    int64_t tolerance_ms = atomic_load(&clocks->is_precise) ? PRECISE_MS : PL_CLOCK_STEP_MS;
     int64_t own_ms = pl_clock_wall_ms(&clocks->machine);
     int64_t agreed_ms = (int64_t)pl_clocks_now_ms(clocks) + atomic_load(&clocks->agreed_offset_ms);
 
-    return are_near(own_ms, agreed_ms) ? own_ms : agreed_ms;
+    return llabs(own_ms - agreed_ms) <= tolerance_ms ? own_ms : agreed_ms;
 }
 
 struct pl_clock pl_clocks_corrected(struct pl_clocks *clocks)

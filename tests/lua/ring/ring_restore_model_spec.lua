@@ -15,10 +15,16 @@ local SMALL_STEPS_S, LARGE_STEPS_S = { 1, 3, 9 }, { 12, 60, 7200, 86400, 365 * 8
 local folder, nodes, client
 local versions -- by key: { value, from_ms, until_ms }, in their order. A deletion has no value
 local serial, error_s
+local events -- the steps, kills, moves and restores, with their true times
 
 local function now_ms() return tonumber((server.execute "date +%s%3N")) end
 
-local function set_clock(name, ahead_s) surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s) end
+local function note(format, ...) events[#events + 1] = now_ms() .. " " .. format:format(...) end
+
+local function set_clock(name, ahead_s)
+  surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s)
+  note("the clock of %s is %d s ahead", name, ahead_s)
+end
 
 --- Repeat a request until no failover interrupts it.
 ---@param request string
@@ -52,12 +58,16 @@ local function write_some()
   end
 end
 
-local function move() ask(("RING MOVE %d g%d"):format(math.random(PARTITIONS - 1), math.random(0, GROUPS - 1))) end
+local function move()
+  local request = ("RING MOVE %d g%d"):format(math.random(PARTITIONS - 1), math.random(0, GROUPS - 1))
+  note("%s: %s", request, (ask(request)))
+end
 
 local function kill_any()
   local name = "n" .. math.random(NODES)
   client:close()
   cluster.kill(name)
+  note("%s was killed", name)
   ring.start(name)
   client = line_client.connect(nodes[name].address)
 end
@@ -72,9 +82,20 @@ local function is_possible(key, value, at_ms)
   return value == nil
 end
 
+--- What is known about a wrong item.
+local function explain(key, value, at_ms)
+  local lines = { ("at %d key %d has write %s"):format(at_ms, key, value) }
+  lines[2] = ask(('RING WHERE Things {"Id":%d}'):format(key))
+  for _, version in ipairs(versions[key]) do
+    lines[#lines + 1] = ("write %s: from %d until %d"):format(version.value, version.from_ms, version.until_ms)
+  end
+  return ("%s\n%s\n%s"):format(table.concat(lines, "\n"), table.concat(events, "\n"), cluster.logs())
+end
+
 ---@return boolean restored false if it was refused
 local function restore(name, at_ms, disturb)
   local said, found = ask(recovery.restore_request("Things", name, "AT " .. at_ms)), {}
+  note("restore to %d: %s", at_ms, said)
   if said:find "InvalidRestoreTime" then return false end
   assert(said:find "^OK" or said:find "TableAlreadyExists", said)
   disturb()
@@ -85,7 +106,8 @@ local function restore(name, at_ms, disturb)
     return last:find "^END" and not last:find '"next"', last
   end)
   for key = 1, KEYS do
-    assert(is_possible(key, found[key], at_ms), ("at %d key %d has write %s"):format(at_ms, key, found[key]))
+    local is_right = is_possible(key, found[key], at_ms)
+    assert(is_right, is_right or explain(key, found[key], at_ms))
   end
   ask("DROP " .. name)
   return true
@@ -125,7 +147,7 @@ describe("each restore of a ring with kills and moves #long (PL_SEED=" .. seed .
   before_each(function()
     math.randomseed(seed)
     folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS))
-    versions, serial, error_s = {}, 0, 0
+    versions, events, serial, error_s = {}, {}, 0, 0
     for key = 1, KEYS do versions[key] = {} end
     for i = 1, NODES do set_clock("n" .. i, 0) end
     ring.start_in_zones(NODES)

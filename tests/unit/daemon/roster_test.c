@@ -298,7 +298,67 @@ static void a_clock_is_right_only_with_a_majority_of_members(void)
     m.ahead_ms = PL_CLOCK_STEP_MS + 1;
     CHECK(hear(&m, 3, 0) == PL_CLOCK_WRONG && error_ms(&m) == 0);
     m.ahead_ms = PL_CLOCK_STEP_MS;
-    CHECK(hear(&m, 3, 0) == PL_CLOCK_RIGHT && error_ms(&m) == PL_CLOCK_STEP_MS);
+    CHECK(hear(&m, 3, 0) == PL_CLOCK_RIGHT && error_ms(&m) == 0);
+}
+
+/* Both other nodes' readings have travelled for this long. */
+static void hear_both(struct machine *m, int64_t late_ms)
+{
+    m->passed_ms += 250;
+    hear(m, 2, -late_ms);
+    hear(m, 3, -late_ms);
+}
+
+static void the_earlier_time_goes_on_exactly_after_a_step_of_any_size(void)
+{
+    static const int64_t steps_ms[] = { -DAY_MS, -9000, -1000, 1000, 9000, DAY_MS };
+    struct machine m;
+
+    boot(&m, three, 0);
+    for (size_t i = 0; i < sizeof steps_ms / sizeof *steps_ms; i++) {
+        m.ahead_ms = 0;
+        hear_both(&m, 30);
+        m.ahead_ms = steps_ms[i];
+        for (int round = 0; round < 50; round++) {
+            CHECK_MSG(error_ms(&m) == 0, "step %zu, round %d", i, round);
+            hear_both(&m, round == 10 ? 400 : 30);
+        }
+    }
+}
+
+static void a_clock_that_is_wrong_at_the_start_is_replaced_by_the_best_median(void)
+{
+    struct machine m;
+
+    boot(&m, three, 3000);
+    hear_both(&m, 40);
+    CHECK(error_ms(&m) == -40);
+    hear_both(&m, 1);
+    hear_both(&m, 40);
+    CHECK(error_ms(&m) == -1);
+}
+
+static void a_lower_median_is_followed_only_if_it_lasts(void)
+{
+    struct machine m;
+
+    boot(&m, three, 0);
+    hear_both(&m, 0);
+    m.passed_ms += 8000;
+    hear_both(&m, 8000);
+    CHECK(error_ms(&m) == 0);
+    hear_both(&m, 0);
+    for (int round = 0; round <= 20; round++)
+        hear_both(&m, 3000);
+    CHECK(error_ms(&m) == -3000);
+}
+
+static void of_two_clocks_that_differ_a_little_each_node_uses_its_own(void)
+{
+    struct machine m;
+
+    boot(&m, three, 0);
+    CHECK(hear(&m, 2, 3000) == PL_CLOCK_RIGHT && error_ms(&m) == 0);
 }
 
 static void a_jump_is_not_followed_until_others_have_made_it_too(void)
@@ -509,6 +569,10 @@ int main(void)
     RUN(a_follower_may_trail_the_leader_but_not_fall_ever_further_behind);
     RUN(votes_are_taken_away_only_by_agreement);
     RUN(a_clock_is_right_only_with_a_majority_of_members);
+    RUN(the_earlier_time_goes_on_exactly_after_a_step_of_any_size);
+    RUN(a_clock_that_is_wrong_at_the_start_is_replaced_by_the_best_median);
+    RUN(a_lower_median_is_followed_only_if_it_lasts);
+    RUN(of_two_clocks_that_differ_a_little_each_node_uses_its_own);
     RUN(a_jump_is_not_followed_until_others_have_made_it_too);
     RUN(a_single_voter_waits_a_while_for_the_clocks_of_its_followers);
     RUN(a_node_votes_when_all_that_run_have_accepted_it);
