@@ -182,8 +182,13 @@ int pl_history_find_gap(struct pl_snapshot *snapshot, const struct pl_table_hist
 
 int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_clock *wall)
 {
-    if (!clock->is_shared || clock->shared_ms == 0)
-        clock->shared_ms = pl_history_clock_now(clock, wall);
+    if (!clock->is_shared || clock->shared_ms == 0) {
+        int64_t now_ms = pl_clock_wall_ms(wall);
+
+        if (now_ms < clock->last_ms && (clock->late_since_ms == 0 || now_ms < clock->late_since_ms))
+            clock->late_since_ms = now_ms;
+        clock->shared_ms = now_ms > clock->last_ms ? now_ms : clock->last_ms;
+    }
     pl_history_clock_raise(clock, clock->shared_ms);
     return clock->shared_ms;
 }

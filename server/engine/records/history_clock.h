@@ -13,9 +13,11 @@ struct pl_history_clock {
     int64_t ahead_since_ms; /* the wall time at which maintenance first found it ahead; 0: it is not */
     int64_t loaded_ms;      /* `last_ms` when this leader had loaded it */
     uint64_t loaded_ns;     /* by the monotonic clock; 0: it was not */
-    bool was_raised;        /* by stored records, since the watch for gaps has last looked */
-    bool is_shared;         /* a transaction is evaluated, whose writes get one time */
-    int64_t shared_ms;      /* that time; 0: its first write chooses it */
+    int64_t
+        late_since_ms; /* the earliest wall time at which a write got a later one; the watch for gaps resets it to 0 */
+    bool was_raised;   /* by stored records, since that watch has last looked */
+    bool is_shared;    /* a transaction is evaluated, whose writes get one time */
+    int64_t shared_ms; /* that time; 0: its first write chooses it */
 };
 
 /** A stored time that is further ahead of the wall clock shows that a clock was wrong. Members may differ by a little less. */

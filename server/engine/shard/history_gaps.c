@@ -2,19 +2,28 @@
 #include "engine/shard/history_gaps.h"
 
 #include "base/deadline.h"
+#include "base/feature.h"
 #include "base/timestamp.h"
 #include "base/trusted_clock.h"
 #include "engine/records/history.h"
 #include "engine/shard/catalog_state.h"
+#include "engine/shard/catalog_sync.h"
+#include "engine/shard/cross_group.h"
+#include "engine/shard/dispatch.h"
+#include "engine/shard/features.h"
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
+#include "engine/shard/pipeline.h"
+#include "engine/shard/rebalance.h"
 
 enum {
     LOOK_MS = 500,
     RESERVE_MS = 10000, /* while new writes lengthen a gap, so that not every look changes the catalog */
     REPEAT_MS = 5000,   /* after the end of a suspected gap, in case its RPC was lost */
     LOST_REPEAT_MS = 60000,
+    ASK_AGAIN_MS = 200,
+    ANSWER_MS = 4000, /* longer than it takes to notice that a group has no leader */
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
@@ -56,6 +65,7 @@ static void add_gap(struct pl_shard *shard, const struct pl_table *table, struct
 
     if (!pl_recovery_add_gap(&history, gap))
         return;
+    shard->gap_watch.is_unstored = true;
     if (pl_trusted_clock_step_ms(shard->options.trust) < 0) {
         gap.before_ms += RESERVE_MS;
         pl_recovery_add_gap(&history, gap);
@@ -123,21 +133,36 @@ static bool find_gap(struct pl_shard *shard, const struct pl_table *table, int64
 }
 
 /* A clock that is before the beginning of the history is behind, or the history has no time yet that could be restored. */
-static void look_for_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms, bool is_ahead)
+static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms,
+                         int64_t step_ms, struct pl_history_gap *out)
 {
-    struct pl_history_gap gap, suspect = shard->gap_watch.suspect;
+    const struct pl_history_clock *clock = &shard->evaluator.history;
+    struct pl_history_gap suspect = shard->gap_watch.suspect;
+    bool is_ahead = step_ms < 0 ? clock->last_ms > now_ms : pl_history_clock_is_ahead(clock, now_ms);
+    int64_t after_ms = suspect.after_ms;
 
     if (table->recovery_days == 0 || now_ms < table->history.since_ms)
-        return;
-    if (is_ahead && find_gap(shard, table, now_ms, &gap)) {
+        return false;
+    if (is_ahead && find_gap(shard, table, now_ms, out)) {
         if (!shard->is_spread)
-            gap.after_ms = pl_history_clock_narrow(&shard->evaluator.history, gap.after_ms, now_ms,
-                                                   pl_shard_now_ns(shard));
-        add_gap(shard, table, gap);
-    } else if (suspect.before_ms != 0 && find_gap(shard, table, suspect.after_ms, &gap)) {
-        suspect.before_ms = gap.before_ms < suspect.before_ms ? gap.before_ms : suspect.before_ms;
-        add_gap(shard, table, suspect);
+            out->after_ms = pl_history_clock_narrow(clock, out->after_ms, now_ms, pl_shard_now_ns(shard));
+        return true;
     }
+    if (suspect.before_ms == 0 || !find_gap(shard, table, suspect.after_ms, out))
+        return false;
+    /* The earlier leader has stopped before it could store when its clock stepped back. */
+    if (shard->gap_watch.is_inherited && pl_recovery_find_gap(&table->history, suspect.after_ms + 1) == NULL)
+        after_ms -= PL_HISTORY_AHEAD_MS_MAX;
+    out->after_ms = out->after_ms > after_ms ? out->after_ms : after_ms;
+    out->after_ms = out->after_ms < suspect.after_ms ? out->after_ms : suspect.after_ms;
+    out->before_ms = out->before_ms < suspect.before_ms ? out->before_ms : suspect.before_ms;
+    return true;
+}
+
+/* While a step is in doubt, the earlier of the two times may be the right one. */
+static int64_t earlier_ms(int64_t now_ms, int64_t step_ms)
+{
+    return step_ms < 0 ? now_ms + step_ms : now_ms;
 }
 
 /* A step back that soon follows a small step forward shows that the times in between were too late. True if more is suspect now. */
@@ -145,13 +170,16 @@ static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns
 {
     struct pl_gap_watch *watch = &shard->gap_watch;
     struct pl_history_clock *clock = &shard->evaluator.history;
-    int64_t slack_ms = pl_history_slack_ms(shard->options.trust), after_ms = now_ms;
+    int64_t slack_ms = pl_history_slack_ms(shard->options.trust);
+    int64_t after_ms =
+        clock->late_since_ms != 0 && clock->late_since_ms < now_ms ? clock->late_since_ms - 1 : now_ms;
     int64_t step_ms = watch->ticked_ns == 0
                           ? 0
                           : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
     bool is_behind = clock->was_raised && clock->last_ms > now_ms + slack_ms;
+    bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
 
-    if (now_ms > watch->suspect.before_ms + REPEAT_MS || step_ms > PL_CLOCK_STEP_MS)
+    if ((now_ms > watch->suspect.before_ms + REPEAT_MS && !watch->is_unstored) || step_ms > PL_CLOCK_STEP_MS)
         watch->suspect = (struct pl_history_gap){ 0 };
     if (now_ms > watch->stepped_from_ms + PL_CLOCK_SETTLE_MS)
         watch->stepped_from_ms = 0;
@@ -160,17 +188,19 @@ static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns
     watch->ticked_ns = now_ns;
     watch->ticked_ms = now_ms;
     clock->was_raised = false;
+    clock->late_since_ms = 0;
     if (step_ms >= -slack_ms && !is_behind)
         return false;
     if (step_ms < -slack_ms) {
-        after_ms =
-            watch->stepped_from_ms != 0 && watch->stepped_from_ms < now_ms ? watch->stepped_from_ms : now_ms;
+        if (watch->stepped_from_ms != 0 && watch->stepped_from_ms < after_ms)
+            after_ms = watch->stepped_from_ms;
         watch->stepped_from_ms = 0;
     }
     if (watch->suspect.before_ms != 0 && watch->suspect.after_ms < after_ms)
         after_ms = watch->suspect.after_ms;
     if (clock->last_ms <= after_ms)
         return false;
+    watch->is_inherited = is_inherited || (watch->is_inherited && watch->suspect.before_ms != 0);
     watch->suspect = (struct pl_history_gap){ after_ms, clock->last_ms };
     return true;
 }
@@ -192,8 +222,9 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     struct pl_gap_watch last = shard->gap_watch;
     struct pl_tables *tables;
     const struct pl_table *table;
+    struct pl_history_gap gap;
     int64_t now_ms, step_ms;
-    bool has_jumped, is_ahead;
+    bool has_jumped;
 
     if ((pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0)
         return;
@@ -201,13 +232,11 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
     if (!notice_steps(shard, now_ms, pl_shard_now_ns(shard)) && last.looked_ns != 0 &&
         !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
-    /* While a step is in doubt, the earlier of the two times may be the right one. */
     step_ms = pl_trusted_clock_step_ms(shard->options.trust);
-    now_ms += step_ms < 0 ? step_ms : 0;
+    now_ms = earlier_ms(now_ms, step_ms);
     shard->gap_watch.looked_ns = now_ns;
     shard->gap_watch.looked_ms = now_ms;
-    is_ahead = step_ms < 0 ? shard->evaluator.history.last_ms > now_ms
-                           : pl_history_clock_is_ahead(&shard->evaluator.history, now_ms);
+    shard->gap_watch.is_unstored = false;
     if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 ||
         pl_maintenance_is_stopped(shard->maintenance))
         return;
@@ -215,11 +244,228 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
                  now_ms - last.looked_ms - (int64_t)((now_ns - last.looked_ns) / PL_MS_NS) > PL_CLOCK_STEP_MS;
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
-        if (!has_jumped || !remove_jumped_gaps(shard, table, last.looked_ms, now_ms))
-            look_for_gap(shard, table, now_ms, is_ahead);
+        if ((!has_jumped || !remove_jumped_gaps(shard, table, last.looked_ms, now_ms)) &&
+            look_for_gap(shard, table, now_ms, step_ms, &gap))
+            add_gap(shard, table, gap);
     pl_tables_unref(tables);
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables); /* with the gaps that were just stored */
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
         add_lost_history(shard, table, now_ms);
     pl_tables_unref(tables);
+}
+
+/* ---- asking all groups before a restore --------------------------------------------------------------- */
+
+/* In its operation's arena. */
+struct pl_gap_question {
+    struct pl_gap_question *next;
+    struct pl_operation *op;
+    uint32_t history_id;
+    uint64_t since_ns; /* it also names the question */
+    uint64_t asked_ns;
+    struct pl_history_gap gap; /* that a group has found; zeroes: none yet */
+    uint32_t silent_count;
+    uint16_t silent[PL_RING_GROUPS_MAX]; /* the groups that have not answered */
+};
+
+/* Zeroes: the time is in none. A time beyond a step back that is in doubt shows that the client does not believe in that step. */
+static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t history_id, int64_t at_ms)
+{
+    int64_t step_ms = pl_trusted_clock_step_ms(shard->options.trust), now_ms;
+    const struct pl_table *table;
+    struct pl_history_gap gap;
+
+    pl_shard_drop_view(shard);
+    pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
+    now_ms = earlier_ms(pl_clock_wall_ms(&shard->options.clock), step_ms);
+    if (step_ms < 0 && at_ms > now_ms + PL_CLOCK_STEP_MS)
+        return (struct pl_history_gap){ 0 };
+    for (uint32_t i = 0; (table = pl_tables_stored_at(pl_shard_catalog(shard)->tables, i)) != NULL; i++)
+        if (table->history.id == history_id && pl_recovery_find_gap(&table->history, at_ms) == NULL &&
+            look_for_gap(shard, table, now_ms, step_ms, &gap) && gap.after_ms < at_ms &&
+            at_ms < gap.before_ms)
+            return gap;
+    return (struct pl_history_gap){ 0 };
+}
+
+static uint32_t find_silent(const struct pl_gap_question *question, uint16_t group)
+{
+    uint32_t i = 0;
+
+    while (i < question->silent_count && question->silent[i] != group)
+        i++;
+    return i;
+}
+
+/* A group that has given away its last partition may be removed, and would never answer. */
+static bool owns_any(const struct pl_shard *shard, uint16_t group)
+{
+    for (uint32_t p = 0; p < shard->partition_count; p++)
+        if (pl_rpc_queue_owner(&shard->rpcs, pl_shard_epochs(shard), (uint16_t)p) == group)
+            return true;
+    return false;
+}
+
+static void ask(struct pl_shard *shard, struct pl_gap_question *question)
+{
+    question->asked_ns = pl_shard_now_ns(shard);
+    for (uint32_t i = question->silent_count; i-- > 0;) {
+        struct pl_buf rpc = { 0 };
+
+        if (!owns_any(shard, question->silent[i])) {
+            question->silent[i] = question->silent[--question->silent_count];
+            continue;
+        }
+        pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_ASK_GAP, PL_META_GROUP);
+        pl_fields_put(&rpc, question->since_ns, 8);
+        pl_fields_put(&rpc, question->history_id, 4);
+        pl_fields_put(&rpc, (uint64_t)question->op->asked.recovery->at_ms, 8);
+        pl_rpc_queue_add(&shard->rpcs, question->silent[i], &rpc);
+    }
+}
+
+/* NULL: the operation reads no history up to a time, or will be refused anyway. */
+static const struct pl_table *find_timed_source(const struct pl_shard *shard, const struct pl_operation *op)
+{
+    const struct pl_recovery_request *request = op->asked.recovery;
+    const struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+    const struct pl_table *source;
+
+    if (!shard->is_meta || request->action != PL_RECOVERY_RESTORE || !request->has_time)
+        return NULL;
+    source = request->backup_id != 0 ? pl_tables_find_backup(tables, request->backup_id)
+                                     : pl_tables_find_recoverable(tables, op->asked.table_name);
+    return source != NULL && source->recovery_days != 0 ? source : NULL;
+}
+
+int pl_shard_ask_about_gaps(struct pl_shard *shard, struct pl_operation *op)
+{
+    const struct pl_table *source = find_timed_source(shard, op);
+    struct pl_gap_question *question, *newest = shard->gap_watch.questions;
+    int rc = source == NULL ? 0 : pl_shard_check_groups(shard, pl_operation_why(op));
+
+    if (source == NULL || rc != 0)
+        return rc;
+    question = pl_arena_alloc(&op->arena, sizeof *question);
+    if (question == NULL)
+        return PL_ENOMEM;
+    *question = (struct pl_gap_question){ newest, op, source->history.id, pl_shard_now_ns(shard) };
+    if (newest != NULL && question->since_ns <= newest->since_ns)
+        question->since_ns = newest->since_ns + 1;
+    for (uint32_t p = 0; p < shard->partition_count && question->silent_count < PL_RING_GROUPS_MAX; p++) {
+        uint16_t group = pl_rpc_queue_owner(&shard->rpcs, pl_shard_epochs(shard), (uint16_t)p);
+
+        if (group != PL_META_GROUP && find_silent(question, group) == question->silent_count)
+            question->silent[question->silent_count++] = group;
+    }
+    question->gap = find_unstored_gap(shard, question->history_id, op->asked.recovery->at_ms);
+    shard->gap_watch.questions = question;
+    ask(shard, question);
+    return 1;
+}
+
+void pl_shard_answer_about_gap(struct pl_shard *shard, struct pl_bytes body)
+{
+    struct pl_fields in = { .rest = body };
+    uint64_t question = pl_fields_take_u64(&in);
+    uint32_t history_id = pl_fields_take_u32(&in);
+    int64_t at_ms = (int64_t)pl_fields_take_u64(&in);
+    struct pl_history_gap gap;
+    struct pl_buf rpc = { 0 };
+
+    if (in.failed || !pl_shard_may_answer(shard))
+        return;
+    gap = find_unstored_gap(shard, history_id, at_ms);
+    pl_group_rpc_write_head(&rpc, PL_GROUP_RPC_TELL_GAP, (uint16_t)shard->options.number);
+    pl_fields_put(&rpc, question, 8);
+    pl_fields_put(&rpc, (uint64_t)gap.after_ms, 8);
+    pl_fields_put(&rpc, (uint64_t)gap.before_ms, 8);
+    pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &rpc);
+}
+
+void pl_shard_take_gap_answer(struct pl_shard *shard, uint16_t from, struct pl_bytes body)
+{
+    struct pl_fields in = { .rest = body };
+    uint64_t since_ns = pl_fields_take_u64(&in);
+    struct pl_gap_question *question = shard->gap_watch.questions;
+    struct pl_history_gap gap;
+    uint32_t i;
+
+    gap.after_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
+    gap.before_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
+    while (question != NULL && question->since_ns != since_ns)
+        question = question->next;
+    if (in.failed || question == NULL)
+        return;
+    if (gap.before_ms != 0)
+        question->gap = gap;
+    i = find_silent(question, from);
+    if (i < question->silent_count)
+        question->silent[i] = question->silent[--question->silent_count];
+}
+
+static int refuse_gap(const struct pl_gap_question *question)
+{
+    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
+
+    pl_timestamp_format(question->gap.after_ms, after);
+    pl_timestamp_format(question->gap.before_ms, before);
+    return pl_operation_refuse(
+        question->op, PL_ERESTORETIME,
+        "a clock was wrong, so the table's history has a gap up to %s: restore a later "
+        "time, or a time up to %s",
+        before, after);
+}
+
+/* 1: it goes on waiting. A leader of an older release never answers, and knows no gaps. */
+static int conclude(struct pl_shard *shard, struct pl_gap_question *question)
+{
+    uint64_t now_ns = pl_shard_now_ns(shard);
+
+    if (question->gap.before_ms != 0)
+        return refuse_gap(question);
+    if (question->silent_count == 0)
+        return 0;
+    if (now_ns < question->since_ns + ANSWER_MS * PL_MS_NS) {
+        if (pl_deadline_passed(now_ns, question->asked_ns, ASK_AGAIN_MS))
+            ask(shard, question);
+        return 1;
+    }
+    if (pl_shard_check_features(shard, PL_FEATURE_HISTORY_GAPS, &(struct pl_reason){ 0 }) != 0)
+        return 0;
+    return pl_operation_refuse(question->op, PL_ECLOSED,
+                               "a time cannot be restored while g%u does not answer: see perilune ring",
+                               question->silent[0]);
+}
+
+void pl_shard_step_gap_questions(struct pl_shard *shard)
+{
+    struct pl_gap_question **at = &shard->gap_watch.questions;
+
+    while (*at != NULL) {
+        struct pl_gap_question *question = *at;
+        int rc = pl_shard_check_writable(shard);
+
+        if (rc == 0 && (!pl_shard_leads(shard) || pl_maintenance_is_stopped(shard->maintenance)))
+            rc = pl_shard_leads(shard) ? PL_ECLOSED : PL_ENOTLEADER;
+        if (rc != 0) {
+            *at = question->next;
+            pl_operation_fail(question->op, rc, NULL);
+            pl_shard_finish(shard, question->op);
+            continue;
+        }
+        if (shard->holds_writes || !pl_shard_memory_has_room(shard) || !pl_shard_pipeline_has_room(shard))
+            return;
+        rc = conclude(shard, question);
+        if (rc == 1) {
+            at = &question->next;
+            continue;
+        }
+        *at = question->next;
+        if (rc == 0)
+            rc = pl_shard_renew_view(shard);
+        if (rc == 0 && shard->crosses_groups)
+            rc = pl_shard_admit(shard, question->op);
+        pl_shard_evaluate(shard, question->op, rc);
+    }
 }

@@ -15,6 +15,12 @@
  * when its own clock steps back, or is behind the records that it takes over, and suspects the times in between.
  *
  * A clock that is behind makes a history look the same. When it is corrected it jumps over the gap, which is then removed.
+ *
+ * Storing a gap takes a moment, and is impossible while its feature cannot be enabled. So before a restore to a time, the meta group
+ * asks each group whether that time is in a gap that is not stored yet:
+ *
+ *     PL_GROUP_RPC_ASK_GAP       question u64 ▸ history id u32 ▸ at_ms u64
+ *     PL_GROUP_RPC_TELL_GAP      question u64 ▸ after_ms u64 ▸ before_ms u64        zeroes: it is in none
  */
 struct pl_gap_watch {
     uint64_t looked_ns; /* 0: never */
@@ -24,7 +30,10 @@ struct pl_gap_watch {
     int64_t
         stepped_from_ms; /* before a recent step forward that was too small for doubt; 0: there was none */
     struct pl_history_gap suspect; /* zeroes: none */
-    struct pl_history_gap lost;    /* see pl_shard_report_lost_history(); zeroes: none */
+    bool is_inherited; /* that was found in an earlier leader's records, so it may have begun earlier */
+    bool is_unstored;  /* the last look found a gap that the catalog lacks */
+    struct pl_gap_question *questions; /* the restores that wait for answers */
+    struct pl_history_gap lost;        /* see pl_shard_report_lost_history(); zeroes: none */
 };
 
 /** Call this with each tick. It runs while the clock is in doubt too, and tries again after a failure. */
@@ -35,5 +44,15 @@ void pl_shard_report_lost_history(struct pl_shard *shard, struct pl_history_gap 
 
 /** The leader has received the body of that RPC. */
 void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body);
+
+/** The meta group's leader is about to evaluate a RECOVER. 0: it may. 1: the operation waits for the answers. Or why it is refused. */
+int pl_shard_ask_about_gaps(struct pl_shard *shard, struct pl_operation *op);
+
+/** Call this in each turn while there are `questions`. It repeats them, and evaluates or refuses their operations. */
+void pl_shard_step_gap_questions(struct pl_shard *shard);
+
+/** A leader has received the body of PL_GROUP_RPC_ASK_GAP, or of PL_GROUP_RPC_TELL_GAP. */
+void pl_shard_answer_about_gap(struct pl_shard *shard, struct pl_bytes body);
+void pl_shard_take_gap_answer(struct pl_shard *shard, uint16_t from, struct pl_bytes body);
 
 #endif

@@ -171,7 +171,7 @@ struct pl_group_rpc *pl_shard_take_rpcs(struct pl_shard *shard)
 void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
 {
     struct pl_fields in = { .rest = bytes };
-    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_MIGRATED);
+    enum pl_group_rpc_kind kind = (enum pl_group_rpc_kind)pl_fields_take(&in, 1, PL_GROUP_RPC_TELL_GAP);
     uint16_t from = pl_fields_take_u16(&in);
 
     if (in.failed || !shard->member || !pl_shard_leads(shard) || pl_shard_check_running(shard) != 0)
@@ -188,6 +188,10 @@ void pl_shard_receive_rpc(struct pl_shard *shard, struct pl_bytes bytes)
         pl_shard_take_catalog(shard, in.rest);
     else if (kind == PL_GROUP_RPC_HISTORY_GAP)
         pl_shard_take_history_gap(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_ASK_GAP)
+        pl_shard_answer_about_gap(shard, in.rest);
+    else if (kind == PL_GROUP_RPC_TELL_GAP)
+        pl_shard_take_gap_answer(shard, from, in.rest);
     else if (kind == PL_GROUP_RPC_MIGRATED)
         pl_shard_take_migration_report(shard, in.rest);
     else if (kind == PL_GROUP_RPC_FEATURES)

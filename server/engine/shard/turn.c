@@ -132,6 +132,8 @@ bool pl_shard_turn(struct pl_shard *shard)
     if (shard->member) {
         pl_shard_rebalance(shard);
         pl_shard_step_cross_group(shard);
+        if (shard->gap_watch.questions != NULL)
+            pl_shard_step_gap_questions(shard);
     }
     queue->looked_ahead = 0;
     while (takes_up(shard) && !pl_shard_must_yield(shard, began_ns)) {
@@ -179,6 +181,6 @@ bool pl_shard_is_idle(const struct pl_shard *shard)
 bool pl_shard_has_waiting(const struct pl_shard *shard)
 {
     return shard->queue->operations.first != NULL || pl_shard_pipeline_has_waiting(shard) ||
-           pl_shard_has_hooks(shard) ||
+           pl_shard_has_hooks(shard) || shard->gap_watch.questions != NULL ||
            (shard->crosses_groups && pl_shard_cross_group_stats(shard).waiting > 0);
 }

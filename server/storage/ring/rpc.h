@@ -22,6 +22,8 @@ enum pl_group_rpc_kind {
     PL_GROUP_RPC_HISTORY_GAP, /* engine/shard/history_gaps.h. Older releases drop it */
     PL_GROUP_RPC_FEATURES,    /* engine/shard/features.h. Older releases drop it */
     PL_GROUP_RPC_MIGRATED,    /* engine/shard/migrations.h */
+    PL_GROUP_RPC_ASK_GAP,     /* engine/shard/history_gaps.h, as is the next. Older releases drop both */
+    PL_GROUP_RPC_TELL_GAP,
 };
 
 enum pl_group_message_kind {

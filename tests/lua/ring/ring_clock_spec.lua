@@ -42,6 +42,52 @@ it("refuses a restore that would omit the writes of a further group, also after 
   end)
 end)
 
+it("refuses a restore that would omit the writes of a further group before the gap is stored", function()
+  local folder, nodes = ring.open("--voters", "3", "--partitions", "2", "--clock-settle-s", "0")
+  finally(ring.close)
+  local names = { "n1", "n2", "n3" }
+  --- Set the clocks of the nodes that run, and wait until they use them.
+  ---@param ahead_s integer
+  local function set_clocks(ahead_s)
+    for _, name in ipairs(names) do surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s) end
+    for _, name in ipairs(nodes.n1 and names or {}) do
+      cluster.wait_until(name .. " uses its clock", function()
+        local latest_ms = tonumber(nodes[name]:shell("-c", "DESCRIBE Things"):match '"latest_ms":(%d+)') or 0
+        return math.abs(latest_ms // 1000 - os.time() - ahead_s) < 100
+      end)
+    end
+  end
+  set_clocks(0)
+  ring.start_in_zones(3)
+  ring.wait_for_balance("n1", 3)
+  ring.must("n1", "RING GROUPS 2")
+  cluster.wait_until("it has two groups", function()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == 2, now.step
+  end)
+  ring.must("n1", 'CREATE Things {"partition_key":"Id:N","recovery_days":1}')
+  local earliest_ms, id = ring.must("n1", "DESCRIBE Things"):match '"earliest_ms":(%d+)', 0
+  cluster.wait_until("a key is in the further group", function()
+    id = id + 1
+    return cluster.ask("n1", ('RING WHERE Things {"Id":%d}'):format(id)).group == "g1"
+  end)
+
+  cluster.kill(table.remove(names)) -- The feature for gaps cannot be enabled while a node is missing.
+  set_clocks(600)
+  ring.must("n1", ('PUT Things {"Id":%d}'):format(id))
+  set_clocks(0)
+  local request = recovery.restore_request("Things", "Back", "AT " .. (os.time() + 1) * 1000)
+  cluster.wait_until("the restore is refused", function()
+    local said, code = nodes.n1:shell("-c", request)
+    assert.are_not.equal(0, code)
+    return said:find "a clock was wrong", said
+  end)
+  cluster.wait_until("an earlier time is restored", function()
+    local said = nodes.n1:shell("-c", recovery.restore_request("Things", "First", "AT " .. earliest_ms))
+    return said:find "^OK" or said:find "TableAlreadyExists", said
+  end)
+end)
+
 it("refuses a restore that would omit the writes after a restore to a time in the future", function()
   local _, nodes = ring.open("--voters", "1", "--partitions", "1", "--clock-settle-s", "300")
   finally(ring.close)

@@ -435,6 +435,20 @@ static void a_small_step_back_leaves_a_gap_from_the_step_forward_before_it(void)
     pl_trusted_clock_deinit(&trust);
 }
 
+static void a_gap_includes_the_writes_before_the_step_back_was_noticed(void)
+{
+    begin(RECOVERABLE);
+    wait_for(20000);
+    CHECK(write_item(1, 1) == 0);
+    r.wall_ms -= 12000;
+    CHECK(write_item(2, 1) == 0);
+    r.wall_ms += 50;
+    pass_ms(&r, 50);
+    wait_for(HOUR_MS);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 8011) == PL_ERESTORETIME);
+    finish();
+}
+
 static void a_step_back_of_12_s_during_a_crash_leaves_a_gap(void)
 {
     begin(RECOVERABLE);
@@ -801,6 +815,7 @@ int main(void)
     RUN(a_gap_outlives_its_wrong_times_and_a_crash);
     RUN(a_clock_that_was_behind_leaves_no_gap);
     RUN(a_small_step_back_leaves_a_gap_from_the_step_forward_before_it);
+    RUN(a_gap_includes_the_writes_before_the_step_back_was_noticed);
     RUN(a_step_back_of_12_s_during_a_crash_leaves_a_gap);
     RUN(gaps_are_joined_and_never_lost);
     RUN(the_earliest_time_can_still_be_restored_a_moment_later);
