@@ -64,18 +64,32 @@ static int keep_number(struct application *a, const struct pl_number *number, st
     return 0;
 }
 
+static void drop_last_digit(struct pl_number *n)
+{
+    do {
+        n->coefficient /= 10;
+        n->exponent++;
+    } while (n->coefficient != 0 && n->coefficient % 10 == 0);
+    if (n->coefficient == 0)
+        *n = (struct pl_number){ 0 };
+}
+
+/* Floats of different sizes soon have a sum of more than 38 digits. The loop ends at the latest when an operand is zero. */
 static int calculate(struct application *a, enum pl_expr_node_kind kind, struct pl_value left,
                      struct pl_value right, struct pl_value *out)
 {
     struct pl_number x, y, result;
+    bool may_drop;
     int rc;
 
     if (left.type != PL_TYPE_N || right.type != PL_TYPE_N)
         return fail_type(a);
     pl_value_number(left, &x);
     pl_value_number(right, &y);
-    rc = kind == PL_EXPR_NODE_ADD ? pl_number_add(&x, &y, &result, a->why)
-                                  : pl_number_subtract(&x, &y, &result, a->why);
+    y.negative ^= kind != PL_EXPR_NODE_ADD && y.coefficient != 0;
+    may_drop = a->update->drops_digits && (x.exponent < 0 || y.exponent < 0);
+    while ((rc = pl_number_add(&x, &y, &result, may_drop ? NULL : a->why)) != 0 && may_drop)
+        drop_last_digit(x.exponent < y.exponent ? &x : &y);
     return rc != 0 ? rc : keep_number(a, &result, out);
 }
 

@@ -221,6 +221,7 @@ int pl_update_parse(struct pl_expr_params *params, struct pl_bytes text, struct 
 
     if (update == NULL)
         return PL_ENOMEM;
+    update->drops_digits = params->literals;
     rc = pl_expr_parser_init(&p, params, PL_EXPR_UPDATE, text, why);
     if (rc == 0)
         rc = parse(&p, update);

@@ -19,7 +19,8 @@ struct pl_update {
     struct pl_target *targets; /* sorted; `order` is the action's place */
     const struct pl_path **paths;
     bool creates;
-    bool legacy; /* not from an expression, so it has other sentences */
+    bool legacy;       /* not from an expression, so it has other sentences */
+    bool drops_digits; /* a sum with a fraction keeps its first 38 digits, where DynamoDB refuses it */
 };
 
 #endif

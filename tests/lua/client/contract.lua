@@ -187,6 +187,16 @@ case("computes with a sum of floats", function(db)
   raises("38 digits", function() return perilune.decimal(sum) / 3 end)
 end)
 
+case("adds floats whose sum has more than 38 digits", function(db)
+  for _, step in ipairs { 1e10, 1e-30, 0.1 + 0.2 - 0.3, 1e-15 / 3, 9e10, 1e30, -1e30 } do
+    assert(db:update("Things", key(1), { add = { Sum = step } }))
+  end
+  assert(db:get("Things", key(1)).Sum == 1e11)
+  local item = assert(db:update("Things", key(1), "SET Sum = Sum - :a",
+    { values = { a = 1e-20 / 3 }, returns = "ALL_NEW" }))
+  same("99999999999.999999999999999999996666667", tostring(item.Sum))
+end)
+
 case("copies any table, deeply", function()
   local original = { List = perilune.list(), Map = { Tags = perilune.set { "a" } }, Null = perilune.null }
   original.Self = original

@@ -132,6 +132,8 @@ function world:ask(operation)
   local asked = self:own_token(operation)
   for i, way in ipairs(self.ways) do
     if i ~= 2 or can_say(operation) then answers[way.name] = ask(way, asked) end
+    -- Only DynamoDB's API refuses a sum with too many digits, so the other ways would store another item.
+    if i == 1 and asked.mistake ~= "value" and normal.text(answers.HTTP):find "Number %a+flow" then return true, {} end
   end
   reconcile(answers, operation)
   for name, answer in pairs(answers) do
