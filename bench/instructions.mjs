@@ -9,6 +9,7 @@
 // With CACHE=hits, it measures the hits of a cache in front of the server, which gets the flags. With CACHE=origin, it measures
 // the server while a cache watches the table Bench.
 // With TABLES=N, the database has so many other tables, which are older. With TAILS=N, so many of those have an idle TAIL.
+// With ALIAS=1, the module of the operations whose names begin with "Lua" keeps _G in a variable.
 //
 // An ordinary run of the server first writes the items, so that all of them are in LMDB. Then it runs under callgrind.
 // After every round of requests, vgdb makes it write each thread's count. Timed work, such as a checkpoint, falls into
@@ -16,7 +17,7 @@
 import { spawnSync } from "node:child_process";
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { median, startCache, startServer } from "./server.mjs";
 
@@ -29,7 +30,7 @@ const AT_ONCE = 16; // requests that are in flight together
 const SPAN = 4000; // each operation has so many keys of its own, so that none finds what another has just written
 const PAGES = 50; // partition keys with a hundred items each
 
-const { KEY, CACHE } = process.env;
+const { KEY, CACHE, ALIAS } = process.env;
 const TABLES = Number(process.env.TABLES ?? 0), TAILS = Number(process.env.TAILS ?? 0);
 const SECRET = "5".repeat(40);
 const hmac = (secret, text) => createHmac("sha256", secret).update(text).digest();
@@ -81,10 +82,19 @@ const operations = {
     ExpressionAttributeValues: { ":p": { S: name(i % PAGES) } },
   }),
   "DAX GetItem": (i) => `\x01\x1a\x0f\xb0\xcc\x6a\x45Bench\x4d${name(i)}\xf6`, // in CBOR: 1, the method, table, key, no options
+  "Lua: put, with before_write": (i) => `PUT BenchHook ${item(i)}\n`,
+  "Lua: call of a get and 2 puts": (i) => `CALL write_two {"k":"${name(i)}","v":"${value()}"}\n`,
+  "Lua: put, with a trigger": (i) => `PUT BenchTrigger ${item(i)}\n`,
 };
 
+const HOOK = `${ALIAS ? "local G = _G" : ""}
+return { table = "BenchHook", partition_key = "K:S", before_write = function(old, new)
+  if new.Locked or type(new.V) ~= "string" then return nil, "refused" end
+  return new
+end }`;
+
 const wanted = (name) => (only.length === 0 || only.some((word) => `${name}$`.startsWith(word))) &&
-  (CACHE !== "hits" || /get|query/i.test(name)) && !(KEY && name.startsWith("DAX"));
+  (CACHE !== "hits" || /^(?!Lua).*(get|query)/i.test(name)) && !(KEY && name.startsWith("DAX"));
 const daxFlags = wanted("DAX GetItem") ? ["--dax", "127.0.0.1:0"] : [];
 
 const firstKey = (name) => Object.keys(operations).indexOf(name) * SPAN;
@@ -113,7 +123,7 @@ function keyFlags() {
   return ["--keys-file", `${directory}/keys`];
 }
 
-const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", "bench/tables",
+const start = (...command) => startServer(command, ["--data", `${directory}/data`, "--scripts", `${directory}/tables`,
   "--io-threads", "1", "--ttl-sweep-ms", "3600000", ...keyFlags(), ...(CACHE === "hits" ? [] : [...daxFlags, ...flags])]);
 
 // Resolves when both tables' reads can be hits.
@@ -262,6 +272,11 @@ async function fill() {
 
 rmSync(directory, { recursive: true, force: true });
 mkdirSync(directory, { recursive: true });
+cpSync("bench/tables", `${directory}/tables`, { recursive: true });
+if (Object.keys(operations).some((name) => name.startsWith("Lua") && wanted(name))) {
+  cpSync("bench/procedures/bench.lua", `${directory}/tables/bench.lua`);
+  writeFileSync(`${directory}/tables/bench_hook.lua`, HOOK);
+}
 await fill();
 const counted = ["valgrind", "--quiet", "--tool=callgrind", `--callgrind-out-file=${directory}/callgrind`,
   "--separate-threads=yes", "--instr-atstart=no", "--fair-sched=yes", program];

@@ -66,12 +66,17 @@ function update.expression(changes, options, placeholders)
       if count > ATTRIBUTES_MAX then failure.invalid("an update has at most %d attributes", ATTRIBUTES_MAX) end
       actions[i] = is_inline and name or placeholder("#", encode.text(name, "attribute's name in the update"))
       if field ~= "remove" then
-        local json = encode.value(changes[field][name], name)
+        local value = changes[field][name]
+        local json = encode.value(value, name)
+        if type(value) == "string" and value:sub(1, #name) == name and value:find("^ [+-] [%d:]", #name + 1) then
+          failure.warn "update: a sum in quotes is stored as text: use add = { Name = number }"
+        end
         actions[i] = actions[i] .. SIGNS[field] .. (is_inline and json or placeholder(":", json))
       end
     end
     parts[#parts + 1] = actions[1] and field:upper() .. " " .. table.concat(actions, ",")
   end
+  if count == 0 and names.add then failure.warn "update: nothing is added: check whether the number is nil" end
   return parts[1] and table.concat(parts, " ")
 end
 

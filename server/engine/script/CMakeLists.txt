@@ -42,6 +42,7 @@ add_library(pl_engine_script STATIC
   script.c
   sentence.c
   settings.c
-  source.c)
+  source.c
+  spelling.c)
 target_link_libraries(pl_engine_script PUBLIC pl_model ${CMAKE_DL_LIBS} PkgConfig::LUA PkgConfig::NETTLE
   Threads::Threads)

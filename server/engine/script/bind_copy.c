@@ -3,6 +3,7 @@
 
 #include "engine/script/bind_item.h"
 #include "engine/script/bind_value.h"
+#include "engine/script/globals.h"
 #include "engine/script/sandbox.h"
 
 #include <lauxlib.h>
@@ -48,6 +49,7 @@ int pl_copy(lua_State *L)
     replace_by_copy(L, &found);
     for (lua_Integer i = 1; i <= found; i++) {
         lua_rawgeti(L, COPIES, i);
+        pl_globals_reveal(L, ORIGINAL);
         lua_pushvalue(L, ORIGINAL);
         lua_rawget(L, COPIES);
         for (lua_pushnil(L); lua_next(L, ORIGINAL) != 0;) {

@@ -3,7 +3,9 @@
 
 #include "engine/script/bind_number.h"
 #include "engine/script/bind_value.h"
+#include "engine/script/globals.h"
 #include "engine/script/sandbox.h"
+#include "engine/script/spelling.h"
 
 #include <lauxlib.h>
 
@@ -110,10 +112,12 @@ static int map_index(lua_State *L)
     }
     name.data = lua_tolstring(L, 2, &name.len);
     pl_sandbox_charge(L, view->value.payload.len / SEARCH_DIVISOR);
-    if (pl_map_find(view->value.payload, name, &value))
+    if (pl_map_find(view->value.payload, name, &value)) {
         pl_value_push(L, view->loan, value);
-    else
+    } else {
+        pl_spelling_check_view(L, view->value.payload);
         lua_pushnil(L);
+    }
     return 1;
 }
 
@@ -460,8 +464,11 @@ static int base_next(lua_State *L)
     const struct pl_item_view *view = pl_item_view_test(L, 1);
     lua_Integer i;
 
-    if (view == NULL)
+    if (view == NULL) {
+        if (lua_isnoneornil(L, 2))
+            pl_globals_reveal(L, 1);
         return call_stock(L);
+    }
     if (view->value.type == PL_TYPE_M)
         return next_entry(L);
     i = luaL_optinteger(L, 2, 0);
@@ -473,7 +480,7 @@ static int base_next(lua_State *L)
 
 static int base_rawget(lua_State *L)
 {
-    if (pl_item_view_test(L, 1) == NULL)
+    if (pl_item_view_test(L, 1) == NULL && !pl_globals_are_hidden(L, 1))
         return call_stock(L);
     lua_settop(L, 2);
     lua_gettable(L, 1);
@@ -484,6 +491,7 @@ static int base_rawlen(lua_State *L)
 {
     const struct pl_item_view *view = pl_item_view_test(L, 1);
 
+    pl_globals_reveal(L, 1);
     if (view == NULL)
         return call_stock(L);
     lua_pushinteger(L, view->value.type == PL_TYPE_M ? 0 : luaL_len(L, 1));

@@ -3,12 +3,16 @@
 
 #include "engine/script/diagnostics.h"
 #include "engine/script/sandbox.h"
+#include "engine/script/spelling.h"
 
 #include <inttypes.h>
 #include <lauxlib.h>
 #include <stdio.h>
 
+enum { KEPT_METATABLES = 256 };
+
 static const char list_key, page_key; /* in the registry: their metatables */
+static const char records_key; /* a table of recent metatables of records, each with its source at index 1 */
 
 /*
  * Scripts treat records as plain tables, so they may replace this metatable, and pass what getmetatable() shows to
@@ -82,10 +86,12 @@ static int read_absent_field(lua_State *L)
     return 0;
 }
 
-void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch)
+static void push_new_metatable(lua_State *L, const struct pl_script_batch *batch)
 {
-    lua_createtable(L, 0, 4);
+    lua_createtable(L, 1, 4);
     memcpy(lua_newuserdatauv(L, sizeof batch->source, 0), &batch->source, sizeof batch->source);
+    lua_pushvalue(L, -1);
+    lua_rawseti(L, -3, 1);
     lua_pushboolean(L, batch->http != NULL);
     lua_pushcclosure(L, read_absent_field, 2);
     set_index_function(L);
@@ -93,6 +99,41 @@ void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch)
         return;
     lua_pushcfunction(L, refuse_list_access);
     lua_setfield(L, -2, "__len");
+}
+
+/* The value is on top of the stack. */
+static bool is_metatable_of(lua_State *L, const struct pl_script_source *source)
+{
+    bool is;
+
+    if (!lua_istable(L, -1))
+        return false;
+    is = lua_rawgeti(L, -1, 1) == LUA_TUSERDATA && lua_rawlen(L, -1) == sizeof *source &&
+         memcmp(lua_touserdata(L, -1), source, sizeof *source) == 0;
+    lua_pop(L, 1);
+    return is;
+}
+
+/* Many batches have a single record, and a new metatable would cost as much as that. */
+void pl_record_push_metatable(lua_State *L, const struct pl_script_batch *batch)
+{
+    const struct pl_script_source *source = &batch->source;
+    lua_Integer slot =
+        1 + ((source->stream_id * 37 + source->partition) * 2 + (batch->http != NULL)) % KEPT_METATABLES;
+
+    if (lua_rawgetp(L, LUA_REGISTRYINDEX, &records_key) == LUA_TNIL) {
+        lua_createtable(L, KEPT_METATABLES, 0);
+        lua_copy(L, -1, -2);
+        lua_rawsetp(L, LUA_REGISTRYINDEX, &records_key);
+    }
+    lua_rawgeti(L, -1, slot);
+    if (!is_metatable_of(L, source)) {
+        lua_pop(L, 1);
+        push_new_metatable(L, batch);
+        lua_pushvalue(L, -1);
+        lua_rawseti(L, -3, slot);
+    }
+    lua_remove(L, -2);
 }
 
 static int read_absent_element(lua_State *L)
@@ -142,5 +183,6 @@ bool pl_record_is_guarded(lua_State *L, int index)
         return false;
     reader = lua_tocfunction(L, -1);
     lua_pop(L, 1);
-    return reader == read_absent_field || reader == read_absent_element || reader == read_page_as_list;
+    return reader == read_absent_field || reader == read_absent_element || reader == read_page_as_list ||
+           pl_spelling_is_watched(L, index);
 }

@@ -18,7 +18,7 @@ void pl_record_guard_list(lua_State *L);
 /** The same for the page of a query or scan, in a module. */
 void pl_record_guard_page(lua_State *L);
 
-/** True if the value at `index` has one of these metatables. */
+/** True if the value at `index` has one of these metatables, or one of spelling.h. */
 bool pl_record_is_guarded(lua_State *L, int index);
 
 #endif

@@ -6,6 +6,7 @@
 #include "engine/script/call_options.h"
 #include "engine/script/call_update.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/spelling.h"
 
 /* db:put(table, item, opts)  db:get(table, key, opts)  db:delete(table, key, opts)
  * db:update(table, key, expression, opts)
@@ -96,10 +97,12 @@ static int get(lua_State *L)
     if (rc != 0)
         return pl_call_fail_reply(L, call, rc);
     pl_options_charge(L, 4, call);
-    if (call->op->reply.has_item)
+    if (call->op->reply.has_item) {
         pl_item_push_copy(L, call->op->reply.item);
-    else
+        pl_spelling_watch_item(L);
+    } else {
         lua_pushnil(L);
+    }
     pl_call_end(call);
     return 1;
 }

@@ -262,6 +262,22 @@ static int transact(lua_State *L)
     return 1;
 }
 
+/* A program does not see what a chunk prints, but it must see the warnings. */
+static void pass_on_warnings(lua_State *L, struct pl_bytes printed)
+{
+    enum { SKIPPED = sizeof PL_PRINTED_WARNING - 1 };
+
+    for (const char *end; printed.len > 0 && (end = memchr(printed.data, '\n', printed.len)) != NULL;) {
+        size_t len = (size_t)(end - printed.data);
+
+        if (pl_bytes_has_prefix(printed, pl_str(PL_PRINTED_WARNING "EVAL:"))) {
+            pl_diagnostics_warn_caller(L, lua_pushlstring(L, printed.data + SKIPPED, len - SKIPPED));
+            lua_pop(L, 1);
+        }
+        printed = pl_bytes(end + 1, printed.len - len - 1);
+    }
+}
+
 static int call_or_eval(lua_State *L, bool is_eval)
 {
     struct pl_call *call;
@@ -280,6 +296,8 @@ static int call_or_eval(lua_State *L, bool is_eval)
         rc = pl_call_item(L, 3, call, call->op, &call->op->asked.item);
     if (rc == 0)
         rc = pl_call_run(L, call);
+    if (is_eval)
+        pass_on_warnings(L, call->op->reply.text);
     if (rc != 0 && rc != PL_EREJECTED)
         pl_call_refused(L, call, rc);
     if (rc != 0)

@@ -2,6 +2,7 @@
 #include "engine/script/call_update.h"
 
 #include "engine/script/call_options.h"
+#include "engine/script/diagnostics.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -90,6 +91,16 @@ static int append_placeholder(struct writer *w, char sign, struct pl_bytes *out)
     return 0;
 }
 
+/* Such as "Count + 1" for the attribute Count. */
+static bool looks_like_a_sum(struct pl_bytes attribute, struct pl_bytes text)
+{
+    size_t at = attribute.len;
+
+    return text.len > at + 3 && pl_bytes_has_prefix(text, attribute) &&
+           (memcmp(text.data + at, " + ", 3) == 0 || memcmp(text.data + at, " - ", 3) == 0) &&
+           text.data[at + 3] >= '0' && text.data[at + 3] <= ':';
+}
+
 static int write_value(lua_State *L, struct pl_bytes attribute, struct writer *w)
 {
     const char *name = lua_pushlstring(L, attribute.data, attribute.len);
@@ -101,6 +112,9 @@ static int write_value(lua_State *L, struct pl_bytes attribute, struct writer *w
     lua_rawget(L, -3);
     rc = pl_call_value(L, lua_gettop(L), w->call, name, &value);
     lua_pop(L, 2);
+    if (rc == 0 && value.type == PL_TYPE_S && looks_like_a_sum(attribute, value.payload))
+        pl_diagnostics_warn_caller(L,
+                                   "update: a sum in quotes is stored as text: use add = { Name = number }");
     if (rc == 0)
         rc = append_placeholder(w, ':', &placeholder);
     return rc != 0 ? rc : pl_options_add_value(w->call, placeholder, value);
@@ -140,6 +154,12 @@ static int take_table(lua_State *L, int index, struct pl_call *call)
         lua_pushstring(L, clauses[i].field);
         if (lua_rawget(L, index) == LUA_TTABLE)
             rc = write_clause(L, &clauses[i], &w);
+        lua_pop(L, 1);
+    }
+    if (rc == 0 && w.count == 0) {
+        lua_pushliteral(L, "add");
+        if (lua_rawget(L, index) == LUA_TTABLE)
+            pl_diagnostics_warn_caller(L, "update: nothing is added: check whether the number is nil");
         lua_pop(L, 1);
     }
     if (rc != 0 || w.count == 0)

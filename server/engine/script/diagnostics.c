@@ -35,16 +35,21 @@ void pl_diagnostics_log(struct pl_script_log *log, const char *text)
     pl_script_log_failure(log, PL_LOG_WARN, "a script has a likely mistake", pl_str(""), pl_str("Lua"), text);
 }
 
-struct pl_script_log *pl_diagnostics_find_log(lua_State *L)
+static struct pl_log_outlet find_outlet(lua_State *L)
 {
     const struct pl_log_outlet *outlet;
 
     if (pl_sandbox_of(L) == NULL)
-        return pl_program_running_log(L);
+        return (struct pl_log_outlet){ .log = pl_program_running_log(L) };
     lua_rawgetp(L, LUA_REGISTRYINDEX, &outlet_key);
     outlet = lua_touserdata(L, -1);
     lua_pop(L, 1);
-    return outlet == NULL ? NULL : outlet->log;
+    return outlet == NULL ? (struct pl_log_outlet){ 0 } : *outlet;
+}
+
+struct pl_script_log *pl_diagnostics_find_log(lua_State *L)
+{
+    return find_outlet(L).log;
 }
 
 /* A script can compute names, so the table begins again when it is full. */
@@ -75,28 +80,36 @@ static bool is_first_warning(lua_State *L, const char *text)
     return true;
 }
 
+static void warn_once(lua_State *L, const char *text)
+{
+    struct pl_log_outlet outlet = find_outlet(L);
+
+    if ((outlet.log == NULL && outlet.printed == NULL) || !is_first_warning(L, text))
+        return;
+    if (outlet.printed == NULL)
+        pl_diagnostics_log(outlet.log, text);
+    else if (outlet.printed->len + sizeof PL_PRINTED_WARNING + strlen(text) < PL_PRINTED_BYTES_MAX)
+        pl_buf_append_format(outlet.printed, PL_PRINTED_WARNING "%s\n", text);
+}
+
 void pl_diagnostics_warn(lua_State *L, const char *before, const char *name, const char *after)
 {
-    struct pl_script_log *log = pl_diagnostics_find_log(L);
     struct pl_reason text;
     lua_Debug line;
     int level = 1;
 
-    if (log == NULL || !find_line(L, &level, &line))
+    if (!find_line(L, &level, &line))
         return;
     pl_reason_set(&text, 0, "%s:%d: %s%s%s", line.short_src, line.currentline, before, name, after);
-    if (is_first_warning(L, text.text))
-        pl_diagnostics_log(log, text.text);
+    warn_once(L, text.text);
 }
 
 void pl_diagnostics_warn_at(lua_State *L, const char *position, const char *message)
 {
-    struct pl_script_log *log = pl_diagnostics_find_log(L);
     struct pl_reason text;
 
     pl_reason_set(&text, 0, "%s: %s", position, message);
-    if (log != NULL && is_first_warning(L, text.text))
-        pl_diagnostics_log(log, text.text);
+    warn_once(L, text.text);
 }
 
 void pl_diagnostics_warn_caller(lua_State *L, const char *message)

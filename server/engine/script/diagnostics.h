@@ -9,6 +9,9 @@
 /** Send the warnings of a sandbox to `outlet`, which may be NULL. May raise. */
 void pl_diagnostics_open(lua_State *L, const struct pl_log_outlet *outlet);
 
+/** Begins the lines of an outlet's `printed` that are warnings. */
+#define PL_PRINTED_WARNING "warning: "
+
 /** The log for the warnings of the running module or closure, or NULL. */
 struct pl_script_log *pl_diagnostics_find_log(lua_State *L);
 

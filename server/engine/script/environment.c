@@ -8,10 +8,12 @@
 #include "engine/script/bind_table.h"
 #include "engine/script/bind_utf8.h"
 #include "engine/script/diagnostics.h"
+#include "engine/script/globals.h"
 #include "engine/script/library.h"
 #include "engine/script/require.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/settings.h"
+#include "engine/script/spelling.h"
 
 #include <lauxlib.h>
 #include <lualib.h>
@@ -109,6 +111,7 @@ static int set_metatable(lua_State *L)
 {
     luaL_checktype(L, 1, LUA_TTABLE);
     luaL_argexpected(L, lua_isnil(L, 2) || lua_istable(L, 2), 2, "nil or table");
+    pl_globals_reveal(L, 1);
     if (lua_getmetatable(L, 1)) {
         lua_pushliteral(L, "replaceable");
         if (lua_rawget(L, -2) == LUA_TNIL)
@@ -124,6 +127,16 @@ static int set_metatable(lua_State *L)
     return 1;
 }
 
+static int get_metatable(lua_State *L)
+{
+    luaL_checkany(L, 1);
+    if (pl_spelling_is_watched(L, 1) || pl_globals_are_hidden(L, 1) || !lua_getmetatable(L, 1))
+        lua_pushnil(L);
+    else
+        luaL_getmetafield(L, 1, "__metatable");
+    return 1;
+}
+
 static int raw_set(lua_State *L)
 {
     luaL_checktype(L, 1, LUA_TTABLE);
@@ -132,7 +145,10 @@ static int raw_set(lua_State *L)
     if (luaL_getmetafield(L, 1, "sealed") != LUA_TNIL)
         return luaL_error(L, "a library cannot be changed");
     lua_settop(L, 3);
-    lua_rawset(L, 1);
+    if (pl_globals_are_hidden(L, 1))
+        lua_settable(L, 1);
+    else
+        lua_rawset(L, 1);
     return 1;
 }
 
@@ -225,16 +241,19 @@ static int to_number(lua_State *L)
 }
 
 static const luaL_Reg own_functions[] = {
-    { "pcall", protected_call },       { "xpcall", protected_call_with_handler },
-    { "setmetatable", set_metatable }, { "rawset", raw_set },
-    { "tostring", pl_tostring },       { NULL, NULL },
+    { "pcall", protected_call },
+    { "xpcall", protected_call_with_handler },
+    { "setmetatable", set_metatable },
+    { "rawset", raw_set },
+    { "getmetatable", get_metatable },
+    { "tostring", pl_tostring },
+    { NULL, NULL },
 };
 
 static void add_base(lua_State *L, int template)
 {
-    static const char *const stock[] = { "assert", "error",    "getmetatable", "ipairs", "next", "pairs",
-                                         "rawget", "rawequal", "rawlen",       "select", "type", "_VERSION",
-                                         NULL };
+    static const char *const stock[] = { "assert",   "error",  "ipairs", "next", "pairs",    "rawget",
+                                         "rawequal", "rawlen", "select", "type", "_VERSION", NULL };
     int base = push_stock(L, luaopen_base);
 
     copy_fields(L, base, template, stock);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/eval.h"
 
+#include "engine/script/diagnostics.h"
 #include "engine/script/environment.h"
 #include "engine/script/sandbox.h"
+#include "engine/script/source.h"
 
 #include <lauxlib.h>
 
@@ -35,6 +37,37 @@ static int compile(lua_State *L)
     return 0;
 }
 
+static bool is_one_of(struct pl_bytes token, const char *const *words)
+{
+    while (*words != NULL && !pl_bytes_equal(token, pl_str(*words)))
+        words++;
+    return *words != NULL;
+}
+
+/* A chunk that ends with a write needs no result. Any other one that shows nothing has likely lost its `return`. */
+static void warn_of_missing_return(struct pl_bytes source, struct pl_buf *lines)
+{
+    static const char *const writes[] = { "put", "update", "delete", "batch_write", "transact", NULL };
+    static const char *const reads[] = { "get", "batch_get", "count", "query_page", "scan_page", NULL };
+    struct pl_source_scan s = pl_source_scan_begin(source);
+    const char *last = NULL;
+    bool has_purpose = false;
+
+    for (int brackets = 0; pl_source_scan_next(&s); last = s.token.data) {
+        if (s.depth == 0 && pl_bytes_equal(s.token, pl_str("return")))
+            return;
+        brackets += (s.token.data[0] == '(' || s.token.data[0] == '{') -
+                    (s.token.data[0] == ')' || s.token.data[0] == '}');
+        if (pl_bytes_equal(s.token, pl_str(":")))
+            has_purpose =
+                is_one_of(s.after, writes) || (has_purpose && (brackets > 0 || !is_one_of(s.after, reads)));
+    }
+    if (last != NULL && !has_purpose)
+        pl_buf_append_format(
+            lines, PL_PRINTED_WARNING "EVAL:%u: the chunk has no result: write return before the value\n",
+            (unsigned)pl_source_line_at(source, (size_t)(last - source.data)));
+}
+
 int pl_eval(const struct pl_eval_options *options, struct pl_bytes source, struct pl_routine_call *call,
             const struct pl_db_callbacks *callbacks, struct pl_bytes *printed, struct pl_reason *why)
 {
@@ -54,6 +87,8 @@ int pl_eval(const struct pl_eval_options *options, struct pl_bytes source, struc
         pl_sandbox_loaded(sandbox);
         rc = pl_functions_routine(sandbox, NULL, &eval.routine, &eval.db, call, why);
     }
+    if (rc == 0 && lines.len == 0)
+        warn_of_missing_return(source, &lines);
     pl_sandbox_free(sandbox);
     pl_db_deinit(&eval.db);
     if (lines.len > 0)

@@ -8,6 +8,7 @@
 #include "engine/script/program.h"
 #include "engine/script/sandbox.h"
 #include "engine/script/sentence.h"
+#include "engine/script/spelling.h"
 
 #include <lauxlib.h>
 #include <stdio.h>
@@ -587,6 +588,7 @@ static int routine_body(lua_State *L)
         lua_pushinteger(L, call->routine->due_s);
     } else {
         pl_item_push_copy(L, call->routine->args);
+        pl_spelling_watch_arguments(L);
     }
     lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
     /* A procedure that returns nil, as from a get that found nothing, has a result. */

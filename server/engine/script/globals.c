@@ -13,14 +13,16 @@
  *
  *     globals   pairs, string, helper ... ─ __index, __newindex ─▸ variables   count, user    saved   count
  *
- * A file that gets hold of the table itself, through _G or _ENV, could see that move or go around it. Its table stays
- * as it is, and is compared with the saved values after every call.
+ * A file that gets hold of the table itself, through _G or _ENV, may assign any name. So all its globals are moved, which
+ * makes them *hidden*, and rawget and rawset follow them. If a script gives that table a metatable or walks it, the move
+ * would show. Such a table is an ordinary one, and is compared with the saved values after every call.
  */
 
 /* In the registry, under these addresses. */
 static const char added_key;   /* table of globals ─▸ its file, until it is frozen */
 static const char changed_key; /* variables ─▸ saved values, if this call has assigned one */
 static const char exposed_key; /* table of globals ─▸ saved values; absent before the first freeze */
+static const char hidden_key;  /* in the metatable of hidden globals: their saved values */
 static const char counts_key;  /* those saved values ─▸ their number */
 
 static void push_registry_table(lua_State *L, const char *key)
@@ -187,9 +189,45 @@ static void push_copy(lua_State *L, int table)
     copy_values(L, table, table, lua_gettop(L));
 }
 
+static void empty(lua_State *L, int table)
+{
+    for (lua_pushnil(L); lua_next(L, table) != 0;) {
+        lua_pop(L, 1);
+        lua_pushvalue(L, -1);
+        lua_pushnil(L);
+        lua_rawset(L, table);
+    }
+}
+
+static int length_of_hidden(lua_State *L)
+{
+    pl_globals_reveal(L, 1);
+    lua_len(L, 1);
+    return 1;
+}
+
+static int next_global(lua_State *L)
+{
+    luaL_checktype(L, 1, LUA_TTABLE);
+    lua_settop(L, 2);
+    return lua_next(L, 1) != 0 ? 2 : 0;
+}
+
+static int pairs_of_hidden(lua_State *L)
+{
+    pl_globals_reveal(L, 1);
+    lua_pushcfunction(L, next_global);
+    lua_pushvalue(L, 1);
+    return 2;
+}
+
 static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
 {
+    static const luaL_Reg revealing[] = { { "__len", length_of_hidden },
+                                          { "__pairs", pairs_of_hidden },
+                                          { NULL, NULL } };
     int metatable = lua_gettop(L) + 1, variables = metatable + 1;
+    bool hides = exposes_globals(text);
 
     /* The way back must exist before a global is moved, because moving can run out of memory. */
     lua_newtable(L);
@@ -198,21 +236,33 @@ static void watch_assignments(lua_State *L, struct pl_bytes text, int globals)
     lua_setfield(L, metatable, "__index");
     lua_pushboolean(L, false);
     lua_setfield(L, metatable, "__metatable"); /* a script must never get a real metatable */
-    lua_pushvalue(L, metatable);
-    lua_setmetatable(L, globals);
-    move_assigned(L, text, globals, variables);
+    if (hides) {
+        copy_values(L, globals, globals, variables);
+    } else {
+        lua_pushvalue(L, metatable);
+        lua_setmetatable(L, globals);
+        move_assigned(L, text, globals, variables);
+    }
     push_copy(L, variables);
+    if (hides) {
+        lua_pushvalue(L, -1);
+        lua_rawsetp(L, metatable, &hidden_key);
+    }
     lua_pushcclosure(L, assign, 2);
     lua_setfield(L, metatable, "__newindex");
-    lua_pop(L, 1);
+    if (hides) {
+        luaL_setfuncs(L, revealing, 0);
+        empty(L, globals);
+    }
+    lua_setmetatable(L, globals);
 }
 
+/* The saved values are on top of the stack, and are popped. */
 static void compare_after_calls(lua_State *L, int globals)
 {
-    int saved = lua_gettop(L) + 1;
+    int saved = lua_gettop(L);
     lua_Integer count = 0;
 
-    push_copy(L, globals);
     for (lua_pushnil(L); lua_next(L, saved) != 0; lua_pop(L, 1))
         count++;
     push_registry_table(L, &counts_key);
@@ -225,6 +275,37 @@ static void compare_after_calls(lua_State *L, int globals)
     lua_rawset(L, -3);
     lua_settop(L, saved - 1);
     pl_sandbox_defer(L, restore);
+}
+
+bool pl_globals_are_hidden(lua_State *L, int index)
+{
+    bool are_hidden;
+
+    if (!lua_istable(L, index) || !lua_getmetatable(L, index))
+        return false;
+    are_hidden = lua_rawgetp(L, -1, &hidden_key) != LUA_TNIL;
+    lua_pop(L, 2);
+    return are_hidden;
+}
+
+void pl_globals_reveal(lua_State *L, int index)
+{
+    int top, metatable, variables;
+
+    if (!pl_globals_are_hidden(L, index))
+        return;
+    luaL_checkstack(L, 12, NULL);
+    top = lua_gettop(L);
+    metatable = top + 1;
+    variables = top + 2;
+    lua_getmetatable(L, index);
+    lua_getfield(L, metatable, "__index");
+    lua_rawgetp(L, metatable, &hidden_key);
+    compare_after_calls(L, index); /* first, because the next step can run out of memory */
+    copy_values(L, variables, variables, index);
+    lua_pushnil(L);
+    lua_setmetatable(L, index);
+    lua_settop(L, top);
 }
 
 void pl_globals_add(lua_State *L, const struct pl_lua_file *file)
@@ -247,10 +328,12 @@ void pl_globals_freeze(lua_State *L)
     for (lua_pushnil(L); lua_next(L, added) != 0; lua_settop(L, globals)) {
         const struct pl_lua_file *file = lua_touserdata(L, -1);
 
-        if (exposes_globals(file->text) || lua_getmetatable(L, globals))
+        if (lua_getmetatable(L, globals)) {
+            push_copy(L, globals);
             compare_after_calls(L, globals);
-        else
+        } else {
             watch_assignments(L, file->text, globals);
+        }
         lua_pushvalue(L, globals);
         lua_pushnil(L);
         lua_rawset(L, added);

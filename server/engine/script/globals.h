@@ -17,6 +17,12 @@ void pl_globals_add(lua_State *L, const struct pl_lua_file *file);
 /** Loading is over: keep the present values of all tables that were added since the last call. */
 void pl_globals_freeze(lua_State *L);
 
+/** True if the value at `index` is a table of globals that is empty, with all its fields behind its metatable. */
+bool pl_globals_are_hidden(lua_State *L, int index);
+
+/** If it is, make it an ordinary table. Call this before a script walks a table or sets its metatable. `index` is positive. */
+void pl_globals_reveal(lua_State *L, int index);
+
 /** True once pl_globals_freeze() has been called. */
 bool pl_globals_are_frozen(lua_State *L);
 

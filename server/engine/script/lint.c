@@ -80,6 +80,7 @@ static const struct signature {
     { "triggers", "run", "run(records, db)", { " records ", " db " }, false },
     { "triggers", "deliver", "deliver(record, db, http)", { " record ", " db ", " http " }, false },
     { "procedures", NULL, "a procedure(db, args)", { " db ", " args " }, false },
+    { "migrations", "run", "run(item)", { " item " }, false },
     { "jobs", "run", "run(db, http, due)", { " db ", " http ", " due " }, false },
 };
 

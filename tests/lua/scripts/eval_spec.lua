@@ -38,6 +38,19 @@ local function check_node(address)
     { client:send([[EVAL "print 'before' db:delete('Things', { id = 'k3' })\nerror 'boom'"]]):reply() })
   assert.are.equal('OK {"id":"k3","n":2}', client:ask [[GET Things {"id":"k3"} CONSISTENT]])
 
+  for source, warning in pairs {
+    ["local n = 1\\ndb:count 'Things'"] = "EVAL:2: the chunk has no result",
+    ["db:delete('Things', args) db:get('Things', args)"] = "EVAL:1: the chunk has no result",
+    ["return args.ID"] = "EVAL:1: the field ID is nil, but there is a field id",
+    ["db:delete('Things', args, { values = db:get('Things', args) })"] = false,
+    ["if not args then return 1 end"] = false,
+  } do
+    local reply, rows = client:send('EVAL "%s" {"id":"none"}', source):reply()
+    assert.matches("^OK", reply)
+    assert.are.equal(warning and 1 or 0, #rows, source)
+    if warning then assert.matches('{"printed":"warning: ' .. warning, rows[1], 1, true) end
+  end
+
   local db <close> = assert(perilune.connect(address))
   assert.are.same({ 1, "x" }, db:eval("print 'unseen'\nreturn { 1, args.v }", { v = "x" }))
   assert.are.same({ nil, "no", "WriteRejectedException" }, { db:eval("return nil, 'no'", nil, { token = "t" }) })
@@ -74,7 +87,7 @@ describe("db:eval", function()
 
   it("sees no setting, module or earlier run", function()
     assert.is_true(db:call "setting")
-    assert.is_true(db:eval "left = 1")
+    assert.is_true(db:eval "left = 1 return")
     assert.are.equal("nil nil nil",
       db:eval "return ('%s %s %s'):format(perilune.setting 'KEY', rawget(_G, 'secret'), rawget(_G, 'left'))")
     fails("require 'lib.shared'", "lib.shared")

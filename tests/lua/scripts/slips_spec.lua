@@ -57,6 +57,11 @@ local ERRORS = {
   { "procedures = { p = { run = function() end } }", "a.lua:2: procedures.p: expected a function" },
   { "procedures = { p = function(db) return db:scan 'Things' end }", "a.lua:2: the result of p: a function", "p" },
   { "procedures = { p = function(db) db:batch_write { Things = 1 } end }", "a.lua:2: batch_write: expected", "p" },
+  { "procedures = { p = function(db) db:update('Things', { P = 'a' }, { N = 1 }) end }",
+    "a.lua:2: update: expected set, remove, add and delete, got N", "p" },
+  { "procedures = { p = function(db) db:update('Things', { P = 'a' }, { add = 1 }) end }",
+    "a.lua:2: update: add: expected a table", "p" },
+  { "procedures = { p = function(db) db:update('Things', { P = 'a' }, 1) end }", "string or table expected", "p" },
   { "procedures = { p = function() for _ = 1, perilune.decimal '2' do end end }", "convert it with tonumber", "p" },
 }
 
@@ -97,6 +102,15 @@ local WARNINGS = {
   { "procedures = { e = function(db) db:delete('Fine', { P = 'e' }, { args = 1 }) end }", "2: args is ignored",
     call = "e" },
   { "procedures = { f = function() return 1, 2 end }", "2: only the first result", call = "f", reply = "1\n" },
+  { "procedures = { g = function(_, args) local _ = args.amout end }",
+    "2: the field amout is nil, but there is a field amount", call = 'g {"amount":1}' },
+  { "procedures = { h = function(_, args) local _ = args.userId end }",
+    "2: the field userId is nil, but there is a field user_id", call = 'h {"user_id":1}' },
+  { "procedures = { i = function(db) db:put('Things1', { P = 'i', Price = 1 }) "
+    .. "local _ = db:get('Things1', { P = 'i' }).Pirce end }", "2: the field Pirce is nil, but there is", call = "i" },
+  { "procedures = { j = function(db) db:update('Things1', { P = 'j' }, { add = { N = nil } }) end }",
+    "2: update: nothing is added", call = "j" },
+  { "migrations = { { name = 'm', run = function(db, item) end } }", "2: parameter 2 is named item" },
 }
 
 -- Much like the mistakes above, but correct.
@@ -115,6 +129,7 @@ local FINE = [[
     indexes = { ByA = { partition_key = "A:S", project = { "a:b" } }, ByB = { partition_key = "B:S", project = next } },
     triggers = { t = { batch = limit, filter = wanted, run = function(...) end } },
     procedures = { fine = function(tx, input)
+      assert(not (input.line2 or input.max or input.rate or input[1] or getmetatable(input)))
       local page = tx:scan_page("Fine", assert({ limit = 1 }, "a message"), {})
       return perilune.map(page)
     end } }]]
@@ -156,6 +171,9 @@ local PROGRAM_WARNINGS = {
   { "too many arguments", "assert(open(where, extra)):close()" },
   { "args is ignored", "assert(db:put('Things', key, { args = 1 }))" },
   { "args is ignored", "assert(db:transact { { put = 'Things', item = key, args = 1, condition = 'P <> Q' } })" },
+  { "update: nothing is added", "assert(db:update('Things', key, { add = { A = extra.B } }))" },
+  { "update: a sum in quotes", "assert(db:update('Things', key, { set = { A = 'A + 1' } }))" },
+  { "EVAL:1: the chunk has no result", "assert(db:eval('db:get(\"Things\", args)', key))" },
   { "alter_table has no changes", "db:alter_table('Things', { ttl = nil })" },
 }
 
@@ -231,7 +249,7 @@ describe("a slip is a warning: #direct", function()
     local folder = scratch.scripts(files)
     running = assert(server.start(folder .. "/log", "--data", scratch.directory() .. "/db", "--scripts", folder,
       "--partitions", "1"))
-    assert.matches('"items":[]', running:shell("-c", "CALL fine"), 1, true)
+    assert.matches('"items":[]', running:shell("-c", 'CALL fine {"line1":1,"min":1,"date":1}'), 1, true)
   end)
   teardown(function()
     running:stop()
@@ -249,6 +267,14 @@ describe("a slip is a warning: #direct", function()
       assert.are.equal(row[2], found[1]:sub(1, #row[2]))
     end)
   end
+
+  it("a misspelt attribute in a hook, also after many writes", function()
+    local text = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote(([[
+      local db <close> = assert(require("perilune").open { memory = true, partitions = 1, scripts = %q })
+      for i = 1, 600 do assert(db:put("Things", { P = "p", Quantity = i > 300 and i or nil })) end]]):format(
+      scratch.scripts { ["a.lua"] = module("Things", "before_write = function(_, new) return not new.Quantty end") })))
+    assert.matches("a.lua:2: the field Quantty is nil, but there is a field Quantity", text, 1, true)
+  end)
 
   it("but not what only looks like one", function()
     assert.are.same({}, warnings_of "fine")

@@ -140,7 +140,11 @@ end
 function transactions.eval(source, args, given)
   if type(source) ~= "string" then failure.misuse("expected the source as a string, got %s", type(source)) end
   return call_request("EVAL " .. encode.text(source, "source"), args, call_options(given), function(answer)
-    return call_results { kind = answer.kind, text = answer.text, rows = {} } -- its rows are what it has printed
+    for _, row in ipairs(answer.rows) do -- what it has printed
+      local warning = tostring(decode.object(decode.json(row)).printed):match "^warning: (EVAL:.*)"
+      if warning then failure.warn(warning) end
+    end
+    return call_results { kind = answer.kind, text = answer.text, rows = {} }
   end)
 end
 
