@@ -274,3 +274,19 @@ bool pl_migrate_has_outdated(struct pl_executor *executor, struct pl_script *scr
             return true;
     return false;
 }
+
+bool pl_migrate_has_outdated_task(struct pl_executor *executor, struct pl_script *script, int64_t replaced_ms,
+                                  struct pl_operation *request)
+{
+    uint32_t count;
+    const struct pl_operation *parts = pl_request_parts(request, &count);
+
+    for (uint32_t i = 0; i < count && parts[i].asked.table_name.len > 0; i++) {
+        const struct pl_table *table = pl_tables_find(executor->tables(executor), parts[i].asked.table_name);
+
+        if (table != NULL && table->migration_count > 0 &&
+            predates(script, table->migrations[table->migration_count - 1].begun_ms >= replaced_ms, table))
+            return true;
+    }
+    return false;
+}

@@ -38,4 +38,11 @@ int pl_migrate_items_of(struct pl_executor *executor, struct pl_operation *reque
 bool pl_migrate_has_outdated(struct pl_executor *executor, struct pl_script *script, bool is_replaced,
                              const struct pl_operation *commit);
 
+/**
+ * The same for the tables that one `request` of a task names. `replaced_ms` is when its run began if a newer script is waiting,
+ * and otherwise INT64_MAX. Only a migration since then ends a run, because that may be long.
+ */
+bool pl_migrate_has_outdated_task(struct pl_executor *executor, struct pl_script *script, int64_t replaced_ms,
+                                  struct pl_operation *request);
+
 #endif

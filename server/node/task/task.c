@@ -48,6 +48,9 @@ static int run_request(void *state, struct pl_operation *op, struct pl_call_site
     struct pl_migrated_page page;
 
     (void)site;
+    /* Old code would misread the items, and write ones that no migration changes. Its run is repeated with the new code. */
+    if (task->options.is_outdated != NULL && task->options.is_outdated(task->options.state, op))
+        note_interruption(task, PL_ECLOSED);
     if (pl_task_check(task) != 0)
         return pl_operation_fail(op, task->failure, &task->why);
     pl_request_set_actor(op, PL_ACTOR_TRIGGER, task->cascade_depth);

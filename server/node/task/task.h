@@ -23,6 +23,8 @@ struct pl_task_options {
     uint64_t database_id; /* the same on all nodes of a cluster */
     /** 0 while the task may continue; PL_ENOTLEADER once this node is deposed; PL_ECLOSED during shutdown. */
     int (*check)(void *state);
+    /** True if the running code is from before a migration of a table that `request` names. May be NULL. */
+    bool (*is_outdated)(void *state, struct pl_operation *request);
     void *state;
 };
 
@@ -58,7 +60,7 @@ int pl_task_check(struct pl_task *task);
 /** Finish a run whose function returned `rc`. Returns the run's result, and may replace `why`. */
 int pl_task_end(struct pl_task *task, int rc, struct pl_reason *why);
 
-/** True for the result of a run that a failover, a shutdown or an unreachable partition ended. It does not count as a failure. */
+/** True for the result of a run that a failover, a shutdown, a migration or an unreachable partition ended. It does not count as a failure. */
 bool pl_task_is_interrupted(int rc);
 
 #endif

@@ -317,8 +317,9 @@ static bool run_request(struct pl_job_entry *entry, const struct pl_trigger_cont
     record_result(entry, context, &result);
     /* PL_ENOTLEADER would promise that nothing was done. */
     if (result.ran && pl_task_is_interrupted(result.rc))
-        result.rc = pl_reason_set(&result.why, PL_ECLOSED,
-                                  "a failover or shutdown interrupted the job; part of it may have run");
+        result.rc = pl_reason_set(
+            &result.why, PL_ECLOSED,
+            "a failover, a shutdown or a new migration interrupted the job; part of it may have run");
     if (result.rc != 0)
         pl_operation_fail(op, result.rc, &result.why);
     return result.is_stopped;

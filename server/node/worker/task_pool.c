@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/worker/task_pool.h"
 
+#include "node/procedure/migrated.h"
 #include "node/task/task.h"
 #include "node/worker/triggers.h"
 
@@ -14,6 +15,7 @@ struct worker {
     struct pl_task task;
     struct pl_trigger_context context; /* owns its script */
     uint64_t generation;               /* of that script */
+    int64_t begun_ms;                  /* of the current work */
 };
 
 struct pl_task_pool {
@@ -159,6 +161,15 @@ static int check_may_run(void *state)
     return is_leader && !is_stopping(worker) ? 0 : refusal(worker->pool);
 }
 
+static bool is_outdated(void *state, struct pl_operation *request)
+{
+    const struct worker *worker = state;
+    bool is_replaced = worker->generation != atomic_load(&worker->pool->generation);
+
+    return pl_migrate_has_outdated_task(&worker->base->executor, worker->context.script,
+                                        is_replaced ? worker->begun_ms : INT64_MAX, request);
+}
+
 /* Run the first work in the queue. The caller holds the lock, which is released meanwhile. */
 static void run_next(struct worker *worker)
 {
@@ -169,6 +180,7 @@ static void run_next(struct worker *worker)
     if (pool->first == NULL)
         pool->last = &pool->first;
     pthread_mutex_unlock(&pool->lock);
+    worker->begun_ms = pl_clock_wall_ms(&pool->base.options.clock);
     update_script(worker);
     worker->base->term = work->term;
     work->run(work, &worker->context);
@@ -202,6 +214,7 @@ static int start_worker(struct worker *worker, struct pl_worker *base)
                                     .clock = options->clock,
                                     .database_id = worker->pool->database_id,
                                     .check = check_may_run,
+                                    .is_outdated = is_outdated,
                                     .state = worker };
     int rc =
         base->attachment != NULL ? 0 : pl_worker_attach(base, NULL, NULL); /* an earlier attempt may have */
