@@ -116,6 +116,7 @@ struct pl_migration {
     struct pl_bytes name;
     uint32_t
         id; /* of the keyspace with its progress, shared by those that were loaded together; 0: finished */
+    uint32_t code_hash;         /* of the function with which it runs or has finished; 0: unknown */
     int64_t begun_ms, ended_ms; /* its writes have times between these. Both are 0 if it never had to run */
 };
 

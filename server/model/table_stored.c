@@ -29,10 +29,18 @@
  * PL_FEATURE_RECOVERY has format 6, or 7 with regions, and `recovery` just before `builds`. PL_FEATURE_HISTORY_GAPS
  * adds 8 to the format, and after `recovery` the gaps of the history: count u8 ▸ for each: after_ms u64 ▸ before_ms u64.
  * PL_FEATURE_MIGRATIONS adds 16, and after those: count ▸ for each migration: name ▸ id u32 ▸ begun_ms u64 ▸ ended_ms u64.
+ * If one of them has a code_hash, the format has 32 more, and each ends with code_hash u32.
  *
  * Every table has one spelling: what is decoded encodes to the same bytes again.
  */
-enum { FORMAT = 4, WITH_REGIONS = 1, WITH_RECOVERY = 2, WITH_GAPS = 8, WITH_MIGRATIONS = 16 };
+enum {
+    FORMAT = 4,
+    WITH_REGIONS = 1,
+    WITH_RECOVERY = 2,
+    WITH_GAPS = 8,
+    WITH_MIGRATIONS = 16,
+    WITH_HASHES = 32
+};
 
 enum { ON_INSERT = 1, ON_MODIFY = 2, ON_REMOVE = 4, HAS_FILTER = 8, DELIVER = 16, PAUSED = 32, ATOMIC = 64 };
 enum { ALL_FLAGS = 127 };
@@ -87,6 +95,14 @@ uint32_t pl_table_features(const struct pl_table *table)
         if (table->indexes[i].version != 0)
             features |= PL_FEATURE_INDEX_VERSIONS;
     return features;
+}
+
+static bool has_hashes(const struct pl_table *table)
+{
+    for (uint32_t i = 0; i < table->migration_count; i++)
+        if (table->migrations[i].code_hash != 0)
+            return true;
+    return false;
 }
 
 static bool has_builds(const struct pl_table *table)
@@ -243,21 +259,25 @@ static void put_gaps(struct pl_buf *out, const struct pl_table_history *history)
 
 static void put_migrations(struct pl_buf *out, const struct pl_table *table)
 {
+    bool with_hashes = has_hashes(table);
+
     pl_buf_append_varint(out, table->migration_count);
     for (uint32_t i = 0; i < table->migration_count; i++) {
         put_text(out, table->migrations[i].name);
         put_u32(out, table->migrations[i].id);
         put_u64(out, (uint64_t)table->migrations[i].begun_ms);
         put_u64(out, (uint64_t)table->migrations[i].ended_ms);
+        if (with_hashes)
+            put_u32(out, table->migrations[i].code_hash);
     }
 }
 
 void pl_table_encode_base(const struct pl_table *table, struct pl_buf *out)
 {
-    pl_buf_append_byte(out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) |
-                                (uses_recovery(table) ? WITH_RECOVERY : 0) |
-                                (table->history.gap_count > 0 ? WITH_GAPS : 0) |
-                                (table->migration_count > 0 ? WITH_MIGRATIONS : 0));
+    pl_buf_append_byte(
+        out, FORMAT | (uses_regions(table) ? WITH_REGIONS : 0) | (uses_recovery(table) ? WITH_RECOVERY : 0) |
+                 (table->history.gap_count > 0 ? WITH_GAPS : 0) |
+                 (table->migration_count > 0 ? WITH_MIGRATIONS : 0) | (has_hashes(table) ? WITH_HASHES : 0));
     put_text(out, table->name);
     put_u32(out, table->id);
     put_u64(out, table->version);
@@ -611,7 +631,7 @@ static void take_gaps(struct decoder *d, struct pl_table_history *history)
     }
 }
 
-static void take_migrations(struct decoder *d, struct pl_table *table)
+static void take_migrations(struct decoder *d, struct pl_table *table, bool with_hashes)
 {
     uint32_t count = take_count(d);
 
@@ -625,6 +645,7 @@ static void take_migrations(struct decoder *d, struct pl_table *table)
         migration->id = take_u32(d);
         migration->begun_ms = (int64_t)take_u64(d);
         migration->ended_ms = (int64_t)take_u64(d);
+        migration->code_hash = with_hashes ? take_u32(d) : 0;
         if (i > 0 && migration->id < migration[-1].id)
             fail(d, PL_ECORRUPT);
     }
@@ -632,7 +653,8 @@ static void take_migrations(struct decoder *d, struct pl_table *table)
 
 static void take_table(struct decoder *d, struct pl_table *table)
 {
-    uint8_t format = take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS);
+    uint8_t format =
+        take_u8(d, FORMAT | WITH_REGIONS | WITH_RECOVERY | WITH_GAPS | WITH_MIGRATIONS | WITH_HASHES);
 
     if ((format & FORMAT) == 0)
         fail(d, PL_ECORRUPT);
@@ -664,7 +686,9 @@ static void take_table(struct decoder *d, struct pl_table *table)
     if ((format & WITH_GAPS) != 0)
         take_gaps(d, &table->history);
     if ((format & WITH_MIGRATIONS) != 0)
-        take_migrations(d, table);
+        take_migrations(d, table, (format & WITH_HASHES) != 0);
+    if ((format & WITH_HASHES) != 0 && d->rc == 0 && !has_hashes(table))
+        fail(d, PL_ECORRUPT);
     if (d->in.len > 0)
         take_builds(d, table);
     if (d->in.len > 0 || !pl_table_name_is_valid(table->name))

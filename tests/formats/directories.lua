@@ -902,6 +902,18 @@ return {
       all(say, "SCAN Prices\ncheck")
     end,
   },
+  {
+    name = "migration_hash", format = 4, scripts = "migration", -- a finished one, with the hash of its function
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "1")
+      tell(stage, 'PUT Prices {"P":"a","K":1,"N":1}')
+      stage:stop()
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + MINUTE_MS)
+      all(say, "DESCRIBE Prices\nRELOAD CHECK\nSCAN Prices\ncheck")
+    end,
+  },
   { name = "ring", format = 4, make = interrupt_ring, ask = look_at_ring },
   {
     name = "backup", format = 4, scripts = "features",

@@ -6,12 +6,70 @@
 
 #define NAME(bytes) (int)(bytes).len, (bytes).data
 
-static bool has_name(const struct pl_table *table, struct pl_bytes name)
+static const struct pl_migration *find(const struct pl_table *table, struct pl_bytes name)
 {
     for (uint32_t i = 0; i < table->migration_count; i++)
         if (pl_bytes_equal(table->migrations[i].name, name))
-            return true;
-    return false;
+            return &table->migrations[i];
+    return NULL;
+}
+
+static bool has_name(const struct pl_table *table, struct pl_bytes name)
+{
+    return find(table, name) != NULL;
+}
+
+/* The migration of `current` with the function of `added`. NULL if there is none, or if `table` lists one such beside it. */
+static const struct pl_migration *find_renamed(const struct pl_table *current, const struct pl_table *table,
+                                               const struct pl_migration *added)
+{
+    const struct pl_migration *found = NULL;
+
+    for (uint32_t i = 0; added->code_hash != 0 && i < current->migration_count; i++) {
+        if (current->migrations[i].code_hash != added->code_hash)
+            continue;
+        found = &current->migrations[i];
+        if (has_name(table, found->name))
+            return NULL;
+    }
+    return found;
+}
+
+int pl_schema_check_renamed_migrations(const struct pl_table *current, const struct pl_table *table,
+                                       struct pl_reason *why)
+{
+    for (uint32_t i = 0; i < table->migration_count; i++) {
+        const struct pl_migration *m = &table->migrations[i];
+        const struct pl_migration *old = has_name(current, m->name) ? NULL : find_renamed(current, table, m);
+
+        if (old != NULL && old->id == 0)
+            return pl_reason_set(
+                why, PL_EINVALID,
+                "migrations: %.*s has the function of the finished migration %.*s, so it would "
+                "change the items again: restore the old name, or list both to run it again",
+                NAME(m->name), NAME(old->name));
+    }
+    return 0;
+}
+
+bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *table, uint32_t i,
+                               struct pl_reason *doubt)
+{
+    const struct pl_migration *m = &table->migrations[i], *old = find(current, m->name);
+
+    if (old == NULL && i + 1 < table->migration_count && has_name(current, m[1].name))
+        pl_reason_set(doubt, 0,
+                      "the new migration %.*s runs after %.*s, which was loaded earlier: list it last",
+                      NAME(m->name), NAME(m[1].name));
+    else if (old != NULL && old->id == 0 && old->code_hash != 0 && old->code_hash != m->code_hash)
+        pl_reason_set(
+            doubt, 0,
+            "the migration %.*s was edited, but it is finished and never runs again: remove it, and "
+            "add one with another name if the items must change",
+            NAME(m->name));
+    else
+        return false;
+    return true;
 }
 
 static int check_listed(const struct pl_table *current, const struct pl_table *table, struct pl_reason *why)
@@ -54,7 +112,11 @@ int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_
     if (all == NULL)
         return PL_ENOMEM;
     for (; count < current->migration_count; count++) {
+        const struct pl_migration *listed = find(table, current->migrations[count].name);
+
         all[count] = current->migrations[count];
+        if (listed != NULL && (all[count].id != 0 || all[count].code_hash == 0))
+            all[count].code_hash = listed->code_hash;
         all[count].name = pl_arena_copy(&table->arena, all[count].name);
         if (all[count].name.data == NULL)
             return PL_ENOMEM;
@@ -68,6 +130,7 @@ int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_
         if (table->module.len > 0 && added.id == 0)
             added = begin(catalog, table, now_ms, change);
         added.name = table->migrations[i].name;
+        added.code_hash = table->migrations[i].code_hash;
         all[count++] = added;
     }
     table->migrations = all;

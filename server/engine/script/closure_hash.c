@@ -3,12 +3,13 @@
 
 #include "engine/script/bind_number.h"
 #include "engine/script/bind_value.h"
+#include "engine/script/sandbox.h"
 
 #include <dlfcn.h>
 #include <lauxlib.h>
 #include <xxhash.h>
 
-enum { DEPTH_MAX = 16 };
+enum { DEPTH_MAX = 16, ENTRY_CHARGE_BYTES = 256 };
 
 /*
  * The order of a table's fields differs between runs. So a hash must not depend on what was visited before: cycles
@@ -18,6 +19,7 @@ struct walk {
     int ignored; /* stack index of a table whose keys are the values that do not count */
     int known;   /* stack index of the table for depth 0. The others follow, up to DEPTH_MAX */
     bool is_complete;
+    bool is_of_logic; /* see pl_closure_hash_logic() */
 };
 
 static uint64_t hash_value(lua_State *L, struct walk *walk, int depth);
@@ -36,13 +38,96 @@ static int hash_code(lua_State *L, const void *bytes, size_t len, void *state)
     return 0;
 }
 
+/* ---- bytecode without its place in the file: the format is that of ldump.c in Lua 5.4 --------------- */
+
+enum { DUMP_HEADER_BYTES = 32, DUMP_DEBUG_SIZES = 4, UPVALUE_BYTES = 3, INSTRUCTION_BYTES = 4 };
+
+static size_t take_size(struct pl_bytes *in)
+{
+    size_t size = 0;
+
+    for (bool is_last = false; !is_last && in->len > 0; *in = pl_bytes(in->data + 1, in->len - 1)) {
+        is_last = (in->data[0] & 0x80) != 0;
+        size = size << 7 | (size_t)(in->data[0] & 0x7F);
+    }
+    return size;
+}
+
+static uint64_t take_hashed(struct pl_bytes *in, size_t len, uint64_t hash)
+{
+    len = len < in->len ? len : in->len;
+    *in = pl_bytes(in->data + len, in->len - len);
+    return XXH3_64bits_withSeed(in->data - len, len, hash);
+}
+
+static uint64_t take_prototype(struct pl_bytes *in, uint64_t hash)
+{
+    for (int i = 0; i < 3; i++)
+        take_size(in); /* the absent source, and the first and last line */
+    hash = take_hashed(in, 3, hash);
+    hash = take_hashed(in, take_size(in) * INSTRUCTION_BYTES, hash);
+    for (size_t constants = take_size(in); constants > 0 && in->len > 0; constants--) {
+        int type = in->data[0] & 0x0F;
+
+        hash = take_hashed(in, 1, hash);
+        if (type == LUA_TNUMBER || type == LUA_TSTRING)
+            hash = take_hashed(in, type == LUA_TNUMBER ? sizeof(lua_Number) : take_size(in) - 1, hash);
+    }
+    take_hashed(in, take_size(in) * UPVALUE_BYTES, 0); /* their places among the variables around it */
+    for (size_t inner = take_size(in); inner > 0 && in->len > 0; inner--)
+        hash = take_prototype(in, hash);
+    for (int i = 0; i < DUMP_DEBUG_SIZES; i++)
+        take_size(in);
+    return hash;
+}
+
+static int keep_code(lua_State *L, const void *bytes, size_t len, void *dump)
+{
+    (void)L;
+    pl_buf_append_bytes(dump, pl_bytes(bytes, len));
+    return 0;
+}
+
+static uint64_t hash_logic(lua_State *L, struct walk *walk, int depth)
+{
+    struct pl_buf dump = { 0 };
+    uint64_t hash = 0;
+    const char *name;
+    size_t len;
+    int rc;
+
+    if (lua_iscfunction(L, -1))
+        return 0;
+    lua_dump(L, keep_code, &dump, true);
+    len = dump.len;
+    rc = pl_buf_status(&dump);
+    if (rc == 0) {
+        struct pl_bytes in = pl_bytes(dump.data + DUMP_HEADER_BYTES, len - DUMP_HEADER_BYTES);
+
+        hash = take_prototype(&in, 0);
+    }
+    pl_buf_deinit(&dump);
+    if (rc != 0)
+        luaL_error(L, "%s", pl_error_sentence(rc));
+    pl_sandbox_charge(L, len);
+    for (int i = 1; (name = lua_getupvalue(L, -1, i)) != NULL; i++) {
+        if (strcmp(name, "_ENV") == 0)
+            lua_pop(L, 1);
+        else
+            hash = mix(hash, hash_value(L, walk, depth + 1));
+    }
+    return hash;
+}
+
+/* ---- values ----------------------------------------------------------------------------------------- */
+
 /* Addresses differ between runs, but the name of a library and an offset into it do not. */
 static uint64_t hash_address(struct walk *walk, const void *address)
 {
     const char *name;
     Dl_info place;
 
-    if (address == NULL)
+    if (address == NULL || walk->is_of_logic)
         return 0;
     if (dladdr(address, &place) == 0 || place.dli_fname == NULL) {
         walk->is_complete = false;
@@ -59,6 +144,8 @@ static uint64_t hash_function(lua_State *L, struct walk *walk, int depth)
     uint64_t hash = 0;
     void *address;
 
+    if (walk->is_of_logic)
+        return hash_logic(L, walk, depth);
     memcpy(&address, &function, sizeof address);
     if (function != NULL)
         hash = hash_address(walk, address);
@@ -74,12 +161,18 @@ static uint64_t hash_table(lua_State *L, struct walk *walk, int depth)
     uint64_t sum = 0;
 
     for (lua_pushnil(L); lua_next(L, -2) != 0;) {
-        uint64_t value = hash_value(L, walk, depth + 1);
+        uint64_t value;
 
+        pl_sandbox_charge(L, ENTRY_CHARGE_BYTES);
+        if (walk->is_of_logic && lua_isfunction(L, -1)) {
+            lua_pop(L, 1);
+            continue;
+        }
+        value = hash_value(L, walk, depth + 1);
         lua_pushvalue(L, -1);
         sum += mix(hash_value(L, walk, depth + 1), value);
     }
-    return lua_getmetatable(L, -1) ? mix(sum, hash_value(L, walk, depth + 1)) : sum;
+    return !walk->is_of_logic && lua_getmetatable(L, -1) ? mix(sum, hash_value(L, walk, depth + 1)) : sum;
 }
 
 static uint64_t hash_object(lua_State *L, struct walk *walk, int depth)
@@ -183,10 +276,12 @@ static void ignore_random_state(lua_State *L, const struct walk *walk)
     lua_settop(L, top);
 }
 
-bool pl_closure_hash(lua_State *L, int index, int ignored, uint64_t *out)
+static bool hash_at(lua_State *L, int index, int ignored, bool is_of_logic, uint64_t *out)
 {
     int top = lua_gettop(L);
-    struct walk walk = { .ignored = top + 1, .known = top + 2, .is_complete = true };
+    struct walk walk = {
+        .ignored = top + 1, .known = top + 2, .is_complete = true, .is_of_logic = is_of_logic
+    };
 
     index = lua_absindex(L, index);
     ignored = lua_absindex(L, ignored);
@@ -203,4 +298,17 @@ bool pl_closure_hash(lua_State *L, int index, int ignored, uint64_t *out)
     walk.is_complete = walk.is_complete && has_read_deepest(L, &walk);
     lua_settop(L, top);
     return walk.is_complete;
+}
+
+bool pl_closure_hash(lua_State *L, int index, int ignored, uint64_t *out)
+{
+    return hash_at(L, index, ignored, false, out);
+}
+
+uint32_t pl_closure_hash_logic(lua_State *L, int index, int ignored)
+{
+    uint64_t hash;
+
+    hash_at(L, index, ignored, true, &hash);
+    return (uint32_t)hash | 1;
 }

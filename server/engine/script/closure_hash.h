@@ -16,4 +16,10 @@
  */
 bool pl_closure_hash(lua_State *L, int index, int ignored, uint64_t *out);
 
+/**
+ * A hash for telling whether a function was edited, which is never 0. It differs from the above in what an edit elsewhere or
+ * a new release would change: it leaves out line numbers, _ENV, C functions, metatables, and the functions inside tables.
+ */
+uint32_t pl_closure_hash_logic(lua_State *L, int index, int ignored);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/script/module.h"
 
+#include "engine/script/closure_hash.h"
 #include "engine/script/require.h"
 #include "engine/script/sentence.h"
 #include "engine/script/source.h"
@@ -296,6 +297,8 @@ static void find_functions(lua_State *L, struct pl_module *module)
     for (uint32_t i = 0; i < table->migration_count && lua_istable(L, -1); i++) {
         lua_rawgeti(L, -1, i + 1);
         push_field(L, -1, pl_str("run"));
+        if (table->migrations[i].code_hash == 0) /* after the first run, other threads may read the table */
+            table->migrations[i].code_hash = pl_closure_hash_logic(L, -1, 1);
         module->migrations[i] = take_function(L);
         lua_pop(L, 1);
     }

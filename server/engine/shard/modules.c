@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "engine/catalog/schema.h"
+#include "engine/catalog/schema_migration.h"
 #include "engine/catalog/schema_recovery.h"
 #include "engine/catalog/schema_region.h"
 #include "engine/script/pack.h"
@@ -71,8 +72,19 @@ static const char *changed_key(const struct pl_key_schema *old, const struct pl_
     return same ? "sort_key" : "partition_key";
 }
 
-/* Refuse a change of keys like any other mistake in a module: with its file and line. */
-static int check_keys(struct pl_shard *shard, const struct pl_table_script *module, struct pl_reason *why)
+/* Write `problem` like any other mistake in a module: with the file, and the line of `field`. */
+static int locate(const struct pl_table_script *module, const char *field, int rc,
+                  const struct pl_reason *problem, struct pl_reason *why)
+{
+    struct pl_bytes file = pl_table_script_definition(module)->module;
+
+    if (file.len == 0) /* from db:define, without functions */
+        return pl_reason_set(why, rc, "%s", problem->text);
+    return pl_reason_set(why, rc, "%.*s:%u: %s", (int)file.len, file.data,
+                         (unsigned)pl_table_script_line(module, field), problem->text);
+}
+
+static int check_change(struct pl_shard *shard, const struct pl_table_script *module, struct pl_reason *why)
 {
     const struct pl_table *definition = pl_table_script_definition(module);
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, definition->name);
@@ -85,13 +97,10 @@ static int check_keys(struct pl_shard *shard, const struct pl_table_script *modu
     rc = pl_schema_check_keys(current, definition,
                               shard->is_spread || pl_counters_total(shard->counters, current->id).items > 0,
                               &problem);
-    if (rc == 0)
-        return 0;
-    if (definition->module.len == 0) /* from db:define, without functions */
-        return pl_reason_set(why, rc, "%s", problem.text);
-    return pl_reason_set(
-        why, rc, "%.*s:%u: %s", (int)definition->module.len, definition->module.data,
-        (unsigned)pl_table_script_line(module, changed_key(&current->keys, &definition->keys)), problem.text);
+    if (rc != 0)
+        return locate(module, changed_key(&current->keys, &definition->keys), rc, &problem, why);
+    rc = pl_schema_check_renamed_migrations(current, definition, &problem);
+    return rc == 0 ? 0 : locate(module, "migrations", rc, &problem, why);
 }
 
 /* A restore's writes must not reach streams and triggers, so its table is defined when it ends: see engine/shard/restores.h. */
@@ -140,7 +149,7 @@ static int define_tables(struct pl_shard *shard, struct pl_script *script, struc
         const struct pl_table *definition = pl_script_definition(script, i);
         const struct pl_table_script *module = pl_script_table(script, definition->name);
 
-        rc = check_keys(shard, module, why);
+        rc = check_change(shard, module, why);
         if (rc == 0 && !is_being_restored(next, definition->name))
             rc = pl_schema_create_or_alter(next, definition, pl_table_script_hash(module),
                                            pl_clock_wall_ms(&shard->options.clock), change, why);
@@ -177,6 +186,22 @@ static void log_kept_indexes(struct pl_shard *shard, struct pl_script *script, c
     }
 }
 
+static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *script, struct pl_bytes name)
+{
+    const struct pl_table_script *module = pl_script_table(script, name);
+    const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, name);
+    const struct pl_table *table =
+        module == NULL || current == NULL ? NULL : pl_table_script_definition(module);
+    struct pl_reason doubt, text;
+
+    for (uint32_t i = 0; table != NULL && i < table->migration_count; i++) {
+        if (!pl_schema_doubt_migration(current, table, i, &doubt))
+            continue;
+        locate(module, "migrations", 0, &doubt, &text);
+        pl_log(shard->options.logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);
+    }
+}
+
 static int define(struct pl_shard *shard, struct pl_script *script, struct pl_bytes packed,
                   struct pl_reason *why)
 {
@@ -198,8 +223,10 @@ static int define(struct pl_shard *shard, struct pl_script *script, struct pl_by
         next.features |= pl_script_features(script);
         rc = pl_catalog_set_modules(&next, packed, &change);
     }
-    for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++)
+    for (uint32_t i = 0; rc == 0 && i < next.tables->count; i++) {
         log_kept_indexes(shard, script, next.tables->tables[i]);
+        log_doubtful_migrations(shard, script, next.tables->tables[i]->name);
+    }
     shrinks = pl_schema_shortens_recovery(pl_shard_catalog(shard), &next);
     return pl_shard_adopt_catalog(shard, rc, &next, &change, shrinks ? PL_JOURNAL_SHRINK : PL_JOURNAL_GROW,
                                   why);

@@ -109,6 +109,29 @@ describe("a migration #direct", function()
     assert.matches('"ok":true', db:must "CHECK")
   end)
 
+  it("that is finished cannot be renamed, and warns of an edit, also after a restart", function()
+    local function warnings()
+      return select(2, server.execute(("cat %s/log"):format(folder)):gsub("likely mistake", ""))
+    end
+    put(1, '"N":1')
+    assert.matches("^OK", reload(DOUBLE))
+    await "finished"
+    db:stop()
+    scratch.write_scripts(scripts, { ["things.lua"] = "local a, b\n\n" .. MODULE:format("Things", DOUBLE, "") })
+    start()
+    assert.matches("things.lua:13: migrations: twice has the function of the finished migration double",
+      reload 'times("twice", 2)', 1, true)
+    assert.are.same({ 2, 0 }, { get(1), warnings() })
+    assert.matches("^OK", reload 'times("double", 3)')
+    await_log "things.lua:13: the migration double was edited, but it is finished"
+    assert.matches("^OK", reload('times("twice", 2), ' .. DOUBLE))
+    await_log "things.lua:13: the new migration twice runs after double"
+    db:wait_for("DESCRIBE Things", '"twice":{"state":"finished"')
+    assert.matches("^OK", reload 'times("triple", 3)')
+    db:wait_for("DESCRIBE Things", '"triple":{"state":"finished"')
+    assert.are.same({ 12, 2 }, { get(1), warnings() })
+  end)
+
   it("is finished in a new table", function()
     scratch.write_scripts(scripts, { ["new.lua"] = MODULE:format("Fresh", DOUBLE, "") })
     db:must "RELOAD"
@@ -176,6 +199,36 @@ describe("a migration #direct", function()
     caller:close()
     db:wait_for('GET Things {"P":"a","K":2}', '"N"')
     assert.are.same({ 2, 2 }, { get(1), get(2) })
+  end)
+
+  it("interrupts a job and a delivery that began before it, and repeats the delivery with the new code", function()
+    local functions = [[
+      jobs = { late = { cron = "@yearly", run = function(db) put_late(db, 1) end } },
+      triggers = { late = { retries = 0, filter = function(record) return record.keys.P == "start" end,
+        deliver = function(_, db) put_late(db, 2) end } }]]
+    local function load(migrations, n)
+      scratch.write_scripts(scripts, { ["things.lua"] = ([[
+        local function put_late(db, k)
+          print("began " .. k)
+          repeat until db:get("Seen", { By = "go" })
+          db:put("Things", { P = "a", K = k, N = %d })
+        end]]):format(n) .. MODULE:format("Things", migrations, functions) })
+      db:must "RELOAD"
+    end
+    load("", 1)
+    local caller <close> = line_client.connect(db.node.address):send "JOB late"
+    db:must 'PUT Things {"P":"start","K":0,"N":0}'
+    await_log "began 1"
+    await_log "began 2"
+    load(DOUBLE, 2)
+    await "finished"
+    db:must 'PUT Seen {"By":"go"}'
+    assert.matches("^ERR ServiceUnavailable.*a new migration interrupted the job", caller.from:read "l")
+    db:wait_for('GET Things {"P":"a","K":2}', '"N"')
+    assert.are.equal(2, get(2))
+    assert.are.equal("OK", db:ask 'GET Things {"P":"a","K":1}')
+    db:must "JOB late"
+    assert.are.equal(2, get(1))
   end)
 
   it("is listed by RELOAD CHECK, and logs each new error and a forgotten return", function()
