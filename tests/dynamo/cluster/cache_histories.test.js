@@ -92,7 +92,7 @@ describe("the check of a history", () => {
 });
 
 // Under ThreadSanitizer, only the quick tier's part runs: #threads
-const isShort = process.env.PL_QUICK || process.env.PL_SPEC_TAGS;
+const isShort = process.env.PL_QUICK;
 
 for (const [what, { start, faults, quick }] of Object.entries(ORIGINS)) if (isShort ? quick : what.includes(process.env.PL_ORIGIN ?? "")) describe(`a cache in front of ${what}`, () => {
   const origin = new Origin();
