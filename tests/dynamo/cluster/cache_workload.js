@@ -127,7 +127,7 @@ export class Workload {
       repeat((client) => this.#add(client)),
       ...all.filter((key) => key % 2 === 0).map((key) => repeat((client) => this.#writeAndRest(client, key))),
       repeat((client) => this.#read(client, pick(all), "GetItem")), // the others soon wait if the link for lines is silent
-      ...all.slice(0, READERS).map(() => repeat((client) => this.#read(client, pick([this.#lastWritten, pick(all)])))),
+      ...all.slice(0, READERS).map(() => repeat((client) => this.#readTwice(client, pick([this.#lastWritten, pick(all)])))),
     ]);
     for (const { reason } of results) if (reason) throw reason;
   }
@@ -206,6 +206,12 @@ export class Workload {
       this.reads.push({ key: each, value: item ? item.V : null, group: isOfIndex(how) ? group : undefined, how, beganMs, endedMs });
     }
     return true;
+  }
+
+  // On a busy machine, a write invalidates most entries before chance reads them again.
+  async #readTwice(client, key) {
+    const how = pick(Object.keys(READS)), group = pick(groupsOf(key));
+    for (let i = 0; i < 2; i++) await this.#read(client, key, how, group);
   }
 
   /** Once the bound has passed for all writes, read each key in each way. */
