@@ -14,8 +14,11 @@
 #include "node/script_poller.h"
 #include "storage/disk/quarantine.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /*
  * A node, the loops that serve its clients, the listeners, and the signals:
@@ -47,6 +50,7 @@ struct server {
     atomic_bool has_cluster_news;
     uv_signal_t terminate, interrupt, hangup;
     uv_timer_t watch;
+    uv_poll_t input; /* for --exit-with-stdin; open if its `data` is set */
     struct pl_attachment *attachment;
     struct pl_script_poller *poller; /* NULL: no --watch */
     uint32_t reloads;                /* under way: the attachment must wait for them */
@@ -314,6 +318,8 @@ static void close_own_handles(struct server *server)
     uv_close((uv_handle_t *)&server->interrupt, NULL);
     uv_close((uv_handle_t *)&server->hangup, NULL);
     uv_close((uv_handle_t *)&server->watch, NULL);
+    if (server->input.data != NULL)
+        uv_close((uv_handle_t *)&server->input, NULL);
     pl_frontend_close_handles(&server->front);
     uv_close((uv_handle_t *)&server->wake, NULL);
 }
@@ -340,6 +346,39 @@ static void told_to_stop(uv_signal_t *handle, int number)
 
     pl_log(&server->logger, PL_LOG_INFO, "stopping", "signal %d: finishing what was asked", number);
     stop(server);
+}
+
+static void stop_without_input(struct server *server)
+{
+    pl_log(&server->logger, PL_LOG_INFO, "stopping", "%s", "standard input has ended");
+    stop(server);
+}
+
+/* The kernel closes a pipe however the process at its other end dies. */
+static void read_input(uv_poll_t *handle, int status, int events)
+{
+    char bytes[4096];
+    ssize_t len = status < 0 ? 0 : read(STDIN_FILENO, bytes, sizeof bytes);
+
+    (void)events;
+    if (len > 0 || (len < 0 && (errno == EINTR || errno == EAGAIN)))
+        return;
+    uv_poll_stop(handle);
+    stop_without_input(handle->data);
+}
+
+/* A file or /dev/null cannot be polled, and nothing has to be waited for to reach its end. */
+static void watch_input(struct server *server)
+{
+    int flags = fcntl(STDIN_FILENO, F_GETFL);
+
+    if (uv_poll_init(&server->uv, &server->input, STDIN_FILENO) != 0) {
+        stop_without_input(server);
+        return;
+    }
+    (void)fcntl(STDIN_FILENO, F_SETFL, flags); /* libuv sets O_NONBLOCK, which the parent would see too */
+    server->input.data = server;
+    uv_poll_start(&server->input, UV_READABLE, read_input);
 }
 
 static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl_bytes modules)
@@ -709,6 +748,8 @@ static int serve(struct server *server, FILE *out)
         reload_keys(server);
         show_at_admin_port(server);
         print_start(server, start_ns, out);
+        if (server->config->local.exits_with_stdin)
+            watch_input(server);
         uv_run(&server->uv, UV_RUN_DEFAULT);
     }
     close_handles(server);

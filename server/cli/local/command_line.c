@@ -5,10 +5,7 @@
 #include "cli/client/flag.h"
 #include "cli/format/file.h"
 
-#include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 enum {
     PORT,
@@ -195,7 +192,8 @@ static int read_settings(struct command_line *line, struct pl_config *config, ch
     struct pl_local_mode mode = { .imitates_local = true,
                                   .pairs_max = line->pairs_max,
                                   .separates_pairs = line->values[SHARED_DB] == NULL,
-                                  .is_lenient = line->values[STRICT] == NULL };
+                                  .is_lenient = line->values[STRICT] == NULL,
+                                  .exits_with_stdin = line->values[EXIT_WITH_STDIN] != NULL };
 
     pl_config_deinit(config);
     return pl_config_read_local(config, mode, line->word_count, line->words, environment, why);
@@ -212,29 +210,6 @@ static int add_port(struct command_line *line, struct pl_address address, struct
     address.port = (uint16_t)port;
     pl_address_format(&address, line->address);
     add(line, "--http", line->address);
-    return 0;
-}
-
-/* The kernel closes a pipe however the process at its other end dies. */
-static void *stop_after_input(void *unused)
-{
-    char bytes[256];
-    ssize_t len;
-
-    do
-        len = read(STDIN_FILENO, bytes, sizeof bytes);
-    while (len > 0 || (len < 0 && errno == EINTR));
-    kill(getpid(), SIGTERM);
-    return unused;
-}
-
-static int watch_input(void)
-{
-    pthread_t thread;
-
-    if (pthread_create(&thread, NULL, stop_after_input, NULL) != 0)
-        return PL_ENOMEM;
-    pthread_detach(thread);
     return 0;
 }
 
@@ -257,8 +232,6 @@ int pl_local_command_line_read(struct pl_config *config, int count, char *const 
         if (rc == 0)
             rc = read_settings(&line, config, environment, why);
     }
-    if (rc == 0 && line.values[EXIT_WITH_STDIN] != NULL && !config->print)
-        rc = watch_input();
     free((void *)line.words);
     return rc;
 }

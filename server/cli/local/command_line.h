@@ -4,10 +4,7 @@
 
 #include "daemon/config.h"
 
-/**
- * Turn DynamoDB Local's command line, mixed with flags of `perilune serve`, into settings. It fails as pl_config_read() does.
- * With --exit-with-stdin, it starts the thread that stops the process.
- */
+/** Turn DynamoDB Local's command line, mixed with flags of `perilune serve`, into settings. It fails as pl_config_read() does. */
 int pl_local_command_line_read(struct pl_config *config, int count, char *const *args,
                                char *const *environment, struct pl_reason *why);
 

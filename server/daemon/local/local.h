@@ -26,6 +26,7 @@ struct pl_local_mode {
     uint32_t
         pairs_max; /* at most PL_LOCAL_PAIRS_MAX. Each pair has threads, which use some CPU time even when idle */
     bool is_lenient; /* see protocol/dynamo/leniency.h */
+    bool exits_with_stdin;
 };
 
 /** Texts and the logger are lent until pl_local_close(). */
@@ -56,7 +57,7 @@ struct pl_node *pl_local_find(const struct pl_local *local, struct pl_bytes pair
 /** Open the pair's node, unless it is open. Waits. PL_EINVALID: there are too many pairs. */
 int pl_local_admit(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why);
 
-/** Drop the pair's tables, and create those of the modules and the seed again. Waits. */
+/** Drop the pair's tables, streams and backups, and create the tables of the modules and the seed again. Waits. */
 int pl_local_reset(struct pl_local *local, struct pl_bytes pair, struct pl_reason *why);
 
 /** Load the modules again in the nodes of all pairs. Waits. Returns the first failure. */

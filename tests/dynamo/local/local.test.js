@@ -153,4 +153,10 @@ test("stops at the end of its input, if asked to", async () => {
   await once(child.stdout, "data");
   child.stdin.end();
   assert.deepEqual(await once(child, "exit"), [0, null]);
+
+  for (const input of ["ignore", "pipe"]) { // /dev/null, and a pipe that is closed before the server is ready
+    const { status, stderr } = spawnSync(BINARY, ["local", "-inMemory", "-port", "0", "--exit-with-stdin"], { stdio: [input], encoding: "utf8", timeout: 120_000 });
+    assert.equal(status, 0);
+    assert.match(stderr, /standard input has ended/);
+  }
 });
