@@ -66,7 +66,7 @@ static int reload(struct pl_local *local, struct pl_local_session *session, stru
 
 static int reset(struct pl_local *local, struct pl_local_session *session, struct pl_reason *why)
 {
-    int rc = pl_local_session_drop_tables(session, why);
+    int rc = pl_local_session_drop_all(session, why);
 
     if (rc == 0)
         rc = pl_node_forget_tokens(pl_attachment_node(session->attachment));

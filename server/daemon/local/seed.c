@@ -48,7 +48,6 @@ static bool is_about_item(struct call call)
 
 /* ---- running ---------------------------------------------------------------------------------------- */
 
-/* Items are written several at a time. A call about a table runs alone, because the next one depends on it. */
 enum { WINDOW_CALLS = 256, WINDOW_BYTES = 1 << 20 };
 
 struct slot {
@@ -120,6 +119,13 @@ static int finish(const struct pl_seed *seed, struct pl_local_session *session, 
     return slot->request.status == 200 ? 0 : explain(slot, why);
 }
 
+/* Items depend on their tables, so the two never run together. */
+static bool may_join(struct call first, struct call next)
+{
+    return is_about_item(first) ? is_about_item(next)
+                                : first.kind == PL_SEED_CREATE_TABLE && next.kind == PL_SEED_CREATE_TABLE;
+}
+
 static int run_window(const struct pl_seed *seed, struct pl_local_session *session, struct slot *slots,
                       size_t *next, struct pl_reason *why)
 {
@@ -133,7 +139,7 @@ static int run_window(const struct pl_seed *seed, struct pl_local_session *sessi
         bytes += slots[count].call.body.len;
         start(seed, session, &slots[count++]);
     } while (count < WINDOW_CALLS && bytes < WINDOW_BYTES && *next < call_count(seed) &&
-             is_about_item(slots[0].call) && is_about_item(call_at(seed, *next)));
+             may_join(slots[0].call, call_at(seed, *next)));
     pl_local_session_wait(session);
     for (size_t i = 0; i < count && rc == 0; i++)
         rc = finish(seed, session, &slots[i], why);

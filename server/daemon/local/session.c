@@ -84,32 +84,18 @@ int pl_local_session_reload(struct pl_local_session *session, struct pl_reason *
 
 /* ---- dropping --------------------------------------------------------------------------------------- */
 
-/* A table that a client has dropped meanwhile is no failure. */
-static int drop(struct pl_local_session *session, struct pl_bytes table, struct pl_reason *why)
+int pl_local_session_drop_all(struct pl_local_session *session, struct pl_reason *why)
 {
     struct pl_operation op;
     int rc;
 
     pl_operation_init(&op, PL_OP_DROP);
-    op.asked.table_name = table;
     op.asked.actor = PL_ACTOR_RAW;
     pl_local_session_start(session, &op);
     pl_local_session_wait(session);
-    rc = op.reply.rc == PL_ENOTABLE ? 0 : op.reply.rc;
+    rc = op.reply.rc;
     if (rc != 0)
-        pl_reason_set(why, rc, "cannot drop %.*s: %s", (int)table.len, table.data,
-                      pl_reply_sentence(&op.reply));
+        pl_reason_set(why, rc, "cannot drop the tables: %s", pl_reply_sentence(&op.reply));
     pl_operation_deinit(&op);
-    return rc;
-}
-
-int pl_local_session_drop_tables(struct pl_local_session *session, struct pl_reason *why)
-{
-    struct pl_tables *tables = pl_node_tables(pl_attachment_node(session->attachment));
-    int rc = 0;
-
-    for (uint32_t i = 0; i < tables->count && rc == 0; i++)
-        rc = drop(session, tables->tables[i]->name, why);
-    pl_tables_unref(tables);
     return rc;
 }

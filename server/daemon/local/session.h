@@ -25,7 +25,10 @@ void pl_local_session_wait(struct pl_local_session *session);
 /** Read the Lua modules again, which also creates those of their tables that are missing. */
 int pl_local_session_reload(struct pl_local_session *session, struct pl_reason *why);
 
-/** Drop every table, including those of modules and those with deletion protection. A global table is dropped as by DROP. */
-int pl_local_session_drop_tables(struct pl_local_session *session, struct pl_reason *why);
+/**
+ * In one change, drop every table, including those of modules and those with deletion protection, and all streams and backups.
+ * A global table is dropped as by DROP.
+ */
+int pl_local_session_drop_all(struct pl_local_session *session, struct pl_reason *why);
 
 #endif

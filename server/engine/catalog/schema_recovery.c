@@ -227,6 +227,21 @@ int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *t
     return store(catalog, set_text(backup, &backup->backup.name, pl_str(name)), backup, change);
 }
 
+int pl_schema_discard_backups(struct pl_catalog *catalog, struct pl_buf *change)
+{
+    struct pl_tables *before = pl_tables_ref(catalog->tables);
+    int rc = 0;
+
+    for (uint32_t i = 0; i < before->backup_count && rc == 0; i++) {
+        const struct pl_table *backup = pl_tables_find_stored(catalog->tables, before->backups[i]->id);
+
+        if (backup != NULL && backup->backup.kind != PL_BACKUP_REMAINS)
+            rc = erase_when_unread(catalog, backup, change);
+    }
+    pl_tables_unref(before);
+    return rc;
+}
+
 int pl_schema_end_restore(struct pl_catalog *catalog, struct pl_table_origin origin, struct pl_buf *change)
 {
     const struct pl_table *source = pl_tables_find_stored(catalog->tables, origin.source_id);

@@ -41,6 +41,9 @@ int pl_schema_carry_over_recovery(struct pl_catalog *catalog, const struct pl_ta
 int pl_schema_discard_items(struct pl_catalog *catalog, const struct pl_table *table, int64_t now_ms,
                             struct pl_buf *change);
 
+/** Delete every backup. What a restore still reads is kept, hidden, until that ends. */
+int pl_schema_discard_backups(struct pl_catalog *catalog, struct pl_buf *change);
+
 /** The restore of `origin` is complete or cancelled, and no longer in the catalog. Free what only it has needed. */
 int pl_schema_end_restore(struct pl_catalog *catalog, struct pl_table_origin origin, struct pl_buf *change);
 

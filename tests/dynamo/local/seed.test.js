@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ListStreamsCommand } from "@aws-sdk/client-dynamodb-streams";
 import { ask, makeTable } from "../lib/check.js";
 import { clientOf, fails, folderWith, startLocal, tablesOf, until } from "../lib/local.js";
 import { BINARY, run, startNode } from "../lib/server.js";
@@ -111,6 +112,27 @@ test("resets only the caller's tables, including protected ones and those of mod
   assert.deepEqual(await tablesOf(mine), ["Kept", "Users"]);
   assert.deepEqual([await keysOf(mine, "Users"), await keysOf(mine, "Kept")], [["a", "b"], []]);
   assert.deepEqual([await keysOf(theirs, "Users"), await keysOf(theirs, "Kept")], [["a", "b", "c"], ["c"]]);
+  await server.stop();
+});
+
+test("leaves no stream or backup of the time before a reset", async () => {
+  const streamed = { ...table("Users"), StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } };
+  const server = await startLocal("-inMemory", "-sharedDb", "--seed", folderWith({ "t.json": streamed }));
+  const streamOf = async () => (await ask(server.client, "DescribeTable", { TableName: "Users" })).Table.LatestStreamArn;
+  const listed = async () => (await server.streams.send(new ListStreamsCommand({}))).Streams.map((stream) => stream.StreamArn);
+  const backups = async () => (await ask(server.client, "ListBackups", { BackupType: "ALL" })).BackupSummaries.length;
+  for (let round = 0; round < 3; round++) {
+    await makeTable(server.client, "Dropped", undefined, { input: { StreamSpecification: streamed.StreamSpecification } });
+    await ask(server.client, "PutItem", { TableName: "Users", Item: { p: { S: "a" } } });
+    for (const TableName of ["Users", "Dropped"])
+      await ask(server.client, "UpdateContinuousBackups", { TableName, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+    await ask(server.client, "DeleteTable", { TableName: "Dropped" });
+    const { BackupArn } = (await ask(server.client, "CreateBackup", { TableName: "Users", BackupName: "Saved" })).BackupDetails;
+    await ask(server.client, "RestoreTableFromBackup", { TargetTableName: "Copy", BackupArn });
+    assert.deepEqual([(await listed()).length, await backups()], [2, 2]);
+    assert.equal(await (await reset(server)).text(), "{}");
+    assert.deepEqual([await tablesOf(server.client), await listed(), await backups()], [["Users"], [await streamOf()], 0]);
+  }
   await server.stop();
 });
 
