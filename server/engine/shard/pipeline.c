@@ -11,6 +11,7 @@
 #include "engine/shard/health.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
+#include "storage/disk/disk_memory.h"
 
 #include <stdlib.h>
 
@@ -331,6 +332,11 @@ void pl_shard_defer_syncs(struct pl_shard *shard, bool defers)
 bool pl_shard_wants_sync(const struct pl_shard *shard)
 {
     return shard->pipeline->in_flight != NULL;
+}
+
+bool pl_shard_syncs_at_once(const struct pl_shard *shard)
+{
+    return pl_disk_is_memory(shard->options.disk);
 }
 
 int pl_shard_run_sync(struct pl_shard *shard, struct pl_reason *why)

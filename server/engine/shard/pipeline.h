@@ -51,6 +51,9 @@ void pl_shard_force_sync(struct pl_shard *shard);
 /** While this is set, writes are finished without a sync. Only for a single node, whose caller then forces one. */
 void pl_shard_defer_syncs(struct pl_shard *shard, bool defers);
 
+/** True if the journal is in memory, where pl_shard_run_sync() takes less time than waking another thread. */
+bool pl_shard_syncs_at_once(const struct pl_shard *shard);
+
 /** Start the syncs that are due by the clock. */
 void pl_shard_tick_pipeline(struct pl_shard *shard, uint64_t now_ns);
 

@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "base/sleeper.h"
+#include "engine/shard/pipeline.h"
 #include "node/replica/lag.h"
 
 #include <stdlib.h>
@@ -207,8 +208,28 @@ static void send_messages(struct pl_driver *driver)
         driver->callbacks.messages(driver->callbacks.state, first);
 }
 
+/* A journal in memory has no worker. */
+static void sync_here(struct pl_driver *driver)
+{
+    struct worker *sync = &driver->sync;
+
+    while (pl_shard_wants_sync(driver->shard)) {
+        uint64_t began_ns = now_ns();
+
+        sync->why.text[0] = '\0';
+        sync->rc = pl_shard_run_sync(driver->shard, &sync->why);
+        pthread_mutex_lock(&driver->lock);
+        sync->task_count++;
+        sync->busy_ns += now_ns() - began_ns;
+        pthread_mutex_unlock(&driver->lock);
+        pl_shard_end_sync(driver->shard, sync->rc, &sync->why);
+    }
+}
+
 static void run_syncer(struct pl_driver *driver)
 {
+    if (!driver->sync.started)
+        sync_here(driver);
     if (driver->sync.busy && collect(driver, &driver->sync)) {
         if (driver->member && !pl_shard_is_elected(driver->shard))
             driver->follower_sync_ms = now_ms() - driver->sync_ms;
@@ -547,7 +568,7 @@ static void end_threads(struct pl_driver *driver)
 
 static int start_threads(struct pl_driver *driver, struct pl_reason *why)
 {
-    int rc = start_worker(driver, &driver->sync, "pl-sync");
+    int rc = pl_shard_syncs_at_once(driver->shard) ? 0 : start_worker(driver, &driver->sync, "pl-sync");
 
     if (rc == 0)
         rc = start_worker(driver, &driver->checkpointer, "pl-checkpoint");

@@ -281,6 +281,11 @@ struct pl_disk pl_disk_memory_functions(struct pl_disk_memory *memory)
     return disk;
 }
 
+bool pl_disk_is_memory(const struct pl_disk *disk)
+{
+    return disk->sync == memory_sync;
+}
+
 /* ---- new and free ----------------------------------------------------------------------------------- */
 
 int pl_disk_memory_new(struct pl_disk_memory **out, struct pl_reason *why)

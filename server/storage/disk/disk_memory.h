@@ -21,6 +21,8 @@ void pl_disk_memory_free(struct pl_disk_memory *memory);
 struct pl_disk pl_disk_memory_functions(struct pl_disk_memory *memory);
 const char *pl_disk_memory_path(const struct pl_disk_memory *memory);
 
+bool pl_disk_is_memory(const struct pl_disk *disk);
+
 /** Remove the temporary directory. No store can be opened afterwards. */
 void pl_disk_memory_hide(struct pl_disk_memory *memory);
 
