@@ -1,6 +1,7 @@
 // Compares perilune local to dynalite, as a database for tests: node bench/local.mjs DIRECTORY [--quick]
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:http";
+import { connect } from "node:net";
 import { freePort, memory, pause, PROGRAM, run } from "./nodes.mjs";
 import { measurePairs, untilIdle } from "./pairs.mjs";
 import { launch, median } from "./server.mjs";
@@ -36,6 +37,36 @@ function ask(port, call, input = {}, path = "/") {
     });
     sent.on("error", reject).end(JSON.stringify(input));
   });
+}
+
+/**
+ * A client that costs less than Node's, which takes longer for a call than Perilune does. One call at a time.
+ * @param {number} port
+ * @returns {{ ask: typeof ask, close: () => void }}
+ */
+function openSocket(port) {
+  const socket = connect({ host: "127.0.0.1", port, noDelay: true }).setEncoding("latin1");
+  const headers = Object.entries({ ...HEADERS, host: "127.0.0.1" }).map(([name, value]) => `${name}: ${value}\r\n`).join("");
+  /** @type {(response: string) => void} */
+  let answered;
+  let input = "";
+  socket.on("data", (text) => {
+    input += text;
+    const start = input.indexOf("\r\n\r\n") + 4;
+    if (start < 4 || input.length < start + Number(/content-length: *(\d+)/i.exec(input)?.[1])) return;
+    answered(input);
+    input = "";
+  });
+  return {
+    close: () => socket.destroy(),
+    async ask(_, call, input = {}) {
+      const body = JSON.stringify(input);
+      socket.write(`POST / HTTP/1.1\r\n${headers}x-amz-target: DynamoDB_20120810.${call}\r\ncontent-length: ${body.length}\r\n\r\n${body}`);
+      const response = await new Promise((resolve) => (answered = resolve));
+      if (!response.startsWith("HTTP/1.1 200")) throw new Error(`${call}: ${response}`);
+      return JSON.parse(response.slice(response.indexOf("\r\n\r\n")));
+    },
+  };
 }
 
 /** The copy that bench/http/run uses. Version 4 needs Node.js 20. */
@@ -100,14 +131,15 @@ const items = (count) => Array.from({ length: count }, (_, i) => ({ id: { S: `it
 /**
  * What a test does for its own table. It waits only where the answer says that it must.
  * @param {number} port
+ * @param {typeof ask} send
  */
-async function useSmallTable(port) {
+async function useSmallTable(port, send) {
   const TableName = "Small";
-  let status = (await ask(port, "CreateTable", definition(TableName))).TableDescription.TableStatus;
-  while (status !== "ACTIVE") status = (await ask(port, "DescribeTable", { TableName })).Table.TableStatus;
-  await ask(port, "BatchWriteItem", { RequestItems: { [TableName]: items(SMALL_ITEMS).map((Item) => ({ PutRequest: { Item } })) } });
-  await ask(port, "DeleteTable", { TableName });
-  while ((await ask(port, "ListTables")).TableNames.length > 0) continue;
+  let status = (await send(port, "CreateTable", definition(TableName))).TableDescription.TableStatus;
+  while (status !== "ACTIVE") status = (await send(port, "DescribeTable", { TableName })).Table.TableStatus;
+  await send(port, "BatchWriteItem", { RequestItems: { [TableName]: items(SMALL_ITEMS).map((Item) => ({ PutRequest: { Item } })) } });
+  await send(port, "DeleteTable", { TableName });
+  while ((await send(port, "ListTables")).TableNames.length > 0) continue;
 }
 
 async function measureReset() {
@@ -131,7 +163,7 @@ async function measureReset() {
  * @param {boolean} isReached
  */
 function report(what, [ours, theirs], goal, isReached) {
-  console.log(`| ${what} | ${ours.toFixed(1)} | ${theirs?.toFixed(1) ?? "none"} | ${goal} | ${isReached ? "reached" : "NOT REACHED"} |`);
+  console.log(`| ${what} | ${ours.toFixed(2)} | ${theirs?.toFixed(2) ?? "none"} | ${goal} | ${isReached ? "reached" : "NOT REACHED"} |`);
 }
 
 console.log(`medians of ${PAIRS} pairs; ${ROUNDS} rounds of each action\n`);
@@ -153,11 +185,20 @@ const resetMs = await measureReset();
 report(`a reset of ${SEED_TABLES} tables with ${SEED_ITEMS} items in all, ms`, [resetMs], "at most 10", resetMs <= 10);
 
 const servers = [await start(0), await start(1)];
-const small = await measurePairs(PAIRS, async (which) => {
-  await Promise.all(servers.map(untilIdle));
-  return time(() => useSmallTable(servers[which].port));
+for (const client of ["Node's HTTP client", "a plain socket"]) {
+  const small = await measurePairs(PAIRS, async (which) => {
+    await Promise.all(servers.map(untilIdle));
+    const socket = client === "a plain socket" ? openSocket(servers[which].port) : undefined;
+    const ms = await time(() => useSmallTable(servers[which].port, socket?.ask ?? ask));
+    socket?.close();
+    return ms;
+  });
+  report(`create a table, write ${SMALL_ITEMS} items, delete it, with ${client}, ms`, small.medians,
+    `10 times as fast (it is ${(1 / small.ratio).toFixed(1)})`, small.ratio <= 0.1);
+}
+const floorMs = await time(async () => {
+  for (let i = 0; i < 4; i++) await ask(servers[0].port, "ListTables");
 });
-report(`create a table, write ${SMALL_ITEMS} items, delete it, ms`, small.medians, `10 times as fast (it is ${(1 / small.ratio).toFixed(1)})`,
-  small.ratio <= 0.1);
+console.log(`\nFour calls that do no work take ${floorMs.toFixed(2)} ms with Node's HTTP client. The small table needs four calls too.`);
 await Promise.all(servers.map((server) => server.stop()));
 agent.destroy();
