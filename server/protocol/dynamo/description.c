@@ -23,6 +23,7 @@ int pl_dynamo_describe(struct pl_dynamo_request *request, struct pl_bytes name)
 {
     pl_dynamo_operation(request, PL_OP_DESCRIBE);
     request->op.asked.table_name = name;
+    request->op.asked.walk.select = PL_SELECT_COUNT; /* the table and its sizes, without DESCRIBE's JSON */
     return PL_DYNAMO_GO_ON;
 }
 
