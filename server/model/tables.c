@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/tables.h"
 
+#include "model/tables_load.h"
+
 #include <stdlib.h>
 
 struct pl_tables *pl_tables_new(void)
@@ -12,14 +14,29 @@ struct pl_tables *pl_tables_new(void)
     return tables;
 }
 
+/* The first position whose name is not less than `name`. */
+static uint32_t lower_bound(const struct pl_tables *tables, struct pl_bytes name)
+{
+    uint32_t low = 0, high = tables->count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (pl_bytes_compare(tables->tables[middle]->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static void insert_sorted(struct pl_tables *tables, struct pl_table *table)
 {
-    uint32_t at = tables->count;
+    uint32_t at = lower_bound(tables, table->name);
 
-    while (at > 0 && pl_bytes_compare(tables->tables[at - 1]->name, table->name) > 0) {
-        tables->tables[at] = tables->tables[at - 1];
-        at--;
-    }
+    while (at < tables->count && pl_bytes_equal(tables->tables[at]->name, table->name))
+        at++;
+    memmove(tables->tables + at + 1, tables->tables + at, (tables->count - at) * sizeof *tables->tables);
     tables->tables[at] = table;
     tables->count++;
 }
@@ -127,6 +144,44 @@ struct pl_tables *pl_tables_with_closed(const struct pl_tables *tables, struct p
     return copy;
 }
 
+static bool make_room(struct pl_table ***array, uint32_t count)
+{
+    struct pl_table **grown = realloc(*array, (count + 1) * sizeof *grown);
+
+    if (grown != NULL)
+        *array = grown;
+    return grown != NULL;
+}
+
+int pl_tables_load(struct pl_tables *tables, struct pl_table *table)
+{
+    if (table->backup.kind != PL_BACKUP_NONE) {
+        if (!make_room(&tables->backups, tables->backup_count))
+            return PL_ENOMEM;
+        insert_backup(tables, pl_table_ref(table));
+    } else {
+        if (!make_room(&tables->tables, tables->count) || !make_room(&tables->by_id, tables->count))
+            return PL_ENOMEM;
+        insert_by_id(tables, table);
+        insert_sorted(tables, pl_table_ref(table));
+    }
+    tables->version++;
+    return 0;
+}
+
+int pl_tables_load_closed(struct pl_tables *tables, struct pl_table *table, int64_t closed_ms)
+{
+    struct pl_closed_stream *grown =
+        realloc(tables->closed_streams, (tables->closed_stream_count + 1) * sizeof *grown);
+
+    if (grown == NULL)
+        return PL_ENOMEM;
+    tables->closed_streams = grown;
+    insert_closed(tables, pl_table_ref(table), closed_ms);
+    tables->version++;
+    return 0;
+}
+
 struct pl_tables *pl_tables_without_closed(const struct pl_tables *tables, uint32_t stream_id)
 {
     return copy_without(tables, NO_ID, stream_id);
@@ -153,22 +208,6 @@ void pl_tables_unref(struct pl_tables *tables)
     free(tables->by_id);
     free(tables->closed_streams);
     free(tables);
-}
-
-/* The first position whose name is not less than `name`. */
-static uint32_t lower_bound(const struct pl_tables *tables, struct pl_bytes name)
-{
-    uint32_t low = 0, high = tables->count;
-
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-
-        if (pl_bytes_compare(tables->tables[middle]->name, name) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
 }
 
 struct pl_table *pl_tables_find(const struct pl_tables *tables, struct pl_bytes name)

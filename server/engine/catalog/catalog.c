@@ -7,6 +7,7 @@
 #include "engine/records/stream.h"
 #include "engine/script/pack.h"
 #include "model/key.h"
+#include "model/tables_load.h"
 
 #include <stdlib.h>
 
@@ -116,39 +117,43 @@ static int adopt_tables(struct pl_catalog *catalog, struct pl_tables *tables)
     return 0;
 }
 
+static int share_allowances(struct pl_catalog *catalog, uint32_t id, struct pl_table *table)
+{
+    if (table == NULL || table->backup.kind != PL_BACKUP_NONE)
+        return 0;
+    return catalog->limiters != NULL ? pl_limiters_share(catalog->limiters, table)
+                                     : pl_table_share(table, pl_tables_find_id(catalog->tables, id));
+}
+
 static int replace_tables(struct pl_catalog *catalog, uint32_t id, struct pl_table *table)
 {
-    if (table != NULL && table->backup.kind == PL_BACKUP_NONE &&
-        (catalog->limiters != NULL ? pl_limiters_share(catalog->limiters, table)
-                                   : pl_table_share(table, pl_tables_find_id(catalog->tables, id))) != 0)
+    if (share_allowances(catalog, id, table) != 0)
         return PL_ENOMEM;
     return adopt_tables(catalog, pl_tables_with(catalog->tables, id, table));
 }
 
-static int remember_closed(struct pl_catalog *catalog, struct pl_table *table, int64_t closed_ms)
+static int add_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t hash)
 {
-    return adopt_tables(catalog, pl_tables_with_closed(catalog->tables, table, closed_ms));
+    struct pl_code *codes = realloc(catalog->codes, (catalog->code_count + 1) * sizeof *codes);
+
+    if (codes == NULL)
+        return PL_ENOMEM;
+    table->code_hash = hash;
+    codes[catalog->code_count++] = (struct pl_code){ .table_id = table->id, .hash = hash };
+    catalog->codes = codes;
+    return 0;
 }
 
 /* No other thread has seen `table` yet. */
 static int remember_code(struct pl_catalog *catalog, struct pl_table *table, uint64_t hash)
 {
-    uint32_t table_id = table->id;
-    struct pl_code *codes;
-
-    table->code_hash = hash;
     for (uint32_t i = 0; i < catalog->code_count; i++) {
-        if (catalog->codes[i].table_id == table_id) {
-            catalog->codes[i].hash = hash;
+        if (catalog->codes[i].table_id == table->id) {
+            catalog->codes[i].hash = table->code_hash = hash;
             return 0;
         }
     }
-    codes = realloc(catalog->codes, (catalog->code_count + 1) * sizeof *codes);
-    if (codes == NULL)
-        return PL_ENOMEM;
-    codes[catalog->code_count++] = (struct pl_code){ .table_id = table_id, .hash = hash };
-    catalog->codes = codes;
-    return 0;
+    return add_code(catalog, table, hash);
 }
 
 static int remember_garbage(struct pl_catalog *catalog, uint32_t id, enum pl_key_kind kind)
@@ -200,9 +205,9 @@ static int load_table(struct pl_catalog *catalog, uint32_t id, struct pl_bytes v
 
     if (rc != 0)
         return rc;
-    rc = table->id != id ? PL_ECORRUPT : remember_code(catalog, table, code_hash);
+    rc = table->id != id ? PL_ECORRUPT : add_code(catalog, table, code_hash);
     if (rc == 0)
-        rc = replace_tables(catalog, id, table);
+        rc = share_allowances(catalog, id, table) != 0 ? PL_ENOMEM : pl_tables_load(catalog->tables, table);
     pl_table_unref(table);
     return rc;
 }
@@ -215,7 +220,8 @@ static int load_closed(struct pl_catalog *catalog, uint32_t id, struct pl_bytes 
 
     if (rc != 0)
         return rc;
-    rc = table->stream_id != id ? PL_ECORRUPT : remember_closed(catalog, table, (int64_t)closed_ms);
+    rc = table->stream_id != id ? PL_ECORRUPT
+                                : pl_tables_load_closed(catalog->tables, table, (int64_t)closed_ms);
     pl_table_unref(table);
     return rc;
 }
@@ -530,7 +536,7 @@ int pl_catalog_close_stream(struct pl_catalog *catalog, struct pl_table *table, 
     pl_buf_append(&record, at, sizeof at);
     pl_table_encode_base(table, &record);
     rc = put_record(change, table->stream_id, &record);
-    return rc != 0 ? rc : remember_closed(catalog, table, closed_ms);
+    return rc != 0 ? rc : adopt_tables(catalog, pl_tables_with_closed(catalog->tables, table, closed_ms));
 }
 
 /* The garbage record replaces the stream's record: both have the stream's id as their key. */

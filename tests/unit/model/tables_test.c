@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "model/tables.h"
 
+#include "model/tables_load.h"
 #include "test.h"
 
 enum { TABLE_COUNT = 50 };
@@ -42,8 +43,28 @@ static void tables_are_found_by_id_after_they_were_added_renamed_and_dropped_in_
     pl_tables_unref(tables);
 }
 
+static void a_loaded_set_equals_one_that_was_copied_for_each_table(void)
+{
+    struct pl_tables *copied = pl_tables_new(), *loaded = pl_tables_new();
+
+    for (uint32_t i = 0; i < TABLE_COUNT; i++) {
+        uint32_t id = 1 + i * 7 % TABLE_COUNT;
+
+        copied = changed(copied, id, "Table");
+        CHECK(pl_tables_load(loaded, pl_tables_find_id(copied, id)) == 0);
+    }
+    CHECK(loaded->count == TABLE_COUNT && loaded->version == copied->version);
+    for (uint32_t i = 0; i < TABLE_COUNT; i++) {
+        CHECK(loaded->tables[i] == copied->tables[i] && loaded->by_id[i]->id == i + 1);
+        CHECK(i == 0 || pl_bytes_compare(loaded->tables[i - 1]->name, loaded->tables[i]->name) < 0);
+    }
+    pl_tables_unref(copied);
+    pl_tables_unref(loaded);
+}
+
 int main(void)
 {
+    RUN(a_loaded_set_equals_one_that_was_copied_for_each_table);
     RUN(tables_are_found_by_id_after_they_were_added_renamed_and_dropped_in_any_order);
     return test_summary();
 }
