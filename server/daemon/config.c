@@ -403,6 +403,16 @@ static int read_text(struct pl_config *config, FILE *file, struct pl_reason *why
     return rc;
 }
 
+static bool is_secret_for_a_path(const char *text)
+{
+    return text[0] != '/' && text[0] != '.' && pl_config_looks_secret(pl_str(text));
+}
+
+static const char *shown_path(const char *path)
+{
+    return is_secret_for_a_path(path) ? "***" : path;
+}
+
 /* A file that was named must exist. The default one may be missing. */
 static int read_file(struct pl_config *config, struct pl_reason *why)
 {
@@ -417,7 +427,7 @@ static int read_file(struct pl_config *config, struct pl_reason *why)
         return !asked_for && errno == ENOENT
                    ? 0
                    : pl_reason_set(why, PL_ECONFIG, "cannot open %s: %s",
-                                   asked_for ? config->file : default_file(config->is_cache),
+                                   asked_for ? shown_path(config->file) : default_file(config->is_cache),
                                    strerror(errno));
     if (!asked_for)
         config->file = strdup(default_file(config->is_cache));
@@ -463,8 +473,7 @@ static int read_keys(const struct pl_setting *setting, const char *text, struct 
 static bool is_secret_for_a_file(const struct pl_setting *setting, const char *text)
 {
     return strcmp(setting->argument, "FILE") == 0 && strcmp(setting->name, "dax-names") != 0 &&
-           text[0] != '/' && text[0] != '.' && pl_config_looks_secret(pl_str(text)) &&
-           access(text, F_OK) != 0;
+           is_secret_for_a_path(text) && access(text, F_OK) != 0;
 }
 
 static int understand(struct pl_config *config, int key, struct pl_reason *why)
@@ -612,10 +621,11 @@ static void print_keys(const struct pl_config *config, const char *name, FILE *o
         fprintf(out, "%s%.*s:***", i > 0 ? "," : "", (int)keys->keys[i].id.len, keys->keys[i].id.data);
 }
 
-/* Paths and names may look like anything. The other texts are checked only when the program starts. */
+/* Paths may look like anything, and names like a token. The other texts are checked only when the program starts. */
 static bool may_hold_secret(const struct pl_setting *setting, const char *text)
 {
-    if (setting->kind != PL_SETTING_TEXT || strstr("FILE DIR NAME", setting->argument) != NULL)
+    if (setting->kind != PL_SETTING_TEXT || strstr("FILE DIR", setting->argument) != NULL ||
+        (strcmp(setting->argument, "NAME") == 0 && strchr(text, ':') == NULL))
         return false;
     return pl_config_looks_secret(pl_str(text)) ||
            (strcmp(setting->argument, "ID") == 0 && strchr(text, ':') != NULL);

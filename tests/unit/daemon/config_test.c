@@ -138,9 +138,12 @@ static void a_secret_in_the_wrong_place_is_not_shown(void)
             CHECK(read_config(LIST(refused[i], secrets[s]), NOTHING) == PL_ECONFIG);
             CHECK(strstr(why.text, refused[i] + 2) != NULL && strstr(why.text, "s3cret") == NULL);
         }
+        CHECK(read_config(LIST("--config", secrets[s]), NOTHING) == PL_ECONFIG);
+        CHECK(strstr(why.text, "cannot open ***") != NULL);
         CHECK(read_config(LIST("--region-user", secrets[s], "--regions", secrets[s]), NOTHING) == 0);
         CHECK(shows("# region-user = ***  # flag") && shows("# regions = ***  # flag"));
     }
+    CHECK(read_config(LIST("--name", secrets[0]), NOTHING) == 0 && shows("# name = ***  # flag"));
     CHECK(read_config(LIST("--http-origins", "http://[::1]:65535,https://a.example"), NOTHING) == 0);
     CHECK(shows("http-origins = http://[::1]:65535,https://a.example  # flag"));
 }
