@@ -2,8 +2,8 @@
 //
 //   node bench/crowd.mjs DIRECTORY [--quick]
 //
-// The server gets the budget for clients that it would choose under a cap of 1 GiB. This program enforces that cap on its
-// resident memory, so it needs no control group. The kernel's socket buffers are not part of that, and are printed separately.
+// The server runs with its default limits in a control group with 1 GiB of memory, which includes its socket buffers. Creating the
+// group usually needs root. Without one, the result says that there was no cap.
 // PERILUNE is the program, by default that of the release build. It needs more than 5,000 open files.
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
@@ -11,6 +11,7 @@ import { connect } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { Worker, isMainThread, parentPort, workerData } from "node:worker_threads";
+import { createCap } from "./cgroup.mjs";
 import { startServer } from "./server.mjs";
 
 const MIB = 1 << 20;
@@ -33,8 +34,8 @@ function open(port) {
 }
 
 /**
- * On a thread of its own, so that the crowd's sockets do not delay it. A get is due every 2 ms, and its time counts from then,
- * so a pause of the server counts for every get that it has delayed.
+ * On a thread of its own, so that the crowd's sockets do not delay it. It sends a get every 2 ms without waiting for the
+ * earlier ones, so a pause of the server counts for every get that it has delayed.
  * @param {number} port
  */
 async function probe(port) {
@@ -42,14 +43,13 @@ async function probe(port) {
   let isOver = false;
   await ask("PING");
   parentPort?.once("message", () => (isOver = true)).postMessage("ready");
-  for (let due = performance.now(); !isOver; due += 2) {
-    if (due > performance.now()) {
-      await setTimeout(due - performance.now());
-      due = performance.now();
-    }
-    await ask('GET Bench {"K":"small"}');
-    times.push(performance.now() - due);
+  let last;
+  while (!isOver) {
+    const sent = performance.now();
+    last = ask('GET Bench {"K":"small"}').then(() => times.push(performance.now() - sent));
+    await setTimeout(2);
   }
+  await last;
   parentPort?.postMessage(times.sort((a, b) => a - b));
 }
 
@@ -71,8 +71,17 @@ function misbehaviours(server) {
   ];
 }
 
-/** @param {string} path @param {RegExp} pattern */
-const numberIn = (path, pattern) => Number(pattern.exec(readFileSync(path, "latin1"))?.[1]);
+/** @param {number} pid */
+const residentBytes = (pid) => 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1]);
+
+function tryCap() {
+  try {
+    return createCap(CAP_BYTES);
+  } catch (error) {
+    console.log(`NO MEMORY CAP: cannot create a control group (${error}). Only resident memory is measured, without socket buffers`);
+    return undefined;
+  }
+}
 
 async function measure() {
   const [place, quick] = process.argv.slice(2);
@@ -81,17 +90,22 @@ async function measure() {
   const directory = `${place}/crowd`;
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const server = await startServer([process.env.PERILUNE ?? "build/release/perilune"], ["--data", directory, "--scripts", "bench/tables",
-    "--client-memory-mb", String(CAP_BYTES / 4 / MIB), "--log-level", "error"]);
+  const cap = tryCap(), budget = cap ? [] : ["--client-memory-mb", String(CAP_BYTES / 4 / MIB)];
+  const server = await startServer([...cap?.command ?? [], process.env.PERILUNE ?? "build/release/perilune"],
+    ["--data", directory, "--scripts", "bench/tables", "--log-level", "error", ...budget]);
+  let isStopping = false;
+  server.ended.then(() => {
+    if (!isStopping) throw new Error("NOT REACHED: the server has ended");
+  });
   const ask = open(server.line);
   await ask('PUT Bench {"K":"small","V":"v"}');
   await ask(`PUT Bench {"K":"large","V":"${"x".repeat(ITEM_BYTES)}"}`);
 
   let peakBytes = 0, socketBytes = 0;
   const watch = setInterval(() => {
-    peakBytes = 1024 * numberIn(`/proc/${server.pid}/status`, /VmHWM:\s*(\d+)/);
-    socketBytes = Math.max(socketBytes, 4096 * numberIn("/proc/net/sockstat", /TCP:.* mem (\d+)/));
-    if (!(peakBytes <= CAP_BYTES)) throw new Error("NOT REACHED: the server has exceeded the cap, or has ended");
+    const used = cap?.usedBytes() ?? { all: residentBytes(server.pid), sockets: 0 };
+    peakBytes = Math.max(peakBytes, used.all);
+    socketBytes = Math.max(socketBytes, used.sockets);
   }, 20);
   const prober = new Worker(new URL(import.meta.url), { workerData: server.line });
   await once(prober, "message");
@@ -110,14 +124,18 @@ async function measure() {
   const [times] = await once(prober, "message");
   await prober.terminate();
   clearInterval(watch);
+  const [userTicks, systemTicks] = readFileSync(`/proc/${server.pid}/stat`, "latin1").split(") ")[1].split(" ").slice(11).map(Number);
   for (const socket of sockets) socket.destroy();
+  isStopping = true;
   await server.stop();
   rmSync(directory, { recursive: true });
 
   const p99 = times[Math.floor(times.length * 0.99)];
   console.log(`${CLIENTS} clients that send half a request or read no reply, on both ports`);
-  console.log(`  most memory of the server: ${Math.round(peakBytes / MIB)} MiB of ${CAP_BYTES / MIB}   reached`);
-  console.log(`  most memory of this machine's sockets, both ends: ${Math.round(socketBytes / MIB)} MiB`);
+  console.log(`  most memory of the server: ${Math.round(peakBytes / MIB)} MiB of ${CAP_BYTES / MIB}   ` +
+    (peakBytes > CAP_BYTES ? "NOT REACHED" : cap ? "reached" : "without a cap"));
+  if (cap) console.log(`  most of that in socket buffers: ${Math.round(socketBytes / MIB)} MiB (control groups version ${cap.version})`);
+  console.log(`  CPU time of the server: ${((userTicks + systemTicks) / 100).toFixed(1)} s`);
   console.log(`  ${times.length} gets of another client: p99 ${p99.toFixed(1)} ms, longest ${times.at(-1).toFixed(1)} ms; ` +
     `p99 under ${P99_MS_MAX} ms   ${p99 < P99_MS_MAX ? "reached" : "NOT REACHED"}`);
 }

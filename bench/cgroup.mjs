@@ -1,0 +1,64 @@
+// A memory cap for one program, as a container has: a control group that lasts until this program exits.
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+
+const MOUNT = "/sys/fs/cgroup";
+
+/**
+ * @typedef {object} Cap
+ * @property {1 | 2} version of the control groups
+ * @property {string[]} command runs the command that follows it under the cap
+ * @property {() => { all: number, sockets: number }} usedBytes now. The kernel's socket buffers are part of `all`
+ */
+
+/** @param {string} path */
+const read = (path) => readFileSync(path, "latin1");
+
+/**
+ * In version 2, a group with processes cannot limit its children, so the parent is the nearest group that does.
+ * @returns {[1 | 2, string]}
+ */
+function findParent() {
+  const membership = read("/proc/self/cgroup"), own = /^\d+:memory:(.*)$/m.exec(membership)?.[1];
+  if (own !== undefined) return [1, `${MOUNT}/memory${own}`];
+  for (let group = MOUNT + (/^0::(.*)$/m.exec(membership)?.[1] ?? ""); group.startsWith(MOUNT); group = dirname(group)) {
+    if (/\bmemory\b/.test(read(`${group}/cgroup.subtree_control`))) return [2, group];
+  }
+  throw new Error("no control group has the memory controller");
+}
+
+/** A process that was just killed keeps its group for a moment. @param {string} group */
+function remove(group) {
+  for (const pid of read(`${group}/cgroup.procs`).match(/\d+/g) ?? []) process.kill(Number(pid), "SIGKILL");
+  for (let tries = 0; tries < 100 && read(`${group}/cgroup.procs`) !== ""; tries++) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+  }
+  rmdirSync(group);
+}
+
+/**
+ * Throws if this user cannot create a control group.
+ * @param {number} bytes
+ * @returns {Cap}
+ */
+export function createCap(bytes) {
+  const [version, parent] = findParent(), group = `${parent}/perilune-bench-${process.pid}`;
+  mkdirSync(group);
+  process.on("exit", () => remove(group));
+  // Version 1 counts and limits socket buffers apart from other memory. The files for swap exist only if the kernel counts it.
+  const limits = version === 1 ? { "limit_in_bytes": bytes, "memsw.limit_in_bytes": bytes, "kmem.tcp.limit_in_bytes": bytes }
+    : { "max": bytes, "swap.max": 0 };
+  for (const [name, limit] of Object.entries(limits)) {
+    if (!name.includes("sw") || existsSync(`${group}/memory.${name}`)) writeFileSync(`${group}/memory.${name}`, String(limit));
+  }
+  const number = (/** @type {string} */ name) => Number(read(`${group}/memory.${name}`));
+  return {
+    version,
+    command: ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', group],
+    usedBytes() {
+      if (version === 2) return { all: number("current"), sockets: Number(/^sock (\d+)/m.exec(read(`${group}/memory.stat`))?.[1]) };
+      const sockets = number("kmem.tcp.usage_in_bytes");
+      return { all: number("usage_in_bytes") + sockets, sockets };
+    },
+  };
+}
