@@ -95,6 +95,7 @@ static void write_client_memory(const struct pl_admin_subject *subject, struct p
     static const char *const parts[PL_BUDGET_PART_TOTAL] = { "unfinished", "running", "unsent", "held",
                                                              "forwarded" };
     struct pl_buf labels = { 0 };
+    size_t largest_bytes = 0;
 
     pl_prometheus_write_head(out, name, "gauge", "Memory for the requests and replies of clients.");
     for (int part = 0; part < PL_BUDGET_PART_TOTAL; part++, labels.len = 0) {
@@ -108,6 +109,12 @@ static void write_client_memory(const struct pl_admin_subject *subject, struct p
     pl_buf_deinit(&labels);
     write_single(out, "perilune_client_memory_limit_bytes", "gauge", "The limit of that memory.",
                  (double)subject->loops[0]->options.budget_bytes * subject->loop_count);
+    for (uint32_t i = 0; i < subject->loop_count; i++)
+        largest_bytes +=
+            atomic_load_explicit(&subject->loops[i]->budget.largest_request_bytes, memory_order_relaxed);
+    write_single(out, "perilune_largest_requests_bytes", "gauge",
+                 "The largest request that each I/O thread has parsed, summed over the threads.",
+                 (double)largest_bytes);
 }
 
 static void write_metrics(const struct pl_admin_subject *subject, struct pl_buf *out)

@@ -79,6 +79,7 @@ static void finish(struct connection *c, struct pl_bytes error_type)
     pl_client_mark_dirty(&c->client);
     if (c->client.blocked)
         pl_client_defer(&c->client);
+    pl_client_check_replies(&c->client);
     pl_client_release(&c->client);
 }
 
@@ -284,6 +285,7 @@ static void serve(struct connection *c, const struct pl_dax_frame *frame)
     pl_client_hold(&c->client);
     c->began_ns = loop->options.meter != NULL ? uv_hrtime() : 0;
     c->client.running_bytes = frame->len;
+    pl_budget_note_request(&c->client.loop->budget, c->client.running_bytes);
     c->attempt_count = 0;
     if (!admit(c))
         return;

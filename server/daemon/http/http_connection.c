@@ -117,6 +117,7 @@ void pl_http_connection_answer(struct pl_exchange *x)
     expect_head(c);
     if (c->client.blocked)
         pl_client_defer(&c->client);
+    pl_client_check_replies(&c->client);
     pl_client_release(&c->client);
 }
 
@@ -180,6 +181,7 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
     x->accepts = pl_encoding_choose(pl_http_value(&x->head, PL_HTTP_ACCEPT_ENCODING));
     c->client.gathered_bytes = 0;
     c->client.running_bytes = x->body.len;
+    pl_budget_note_request(&c->client.loop->budget, c->client.running_bytes);
     if (is_from_foreign_page(c, &x->head)) {
         refuse_page(c, x);
         return;

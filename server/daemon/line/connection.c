@@ -184,6 +184,7 @@ static void came_back(struct pl_request *request)
     mark_dirty(c);
     let_held_leave(c);
     reconsider(c);
+    pl_client_check_replies(&c->client);
     pl_client_release(&c->client);
 }
 
@@ -402,6 +403,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
     c->may_be_slow = line->verb != &pl_verbs[PL_VERB_GET] && line->verb != &pl_verbs[PL_VERB_PUT];
     c->client.running_bytes += line->text.len;
+    pl_budget_note_request(&loop_of(c)->budget, line->text.len);
     pl_client_hold(&c->client);
     if (!pl_request_run(request)) {
         wait_for_reply(c, request);
@@ -642,6 +644,15 @@ static void ignore_if_abandoned(struct pl_connection *c)
 /* A client with many requests delays the others by this time, and by one request or a few gets and puts. */
 enum { SLICE_NS = 5 * 1000 * 1000, SLICE_LINES = 16 };
 
+/* GETs wait for the end of the turn, and until then nobody knows how large their replies are. */
+enum { WAITING_GETS_MAX = 32 };
+
+static void answer_waiting_gets(struct pl_connection *c)
+{
+    if (c->client.in_flight % WAITING_GETS_MAX == 0 && c->client.in_flight > 0 && loop_of(c)->router != NULL)
+        pl_router_flush(loop_of(c)->router);
+}
+
 static size_t consume(struct pl_client *client, struct pl_bytes in)
 {
     struct pl_connection *c = of_client(client);
@@ -654,6 +665,7 @@ static size_t consume(struct pl_client *client, struct pl_bytes in)
         if (len == 0)
             break;
         used += len;
+        answer_waiting_gets(c);
         if ((c->may_be_slow || lines % SLICE_LINES == 0) && used < in.len &&
             uv_hrtime() - start_ns > SLICE_NS) {
             pl_client_defer(client);

@@ -39,11 +39,12 @@ struct pl_budget_share {
     size_t total_bytes;
 };
 
-/** Only the loop's thread writes it. Any thread may read `bytes`. */
+/** Only the loop's thread writes it. Any thread may read the atomic members. */
 struct pl_budget {
     size_t limit_bytes; /* 0: none */
     size_t total_bytes;
     _Atomic size_t bytes[PL_BUDGET_PART_TOTAL];
+    _Atomic size_t largest_request_bytes;
 };
 
 /** The limit of each of `loop_count` threads. `setting_bytes` is --client-memory-mb, and 0 for the default. */
@@ -56,10 +57,27 @@ void pl_budget_count(struct pl_budget *budget, struct pl_budget_share *share,
 /** Count it no more. */
 void pl_budget_forget(struct pl_budget *budget, struct pl_budget_share *share);
 
+/** A request is parsed now. That takes memory in proportion to its size, but too briefly for a scrape to see. */
+static inline void pl_budget_note_request(struct pl_budget *budget, size_t bytes)
+{
+    if (bytes > atomic_load_explicit(&budget->largest_request_bytes, memory_order_relaxed))
+        atomic_store_explicit(&budget->largest_request_bytes, bytes, memory_order_relaxed);
+}
+
 /** Is more than half of the limit in use? */
 static inline bool pl_budget_is_tight(const struct pl_budget *budget)
 {
     return budget->limit_bytes != 0 && budget->total_bytes > budget->limit_bytes / 2;
+}
+
+/**
+ * The kernel keeps up to 4 MiB of unread replies for a socket, which count against a container's limit but not here. True if
+ * that many sockets could hold more than half of the limit, so that a further one must leave its replies here.
+ */
+static inline bool pl_budget_is_crowded(const struct pl_budget *budget, size_t connection_count)
+{
+    return budget->limit_bytes != 0 && connection_count > 16 &&
+           connection_count > budget->limit_bytes / (8 << 20);
 }
 
 /** Must the client wait for its own replies before it begins another request? */

@@ -57,6 +57,8 @@ static void enter(struct pl_client *c, struct pl_loop *loop, int fd)
         return;
     }
     pl_link_use_tls(&c->link, c->tls);
+    if (pl_budget_is_crowded(&loop->budget, atomic_load(&loop->connection_count)))
+        pl_link_limit_kernel_queue(&c->link);
     if (pl_link_read_start(&c->link) != 0)
         pl_client_cut(c);
 }
@@ -172,12 +174,14 @@ static void evict(struct pl_client *c)
     count_memory(c);
 }
 
+/* Closing the client in consume() would free the input that it reads. It is checked afterwards. */
 static struct pl_client *find_largest(const struct pl_loop *loop)
 {
-    struct pl_client *largest = loop->clients;
+    struct pl_client *largest = NULL;
 
     for (struct pl_client *c = loop->clients; c != NULL; c = c->links.next)
-        if (pl_budget_closable_bytes(&c->share) > pl_budget_closable_bytes(&largest->share))
+        if (c != loop->consuming && (largest == NULL || pl_budget_closable_bytes(&c->share) >
+                                                            pl_budget_closable_bytes(&largest->share)))
             largest = c;
     return largest;
 }
@@ -193,7 +197,7 @@ static void keep_within_budget(struct pl_client *c)
     while (budget->limit_bytes != 0 && budget->total_bytes > budget->limit_bytes) {
         struct pl_client *largest = find_largest(c->loop);
 
-        if (!pl_budget_is_exceeded(budget, &largest->share, 0))
+        if (largest == NULL || !pl_budget_is_exceeded(budget, &largest->share, 0))
             return;
         evict(largest);
     }
@@ -397,8 +401,10 @@ static size_t consume(struct pl_client *c, struct pl_bytes in)
     size_t used = 0;
 
     c->blocked = false;
+    c->loop->consuming = c;
     if (!c->ignores_input)
         used = c->kind->consume(c, in);
+    c->loop->consuming = NULL;
     return c->ignores_input ? in.len : used;
 }
 
@@ -457,20 +463,33 @@ void pl_client_resume(struct pl_client *c)
 
 /* --- sending --- */
 
-void pl_client_flush(struct pl_client *c)
+/* False: the client is closed. */
+static inline bool send_output(struct pl_client *c)
 {
     int rc;
 
-    c->dirty = false;
     if (c->link.closing)
-        return;
+        return false;
     rc = pl_link_flush(&c->link);
     if (rc != 0) {
         if (rc != PL_ECLOSED)
             pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection", "%s", pl_error_sentence(rc));
         pl_client_cut(c);
-        return;
     }
+    return rc == 0;
+}
+
+void pl_client_send_early(struct pl_client *c)
+{
+    if (c != c->loop->consuming && send_output(c))
+        check_memory(c);
+}
+
+void pl_client_flush(struct pl_client *c)
+{
+    c->dirty = false;
+    if (!send_output(c))
+        return;
     check_memory(c);
     if (c->blocked && !c->in_order && pl_client_has_room(c))
         pl_client_defer(c);

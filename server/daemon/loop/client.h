@@ -105,6 +105,8 @@ void pl_client_tick(struct pl_client *client, uint64_t now_ms);
 
 /* --- for kinds --- */
 
+enum { PL_CLIENT_UNCOUNTED_BYTES_MAX = 64 * 1024 };
+
 /** Read no more, and close when everything is answered and sent. */
 void pl_client_finish(struct pl_client *client);
 
@@ -134,6 +136,19 @@ void pl_client_release(struct pl_client *client);
 static inline void pl_client_hold(struct pl_client *client)
 {
     client->in_flight++;
+}
+
+/** See pl_client_check_replies(). */
+void pl_client_send_early(struct pl_client *client);
+
+/**
+ * Call this after writing or holding a reply that came later than its request. One turn can answer thousands of requests, so
+ * large replies are sent and counted at once. It may close any client but the one in consume().
+ */
+static inline void pl_client_check_replies(struct pl_client *client)
+{
+    if (client->link.out.len + client->held_bytes > PL_CLIENT_UNCOUNTED_BYTES_MAX)
+        pl_client_send_early(client);
 }
 
 /** A reply has come from another thread, so this turn has something to finish. */

@@ -150,6 +150,7 @@ struct pl_loop {
     uint32_t spare_count;
     struct pl_buf words; /* scratch for replies that are composed */
     struct pl_budget budget;
+    struct pl_client *consuming; /* whose input is being handled; NULL: nobody's */
     struct pl_auth_delay auth_delay;
     struct pl_key_set *keys; /* a reference to those of the keyring that are in use; NULL without one */
     struct pl_http_shared *http_shared; /* what connections of HTTP share; NULL without options.http */

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -58,6 +59,22 @@ void pl_link_use_tls(struct pl_link *link, struct pl_tls *tls)
     link->tls = tls;
     if (tls != NULL)
         pl_tls_move(tls, &link->encrypted);
+}
+
+/* The link works without the option too. */
+static void set_option(struct pl_link *link, int level, int name, const void *value, socklen_t len)
+{
+    uv_os_fd_t fd;
+
+    if (uv_fileno((const uv_handle_t *)&link->tcp, &fd) == 0)
+        (void)setsockopt(fd, level, name, value, len);
+}
+
+void pl_link_limit_kernel_queue(struct pl_link *link)
+{
+    static const int queued_bytes = 16 * 1024;
+
+    set_option(link, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &queued_bytes, sizeof queued_bytes);
 }
 
 /* --- reading --- */
@@ -356,6 +373,9 @@ void pl_link_close(struct pl_link *link)
 /* uv_close() has closed the socket, so libuv reads no more of `sending`. */
 void pl_link_abandon(struct pl_link *link)
 {
+    static const struct linger at_once = { .l_onoff = 1 };
+
+    set_option(link, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
     pl_link_close(link);
     free_output(link);
 }

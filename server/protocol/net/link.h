@@ -109,6 +109,9 @@ static inline size_t pl_link_held_bytes(const struct pl_link *link)
     return link->out.len + link->sending.len + link->encrypted.len;
 }
 
+/** From now on the kernel takes little more than it can send at once. The bytes on the network are not limited. */
+void pl_link_limit_kernel_queue(struct pl_link *link);
+
 /** Another descriptor of the same socket, for a link that takes this one's place. -1: there is none. */
 int pl_link_duplicate(const struct pl_link *link);
 void pl_link_drop_duplicate(int fd);
@@ -119,7 +122,7 @@ void pl_link_shut(struct pl_link *link);
 /** Closing twice is allowed and does nothing. Unsent bytes are lost. */
 void pl_link_close(struct pl_link *link);
 
-/** Close, and free the unsent bytes now instead of just before `closed`. */
+/** Reset the connection, and free the unsent bytes now, also those that the kernel has taken. */
 void pl_link_abandon(struct pl_link *link);
 
 #endif

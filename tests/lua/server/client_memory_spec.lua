@@ -52,6 +52,52 @@ describe("the memory for clients #direct", function()
     assert.are.equal("OK", connect():ask("PING%s", (" "):rep(LIMIT + MB)))
   end)
 
+  it("shows the largest request that was parsed", function()
+    assert.matches("^ERR ValidationException", connect():ask('PUT Files {"Id":1,"Text":"%s"}', ("x"):rep(MB)))
+    assert.are.equal("OK", connect():ask 'PUT Files {"Id":1}')
+    assert.are.equal(MB + 28, admin.scrape(node).perilune_largest_requests_bytes)
+  end)
+
+  describe("with gets of a large item", function()
+    local ITEM = ('{"Id":1,"Text":"%s"}'):format(("x"):rep(350000))
+    local GET = 'GET Files {"Id":1}'
+
+    before_each(function() assert.are.equal("OK", connect():ask("PUT Files %s", ITEM)) end)
+
+    it("holds back a long pipeline, and then answers all of it", function()
+      local reader = connect()
+      reader:send("%s", GET:rep(120, "\n"))
+      cluster.wait_until("replies are unsent", function() return used "unsent" > 0 end)
+      assert.is_true(used() < 16 * MB)
+      for _ = 1, 120 do assert.is_true(reader:reply() == "OK " .. ITEM) end
+    end)
+
+    it("counts the replies of many clients while one turn writes them", function()
+      local function peak()
+        local status <close> = assert(io.open(("/proc/%d/status"):format(node.pid)))
+        return 1024 * tonumber(status:read "a":match "VmHWM:%s*(%d+)")
+      end
+      for _ = 1, 30 do assert.are.equal("OK", connect():ask "PING") end
+      local before = peak()
+      server.pause(node.pid)
+      for i = #clients - 29, #clients do clients[i]:send("%s", GET:rep(20, "\n")) end
+      server.execute("kill -CONT " .. node.pid)
+      cluster.wait_until("one is closed", function() return node:read_log():find "over %-%-client%-memory%-mb" end)
+      assert.are.equal("OK", connect():ask "PING")
+      if (os.getenv "PL_BUILD" or ""):find "optimized$" then -- the sanitizers keep memory that was freed
+        assert.is_true(peak() - before < 100 * MB) -- half of all replies
+      end
+    end)
+
+    it("does not leave the unread replies of a crowd to the kernel", function()
+      for _ = 1, 20 do assert.are.equal("OK", connect():ask "PING") end
+      local reader = connect()
+      reader:send("%s", GET:rep(3, "\n"))
+      cluster.wait_until("they are counted", function() return used "unsent" > 0 end)
+      for _ = 1, 3 do assert.is_true(reader:reply() == "OK " .. ITEM) end
+    end)
+  end)
+
   it("closes clients that do not read their replies, and serves the others", function()
     local reader, keys = connect(), {}
     for id = 1, 40 do
