@@ -128,11 +128,32 @@ static void serve(struct connection *c, const struct pl_http_head *head)
     pl_buf_deinit(&page);
 }
 
+static bool has_field(const struct pl_http_head *head, const char *name)
+{
+    for (uint16_t i = 0; i < head->field_count; i++)
+        if (pl_http_word_equal(pl_http_text(head, head->fields[i].name), pl_str(name)))
+            return true;
+    return false;
+}
+
+/*
+ * A page sends no Origin to its own host, whose name may have been pointed at this machine. Prometheus and probes use any name,
+ * so only browsers are checked. They send Accept-Language, which a page cannot remove. Node's fetch() does too, but adds
+ * Sec-Fetch-Mode, which a browser sends only to loopback names and over TLS, and which a page cannot set.
+ */
+static bool may_be_rebound(const struct pl_http_head *head)
+{
+    return pl_http_has(head, PL_HTTP_HOST) && has_field(head, "accept-language") &&
+           !has_field(head, "sec-fetch-mode");
+}
+
 /* This port asks for no access key, so the server's keys make no difference. */
 static bool is_from_foreign_page(const struct connection *c, const struct pl_http_head *head)
 {
-    return pl_http_has(head, PL_HTTP_ORIGIN) &&
-           !pl_web_origin_is_allowed(pl_http_value(head, PL_HTTP_ORIGIN), c->admin->origins);
+    if (pl_http_has(head, PL_HTTP_ORIGIN))
+        return !pl_web_origin_is_allowed(pl_http_value(head, PL_HTTP_ORIGIN), c->admin->origins);
+    return may_be_rebound(head) &&
+           !pl_web_origin_is_host_allowed(pl_http_value(head, PL_HTTP_HOST), c->admin->origins);
 }
 
 /* The scan refuses a head that is too long, which bounds the input. Whatever follows the head is dropped. */

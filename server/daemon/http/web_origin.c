@@ -104,3 +104,15 @@ bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list)
     }
     return is_valid && is_loopback(asked.host);
 }
+
+bool pl_web_origin_is_host_allowed(struct pl_bytes host, const char *list)
+{
+    struct origin asked;
+    char text[sizeof asked];
+    struct in6_addr address;
+
+    snprintf(text, sizeof text, "http://%.*s", (int)host.len, host.data);
+    return pl_web_origin_is_allowed(pl_str(text), list) ||
+           (parse(pl_str(text), &asked) && (inet_pton(AF_INET, asked.host, &address) == 1 ||
+                                            inet_pton(AF_INET6, asked.host, &address) == 1));
+}

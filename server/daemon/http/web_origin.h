@@ -17,4 +17,7 @@ int pl_web_origin_check_list(const char *list, struct pl_reason *why);
 /** Is `origin` on loopback, or in the list? */
 bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list);
 
+/** The same for a page that asks its own `host`, as in a Host field. An address is allowed, because nobody can point it elsewhere. */
+bool pl_web_origin_is_host_allowed(struct pl_bytes host, const char *list);
+
 #endif

@@ -56,6 +56,25 @@ async function browse(url) {
   return /<body>(.*?)\s*<\/body>/s.exec(stdout)?.[1] ?? assert.fail(stdout);
 }
 
+/**
+ * Serves `/page`, and passes every other request to `port`.
+ * @param {string} page further header fields, an empty line and the body
+ * @param {number} port
+ */
+async function serveSite(page, port) {
+  const site = createServer((socket) => socket.on("error", () => {}).once("data", (head) => {
+    if (/^GET \/(page|favicon)/.test(head.toString())) {
+      socket.end(`HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n${page}`);
+      return;
+    }
+    const server = connect(port, "127.0.0.1").on("error", () => {});
+    server.write(head);
+    socket.on("close", () => server.destroy()).pipe(server).pipe(socket);
+  }));
+  await once(site.listen(0, "127.0.0.1"), "listening");
+  return site;
+}
+
 /** A server with one private item, for the tests of the `describe` around it. @param {...string} flags */
 function useDatabase(...flags) {
   let node, client, visits = 0;
@@ -76,17 +95,9 @@ function useDatabase(...flags) {
   return async function visit(host, { isRebound = false, header = "" } = {}) {
     const id = `visit${++visits}`, closed = logged("it sent HTTP"), refused = logged("refused a web page");
     const targets = { api: isRebound ? "/" : node.endpoint, line: `http://${node.line}/`, id };
-    const site = createServer((socket) => socket.on("error", () => {}).once("data", (head) => {
-      if (head.toString().startsWith("GET ")) {
-        socket.end(`HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n${header}\r\n<body><script>(${attempt})(${JSON.stringify(targets)})</script>`);
-        return;
-      }
-      const server = connect(Number(new URL(node.endpoint).port), "127.0.0.1").on("error", () => {});
-      server.write(head);
-      socket.on("close", () => server.destroy()).pipe(server).pipe(socket);
-    }));
-    await once(site.listen(0, "127.0.0.1"), "listening");
-    const saw = JSON.parse(decodeURIComponent(await browse(`http://${host}:${site.address().port}/`).finally(() => site.close())));
+    const site = await serveSite(`${header}\r\n<body><script>(${attempt})(${JSON.stringify(targets)})</script>`,
+      Number(new URL(node.endpoint).port));
+    const saw = JSON.parse(decodeURIComponent(await browse(`http://${host}:${site.address().port}/page`).finally(() => site.close())));
     await until(() => logged("it sent HTTP") > closed); // so it was the server that stopped this request, and not the browser
     assert.doesNotMatch(saw.line, /the secret/);
     return {
@@ -113,4 +124,28 @@ describe("at a server without keys", () => {
 describe("with --http-origins '*'", () => {
   const visit = useDatabase("--http-origins", "*");
   it("a page of another origin reads and writes", async () => assert.deepEqual(await visit("foreign.test"), SERVED));
+});
+
+describe("at the admin port", () => {
+  let node, port;
+  before(async () => {
+    node = await startNode("--admin", "127.0.0.1:0");
+    await until(() => (port = /:(\d+)\/metrics/.exec(node.said.join(""))?.[1]) !== undefined);
+  });
+  after(() => node?.stop());
+
+  /** What a page of `host` gets from /metrics of its own origin, also when it tries to hide that it is in a browser. */
+  async function statuses(/** @type {string} */ host) {
+    const script = `document.body.textContent = [{}, { "Accept-Language": "", "Sec-Fetch-Mode": "cors" }].map((headers) => {
+      const request = new XMLHttpRequest();
+      request.open("GET", "/metrics", false);
+      for (const name in headers) request.setRequestHeader(name, headers[name]);
+      request.send();
+      return request.status;
+    })`;
+    const site = await serveSite(`\r\n<body><script>${script}</script>`, Number(port));
+    return browse(`http://${host}:${site.address().port}/page`).finally(() => site.close());
+  }
+  it("a page on localhost reads the metrics", async () => assert.equal(await statuses("localhost"), "200,200"));
+  it("one whose name has come to point at the server does not", async () => assert.equal(await statuses("foreign.test"), "403,403"));
 });
