@@ -39,7 +39,7 @@ function open(port) {
  * @param {number} port
  */
 async function probe(port) {
-  const ask = open(port), times = [];
+  const ask = open(port), times = /** @type {number[]} */ ([]);
   let isOver = false;
   await ask("PING");
   parentPort?.once("message", () => (isOver = true)).postMessage("ready");
