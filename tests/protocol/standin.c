@@ -215,9 +215,9 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op)
     return false;
 }
 
-void pl_attachment_flush(struct pl_attachment *attachment)
+void pl_router_flush(struct pl_router *router)
 {
-    struct standin *s = (struct standin *)attachment;
+    struct standin *s = (struct standin *)router;
 
     while (s->deferred_first != NULL) {
         struct pl_operation *op = s->deferred_first;
@@ -226,6 +226,13 @@ void pl_attachment_flush(struct pl_attachment *attachment)
         get(s, op);
         op->done(op);
     }
+}
+
+void pl_attachment_flush(struct pl_attachment *attachment)
+{
+    struct standin *s = (struct standin *)attachment;
+
+    pl_router_flush(pl_attachment_router(attachment));
     if ((s->first != NULL || s->reloaded != NULL) && !atomic_load(&s->hold))
         s->wake(s->wake_state);
 }
