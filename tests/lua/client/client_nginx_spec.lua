@@ -111,11 +111,11 @@ describe("the client in nginx #long", function()
         end)
       end
       for i = 1, 20 do assert(ngx.thread.wait(threads[i])) end
-      assert(db:tail("Notes", { from = "latest", wait_ms = 20 })() == nil)
+      assert(%s or db:tail("Notes", { from = "latest", wait_ms = 20 })() == nil) -- a cache refuses TAIL
       ngx.say(db:count "Notes")
       ngx.say((select(3, connect { address, timeout_ms = 120000 }:tables())))
       ngx.say((select(3, connect { address, user = "app", secret = "wrong", timeout_ms = 120000 })))
-    ]]):format(served.address, rig.USER, rig.SECRET))
+    ]]):format(served.address, rig.USER, rig.SECRET, rig.is_cached))
     assert.are.equal("20\nMissingAuthenticationTokenException\nUnrecognizedClientException\n",
       (nginx.request "/-/test"))
   end)

@@ -151,8 +151,7 @@ end)
 
 describe("the client without the engine", function()
   for _, interpreter in ipairs { "lua5.4", "lua5.1 #long", "lua5.2 #long", "lua5.3 #long", "luajit #long" } do
-    -- A cache refuses some of the contract's verbs.
-    it("keeps the contract #uncached in " .. interpreter, function()
+    it("keeps the contract in " .. interpreter, function()
       local served <close> = rig.serve()
       local program = ("io.write(%s)"):format(rig.contract(served, "require('socket').sleep"))
       assert.are.equal("ok", rig.without_engine(interpreter:match "%S+", program))

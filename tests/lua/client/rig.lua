@@ -6,6 +6,7 @@ local rig = {
   checkout = lfs.currentdir(),
   seed = tonumber(os.getenv "PL_SEED") or os.time(),
   rounds = os.getenv "PL_QUICK" and 40 or 150,
+  is_cached = os.getenv "PL_CACHE" ~= nil,
   TABLES = "tests/lua/client/tables",
   USER = "app",
   SECRET = "correct-horse",
@@ -31,8 +32,8 @@ end
 ---@param sleep string an expression for a function that sleeps
 function rig.contract(served, sleep)
   local options = ("{ %q, user = %q, secret = %q, timeout_ms = 120000 }"):format(served.address, rig.USER, rig.SECRET)
-  return ("require 'client.run'(%s, { seed = %d, rounds = %d, sleep = %s })"):format(options,
-    rig.seed, rig.rounds, sleep)
+  return ("require 'client.run'(%s, { seed = %d, rounds = %d, sleep = %s, is_cached = %s })"):format(options,
+    rig.seed, rig.rounds, sleep, rig.is_cached)
 end
 
 --- Runs a program that finds the client but not the engine, and returns what it prints.
