@@ -16,7 +16,7 @@ const CREDENTIALS = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "secret" };
 const ANY_PORTS = ["--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
 const SERVER_STARTED = /line protocol +(?<line>\S+)[^]*DynamoDB API +(?<http>https?:\S+)[^]*\n {2}tables /;
 const CACHE_STARTED = /DynamoDB's API at (?<http>[^\s,]+), line protocol at (?<line>[^\s,]+)[\s,]/;
-const FOR_CLIENTS = /^--(access-keys|keys-file|line-access|region|account|io-threads|idle-timeout|max-(line-bytes|in-flight|connections))$/;
+const FOR_CLIENTS = /^--(access-keys|keys-file|line-access|http-origins|region|account|io-threads|idle-timeout|max-(line-bytes|in-flight|connections))$/;
 const TABLES_SPREAD_MS = 300;
 // Each thread of a spare dials the leader for its first request. That waits for about two election timeouts, and then fails with
 // "X leads: send it there". A busy machine can take longer than the default, and a spare has no other use for this setting.

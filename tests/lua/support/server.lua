@@ -233,7 +233,7 @@ function server.start_cache(log_path, origin, ...)
 end
 
 local FOR_CLIENTS = { "--access-keys", "--keys-file", "--line-access", "--region", "--account", "--io-threads",
-  "--idle-timeout", "--max-line-bytes", "--max-in-flight", "--max-connections" }
+  "--http-origins", "--idle-timeout", "--max-line-bytes", "--max-in-flight", "--max-connections" }
 
 --- Start a server and its cache, and return the cache. Its only holder is the server.
 ---@param log_path string
