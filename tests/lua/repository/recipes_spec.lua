@@ -1,12 +1,13 @@
 --- The recipes of docs/recipes.md keep their promises with concurrent clients. Their code is taken from the page.
 local json = require("perilune").json
 local markdown = require "markdown"
+local polling = require "polling"
 local server = require "server"
 local wire = require "wire"
 
 local CLIENTS = 8
 
-describe("docs/recipes.md #direct", function()
+describe("docs/recipes.md", function()
   local folder, running
   local page, modules = markdown.read "docs/recipes.md", {}
 
@@ -27,6 +28,10 @@ describe("docs/recipes.md #direct", function()
     for line in said:gmatch "{[^\n]*" do found[#found + 1] = json.decode(line) end
     return found
   end
+
+  ---@param name string of a table
+  ---@return table[] items
+  local function scan(name) return rows(("SCAN %s CONSISTENT"):format(name)) end
 
   --- Run `work` once for each client. Each has its own connection, and all have a request in flight together.
   ---@param work fun(ask: (fun(format: string, ...): string), client: integer) `ask` returns a reply of one line
@@ -108,8 +113,8 @@ describe("docs/recipes.md #direct", function()
       end
     end)
     local claimed, used = {}, {}
-    for _, claim in ipairs(rows "SCAN Mails") do claimed[claim.Mail] = claim.Member end
-    for _, member in ipairs(rows "SCAN Members") do
+    for _, claim in ipairs(scan "Mails") do claimed[claim.Mail] = claim.Member end
+    for _, member in ipairs(scan "Members") do
       assert.is_nil(used[member.Mail])
       used[member.Mail] = member.Id
     end
@@ -125,7 +130,7 @@ describe("docs/recipes.md #direct", function()
       end
     end)
     for no = 1, CLIENTS * 10 do assert.is_not_nil(given[no]) end
-    for _, invoice in ipairs(rows "SCAN Invoices") do stored[invoice.No] = invoice.Customer end
+    for _, invoice in ipairs(scan "Invoices") do stored[invoice.No] = invoice.Customer end
     assert.are.same(given, stored)
   end)
 
@@ -134,7 +139,12 @@ describe("docs/recipes.md #direct", function()
     together(function(ask)
       for _ = 1, 10 do accepted(ask(update)) end
     end)
-    assert.are.same({ ada = CLIENTS * 70 }, sums(rows 'QUERY Scores/ByPoints WHERE Game = "go"', "Player", "Points"))
+    local found
+    for _ in polling() do -- in a ring, a global index follows its table with a delay
+      found = sums(rows 'QUERY Scores/ByPoints WHERE Game = "go"', "Player", "Points")
+      if found.ada == CLIENTS * 70 then break end
+    end
+    assert.are.same({ ada = CLIENTS * 70 }, found)
   end)
 
   it("gives each message of a queue to one worker, and again if it is not deleted", function()
@@ -169,15 +179,17 @@ describe("docs/recipes.md #direct", function()
     assert.are.equal("99\n", (running:shell("-c", 'CALL allow {"user":"ada"}')))
   end)
 
-  it("deletes more items than a transaction could", function()
+  -- A cache refuses JOB.
+  it("deletes more items than a transaction could #uncached", function()
     together(function(ask, client)
       for i = 1, 16 do accepted(ask('PUT Events {"Id":%d,"Year":%d}', client * 100 + i, 2004 + i)) end
     end)
     rows "JOB purge"
-    assert.are.same({ [2020] = CLIENTS * 2020 }, sums(rows "SCAN Events", "Year", "Year"))
+    assert.are.same({ [2020] = CLIENTS * 2020 }, sums(scan "Events", "Year", "Year"))
   end)
 
-  it("counts each existing sale once while clients add, change and delete sales", function()
+  -- A cache refuses RELOAD.
+  it("counts each existing sale once while clients add, change and delete sales #uncached", function()
     local put = 'PUT Sales {"Id":%d,"Shop":"s%d","Cents":%d}'
     together(function(ask, client)
       for i = 1, 40 do accepted(ask(put, client * 100 + i, i % 3, i)) end
@@ -196,7 +208,7 @@ describe("docs/recipes.md #direct", function()
       assert(os.time() < deadline, "the migration does not finish")
     end
     running:wait_for_triggers "Sales"
-    assert.are.same(sums(rows "SCAN Sales", "Shop", "Cents"), sums(rows "SCAN Totals", "Shop", "Cents"))
+    assert.are.same(sums(scan "Sales", "Shop", "Cents"), sums(scan "Totals", "Shop", "Cents"))
   end)
 
   it("neither overdraws an account nor pays twice for one token", function()
@@ -215,7 +227,7 @@ describe("docs/recipes.md #direct", function()
       accepted(ask(transfer, "payer", "payee", 40, "own-" .. client), "not enough money")
     end)
     expected.payer, expected.payee = 10, 90 -- 10 once, and 40 twice
-    assert.are.same(expected, sums(rows "SCAN Accounts", "Id", "Cents"))
+    assert.are.same(expected, sums(scan "Accounts", "Id", "Cents"))
     for _, cents in pairs(expected) do assert.is_true(cents >= 0) end
   end)
 end)
