@@ -2,6 +2,7 @@
 local cluster = require "cluster"
 local lfs = require "lfs"
 local mount = require "mount"
+local polling = require "polling"
 local server = require "server"
 local wire = require "wire"
 local workbench = require "workbench"
@@ -27,8 +28,14 @@ describe("a backup", function()
   after_each(function() at:close() end)
 
   local function everything()
+    for _ in polling() do -- a backup of a ring's directories marks its global indexes for rebuilding
+      if at:ask "DESCRIBE Messages":find '"ByUser":{"id"[^}]*"state":"active"' then break end
+    end
     local all = { at:ask "DESCRIBE Messages\nCHECK", at:ask "TAIL Messages FROM oldest":match "END.*" }
-    if at.server.is_in_ring then all[2] = all[2]:match '"count":%d+' end -- a restore raises a ring's positions
+    if at.server.is_in_ring then
+      all[1] = all[1]:gsub('"ByUser":{"id":%d+', '"ByUser":{') -- a rebuilt index has a new id
+      all[2] = all[2]:match '"count":%d+' -- a restore raises a ring's positions
+    end
     for _, name in ipairs { "Things", "Users", "Inbox", "Messages", "Messages/ByUser" } do
       all[name] = at:items(name)
     end
