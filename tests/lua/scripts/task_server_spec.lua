@@ -27,8 +27,8 @@ local function start_with(environment)
 end
 
 --- Send a request. Returns a function that waits for the reply.
-local function send(line)
-  local from, to = wire.connect(running.address)
+local function send(line, node)
+  local from, to = wire.connect((node or running).address)
   to:write(line, "\n"):flush()
   return function()
     local _ <close> = from
@@ -37,8 +37,8 @@ local function send(line)
   end
 end
 
-local function must(line)
-  local reply = send(line)()
+local function must(line, node)
+  local reply = assert(send(line, node)(), "no reply to " .. line)
   assert.matches("^OK", reply)
   return json.decode(reply:sub(4))
 end
@@ -104,7 +104,9 @@ describe("tasks on a server #threads", function()
     put(2, 2)
     await_trigger("plain", "lag_records", 0)
     must "DEADLETTERS Things/plain PURGE ALL"
-    assert.matches("^ERR ResourceInUse", send "DEADLETTERS Things/a REPLAY ALL"())
+    if not running.is_in_ring then -- where the dead letter can move to a group that is not replaying it
+      assert.matches("^ERR ResourceInUse", send "DEADLETTERS Things/a REPLAY ALL"())
+    end
     web:release "a"
     assert.equal('OK {"replayed":1,"failed":0}', replay())
   end)
@@ -145,7 +147,7 @@ describe("tasks on a server #threads", function()
       assert.matches("^ERR ScriptErrorException the job was stopped on request", manual())
       put(0, 0)
       must "JOB j"
-      assert.equal(0, must("STATS").jobs.j.failures)
+      assert.equal(0, must("STATS", running:leader()).jobs.j.failures)
     end)
   end
 
