@@ -1,5 +1,6 @@
 --- The shell and the transfer commands, when a server is silent, slow, a follower, or another database.
 local cluster = require "cluster"
+local polling = require "polling"
 local server = require "server"
 local stand_in = require "stand_in"
 local wire = require "wire"
@@ -155,6 +156,9 @@ for request in requests:
     job_says("wait", 1, "timed out after 1 s: no answer from " .. at.server.address)
     job_says("put", 1, "may or may not have happened")
     server.execute("kill -CONT " .. at.server.pid)
+    for _ in polling() do -- a spare must hear from its leader again
+      if select(2, at.server:shell("-c", "COUNT Notes CONSISTENT")) == 0 then break end
+    end
     at:ask 'PUT Notes {"Id":4}'
     assert.are.equal('{"Id":4}', at:items "Notes") -- the abandoned PUT does not run late
   end)
