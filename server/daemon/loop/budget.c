@@ -3,6 +3,9 @@
 
 enum { DEFAULT_BYTES_MIN = 32 << 20, DEFAULT_BYTES_MAX = 256 << 20 };
 
+/* More than any one reply: a batch reads up to 16 MiB, and JSON can take six bytes for one. */
+enum { LONE_BYTES_MAX = 128 << 20 };
+
 size_t pl_budget_limit_bytes(uint64_t setting_bytes, uint64_t machine_bytes, uint32_t loop_count)
 {
     uint64_t bytes = machine_bytes / 4 / loop_count;
@@ -51,8 +54,9 @@ bool pl_budget_is_exceeded(const struct pl_budget *budget, const struct pl_budge
     /* In a ring, a link may carry this client's own requests, so links are not among the other clients. */
     size_t others_bytes = budget->total_bytes - share->total_bytes -
                           atomic_load_explicit(&budget->bytes[PL_BUDGET_FORWARDED], memory_order_relaxed);
+    size_t replies_bytes = share->bytes[PL_BUDGET_UNSENT] + share->bytes[PL_BUDGET_HELD];
 
     return budget->limit_bytes != 0 && budget->total_bytes + more_bytes > budget->limit_bytes &&
            pl_budget_closable_bytes(share) + more_bytes > PL_BUDGET_SMALL_BYTES_MAX &&
-           others_bytes > PL_BUDGET_SMALL_BYTES_MAX;
+           (others_bytes > PL_BUDGET_SMALL_BYTES_MAX || replies_bytes > LONE_BYTES_MAX);
 }

@@ -14,9 +14,9 @@
  *     over half the limit   a client that has much running, held or unsent begins no further request
  *     over the limit        the client with the most unfinished, held and unsent bytes is closed, until the rest fits
  *
- * Running requests cannot be taken back, so nobody is closed for them. A client that is the only large one is never closed:
- * the limits of one request and one reply bound it. The link of a node that forwards requests has a share too. It serves many
- * clients, so it waits but is never closed (daemon/rpc/rpc_server.c).
+ * Running requests cannot be taken back, so nobody is closed for them. The only large client may exceed the limit, so that the
+ * largest request and reply always work. It is closed when it leaves more unread than any one reply can be. The link of a node
+ * that forwards requests has a share too. It serves many clients, so it waits but is never closed (daemon/rpc/rpc_server.c).
  */
 enum pl_budget_part {
     PL_BUDGET_UNFINISHED, /* requests that are partly read, or wait for their turn */

@@ -52,6 +52,21 @@ describe("the memory for clients #direct", function()
     assert.are.equal("OK", connect():ask("PING%s", (" "):rep(LIMIT + MB)))
   end)
 
+  it("closes a single client that leaves more unread than one reply can be", function()
+    local reader = connect()
+    assert.are.equal("OK", reader:ask('PUT Files {"Id":1,"Text":"%s"}', ("\\u0001"):rep(400000)))
+    -- All writes must begin before the first reply holds back the rest. On a busy machine that can take another try.
+    cluster.wait_until("it is closed", function()
+      local greedy = client.connect(node.address)
+      greedy:send("%s", ('DEL Files {"Id":1} IF Id = 2 ELSE ALL_OLD'):rep(70, "\n"))
+      greedy:reply()
+      assert.are.equal("OK", reader:ask 'DEL Files {"Id":2}')
+      greedy:close()
+      cluster.wait_until("its memory is given back", function() return used() == 0 end)
+      return node:read_log():find "over %-%-client%-memory%-mb"
+    end)
+  end)
+
   it("shows the largest request that was parsed", function()
     assert.matches("^ERR ValidationException", connect():ask('PUT Files {"Id":1,"Text":"%s"}', ("x"):rep(MB)))
     assert.are.equal("OK", connect():ask 'PUT Files {"Id":1}')
