@@ -48,15 +48,32 @@ static void drop_gathered(struct pl_client *client)
     expect_head(c);
 }
 
+/* Like DynamoDB's, these refusals have no body. So a header field names the limits. */
+static void name_limits(struct pl_http_connection *c, unsigned status, struct pl_buf *fields)
+{
+    if (status == 413)
+        pl_buf_append_format(fields, "X-Perilune-Limits: body of %zu bytes\r\n",
+                             shared(c)->options->body_bytes_max);
+    if (status == 400)
+        pl_buf_append_format(fields, "X-Perilune-Limits: request line of %d bytes, %d fields of %d bytes\r\n",
+                             PL_HTTP_LINE_MAX, PL_HTTP_FIELD_COUNT_MAX, PL_HTTP_FIELDS_MAX);
+    if (pl_buf_status(fields) != 0)
+        pl_buf_clear(fields);
+}
+
 /* These bytes are no request, so the beginning of the next one is not known. Reply, and close. */
 static void refuse(struct pl_http_connection *c, unsigned status)
 {
     char id[PL_HTTP_REQUEST_ID_LEN];
     struct pl_http_reply reply = { .status = status, .date = pl_http_shared_date(shared(c)) };
+    struct pl_buf more = { 0 };
 
     pl_http_shared_write_request_id(shared(c), id);
     reply.request_id = pl_bytes(id, sizeof id);
+    name_limits(c, status, &more);
+    reply.more = pl_buf_view(&more);
     pl_http_write_head(out(c), &reply);
+    pl_buf_deinit(&more);
     drop_gathered(&c->client);
     pl_client_finish(&c->client);
 }
@@ -187,10 +204,12 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
         return;
     }
     status = unpack(c, x, &body);
-    if (status == 0)
+    if (status == 0) {
         pl_endpoint_serve(x, body);
-    else
-        pl_endpoint_refuse(x, status);
+        return;
+    }
+    name_limits(c, status, &x->more);
+    pl_endpoint_refuse(x, status);
 }
 
 /* --- receiving --- */

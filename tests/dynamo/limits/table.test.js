@@ -18,7 +18,7 @@ import { LIMITS } from "./table.js";
 const FAR_BYTES = Number(process.env.PL_FAR_BYTES ?? 200_000);
 
 // Only DynamoDB's API has these limits, and it answers as DynamoDB does: without the number.
-const UNNAMED = /HTTP|request's body|^Tags|of a tag's/;
+const UNNAMED = /^Tags|of a tag's/;
 
 it("the manual lists the same limits", () => {
   const page = readFileSync(new URL("../../../docs/limits.md", import.meta.url), "utf8");
@@ -32,8 +32,8 @@ describe("a limit", () => {
 
   /** @type {(service: string) => import("./table.js").Ways["api"]} */
   const caller = (service) => async (call, input) => {
-    const { status, text } = await post(server.process.endpoint, `${service}_20120810.${call}`, typeof input === "string" ? input : JSON.stringify(input));
-    return status === 200 ? undefined : `${status} ${text}`;
+    const { status, headers, text } = await post(server.process.endpoint, `${service}_20120810.${call}`, typeof input === "string" ? input : JSON.stringify(input));
+    return status === 200 ? undefined : `${status} ${headers.get("x-perilune-limits") ?? text}`;
   };
 
   /** @type {import("./table.js").Ways} */
@@ -43,9 +43,11 @@ describe("a limit", () => {
     async http(line, fields) {
       const connection = await openLine(new URL(server.process.endpoint).host);
       connection.send(line + fields);
-      const status = (await connection.next())?.split(" ")[1] ?? "400, lost in the reset of the connection";
+      const head = [];
+      for (let each; (each = (await connection.next())?.trim());) head.push(each);
       connection.close();
-      return status === "200" ? undefined : status;
+      const status = head[0]?.split(" ")[1] ?? "400, lost in the reset of the connection";
+      return status === "200" ? undefined : `${status} ${head.find((field) => field.startsWith("X-Perilune-Limits"))}`;
     },
     async line(request) {
       const reply = await neighbour.ask(request);
