@@ -3,6 +3,7 @@
 
 #include "base/config_file.h"
 #include "base/text.h"
+#include "daemon/http/web_origin.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -587,6 +588,8 @@ static int read_all(struct pl_config *config, int arg_count, char *const *args, 
         rc = read_flags(config, arg_count, args, false, why);
     if (rc == 0)
         rc = understand_all(config, why);
+    if (rc == 0)
+        rc = pl_web_origin_check_list(config->http.origins, why);
     return rc != 0 || config->is_cache ? rc : check_combination(config, why);
 }
 

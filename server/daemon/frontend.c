@@ -8,7 +8,6 @@
 #include "daemon/http/dax_connection.h"
 #include "daemon/http/dax_shared.h"
 #include "daemon/http/http_connection.h"
-#include "daemon/http/web_origin.h"
 #include "daemon/io_thread.h"
 #include "daemon/line/connection.h"
 #include "storage/disk/datadir.h"
@@ -151,12 +150,8 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
 {
     const struct pl_config *config = f->config;
     uint32_t count = pl_frontend_loop_count(config);
-    struct pl_reason why;
-    int rc = pl_web_origin_check_list(config->http.origins, &why);
+    int rc = open_request_metrics(f);
 
-    if (rc != 0)
-        return failed(f, "cannot start", rc, &why);
-    rc = open_request_metrics(f);
     if (rc == 0)
         rc = open_dax(f);
     if (rc != 0)

@@ -146,6 +146,7 @@ static void a_secret_in_the_wrong_place_is_not_shown(void)
     CHECK(read_config(LIST("--name", secrets[0]), NOTHING) == 0 && shows("# name = ***  # flag"));
     CHECK(read_config(LIST("--http-origins", "http://[::1]:65535,https://a.example"), NOTHING) == 0);
     CHECK(shows("http-origins = http://[::1]:65535,https://a.example  # flag"));
+    CHECK(read_config(LIST("--http-origins", "https://a.example/"), NOTHING) == PL_ECONFIG);
 }
 
 static void a_file_that_is_yet_to_be_created_may_have_any_name(void)
