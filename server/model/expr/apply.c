@@ -74,23 +74,28 @@ static void drop_last_digit(struct pl_number *n)
         *n = (struct pl_number){ 0 };
 }
 
+/* From this exponent on, every number in range has at most 38 digits. So a sum that still fails is too large. */
+enum { SHORT_SUM_EXPONENT = 126 - PL_NUMBER_DIGITS_MAX };
+
 /* Floats of different sizes soon have a sum of more than 38 digits. The loop ends at the latest when an operand is zero. */
 static int calculate(struct application *a, enum pl_expr_node_kind kind, struct pl_value left,
                      struct pl_value right, struct pl_value *out)
 {
     struct pl_number x, y, result;
-    bool may_drop;
-    int rc;
 
     if (left.type != PL_TYPE_N || right.type != PL_TYPE_N)
         return fail_type(a);
     pl_value_number(left, &x);
     pl_value_number(right, &y);
     y.negative ^= kind != PL_EXPR_NODE_ADD && y.coefficient != 0;
-    may_drop = a->update->drops_digits && (x.exponent < 0 || y.exponent < 0);
-    while ((rc = pl_number_add(&x, &y, &result, may_drop ? NULL : a->why)) != 0 && may_drop)
-        drop_last_digit(x.exponent < y.exponent ? &x : &y);
-    return rc != 0 ? rc : keep_number(a, &result, out);
+    while (pl_number_add(&x, &y, &result, NULL) != 0) {
+        struct pl_number *finer = x.exponent < y.exponent ? &x : &y;
+
+        if (!a->update->drops_digits || finer->exponent >= SHORT_SUM_EXPONENT)
+            return pl_number_add(&x, &y, &result, a->why);
+        drop_last_digit(finer);
+    }
+    return keep_number(a, &result, out);
 }
 
 /* An L of the two payloads, in the arena. */

@@ -20,7 +20,7 @@ struct pl_update {
     const struct pl_path **paths;
     bool creates;
     bool legacy;       /* not from an expression, so it has other sentences */
-    bool drops_digits; /* a sum with a fraction keeps its first 38 digits, where DynamoDB refuses it */
+    bool drops_digits; /* a longer sum keeps its first 38 digits, where DynamoDB refuses it */
 };
 
 #endif

@@ -116,13 +116,16 @@ describe("update", function()
     end
   end)
 
-  it("computes with 38 digits, and refuses what needs more", function()
+  it("computes with 38 digits, and refuses a sum that is out of range", function()
     assert(db:update("Pairs", KEY, "SET Num = :a", { values = { a = perilune.number(("9"):rep(37)) } }))
     local got = db:update("Pairs", KEY, "SET Num = Num + :o", { values = { o = 1 }, returns = "UPDATED_NEW" })
     assert.are.equal("1" .. ("0"):rep(37), tostring(perilune.number(got.Num)))
-    assert(db:update("Pairs", KEY, "SET Num = :a", { values = { a = perilune.number "1e50" } }))
-    scratch.invalid("Number overflow. Attempting to store a number with magnitude larger than supported range",
-      db:update("Pairs", KEY, "SET Num = Num + :o", { values = { o = 1 } }))
+    for _, case in ipairs { { 1e50, 1.0, 1e50 }, { 1.0, -1e50, -1e50 }, { 9e125, 1e-130, 9e125 }, { 9e125, 9e125 } } do
+      assert(db:update("Pairs", KEY, { set = { Num = case[1] } }))
+      local sum, why = db:update("Pairs", KEY, { add = { Num = case[2] } }, { returns = "UPDATED_NEW" })
+      assert.are.equal(case[3], sum and sum.Num)
+      if not sum then assert.matches("^Number overflow", why) end
+    end
   end)
 
   it("makes the item with SET, ADD or nothing, but not with REMOVE or DELETE", function()

@@ -139,9 +139,9 @@ static void arithmetic_keeps_38_digits(void)
     check_update("SET n = (n) - (n)", "{\"n\":41}", "{\"n\":0}");
     check_update("SET n = n + 1", "{\"n\":\"41\"}", bad_type);
     check_update("SET n = n + 1", "{\"m\":1}", no_such);
-    check_update("SET n = n + 1", "{\"n\":100000000000000000000000000000000000000000000000000}",
-                 "Number overflow. Attempting to store a number with magnitude larger than supported range");
-    check_update("ADD n 1", "{\"n\":100000000000000000000000000000000000000000000000000}",
+    check_update("SET n = n + 1", "{\"n\":1e50}",
+                 "{\"n\":100000000000000000000000000000000000000000000000000}");
+    check_update("ADD n 9e125", "{\"n\":9e125}",
                  "Number overflow. Attempting to store a number with magnitude larger than supported range");
 }
 
