@@ -52,21 +52,39 @@ int pl_schema_check_renamed_migrations(const struct pl_table *current, const str
     return 0;
 }
 
-bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *table, uint32_t i,
-                               struct pl_reason *doubt)
+/* The latest migration of `current`, if `table` is the first not to list it. Otherwise NULL. */
+static const struct pl_migration *find_removed(const struct pl_table *current,
+                                               const struct pl_table *previous, const struct pl_table *table)
+{
+    const struct pl_migration *last;
+
+    if (current->migration_count == 0)
+        return NULL;
+    last = &current->migrations[current->migration_count - 1];
+    return has_name(table, last->name) || (previous != NULL && !has_name(previous, last->name)) ? NULL : last;
+}
+
+bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *previous,
+                               const struct pl_table *table, uint32_t i, struct pl_reason *doubt)
 {
     const struct pl_migration *m = &table->migrations[i], *old = find(current, m->name);
+    const struct pl_migration *removed = find_removed(current, previous, table);
 
     if (old == NULL && i + 1 < table->migration_count && has_name(current, m[1].name))
         pl_reason_set(doubt, 0,
                       "the new migration %.*s runs after %.*s, which was loaded earlier: list it last",
                       NAME(m->name), NAME(m[1].name));
-    else if (old != NULL && old->id == 0 && old->code_hash != 0 && old->code_hash != m->code_hash)
+    else if (old == NULL && removed != NULL && (i == 0 || has_name(current, m[-1].name)))
         pl_reason_set(
             doubt, 0,
-            "the migration %.*s was edited, but it is finished and never runs again: remove it, and "
-            "add one with another name if the items must change",
-            NAME(m->name));
+            "the new migration %.*s takes the place of the finished migration %.*s, and changes all "
+            "items again: if you only meant to rename it, restore the table to a time before now",
+            NAME(m->name), NAME(removed->name));
+    else if (old != NULL && old->id == 0 && old->code_hash != 0 && old->code_hash != m->code_hash)
+        pl_reason_set(doubt, 0,
+                      "the migration %.*s was edited, but it is finished and never runs again: "
+                      "add one with another name if the items must change",
+                      NAME(m->name));
     else
         return false;
     return true;

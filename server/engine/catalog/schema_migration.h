@@ -18,9 +18,12 @@ int pl_schema_carry_over_migrations(struct pl_catalog *catalog, const struct pl_
 int pl_schema_check_renamed_migrations(const struct pl_table *current, const struct pl_table *table,
                                        struct pl_reason *why);
 
-/** True, with a message, if migration `i` of a module's `table` will not run as its author likely expects. */
-bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *table, uint32_t i,
-                               struct pl_reason *doubt);
+/**
+ * True, with a message, if migration `i` of a module's `table` will not run as its author likely expects. `previous` is the
+ * definition in the module that it replaces, or NULL if that is unknown, as after a start.
+ */
+bool pl_schema_doubt_migration(const struct pl_table *current, const struct pl_table *previous,
+                               const struct pl_table *table, uint32_t i, struct pl_reason *doubt);
 
 /** Make the progress of the table's unfinished migrations garbage. */
 int pl_schema_discard_migrations(struct pl_catalog *catalog, const struct pl_table *table,

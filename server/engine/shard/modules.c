@@ -192,10 +192,13 @@ static void log_doubtful_migrations(struct pl_shard *shard, struct pl_script *sc
     const struct pl_table *current = pl_tables_find(pl_shard_catalog(shard)->tables, name);
     const struct pl_table *table =
         module == NULL || current == NULL ? NULL : pl_table_script_definition(module);
+    const struct pl_table_script *replaced =
+        pl_shard_script(shard) == NULL ? NULL : pl_script_table(pl_shard_script(shard), name);
+    const struct pl_table *previous = replaced == NULL ? NULL : pl_table_script_definition(replaced);
     struct pl_reason doubt, text;
 
     for (uint32_t i = 0; table != NULL && i < table->migration_count; i++) {
-        if (!pl_schema_doubt_migration(current, table, i, &doubt))
+        if (!pl_schema_doubt_migration(current, previous, table, i, &doubt))
             continue;
         locate(module, "migrations", 0, &doubt, &text);
         pl_log(shard->options.logger, PL_LOG_WARN, "a script has a likely mistake", "%s", text.text);

@@ -20,6 +20,20 @@ static int fail(struct pl_operation *request, const struct pl_operation *cause)
     return request->reply.rc;
 }
 
+static int refuse(struct pl_operation *request, const char *advice)
+{
+    request->reply.rc =
+        pl_operation_refuse(request, PL_EOVERLOAD, "the table %.*s is being migrated, %s",
+                            (int)request->asked.table_name.len, request->asked.table_name.data, advice);
+    return request->reply.rc;
+}
+
+static int refuse_index(struct pl_operation *request)
+{
+    return refuse(request, "so a function cannot read this index, which still has entries of the old shape: "
+                           "try again when the migration is finished, or read the table itself");
+}
+
 /* PL_ECONFLICT is no failure: the items are migrated, and differ from the set. */
 static int commit_reads(struct pl_executor *executor, const struct pl_read_set *reads,
                         struct pl_bytes entries, struct pl_operation *request)
@@ -85,19 +99,23 @@ static int ignore_row(struct pl_operation *op, struct pl_item item)
     return 0;
 }
 
-/* A trial of the query finds the range of its page. */
-static int migrate_page(struct pl_executor *executor, struct pl_operation *query)
+/* A trial of `asked` finds the range of items that the query needs. For an index, the trial's page must have them all. */
+static int migrate_page(struct pl_executor *executor, struct pl_operation *query,
+                        const struct pl_asked *asked)
 {
     struct pl_read_set reads = { .seed = pl_random_next(&executor->random) | 1 };
     struct pl_operation trial;
     int rc;
 
     pl_operation_init(&trial, PL_OP_QUERY);
-    trial.asked = query->asked;
+    trial.asked = *asked;
+    trial.asked.needs_lease = true;
     trial.row = ignore_row;
     trial.plan.read_set = &reads;
     rc = pl_executor_run(executor, &trial);
-    if (rc == 0)
+    if (rc == 0 && query->asked.walk.index_name.len > 0 && trial.reply.has_last_key)
+        rc = refuse_index(query);
+    else if (rc == 0)
         rc = commit_reads(executor, &reads, pl_buf_view(&reads.entries), query);
     else
         rc = rc == PL_EINVALID || rc == PL_ENOTABLE ? 0 : fail(query, &trial); /* the query reports those */
@@ -107,14 +125,56 @@ static int migrate_page(struct pl_executor *executor, struct pl_operation *query
 }
 
 /* Migrated items may be smaller, so that more fit on the page. A conflict in the last pass comes from other writers. */
-static int migrate_query(struct pl_executor *executor, struct pl_operation *query)
+static int migrate_query(struct pl_executor *executor, struct pl_operation *query,
+                         const struct pl_asked *asked)
 {
     int rc = PL_ECONFLICT;
 
     query->asked.needs_lease = true;
     for (int pass = 0; pass < QUERY_PASSES_MAX && rc == PL_ECONFLICT; pass++)
-        rc = migrate_page(executor, query);
+        rc = migrate_page(executor, query, asked);
     return rc == PL_ECONFLICT ? 0 : rc;
+}
+
+/* Any item of the partition key may enter the range of a local index when it is migrated. */
+static int migrate_partition_key(struct pl_executor *executor, struct pl_operation *query,
+                                 struct pl_bytes attribute, struct pl_value value)
+{
+    struct pl_expr_placeholder name = { .name = pl_str("#p"), .attribute = attribute };
+    struct pl_expr_placeholder key = { .name = pl_str(":p"), .value = value };
+    struct pl_asked asked = {
+        .table_name = query->asked.table_name,
+        .params = { .arena = &query->arena,
+                    .names = &name,
+                    .name_count = 1,
+                    .values = &key,
+                    .value_count = 1 },
+        .key_condition_text = pl_str("#p = :p"),
+        .walk.limit = PL_READ_SET_ITEMS_MAX,
+    };
+
+    return migrate_query(executor, query, &asked);
+}
+
+/* Any item of the table may enter the range of a global index or a scan, and only the end of the migration shows which do. */
+static int migrate_index(struct pl_executor *executor, struct pl_operation *request)
+{
+    struct pl_key_condition where = { 0 };
+    struct pl_operation parsed;
+    int rc;
+
+    pl_operation_init(&parsed, request->name);
+    parsed.asked = request->asked;
+    if (request->name == PL_OP_SCAN ||
+        pl_prepare(&parsed, executor->tables(executor), executor->partition_count) != 0 ||
+        parsed.plan.index->global ||
+        pl_key_condition_fit(parsed.plan.walk.key_parts, &parsed.plan.index->keys, &where, NULL) != 0)
+        rc = refuse_index(request);
+    else
+        rc = migrate_partition_key(executor, request, parsed.plan.table->keys.partition[0].name,
+                                   where.partition[0]);
+    pl_operation_deinit(&parsed);
+    return rc;
 }
 
 /* ---- scans -------------------------------------------------------------------------------------------- */
@@ -190,14 +250,6 @@ static int migrate_scan(struct pl_executor *executor, struct pl_table *table, st
     return rc;
 }
 
-static int refuse(struct pl_operation *request, const char *advice)
-{
-    request->reply.rc =
-        pl_operation_refuse(request, PL_EOVERLOAD, "the table %.*s is being migrated, %s",
-                            (int)request->asked.table_name.len, request->asked.table_name.data, advice);
-    return request->reply.rc;
-}
-
 int pl_migrate_after_read(struct pl_executor *executor, struct pl_operation *request,
                           const struct pl_migrated_page *page)
 {
@@ -228,11 +280,10 @@ int pl_migrate_before_read(struct pl_executor *executor, struct pl_operation *re
         (table = find_migrating(executor, request)) == NULL)
         return 0;
     if (asked->walk.index_name.len > 0)
-        return refuse(request, "so a function cannot read its indexes, which still have entries of the old "
-                               "shape: try again when the migration is finished, or read the table itself");
+        return migrate_index(executor, request);
     if (asked->walk.select == PL_SELECT_COUNT && asked->filter_text.len == 0)
         return 0;
-    return request->name == PL_OP_QUERY ? migrate_query(executor, request)
+    return request->name == PL_OP_QUERY ? migrate_query(executor, request, asked)
                                         : migrate_scan(executor, table, request, page);
 }
 

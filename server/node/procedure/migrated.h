@@ -10,8 +10,9 @@
  * (engine/execute/migrate.h), so before a function's read, a commit without writes is sent for the items that it will read.
  *
  * All return at once for other tables and other requests. A failure is also the reply of `request`, and must fail the function's run.
- * PL_ESCRIPT: the migration fails for one of the items. PL_EOVERLOAD: try again later. A read of an index always gets that,
- * because the index lacks the entries of items that are not migrated yet.
+ * PL_ESCRIPT: the migration fails for one of the items. PL_EOVERLOAD: try again later. A read of an index gets that, because the
+ * index lacks the entries of items that are not migrated yet. The exception is a query of a local index whose partition key has less than
+ * a page of items.
  */
 
 /** How far the items of a scan's page are migrated. */

@@ -18,7 +18,7 @@ local MODULE = [[
   end
   local plus = { name = "plus", run = function(item) return { P = item.P, K = item.K, N = item.N + 1 } end }
   return { table = %q, partition_key = "P:S", sort_key = "K:N", recovery_days = 1, stream = "new_and_old_images",
-    indexes = { ByN = { partition_key = "N:N" } }, migrations = { %s },
+    indexes = { ByN = { partition_key = "N:N" }, Near = { sort_key = "N:N" } }, migrations = { %s },
     before_write = function(_, new) return not (new and new.N == 666) or nil, "not that number" end,
     %s }]]
 local FUNCTIONS = [[
@@ -129,7 +129,11 @@ describe("a migration #direct", function()
     db:wait_for("DESCRIBE Things", '"twice":{"state":"finished"')
     assert.matches("^OK", reload 'times("triple", 3)')
     db:wait_for("DESCRIBE Things", '"triple":{"state":"finished"')
-    assert.are.same({ 12, 2 }, { get(1), warnings() })
+    await_log "things.lua:13: the new migration triple takes the place of the finished migration twice"
+    assert.matches("^OK", reload "")
+    assert.matches("^OK", reload "plus")
+    db:wait_for("DESCRIBE Things", '"plus":{"state":"finished"')
+    assert.are.same({ 13, 3 }, { get(1), warnings() })
   end)
 
   it("is finished in a new table", function()
@@ -148,13 +152,38 @@ describe("a migration #direct", function()
     put(21, '"N":21')
     assert.are.equal("8", db:must 'CALL get {"P":"a","K":4}')
     assert.matches("^ERR ScriptError.*it is bad", db:ask 'CALL sum {"P":"a"}')
-    assert.matches("cannot read its indexes", db:ask "CALL by_index {}")
+    assert.matches("cannot read this index", db:ask "CALL by_index {}")
     db:must 'DEL Things {"P":"a","K":0}'
     local expected = 3 + 5 + 3 + 2 * (4 + 5 + 6 + 7 + 8 + 9) + 20 + 21
     assert.are.equal(expected, tonumber(db:must 'CALL sum {"P":"a"}'))
     await "finished"
     assert.are.equal(expected, tonumber(db:must 'CALL sum {"P":"a"}'))
     db:must "CALL by_index {}"
+  end)
+
+  it("comes before a procedure's query of a local index, also for items that enter its range", function()
+    local functions = [[procedures = {
+      fill = function(db, args)
+        for k = args.from, args.from + 99 do db:put("Things", { P = "big", K = k, N = 1 }) end
+      end,
+      keys = function(db, args)
+        local keys = perilune.list()
+        for item in db:query("Things/Near", { P = args.P, N = perilune.between(6, 9) }) do keys[#keys + 1] = item.K end
+        return keys
+      end }]]
+    assert.matches("^OK", reload("", functions))
+    for from = 1, 1001, 100 do db:must('CALL fill {"from":%d}', from) end
+    -- Wherever the walk begins, it stops at a first item.
+    for _, p in ipairs { "a", "big" } do db:must('PUT Things {"P":"%s","K":0,"N":0,"Bad":true}', p) end
+    for k = 1, 9 do put(k, '"N":' .. k) end
+    assert.matches("^OK", reload(DOUBLE, functions))
+    await "stopped"
+    assert.matches("^ERR ScriptError.*it is bad", db:ask 'CALL keys {"P":"a"}')
+    assert.matches("^ERR RequestLimitExceeded.*cannot read this index", db:ask 'CALL keys {"P":"big"}')
+    assert.are.equal("[]", db:must 'CALL keys {"P":"none"}')
+    db:must 'DEL Things {"P":"a","K":0}'
+    assert.are.equal("[3,4]", db:must 'CALL keys {"P":"a"}')
+    assert.matches('"double":{"state":"[rs]', db:must "DESCRIBE Things")
   end)
 
   it("comes before the scans of procedures", function()
