@@ -5,6 +5,7 @@
 #include "engine/script/bind_json.h"
 #include "engine/script/call.h"
 #include "engine/script/call_methods.h"
+#include "engine/script/diagnostics.h"
 #include "injected.h"
 #include "tail.h"
 
@@ -28,7 +29,7 @@ static const char with_settings_key;
 
 static struct handle *check_open(lua_State *L, int arg)
 {
-    struct handle *handle = luaL_checkudata(L, arg, DATABASE_TYPE);
+    struct handle *handle = pl_diagnostics_check_self(L, arg, DATABASE_TYPE);
 
     luaL_argcheck(L, handle->db != NULL, arg, "the database is closed");
     return handle;
@@ -364,7 +365,7 @@ static const struct pl_call_engine call_engine = { .begin = begin_call,
 
 static int close(lua_State *L)
 {
-    struct handle *handle = luaL_checkudata(L, 1, DATABASE_TYPE);
+    struct handle *handle = pl_diagnostics_check_self(L, 1, DATABASE_TYPE);
     struct pl_perilune *db = handle->db;
 
     refuse_within_function(L, handle);

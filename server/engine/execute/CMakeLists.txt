@@ -6,6 +6,7 @@ add_library(pl_engine_execute STATIC
   expiry.c
   index.c
   invalidations.c
+  item_mistakes.c
   lock.c
   lock_table.c
   migrate.c

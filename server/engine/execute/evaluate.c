@@ -6,6 +6,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
+#include "engine/execute/item_mistakes.h"
 #include "engine/execute/prepare.h"
 #include "engine/execute/region_plan.h"
 #include "engine/records/change.h"
@@ -445,22 +446,33 @@ static int update_collection(struct write *w)
     return rc == PL_COLLECTION_UNCOUNTED ? 0 : rc;
 }
 
-/* DynamoDB accepts such an item, so the write goes on. */
-static void warn_of_wrong_ttl(struct write *w)
+/* Once an hour for a table's or an index's `id`. */
+static void warn_of_item(struct pl_evaluator *e, uint32_t id, const char *event, const struct pl_reason *text)
 {
     enum { PAUSE_MS = 60 * 60 * 1000 };
-    struct pl_evaluator *e = w->evaluator;
-    const struct pl_table *table = w->table;
-    uint64_t *quiet_until_ns =
-        &e->ttl_quiet_until_ns[table->id % (sizeof e->ttl_quiet_until_ns / sizeof(uint64_t))];
-    const char *found = w->has_new && e->logger != NULL ? pl_expiry_find_mistake(table, w->new) : NULL;
+    uint64_t *quiet_until_ns = &e->ttl_quiet_until_ns[id % (sizeof e->ttl_quiet_until_ns / sizeof(uint64_t))];
 
-    if (found == NULL || pl_clock_monotonic_ns(&e->clock) < *quiet_until_ns)
+    if (e->logger == NULL || pl_clock_monotonic_ns(&e->clock) < *quiet_until_ns)
         return;
     *quiet_until_ns = pl_clock_monotonic_ns(&e->clock) + PAUSE_MS * PL_MS_NS;
-    pl_log(e->logger, PL_LOG_WARN, "an item will not expire",
-           "table %.*s: %.*s holds %s: write a number of seconds since 1970", (int)table->name.len,
-           table->name.data, (int)table->ttl_attribute.len, table->ttl_attribute.data, found);
+    pl_log(e->logger, PL_LOG_WARN, event, "%s", text->text);
+}
+
+static void warn_of_wrong_ttl(struct write *w)
+{
+    struct pl_reason text;
+
+    if (w->has_new && pl_item_mistake_in_ttl(w->table, w->new, &w->evaluator->clock, &text))
+        warn_of_item(w->evaluator, w->table->id, "an item will not expire", &text);
+}
+
+static void warn_of_misspelt_keys(struct write *w)
+{
+    struct pl_reason text;
+
+    for (uint32_t i = 0; i < w->table->index_count; i++)
+        if (pl_item_mistake_in_index(w->table, &w->table->indexes[i], w->new, &text))
+            warn_of_item(w->evaluator, w->table->indexes[i].id, "an item is missing from an index", &text);
 }
 
 /* Nothing changes, but the reply shows the collection's size. */
@@ -479,11 +491,13 @@ static int tell_collection(struct write *w)
 static int write_effects(struct write *w)
 {
     struct pl_evaluator *e = w->evaluator;
+    bool lacks_entry = false;
     struct pl_index_work work = { .view = &e->view,
                                   .partition_count = e->partition_count,
                                   .table = w->table,
                                   .script = w->script,
                                   .by_update = w->op->name == PL_OP_UPDATE,
+                                  .lacks_entry = &lacks_entry,
                                   .arena = &e->arena,
                                   .scratch = &e->scratch,
                                   .change = &e->change,
@@ -513,6 +527,8 @@ static int write_effects(struct write *w)
             rc = update_collection(w);
         if (rc != 0)
             return rc;
+        if (lacks_entry)
+            warn_of_misspelt_keys(w);
     }
     if (w->table->expiry_id != 0) {
         warn_of_wrong_ttl(w);

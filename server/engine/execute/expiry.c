@@ -44,23 +44,6 @@ bool pl_expiry_is_due(const struct pl_table *table, struct pl_item item, int64_t
     return pl_number_compare(&at_ms, &now) < 0 && pl_number_compare(&at_ms, &oldest) >= 0;
 }
 
-/* As seconds, this range begins in the year 33658. As milliseconds, it is from 2001 to 2286. */
-const char *pl_expiry_find_mistake(const struct pl_table *table, struct pl_item item)
-{
-    const uint64_t first_ms = UINT64_C(1000000000000);
-    struct pl_number number;
-    struct pl_value value;
-    uint64_t second;
-
-    if (!pl_item_find(item, table->ttl_attribute, &value))
-        return NULL;
-    if (value.type != PL_TYPE_N)
-        return value.type == PL_TYPE_S ? "a string" : NULL;
-    pl_value_number(value, &number);
-    return second_of(&number, &second) && second >= first_ms && second < 10 * first_ms ? "milliseconds"
-                                                                                       : NULL;
-}
-
 /* ---- entries ---------------------------------------------------------------------------------------- */
 
 bool pl_expiry_is_in(struct pl_bytes key)

@@ -24,9 +24,6 @@ bool pl_expiry_second(const struct pl_table *table, struct pl_item item, uint64_
 /** True when the attribute's exact value is less than now and not more than five years in the past. */
 bool pl_expiry_is_due(const struct pl_table *table, struct pl_item item, int64_t now_ms);
 
-/** What the item's attribute holds, such as "a string", if that looks like a time but will never expire. Otherwise NULL. */
-const char *pl_expiry_find_mistake(const struct pl_table *table, struct pl_item item);
-
 /** Append the effects of a write on the item's entry. Either item may be NULL, not both. */
 int pl_expiry_update(const struct pl_index_work *work, const struct pl_item *before,
                      const struct pl_item *after);

@@ -475,6 +475,8 @@ static int update_one(const struct pl_index_work *work, const struct pl_index *i
     struct pl_index_entry old, new;
     int has = after == NULL ? PL_ENOTFOUND : pl_index_entry_of(work, index, after, &new, why), had, rc;
 
+    if (has == PL_ENOTFOUND && after != NULL && work->lacks_entry != NULL)
+        *work->lacks_entry = true;
     /* After a prepare this happens if the index was defined later, and its backfill does the same. */
     if ((has == PL_EINVALID || has == PL_ESCRIPT) && (work->resolved != NULL || work->left_out != NULL)) {
         has = PL_ENOTFOUND;

@@ -24,6 +24,7 @@ struct pl_index_work {
     const struct pl_table *table;
     struct pl_table_script *script; /* NULL: no index of the table has a function */
     bool by_update;                 /* an UPDATE made the item, which has other sentences */
+    bool *lacks_entry;              /* is set if an index has no entry for the new item; may be NULL */
     struct pl_arena *arena;         /* scratch that lives as long as the evaluation */
     struct pl_buf *scratch;
     struct pl_buf *change;        /* receives the effects */

@@ -5,6 +5,7 @@
 #include "engine/execute/admission.h"
 #include "engine/execute/expiry.h"
 #include "engine/execute/index.h"
+#include "engine/execute/item_mistakes.h"
 #include "engine/execute/region_plan.h"
 #include "engine/maintenance/bookmark.h"
 #include "engine/maintenance/restore.h"
@@ -226,6 +227,17 @@ static int fill_version(const struct pl_index_work *work, struct pl_evaluator *e
 }
 
 /* Here and below: `index` is NULL when expiries or versions are filled. */
+static void warn_of_item(const struct pl_backfill *job, const struct pl_writer *writer,
+                         const struct pl_table *table, const struct pl_index *index, struct pl_item item)
+{
+    struct pl_reason text;
+
+    if (index != NULL && pl_item_mistake_in_index(table, index, item, &text))
+        pl_log(job->options.logger, PL_LOG_WARN, "an item is missing from an index", "%s", text.text);
+    if (job->fill_id == table->expiry_id && pl_item_mistake_in_ttl(table, item, writer->clock, &text))
+        pl_log(job->options.logger, PL_LOG_WARN, "an item will not expire", "%s", text.text);
+}
+
 static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct pl_index_work *work,
                       const struct pl_index *index, struct pl_bytes record)
 {
@@ -235,6 +247,8 @@ static int fill_items(struct pl_backfill *job, struct pl_writer *writer, struct 
 
     while (rc == 0 && pl_record_next(&cursor, &entry)) {
         pl_buf_clear(work->change);
+        if (job->walk.done == 0) /* a mistake in the definition shows in the first item */
+            warn_of_item(job, writer, work->table, index, entry.item);
         if (job->fill_id == work->table->versions_id)
             rc = fill_version(work, writer->evaluator, entry.item);
         else

@@ -51,7 +51,7 @@ void pl_db_deinit(struct pl_db *db)
 
 static struct pl_db *check_db(lua_State *L, int arg)
 {
-    struct box *box = luaL_checkudata(L, arg, DB_TYPE);
+    struct box *box = pl_diagnostics_check_self(L, arg, DB_TYPE);
 
     luaL_argcheck(L, box->call == box->loan->call && box->db->callbacks != NULL, arg,
                   "db used after its function returned");

@@ -151,6 +151,17 @@ void pl_diagnostics_drop_surplus(lua_State *L, int count)
 
 /* ---- errors ----------------------------------------------------------------------------------------- */
 
+void *pl_diagnostics_check_self(lua_State *L, int arg, const char *type)
+{
+    void *self = luaL_testudata(L, arg, type);
+
+    if (self == NULL)
+        luaL_argerror(L, arg,
+                      lua_pushfstring(L, "%s expected, got %s: call it with a colon, as in db:get(...)", type,
+                                      lua_isnone(L, arg) ? "no value" : luaL_typename(L, arg)));
+    return self;
+}
+
 static bool has_position(const char *message)
 {
     for (const char *colon = strchr(message, ':'); colon != NULL; colon = strchr(colon + 1, ':')) {
@@ -218,9 +229,9 @@ void pl_diagnostics_describe_error(lua_State *L, struct pl_traceback *out)
     lua_settop(L, 1);
     if (!is_text && !pl_sandbox_has_ended(L))
         push_contents(L);
-    else if (is_text && pl_sandbox_of(L) != NULL && !pl_sandbox_has_ended(L) &&
-             is_about_decimal_in_loop(lua_tostring(L, 1)))
-        lua_pushfstring(L, "%s: convert it with tonumber or math.floor", lua_tostring(L, 1));
+    else if (is_text && !pl_sandbox_has_ended(L) && is_about_decimal_in_loop(lua_tostring(L, 1)))
+        lua_pushfstring(L, "%s: convert it with %s", lua_tostring(L, 1),
+                        pl_sandbox_of(L) != NULL ? "tonumber or math.floor" : "tonumber(tostring(d))");
 }
 
 void pl_diagnostics_log_traceback(struct pl_script_log *log, const char *function,

@@ -46,6 +46,9 @@ static inline void pl_diagnostics_take_arguments(lua_State *L, int count)
         lua_settop(L, count);
 }
 
+/** luaL_checkudata() for the object of a method of `db`. Its error names the likely cause, a dot in place of the colon. */
+void *pl_diagnostics_check_self(lua_State *L, int arg, const char *type);
+
 /** Where an error was raised. */
 struct pl_traceback {
     char position[LUA_IDSIZE + 16]; /* "orders.lua:12: " if the message lacks its line; otherwise empty */

@@ -199,6 +199,9 @@ static int before_write_body(lua_State *L)
         take_item(L, call, 3); /* a closure has a table as `new`, and may have changed it */
     else if (lua_isboolean(L, 1) || is_view_of(L, 1, call->new))
         call->same = true;
+    else if (call->new != NULL && lua_type(L, 1) == LUA_TSTRING)
+        nonsense(L, call,
+                 "an item is a table of names and values: to refuse the write, return nil and the message");
     else if (call->new == NULL)
         nonsense(L, call, "for a delete it returns true, or nil and a reason");
     else if (is_view_of(L, 1, call->old))

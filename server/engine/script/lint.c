@@ -296,6 +296,63 @@ static void check_event_names(struct lint *lint)
     }
 }
 
+/* Advance over the next tokens if they match `pattern`, whose elements are as for is_among(), or "" for any name. */
+static bool take_tokens(struct pl_source_scan *scan, const char *const *pattern)
+{
+    struct pl_source_scan s = *scan;
+
+    for (; *pattern != NULL; pattern++)
+        if (!pl_source_scan_next(&s) || !(**pattern == '\0' ? is_name(s.token) : is_among(s.token, *pattern)))
+            return false;
+    *scan = s;
+    return true;
+}
+
+#define TOKENS(...)      ((const char *const[]){ __VA_ARGS__, NULL })
+#define CALL_OF_ITERATOR " db tx ", " : ", " query scan "
+
+static void check_loops(struct lint *lint)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);)
+        if ((is_among(s.token, " for ") &&
+             take_tokens(&s, TOKENS("", " , ", "", " in ", CALL_OF_ITERATOR))) ||
+            (is_among(s.token, " ipairs pairs ") && take_tokens(&s, TOKENS(" ( ", CALL_OF_ITERATOR))))
+            warn_at_token(lint, s.token, "a ",
+                          " is an iterator that gives only items: write for item in db:query(...) do");
+}
+
+/* True if the rest of the block assigns to a field of `variable`, and never uses the variable as a whole. */
+static bool is_changed_in_vain(struct pl_source_scan s, struct pl_bytes variable, bool is_local)
+{
+    uint32_t depth = is_local ? s.depth : 1;
+    bool is_changed = false;
+
+    while (pl_source_scan_next(&s) && s.depth >= depth) {
+        if (!pl_bytes_equal(s.token, variable) || is_among(s.before, " . "))
+            continue;
+        if (!is_among(s.after, " . [ "))
+            return false;
+        is_changed = take_tokens(&s, TOKENS(" . ", "", " = ")) || is_changed;
+    }
+    return is_changed;
+}
+
+/* A hook that returns true stores `new`, and not the copy that it has changed. */
+static void check_copies(struct lint *lint)
+{
+    for (struct pl_source_scan s = pl_source_scan_begin(lint->file->text); pl_source_scan_next(&s);) {
+        struct pl_bytes variable = s.token;
+        bool is_local = is_among(s.before, " local ");
+
+        if (s.depth == 0 || !(is_local || is_among(variable, " new ")) || is_among(s.before, " . { , ") ||
+            !take_tokens(&s, TOKENS(" = ", " perilune ", " . ", " copy ", " ( ", " new ", " ) ")))
+            continue;
+        pl_sandbox_charge(lint->L, lint->file->text.len - s.at);
+        if (is_changed_in_vain(s, variable, is_local))
+            warn_at_token(lint, variable, "the changes to the copy ", " are not stored: return the copy");
+    }
+}
+
 void pl_lint_module(lua_State *L, const struct pl_lua_file *file)
 {
     struct lint lint = {
@@ -313,6 +370,9 @@ void pl_lint_module(lua_State *L, const struct pl_lua_file *file)
     check_ttl(&lint);
     check_unused_hook(&lint);
     check_constructors(&lint);
+    check_loops(&lint);
+    if (has_field(&lint, "before_write"))
+        check_copies(&lint);
     if (has_field(&lint, "triggers"))
         check_event_names(&lint);
 }

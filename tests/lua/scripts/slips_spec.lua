@@ -35,6 +35,7 @@ local ERRORS = {
   { "beforeWrite = function() end", "a.lua:2: beforeWrite: there is no such field" },
   { "before_write = true", "a.lua:2: before_write: expected a function" },
   { "before_write = function() end", "a.lua:2: before_write: it returned nothing: return the item to store" },
+  { "before_write = function() return 'no' end", "to refuse the write, return nil and the message" },
   { "before_write = function() return { P = 'b' } end", "before_write must not change the item's key" },
   { "before_write = function(_, new) new.V = 1 end", "a.lua:2: an item is read-only: change a copy" },
   { "indexes = { { partition_key = 'X:S' } }", "a.lua:2: indexes: expected an object with an index under each name" },
@@ -49,7 +50,8 @@ local ERRORS = {
   { trigger "batch = 5, deliver = function() end", "a.lua:2: triggers.t.deliver: it gets one record at a time" },
   { trigger "run = function() return { fail = { 1 } } end", "a.lua:2: run: expected to return nothing" },
   { trigger "run = function(records) return { failed = records } end", "failed: expected the sequence numbers" },
-  { trigger "run = function(_, db) db.put('Things', {}) end", "a.lua:2: bad argument #1 to 'put'" },
+  { trigger "run = function(_, db) db.put('Things', {}) end",
+    "a.lua:2: bad argument #1 to 'put' (perilune.db expected, got string: call it with a colon" },
   { trigger "deliver = function(_, _, http) http:request {} end", "a.lua:2: http.request: expected one table" },
   { trigger "deliver = function(_, _, http) http.request { timeout = 1 } end", "unknown field timeout" },
   { "jobs = { j = function() end }", "a.lua:2: jobs.j: expected a table with cron and run" },
@@ -76,6 +78,14 @@ local WARNINGS = {
   { "before_write = function(item) return item end", "2: parameter 1 is named item" },
   { "before_write = function(old, new, db) return new end", "2: parameter 3 is named db" },
   { "before_write = H.check", "1: parameter 1 is named self", top = "local H = {} function H:check() end" },
+  { "before_write = function(_, new) local c = perilune.copy(new) c.V = 1 return true end",
+    "2: the changes to the copy c are not stored" },
+  { "before_write = function(_, new) if new then new = perilune.copy(new) new.V = 1 end return true end",
+    "2: the changes to the copy new are not stored" },
+  { "before_write = function(_, new) local c = perilune.copy(new) c.V = 1 return new end",
+    "2: the changes to the copy c are not stored" },
+  { "procedures = { k = function(db) for _, item in db:query('Fine', {}) do end end }", "2: a query is an iterator" },
+  { "procedures = { l = function(db) for _ in ipairs(db:scan 'Fine') do end end }", "2: a scan is an iterator" },
   { "conditions = { owner = owner }", "2: the variable owner is nil here" },
   { "conditions = { c = function(old, args) return true end }", "2: parameter 2 is named args" },
   { "conditions = { c = function() local _ = 1 end }", "2: a condition(old, new, args) has no return statement" },
@@ -118,6 +128,12 @@ local FINE = [[
   local limit, Until = 5, "Until"
   function allow(_, new, _unused) return new or true end
   local function before_write(old, new) return allow(old, new) end
+  local function stamp(_, new)
+    local read = perilune.copy(new)
+    if read.V == 1 then new = perilune.copy(new) new.V = 2 end
+    if new then local copy = perilune.copy(new) copy.V = 3 return copy end
+    return new
+  end
   local function wanted(r)
     local a, b = r.new, r.old
     local c, b = a, b
@@ -150,6 +166,13 @@ describe("a slip is an error:", function()
       assert.matches(row[2], why, 1, true)
     end)
   end
+end)
+
+it("a program's errors name the remedy, for a dot before a method and for a decimal as a loop's limit", function()
+  local db <close> = assert(perilune.open { memory = true, partitions = 1, log = "off" })
+  assert.matches("call it with a colon", select(2, pcall(db.get, "Things", {})))
+  assert(db:define { procedures = { p = function() for _ = 1, perilune.decimal "2" do print() end end } })
+  assert.matches("convert it with tonumber(tostring(d))", select(2, db:call "p"), 1, true)
 end)
 
 -- The start of the warning, and a line of a program that goes on.
@@ -215,7 +238,7 @@ end)
 
 describe("a TTL that will never expire", function()
   for value, found in pairs {
-    ["os.time() * 1000"] = "milliseconds", ["tostring(os.time())"] = "a string",
+    ["os.time() * 1000"] = "milliseconds", ["tostring(os.time())"] = "a string", ["3600"] = "a duration",
     ["os.time()"] = false, ["253402300799"] = false, ["0"] = false,
   } do
     it((found and "is one warning: " or "is not suspected in ") .. value, function()
@@ -226,6 +249,32 @@ describe("a TTL that will never expire", function()
       assert.are.equal(0, code, text)
       assert.are.equal(found and 1 or 0, select(2, text:gsub("an item will not expire", "")), text)
       if found then assert.matches("table Things: Until holds " .. found, text, 1, true) end
+    end)
+  end
+end)
+
+describe("an attribute that a definition spells differently is one warning:", function()
+  local INDEX = "indexes = { ByX = { partition_key = 'X:S', sort_key = 'UserId:N' } }"
+  local MISSING = "an item is missing from an index: index Things/ByX: its key is UserId, but the item has user_id"
+  local NOT_EXPIRING = "an item will not expire: table Things: ttl names USERID, but the item has user_id"
+
+  for _, row in ipairs {
+    { "in writes to an index", create = INDEX, warning = MISSING },
+    { "in the backfill of an index", alter = INDEX, warning = MISSING },
+    { "in writes with a ttl", create = "ttl = 'USERID'", warning = NOT_EXPIRING },
+    { "in the backfill of a ttl", alter = "ttl = 'USERID'", warning = NOT_EXPIRING },
+    { "but not another name", create = "ttl = 'user_ids', indexes = { ByY = { partition_key = 'Y:S' } }" },
+  } do
+    it(row[1], function()
+      local text, code = server.execute(os.getenv "PL_LUA" .. " -e " .. server.quote(([[
+        local db <close> = assert(require("perilune").open { memory = true, partitions = 1 })
+        assert(db:create_table { table = "Things", partition_key = "P:N", %s })
+        for i = 1, 3 do assert(db:put("Things", { P = i, X = "x", user_id = i })) end
+        assert(db:alter_table("Things", { %s }))
+        db:run_due()]]):format(row.create or "", row.alter or "deletion_protection = true")))
+      assert.are.equal(0, code, text)
+      assert.are.equal(row.warning and 1 or 0, select(2, text:gsub("check the spelling", "")), text)
+      if row.warning then assert.matches(row.warning, text, 1, true) end
     end)
   end
 end)
