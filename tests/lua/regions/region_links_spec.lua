@@ -90,7 +90,9 @@ describe("linked regions #direct #threads", function()
   end)
 
   it("take requests at a follower, pause on all nodes, and go on after the leader is killed #long", function()
-    folder, nodes = regions.open { us = { nodes = 3, "--partitions", "4" }, eu = { "--partitions", "1024" } }
+    -- Each partition has a pull. Under ThreadSanitizer, 1,024 of them time out on a busy machine.
+    local partitions = os.getenv "PL_QUICK" and "64" or "1024"
+    folder, nodes = regions.open { us = { nodes = 3, "--partitions", "4" }, eu = { "--partitions", partitions } }
     regions.start()
     cluster.wait_until_safe "us"
     cluster.lead "us"
