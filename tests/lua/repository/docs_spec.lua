@@ -257,7 +257,7 @@ end
 
 -- ---- the tests ----------------------------------------------------------------------------------------------
 
-local function check_references(path, text)
+local function check_links(path, text)
   it("links only to what is there", function()
     for _, link in ipairs(markdown.links(text)) do
       local file, anchor = link:match("^([^#]*)#?(.*)$")
@@ -268,6 +268,10 @@ local function check_references(path, text)
       end
     end
   end)
+end
+
+local function check_references(path, text)
+  check_links(path, text)
 
   -- Where a row of a table names files of the program and functions, these are in those.
   it("names only functions that are there", function()
@@ -327,6 +331,10 @@ for _, folder in ipairs(explained) do
       assert.is_true(select(2, text:gsub("\n", "")) <= 80)
     end)
   end)
+end
+
+for path in server.execute("ls examples/*/*.md tests/*.md tests/*/README.md"):gmatch "%S+" do
+  describe(path, function() check_links(path, markdown.read(path)) end)
 end
 
 local left_out = {}
@@ -446,7 +454,7 @@ describe("the program and its pages agree about", function()
   end)
 
   -- Each flag appears, in any form, on one of the pages that mention its command.
-  for _, command in ipairs { "shell", "node", "ring", "region", "check", "export", "import", "backup", "restore" } do
+  for command in ("local shell node ring region check export import backup restore"):gmatch "%l+" do
     it("the flags of perilune " .. command, function()
       local text, flags = "", all(server.run("help", command), "\n  (%-[%w-]+)")
       assert(#flags > 0, "no flag")
@@ -459,6 +467,23 @@ describe("the program and its pages agree about", function()
       end
     end)
   end
+
+  -- Code that begins with another word is a command of another program.
+  it("the existence of each flag that a page for users names", function()
+    local help, named = "", {}
+    for _, command in ipairs(all(server.run("help"), "\n  perilune (%l+)")) do
+      help = help .. server.run("help", command)
+    end
+    for _, path in ipairs(pages) do
+      for _, code in ipairs(path:find "internals" and {} or markdown.words(markdown.prose(markdown.read(path)))) do
+        if code:find "^%-%-" or code:find "^perilune " then
+          for flag in code:gmatch "%-%-%l[%l-]*" do named[#named + 1] = flag end
+        end
+      end
+    end
+    assert(#named > 100, "hardly any flag")
+    assert.are.same({}, missing(all(help, "%-%-%l[%l-]*"), named), "the program does not have these")
+  end)
 
   it("the options of perilune.open", function()
     local known = select(2, pcall(require("perilune").open, { nope = 1 })):match("there are (.*)$")
@@ -526,6 +551,9 @@ describe("the program and its pages agree about", function()
     end
     assert(#codes > 15, "hardly any code")
     table_agrees("docs/errors.md", "Error codes", codes)
+
+    local of_client = missing(codes, all(server.execute "cat lua/perilune/client/*.lua", '"(%u%a+Exception)"'))
+    agree(all(markdown.section(markdown.read "docs/errors.md", "Codes of the Lua client"), "`(%a+)`"), of_client)
   end)
 
   it("the operations of DynamoDB's API", function()

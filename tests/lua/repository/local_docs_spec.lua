@@ -1,4 +1,5 @@
 --- The examples of docs/local.md that start their own server, taken from the page.
+local lfs = require "lfs"
 local markdown = require "markdown"
 local server = require "server"
 
@@ -12,6 +13,21 @@ for endpoint in conftest.endpoint():
         users = conftest.dynamodb(endpoint).Table("Users")
         users.put_item(Item={"id": f"test{test}"})
         print(*sorted(item["id"] for item in users.scan()["Items"]))
+]]
+
+-- The same for Jest's hooks.
+local TWO_JEST_TESTS = [[
+const hooks = {};
+for (const name of ["beforeAll", "beforeEach", "afterAll"]) globalThis[name] = (hook) => (hooks[name] = hook);
+await import("perilune/jest");
+const { dynamodb } = await import("./example.mjs");
+await hooks.beforeAll();
+for (const id of ["test0", "test1"]) {
+  await hooks.beforeEach();
+  await dynamodb.putItem({ TableName: "Users", Item: { id: { S: id } } });
+  console.log(...(await dynamodb.scan({ TableName: "Users" })).Items.map((item) => item.id.S).sort());
+}
+await hooks.afterAll();
 ]]
 
 describe("docs/local.md", function()
@@ -34,9 +50,17 @@ describe("docs/local.md", function()
     return said
   end
 
+  ---@param name string
+  ---@param text string
+  local function save(name, text) run(("printf %%s %s >%s"):format(server.quote(text), name)) end
+
   before_each(function()
     folder = server.new_folder()
     run(("mkdir bin seed && ln -s %s bin/perilune"):format(server.program))
+    save("seed/Users.jsonl", '{"id":"seeded"}')
+    save("seed/tables.json", [[{"TableName":"Users","BillingMode":"PAY_PER_REQUEST",
+      "KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
+      "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}]])
   end)
   after_each(function() server.remove(folder) end)
 
@@ -52,15 +76,18 @@ describe("docs/local.md", function()
   end)
 
   it("has fixtures for pytest that give each test the seed", function()
-    for name, text in pairs {
-      ["conftest.py"] = example "import subprocess",
-      ["seed/Users.jsonl"] = '{"id":"seeded"}',
-      ["seed/tables.json"] = [[{"TableName":"Users","BillingMode":"PAY_PER_REQUEST",
-        "KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
-        "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}]],
-    } do
-      run(("printf %%s %s >%s"):format(server.quote(text), name))
-    end
+    save("conftest.py", example "import subprocess")
     assert.matches("seeded test0\n.*seeded test1\n", run("timeout 120 python3 -c " .. server.quote(TWO_TESTS)))
+  end)
+
+  it("has a setup for Jest that gives each test the seed", function()
+    local checkout = server.quote(lfs.currentdir())
+    run(([[mkdir node_modules && ln -s %s/tests/dynamo/node_modules/@aws-sdk node_modules &&
+      cp -r %s/packaging/npm node_modules/perilune && cp -r bin node_modules/perilune &&
+      mv node_modules/perilune/package.json.in node_modules/perilune/package.json]]):format(checkout, checkout))
+    save("package.json", '{ "perilune": { "seed": "seed" } }')
+    save("example.mjs", example "import { DynamoDB }" .. "export { dynamodb };")
+    save("tests.mjs", TWO_JEST_TESTS)
+    assert.matches("seeded test0\n.*seeded test1\n", run "timeout 120 node tests.mjs")
   end)
 end)
