@@ -32,10 +32,12 @@ describe("a cache", () => {
     await until(async () => (await get(cache, "warm")).cache === "hit");
     assert.equal(await ask(cache, 'PUT Things {"p":"a"}'), "OK");
     assert.match(await ask(cache, "DESCRIBE Things"), /^OK/);
-    http.isPaused = line.isPaused = true;
-    const [write, read, lineWrite, lineRead, described] = await Promise.all([
-      put(cache, "lost"), get(cache, "a"),
-      ask(cache, 'PUT Things {"p":"lost"}'), ask(cache, 'GET Things {"p":"a"} CONSISTENT'), ask(cache, "DESCRIBE Things"),
+    // A write that still waits for a connection may go elsewhere. So each door falls silent only when its write has arrived.
+    for (const door of [http, line]) door.intercept = (sent) => ((door.isPaused ||= sent.includes("lost")), false);
+    const writes = [put(cache, "lost"), ask(cache, 'PUT Things {"p":"lost"}')];
+    await until(() => http.isPaused && line.isPaused);
+    const [write, lineWrite, read, lineRead, described] = await Promise.all([
+      ...writes, get(cache, "a"), ask(cache, 'GET Things {"p":"a"} CONSISTENT'), ask(cache, "DESCRIBE Things"),
     ]);
     assert.deepEqual([read.json, write.status], [{ Item: { p: { S: "a" } } }, 500]);
     assert.equal(lineRead, 'OK {"p":"a"}');
