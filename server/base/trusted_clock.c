@@ -96,7 +96,7 @@ static void explain_wait(const struct pl_trusted_clock *trust, enum pl_guarded_w
 static void believe_source(struct pl_trusted_clock *trust)
 {
     if (!are_near(step_ms(trust), 0)) {
-        trust->is_confirmed = false;
+        trust->is_confirmed = trust->is_vouched_for = false;
         if (trust->comparisons[PL_WITNESS_REGIONS] != PL_COMPARISON_DIFFERS &&
             trust->options.has_witness[PL_WITNESS_REGIONS])
             trust->comparisons[PL_WITNESS_REGIONS] = PL_COMPARISON_AWAITED;
@@ -114,8 +114,10 @@ static void enter(struct pl_trusted_clock *trust)
     wall_ms = pl_clock_wall_ms(&trust->options.source);
     trust->boot_ms = boot_ms(trust);
     trust->offset_ms = wall_ms - trust->boot_ms;
-    if (!are_near(trust->offset_ms, before_ms))
+    if (!are_near(trust->offset_ms, before_ms)) {
         trust->steady_since_ms = trust->boot_ms;
+        trust->has_lead = false;
+    }
     /* Until a member has heard the others, a step of its source is their correction. */
     if (are_near(step_ms(trust), 0) || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED)
         believe_source(trust);
@@ -311,6 +313,7 @@ void pl_trusted_clock_compare(struct pl_trusted_clock *trust, enum pl_clock_witn
     if (agreed_ms != 0 && are_near(agreed_ms, trust->boot_ms + trust->offset_ms)) {
         believe_source(trust);
         trust->inherits_step = false;
+        trust->is_vouched_for = true;
         trust->is_confirmed = trust->is_confirmed || witness == PL_WITNESS_REGIONS;
     } else if (result == PL_COMPARISON_AGREES) {
         result = trust->comparisons[witness]; /* the source has stepped since it was compared */
@@ -320,6 +323,45 @@ void pl_trusted_clock_compare(struct pl_trusted_clock *trust, enum pl_clock_witn
     leave(trust);
 }
 
+void pl_trusted_clock_note_lead(struct pl_trusted_clock *trust, int64_t lead_ms)
+{
+    if (trust == NULL)
+        return;
+    enter(trust);
+    if (!trust->has_lead || lead_ms > trust->lead_ms)
+        trust->lead_ms = lead_ms;
+    trust->has_lead = true;
+    leave(trust);
+}
+
+/* If no witness was heard in this run, the error is only known to be larger than a step that is believed. */
+static struct pl_clock_lead suspected_lead(const struct pl_trusted_clock *trust)
+{
+    int64_t began_ms = trust->steady_since_ms + trust->offset_ms, now_ms = trust->boot_ms + trust->offset_ms;
+    bool is_measured = trust->has_lead && trust->lead_ms > PL_CLOCK_STEP_MS;
+
+    if (step_ms(trust) != 0 || trust->is_vouched_for || !has_cause_for_doubt(trust) ||
+        (trust->has_lead && !is_measured))
+        return (struct pl_clock_lead){ 0 };
+    if (trust->inherits_step)
+        began_ms = trust->stepped_to_ms;
+    if (is_measured)
+        return (struct pl_clock_lead){ began_ms - trust->lead_ms, now_ms - trust->lead_ms };
+    return (struct pl_clock_lead){ began_ms - 1, now_ms - PL_CLOCK_STEP_MS };
+}
+
+struct pl_clock_lead pl_trusted_clock_suspected_lead(struct pl_trusted_clock *trust)
+{
+    struct pl_clock_lead lead = { 0 };
+
+    if (trust != NULL) {
+        enter(trust);
+        lead = suspected_lead(trust);
+        leave(trust);
+    }
+    return lead;
+}
+
 void pl_trusted_clock_confirm(struct pl_trusted_clock *trust)
 {
     if (trust == NULL)
@@ -327,7 +369,7 @@ void pl_trusted_clock_confirm(struct pl_trusted_clock *trust)
     enter(trust);
     believe_source(trust);
     trust->inherits_step = false;
-    trust->has_settled = trust->is_confirmed = true;
+    trust->has_settled = trust->is_confirmed = trust->is_vouched_for = true;
     for (int witness = 0; witness < PL_WITNESSES; witness++)
         trust->comparisons[witness] = PL_COMPARISON_NEEDLESS;
     atomic_fetch_add(&trust->confirmations, 1);

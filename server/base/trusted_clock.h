@@ -69,6 +69,9 @@ struct pl_trusted_clock {
     bool inherits_step;         /* that step was before the start */
     bool has_settled;           /* since the start */
     bool is_confirmed;          /* by regions or an operator, since the start and the last step */
+    bool is_vouched_for;        /* the same, or by nodes */
+    bool has_lead;              /* a witness was heard since the start or the last step */
+    int64_t lead_ms;            /* the most by which the source was ahead of one */
     bool was_logged;            /* the current doubt */
     bool is_waiting[PL_GUARDED_WORKS];
     enum pl_comparison comparisons[PL_WITNESSES];
@@ -105,6 +108,17 @@ bool pl_trusted_clock_has_short_runs(const struct pl_trusted_clock *trust);
  */
 void pl_trusted_clock_compare(struct pl_trusted_clock *trust, enum pl_clock_witness witness,
                               enum pl_comparison result, int64_t agreed_ms);
+
+/** A witness shows a time that is so much earlier than the source's; negative if it is later. */
+void pl_trusted_clock_note_lead(struct pl_trusted_clock *trust, int64_t lead_ms);
+
+/** The true times during which the view may have been ahead. Zeroes: there is no reason to think so. */
+struct pl_clock_lead {
+    int64_t since_ms, until_ms;
+};
+
+/** A node that starts with a wrong clock has no earlier time to continue, so its view is wrong too. */
+struct pl_clock_lead pl_trusted_clock_suspected_lead(struct pl_trusted_clock *trust);
 
 /** An operator says that the source is right. Witnesses that still differ renew the doubt with their next comparison. */
 void pl_trusted_clock_confirm(struct pl_trusted_clock *trust);

@@ -137,6 +137,8 @@ enum pl_clock_verdict pl_clocks_report(struct pl_clocks *clocks, struct pl_roste
     verdict = pl_clocks_compare(clocks, roster);
     if ((verdict == PL_CLOCK_RIGHT || verdict == PL_CLOCK_WRONG) && clocks->agreeing > 1)
         agreed_ms = (int64_t)pl_clocks_now_ms(clocks) + atomic_load(&clocks->agreed_offset_ms);
+    if (verdict == PL_CLOCK_DISPUTED)
+        pl_trusted_clock_note_lead(trust, roster->each[0].clock_offset_ms - gather(roster).offsets_ms[0]);
     if (verdict == PL_CLOCK_UNCOMPARED)
         result = PL_COMPARISON_AWAITED;
     else if (verdict == PL_CLOCK_RIGHT)

@@ -129,6 +129,7 @@ static void compare_clocks(struct pl_region_link *link, struct pl_bytes name, in
     link->clock_ahead_ms = clock_ms + trip_ms / 2 - own_ms;
     link->clocks_differ = llabs(link->clock_ahead_ms) > PL_CLOCK_STEP_MS + trip_ms / 2;
     link->is_clock_known = true;
+    pl_trusted_clock_note_lead(options->trust, -link->clock_ahead_ms);
     report_clocks(link, own_ms);
     if (link->clocks_differ && !differed)
         pl_log(options->logger, PL_LOG_WARN, "the clocks differ",

@@ -229,7 +229,7 @@ void pl_shard_dispatch(struct pl_shard *shard, struct pl_operation *op)
         rc = pl_shard_renew_view(shard);
     if (rc == 0 && shard->crosses_groups)
         rc = pl_shard_admit(shard, op);
-    if (rc == 0 && shard->is_spread && op->name == PL_OP_RECOVER)
+    if (rc == 0 && op->name == PL_OP_RECOVER)
         rc = pl_shard_ask_about_gaps(shard, op);
     if (rc != 1)
         pl_shard_evaluate(shard, op, rc);

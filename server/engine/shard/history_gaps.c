@@ -17,18 +17,21 @@
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
 
+#include <stdlib.h>
+
 enum {
     LOOK_MS = 500,
     RESERVE_MS = 10000, /* while new writes lengthen a gap, so that not every look changes the catalog */
     REPEAT_MS = 5000,   /* after the end of a suspected gap, in case its RPC was lost */
     LOST_REPEAT_MS = 60000,
+    WARN_AGAIN_MS = 60000,
     ASK_AGAIN_MS = 200,
     ANSWER_MS = 4000, /* longer than it takes to notice that a group has no leader */
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
 static int store_history(struct pl_shard *shard, const struct pl_table *table,
-                         const struct pl_table_history *history)
+                         const struct pl_table_history *history, struct pl_reason *why)
 {
     struct pl_buf change = { 0 };
     struct pl_table *copy = NULL;
@@ -43,7 +46,7 @@ static int store_history(struct pl_shard *shard, const struct pl_table *table,
         rc = pl_catalog_set_table(&next, copy, pl_catalog_code(&next, copy->id), &change);
     }
     pl_table_unref(copy);
-    return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_SHRINK, &(struct pl_reason){ 0 });
+    return pl_shard_adopt_catalog(shard, rc, &next, &change, PL_JOURNAL_SHRINK, why);
 }
 
 static void send_gap(struct pl_shard *shard, uint32_t history_id, struct pl_history_gap gap)
@@ -57,11 +60,41 @@ static void send_gap(struct pl_shard *shard, uint32_t history_id, struct pl_hist
     pl_rpc_queue_add(&shard->rpcs, PL_META_GROUP, &rpc);
 }
 
+static void log_gap(struct pl_shard *shard, const struct pl_table *table, struct pl_history_gap gap,
+                    const char *delay)
+{
+    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
+
+    pl_timestamp_format(gap.after_ms, after);
+    pl_timestamp_format(gap.before_ms, before);
+    pl_log(shard->options.logger, PL_LOG_WARN, "a history has a gap",
+           "a clock was wrong, or this data directory is an old copy, so the table %.*s cannot be restored "
+           "to times between %s and %s%s%s",
+           (int)table->name.len, table->name.data, after, before,
+           delay[0] != '\0' ? ". Restart no server until that can be stored: " : "", delay);
+}
+
+/* If the leader that has found a gap stops before it is stored, only the log keeps it. */
+static void store_gap(struct pl_shard *shard, const struct pl_table *table,
+                      const struct pl_table_history *history, struct pl_history_gap gap)
+{
+    uint64_t now_ns = pl_shard_now_ns(shard), *warned_ns = &shard->gap_watch.warned_ns;
+    struct pl_reason why = { 0 };
+    int rc = store_history(shard, table, history, &why);
+
+    if (rc == 0 && history->gap_count > table->history.gap_count) {
+        log_gap(shard, table, gap, "");
+    } else if (rc != 0 && rc != PL_EINUSE &&
+               (*warned_ns == 0 || pl_deadline_passed(now_ns, *warned_ns, WARN_AGAIN_MS))) {
+        *warned_ns = now_ns;
+        log_gap(shard, table, gap, pl_reason_text(&why, rc));
+    }
+}
+
 /* The caller holds a reference to `table`. */
 static void add_gap(struct pl_shard *shard, const struct pl_table *table, struct pl_history_gap gap)
 {
     struct pl_table_history history = table->history;
-    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
 
     if (!pl_recovery_add_gap(&history, gap))
         return;
@@ -70,18 +103,10 @@ static void add_gap(struct pl_shard *shard, const struct pl_table *table, struct
         gap.before_ms += RESERVE_MS;
         pl_recovery_add_gap(&history, gap);
     }
-    if (!shard->is_meta) {
+    if (shard->is_meta)
+        store_gap(shard, table, &history, gap);
+    else
         send_gap(shard, history.id, gap);
-        return;
-    }
-    if (store_history(shard, table, &history) != 0 || history.gap_count <= table->history.gap_count)
-        return;
-    pl_timestamp_format(gap.after_ms, after);
-    pl_timestamp_format(gap.before_ms, before);
-    pl_log(shard->options.logger, PL_LOG_WARN, "a history has a gap",
-           "a clock was wrong, or this data directory is an old copy, so the table %.*s cannot be restored "
-           "to times between %s and %s",
-           (int)table->name.len, table->name.data, after, before);
 }
 
 void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
@@ -146,6 +171,8 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
     if (is_ahead && find_gap(shard, table, now_ms, out)) {
         if (!shard->is_spread)
             out->after_ms = pl_history_clock_narrow(clock, out->after_ms, now_ms, pl_shard_now_ns(shard));
+        if (suspect.before_ms != 0 && suspect.after_ms < out->after_ms)
+            out->after_ms = suspect.after_ms;
         return true;
     }
     if (suspect.before_ms == 0 || !find_gap(shard, table, suspect.after_ms, out))
@@ -160,12 +187,51 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
 }
 
 /* While a step is in doubt, the earlier of the two times may be the right one. */
-static int64_t earlier_ms(int64_t now_ms, int64_t step_ms)
+static int64_t earlier_ms(const struct pl_shard *shard, int64_t step_ms)
 {
-    return step_ms < 0 ? now_ms + step_ms : now_ms;
+    struct pl_clock clock =
+        step_ms < 0 ? pl_trusted_clock_source(shard->options.trust) : shard->options.clock;
+
+    return pl_clock_wall_ms(&clock);
 }
 
-/* A step back that soon follows a small step forward shows that the times in between were too late. True if more is suspect now. */
+static void unsettle(struct pl_gap_watch *watch, uint64_t since_ns)
+{
+    if (watch->settles_ns == 0)
+        watch->unsettled_ns = since_ns;
+    watch->settles_ns = since_ns + PL_CLOCK_SETTLE_MS * PL_MS_NS;
+}
+
+/*
+ * For how long a clock that has just moved by `step_ms` was ahead, as far as the start and earlier steps show. Small steps are common,
+ * so two of them belong together only if they are close.
+ */
+static int64_t track_error_ms(struct pl_shard *shard, int64_t step_ms, int64_t slack_ms, uint64_t now_ns)
+{
+    struct pl_gap_watch *watch = &shard->gap_watch;
+    uint64_t loaded_ns = shard->evaluator.history.loaded_ns;
+    bool is_large = watch->rise_ms > PL_CLOCK_STEP_MS;
+
+    if (watch->ticked_ns == 0)
+        unsettle(watch, loaded_ns != 0 ? loaded_ns : now_ns);
+    if (now_ns > watch->settles_ns && !pl_trusted_clock_is_in_doubt(shard->options.trust))
+        watch->settles_ns = 0;
+    if (step_ms > slack_ms && !watch->is_set_back) {
+        watch->rose_ns = watch->ticked_ns;
+        watch->rise_ms = step_ms;
+        unsettle(watch, watch->ticked_ns);
+    }
+    if (step_ms >= -slack_ms)
+        return 0;
+    if (watch->rise_ms != 0 && (is_large || watch->settles_ns != 0) &&
+        llabs(watch->rise_ms + step_ms) <= (is_large ? PL_CLOCK_STEP_MS : slack_ms)) {
+        watch->rise_ms = 0;
+        return (int64_t)((now_ns - watch->rose_ns) / PL_MS_NS);
+    }
+    return watch->settles_ns != 0 ? (int64_t)((now_ns - watch->unsettled_ns) / PL_MS_NS) : 0;
+}
+
+/* True if more is suspect now. */
 static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns)
 {
     struct pl_gap_watch *watch = &shard->gap_watch;
@@ -176,26 +242,22 @@ static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns
     int64_t step_ms = watch->ticked_ns == 0
                           ? 0
                           : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
+    int64_t error_ms = pl_trusted_clock_believes_steps(shard->options.trust)
+                           ? 0
+                           : track_error_ms(shard, step_ms, slack_ms, now_ns);
     bool is_behind = clock->was_raised && clock->last_ms > now_ms + slack_ms;
     bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
 
     if ((now_ms > watch->suspect.before_ms + REPEAT_MS && !watch->is_unstored) || step_ms > PL_CLOCK_STEP_MS)
         watch->suspect = (struct pl_history_gap){ 0 };
-    if (now_ms > watch->stepped_from_ms + PL_CLOCK_SETTLE_MS)
-        watch->stepped_from_ms = 0;
-    if (step_ms > slack_ms && step_ms <= PL_CLOCK_STEP_MS && watch->stepped_from_ms == 0)
-        watch->stepped_from_ms = watch->ticked_ms;
     watch->ticked_ns = now_ns;
     watch->ticked_ms = now_ms;
     clock->was_raised = false;
     clock->late_since_ms = 0;
     if (step_ms >= -slack_ms && !is_behind)
         return false;
-    if (step_ms < -slack_ms) {
-        if (watch->stepped_from_ms != 0 && watch->stepped_from_ms < after_ms)
-            after_ms = watch->stepped_from_ms;
-        watch->stepped_from_ms = 0;
-    }
+    if (now_ms - error_ms < after_ms)
+        after_ms = now_ms - error_ms;
     if (watch->suspect.before_ms != 0 && watch->suspect.after_ms < after_ms)
         after_ms = watch->suspect.after_ms;
     if (clock->last_ms <= after_ms)
@@ -209,12 +271,41 @@ static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns
 static bool remove_jumped_gaps(struct pl_shard *shard, const struct pl_table *table, int64_t from_ms,
                                int64_t to_ms)
 {
+    const struct pl_tables *before = shard->gap_watch.before_behind;
+    const struct pl_table *old = before != NULL ? pl_tables_find_stored(before, table->id) : NULL;
     struct pl_table_history history = table->history;
 
     if (!pl_recovery_remove_gaps(&history, from_ms, to_ms + RESERVE_MS + PL_HISTORY_AHEAD_MS_MAX))
         return false;
-    (void)store_history(shard, table, &history); /* a gap that stays only refuses too much */
+    for (uint32_t i = 0; old != NULL && old->history.id == history.id && i < old->history.gap_count; i++) {
+        struct pl_history_gap gap = old->history.gaps[i];
+
+        if (gap.before_ms == INT64_MAX) /* the rejoin may have ended since */
+            gap.before_ms = to_ms;
+        pl_recovery_add_gap(&history, gap);
+    }
+    /* A gap that stays only refuses too much. */
+    (void)store_history(shard, table, &history, &(struct pl_reason){ 0 });
     return true;
+}
+
+/* The gaps of a clock that is behind end in its future. Those of a rejoin or an old copy must stay, even if others then stay too. */
+static void remember_gaps(struct pl_shard *shard, int64_t now_ms)
+{
+    struct pl_gap_watch *watch = &shard->gap_watch;
+    struct pl_tables *tables = pl_shard_catalog(shard)->tables;
+    const struct pl_table *table;
+    int64_t end_ms = 0;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (table->history.gap_count > 0 &&
+            table->history.gaps[table->history.gap_count - 1].before_ms > end_ms)
+            end_ms = table->history.gaps[table->history.gap_count - 1].before_ms;
+    if (watch->before_behind == NULL || (end_ms <= now_ms && !watch->is_set_back) || end_ms == INT64_MAX ||
+        now_ms < watch->lost.before_ms + LOST_REPEAT_MS) {
+        pl_tables_unref(watch->before_behind);
+        watch->before_behind = pl_tables_ref(tables);
+    }
 }
 
 void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
@@ -228,23 +319,26 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
 
     if ((pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0)
         return;
-    now_ms = pl_clock_wall_ms(&shard->options.clock);
-    if (!notice_steps(shard, now_ms, pl_shard_now_ns(shard)) && last.looked_ns != 0 &&
-        !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
-        return;
     step_ms = pl_trusted_clock_step_ms(shard->options.trust);
-    now_ms = earlier_ms(now_ms, step_ms);
-    shard->gap_watch.looked_ns = now_ns;
-    shard->gap_watch.looked_ms = now_ms;
-    shard->gap_watch.is_unstored = false;
-    if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 ||
-        pl_maintenance_is_stopped(shard->maintenance))
+    now_ms = earlier_ms(shard, step_ms);
+    if (!notice_steps(shard, now_ms, pl_shard_now_ns(shard)) && last.looked_ns != 0 &&
+        last.is_set_back == (step_ms < 0) && !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
     has_jumped = shard->is_meta && last.looked_ns != 0 &&
                  now_ms - last.looked_ms - (int64_t)((now_ns - last.looked_ns) / PL_MS_NS) > PL_CLOCK_STEP_MS;
+    shard->gap_watch.looked_ns = now_ns;
+    shard->gap_watch.looked_ms = now_ms;
+    shard->gap_watch.is_set_back = step_ms < 0;
+    shard->gap_watch.is_unstored = false;
+    if (shard->is_meta && !has_jumped)
+        remember_gaps(shard, now_ms);
+    if (!pl_shard_leads(shard) || pl_shard_check_running(shard) != 0 ||
+        pl_maintenance_is_stopped(shard->maintenance))
+        return;
     tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
     for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
-        if ((!has_jumped || !remove_jumped_gaps(shard, table, last.looked_ms, now_ms)) &&
+        if ((!has_jumped ||
+             !remove_jumped_gaps(shard, table, last.is_set_back ? 0 : last.looked_ms, now_ms)) &&
             look_for_gap(shard, table, now_ms, step_ms, &gap))
             add_gap(shard, table, gap);
     pl_tables_unref(tables);
@@ -268,6 +362,25 @@ struct pl_gap_question {
     uint16_t silent[PL_RING_GROUPS_MAX]; /* the groups that have not answered */
 };
 
+static bool contains(struct pl_history_gap gap, int64_t at_ms)
+{
+    return gap.after_ms < at_ms && at_ms < gap.before_ms;
+}
+
+/*
+ * The times that a doubted clock has given are never stored as a gap, because the clock may yet be confirmed. A client that asks for
+ * a time which only that clock has reached agrees with it.
+ */
+static bool is_in_unstored_gap(struct pl_shard *shard, const struct pl_table *table, int64_t at_ms,
+                               int64_t now_ms, int64_t step_ms, struct pl_history_gap *out)
+{
+    struct pl_clock_lead lead = pl_trusted_clock_suspected_lead(shard->options.trust);
+
+    return (look_for_gap(shard, table, now_ms, step_ms, out) && contains(*out, at_ms)) ||
+           (lead.since_ms != 0 && at_ms < lead.until_ms + PL_CLOCK_STEP_MS / 2 &&
+            find_gap(shard, table, lead.since_ms, out) && contains(*out, at_ms));
+}
+
 /* Zeroes: the time is in none. A time beyond a step back that is in doubt shows that the client does not believe in that step. */
 static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t history_id, int64_t at_ms)
 {
@@ -277,15 +390,30 @@ static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t 
 
     pl_shard_drop_view(shard);
     pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
-    now_ms = earlier_ms(pl_clock_wall_ms(&shard->options.clock), step_ms);
+    now_ms = earlier_ms(shard, step_ms);
     if (step_ms < 0 && at_ms > now_ms + PL_CLOCK_STEP_MS)
         return (struct pl_history_gap){ 0 };
     for (uint32_t i = 0; (table = pl_tables_stored_at(pl_shard_catalog(shard)->tables, i)) != NULL; i++)
         if (table->history.id == history_id && pl_recovery_find_gap(&table->history, at_ms) == NULL &&
-            look_for_gap(shard, table, now_ms, step_ms, &gap) && gap.after_ms < at_ms &&
-            at_ms < gap.before_ms)
+            is_in_unstored_gap(shard, table, at_ms, now_ms, step_ms, &gap))
             return gap;
     return (struct pl_history_gap){ 0 };
+}
+
+static int refuse_gap(const struct pl_shard *shard, struct pl_operation *op, struct pl_history_gap gap)
+{
+    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
+
+    pl_timestamp_format(gap.after_ms, after);
+    pl_timestamp_format(gap.before_ms, before);
+    return pl_operation_refuse(
+        op, PL_ERESTORETIME,
+        "a clock was wrong, so the table's history has a gap up to %s: restore a later "
+        "time, or a time up to %s%s",
+        before, after,
+        pl_trusted_clock_suspected_lead(shard->options.trust).since_ms != 0
+            ? ". If this clock is right, send NODE CONFIRM CLOCK"
+            : "");
 }
 
 static uint32_t find_silent(const struct pl_gap_question *question, uint16_t group)
@@ -338,18 +466,17 @@ static const struct pl_table *find_timed_source(const struct pl_shard *shard, co
     return source != NULL && source->recovery_days != 0 ? source : NULL;
 }
 
-int pl_shard_ask_about_gaps(struct pl_shard *shard, struct pl_operation *op)
+static int ask_all_groups(struct pl_shard *shard, struct pl_operation *op, uint32_t history_id)
 {
-    const struct pl_table *source = find_timed_source(shard, op);
     struct pl_gap_question *question, *newest = shard->gap_watch.questions;
-    int rc = source == NULL ? 0 : pl_shard_check_groups(shard, pl_operation_why(op));
+    int rc = pl_shard_check_groups(shard, pl_operation_why(op));
 
-    if (source == NULL || rc != 0)
+    if (rc != 0)
         return rc;
     question = pl_arena_alloc(&op->arena, sizeof *question);
     if (question == NULL)
         return PL_ENOMEM;
-    *question = (struct pl_gap_question){ newest, op, source->history.id, pl_shard_now_ns(shard) };
+    *question = (struct pl_gap_question){ newest, op, history_id, pl_shard_now_ns(shard) };
     if (newest != NULL && question->since_ns <= newest->since_ns)
         question->since_ns = newest->since_ns + 1;
     for (uint32_t p = 0; p < shard->partition_count && question->silent_count < PL_RING_GROUPS_MAX; p++) {
@@ -362,6 +489,19 @@ int pl_shard_ask_about_gaps(struct pl_shard *shard, struct pl_operation *op)
     shard->gap_watch.questions = question;
     ask(shard, question);
     return 1;
+}
+
+int pl_shard_ask_about_gaps(struct pl_shard *shard, struct pl_operation *op)
+{
+    const struct pl_table *source = find_timed_source(shard, op);
+    struct pl_history_gap gap;
+
+    if (source == NULL)
+        return 0;
+    if (shard->is_spread)
+        return ask_all_groups(shard, op, source->history.id);
+    gap = find_unstored_gap(shard, source->history.id, op->asked.recovery->at_ms);
+    return gap.before_ms != 0 ? refuse_gap(shard, op, gap) : pl_shard_renew_view(shard);
 }
 
 void pl_shard_answer_about_gap(struct pl_shard *shard, struct pl_bytes body)
@@ -404,26 +544,13 @@ void pl_shard_take_gap_answer(struct pl_shard *shard, uint16_t from, struct pl_b
         question->silent[i] = question->silent[--question->silent_count];
 }
 
-static int refuse_gap(const struct pl_gap_question *question)
-{
-    char after[PL_TIMESTAMP_BYTES], before[PL_TIMESTAMP_BYTES];
-
-    pl_timestamp_format(question->gap.after_ms, after);
-    pl_timestamp_format(question->gap.before_ms, before);
-    return pl_operation_refuse(
-        question->op, PL_ERESTORETIME,
-        "a clock was wrong, so the table's history has a gap up to %s: restore a later "
-        "time, or a time up to %s",
-        before, after);
-}
-
 /* 1: it goes on waiting. A leader of an older release never answers, and knows no gaps. */
 static int conclude(struct pl_shard *shard, struct pl_gap_question *question)
 {
     uint64_t now_ns = pl_shard_now_ns(shard);
 
     if (question->gap.before_ms != 0)
-        return refuse_gap(question);
+        return refuse_gap(shard, question->op, question->gap);
     if (question->silent_count == 0)
         return 0;
     if (now_ns < question->since_ns + ANSWER_MS * PL_MS_NS) {

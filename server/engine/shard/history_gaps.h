@@ -12,12 +12,14 @@
  *     PL_GROUP_RPC_HISTORY_GAP   history id u32 ▸ after_ms u64 ▸ before_ms u64
  *
  * The clocks of members may differ by some seconds, so times that are only that far ahead show no gap. Instead the leader notices
- * when its own clock steps back, or is behind the records that it takes over, and suspects the times in between.
+ * when its own clock steps back, or is behind the records that it takes over, and suspects the times in between. If the step back
+ * undoes a step forward, or soon follows one or the start, the clock has been ahead since then, and the gap begins there.
  *
- * A clock that is behind makes a history look the same. When it is corrected it jumps over the gap, which is then removed.
+ * A clock that is behind makes a history look the same. When it is corrected it jumps over the gap, which is then removed. The gaps
+ * from before it fell behind stay.
  *
  * Storing a gap takes a moment, and is impossible while its feature cannot be enabled. So before a restore to a time, the meta group
- * asks each group whether that time is in a gap that is not stored yet:
+ * asks itself and each other group whether that time is in a gap that is not stored yet:
  *
  *     PL_GROUP_RPC_ASK_GAP       question u64 ▸ history id u32 ▸ at_ms u64
  *     PL_GROUP_RPC_TELL_GAP      question u64 ▸ after_ms u64 ▸ before_ms u64        zeroes: it is in none
@@ -27,11 +29,17 @@ struct pl_gap_watch {
     int64_t looked_ms;  /* the wall time then */
     uint64_t ticked_ns; /* 0: never */
     int64_t ticked_ms;
-    int64_t
-        stepped_from_ms; /* before a recent step forward that was too small for doubt; 0: there was none */
+    uint64_t rose_ns;      /* just before the last step forward */
+    int64_t rise_ms;       /* its size; 0: there was none, or it is undone */
+    uint64_t unsettled_ns; /* the start or step forward since which the clock has not held */
+    uint64_t settles_ns;   /* when it will have; 0: it has */
+    bool is_set_back;      /* at the last look, a step back was in doubt */
+    /* The tables when the clock was last known not to be behind. May be NULL. */
+    struct pl_tables *before_behind;
     struct pl_history_gap suspect; /* zeroes: none */
-    bool is_inherited; /* that was found in an earlier leader's records, so it may have begun earlier */
-    bool is_unstored;  /* the last look found a gap that the catalog lacks */
+    bool is_inherited;  /* that was found in an earlier leader's records, so it may have begun earlier */
+    bool is_unstored;   /* the last look found a gap that the catalog lacks */
+    uint64_t warned_ns; /* that a gap cannot be stored yet; 0: never */
     struct pl_gap_question *questions; /* the restores that wait for answers */
     struct pl_history_gap lost;        /* see pl_shard_report_lost_history(); zeroes: none */
 };

@@ -360,6 +360,7 @@ int pl_shard_close(struct pl_shard *shard, bool clean, struct pl_reason *why)
     pl_sequences_deinit(&shard->sequences);
     if (shard->options.shard_count != NULL)
         atomic_fetch_sub(shard->options.shard_count, 1);
+    pl_tables_unref(shard->gap_watch.before_behind);
     free(shard->heads);
     free(shard);
     return rc;

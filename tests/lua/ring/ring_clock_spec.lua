@@ -82,6 +82,7 @@ it("refuses a restore that would omit the writes of a further group before the g
     assert.are_not.equal(0, code)
     return said:find "a clock was wrong", said
   end)
+  cluster.wait_until("the log has the gap", function() return cluster.logs():find "until that can be stored: .-n3" end)
   cluster.wait_until("an earlier time is restored", function()
     local said = nodes.n1:shell("-c", recovery.restore_request("Things", "First", "AT " .. earliest_ms))
     return said:find "^OK" or said:find "TableAlreadyExists", said

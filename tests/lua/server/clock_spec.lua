@@ -121,6 +121,20 @@ describe("a server with a wrong clock", function()
     assert.matches('"clock_in_doubt":false', db:must "STATS")
   end)
 
+  it("refuses a restore that would lack the writes since it started with a stepped clock", function()
+    local before = db:moment "Things"
+    set_clock(7200)
+    db:wait_for("STATS", '"clock_in_doubt":true')
+    serve()
+    db:must 'PUT Things {"Id":2}'
+    local request = recovery.restore_request("Things", "Back", "AT " .. (os.time() + 1) * 1000)
+    assert.matches("InvalidRestoreTime.*NODE CONFIRM CLOCK", db:ask("%s", request))
+    db:restore("Things", "Latest")
+    db:must "NODE CONFIRM CLOCK"
+    db:restore("Things", "Before", "AT " .. before)
+    assert.are.same({ 2, 1 }, { #db:rows "Latest", #db:rows "Before" })
+  end)
+
   it("believes a step that has held", function()
     serve(1)
     set_clock(7200)

@@ -191,6 +191,24 @@ static void global_tables_wait_for_the_regions(void)
     pl_trusted_clock_deinit(&m.trust);
 }
 
+static void a_start_in_doubt_is_taken_to_be_ahead_only_with_evidence(void)
+{
+    struct pl_clock_lead lead;
+
+    begin(false, true);
+    CHECK(pl_trusted_clock_suspected_lead(&m.trust).since_ms == 0);
+    pl_trusted_clock_note_lead(&m.trust, -HOUR_MS);
+    differ(PL_WITNESS_REGIONS);
+    CHECK(doubts_after(1000) && pl_trusted_clock_suspected_lead(&m.trust).since_ms == 0);
+    pl_trusted_clock_note_lead(&m.trust, HOUR_MS);
+    lead = pl_trusted_clock_suspected_lead(&m.trust);
+    CHECK(lead.since_ms == NOON_MS - HOUR_MS && lead.until_ms == lead.since_ms + 1000);
+    agree(PL_WITNESS_REGIONS);
+    differ(PL_WITNESS_NODES);
+    CHECK(doubts_after(0) && pl_trusted_clock_suspected_lead(&m.trust).since_ms == 0);
+    pl_trusted_clock_deinit(&m.trust);
+}
+
 int main(void)
 {
     RUN(a_step_is_not_used_until_it_has_held);
@@ -200,5 +218,6 @@ int main(void)
     RUN(a_member_takes_the_correction_of_its_first_comparison);
     RUN(recovery_waits_until_the_clock_has_held_since_the_start);
     RUN(global_tables_wait_for_the_regions);
+    RUN(a_start_in_doubt_is_taken_to_be_ahead_only_with_evidence);
     return test_summary();
 }

@@ -435,6 +435,138 @@ static void a_small_step_back_leaves_a_gap_from_the_step_forward_before_it(void)
     pl_trusted_clock_deinit(&trust);
 }
 
+static struct pl_trusted_clock server_clock;
+
+/* Start again as a server does, with a clock that is so far ahead. */
+static void restart_as_server(int64_t ahead_ms)
+{
+    struct pl_clock source = { rig_now, rig_wall, &r };
+
+    r.wall_ms += ahead_ms;
+    pl_trusted_clock_init(&server_clock, &(struct pl_trusted_clock_options){ source, PL_CLOCK_SETTLE_MS });
+    r.options.trust = &server_clock;
+    r.options.clock = pl_trusted_clock_view(&server_clock);
+    crash();
+}
+
+/* The clock steps in the first of them. */
+static void pass_seconds(int count, int64_t step_ms)
+{
+    for (int i = 0; i < count; i++) {
+        r.wall_ms += 1000 + (i == 0 ? step_ms : 0);
+        pass_ms(&r, 1000);
+        run_until_idle(&r);
+    }
+}
+
+static void a_correction_soon_after_a_start_leaves_a_gap_from_that_start(void)
+{
+    static const int64_t errors_ms[] = { 3000, 20000 };
+
+    for (size_t i = 0; i < sizeof errors_ms / sizeof *errors_ms; i++) {
+        begin(RECOVERABLE);
+        CHECK(write_item(1, 1) == 0);
+        dump(&dumps[0]);
+        restart_as_server(errors_ms[i]);
+        pass_seconds(1, 0);
+        CHECK(write_item(2, 1) == 0);
+        dump(&dumps[1]);
+        pass_seconds(60, 0);
+        pass_seconds(400, -errors_ms[i]);
+        CHECK(begin_restore("Copy", 0, BEGIN_MS + 2000) == PL_ERESTORETIME);
+        CHECK(restores_to(0, BEGIN_MS + 10, &dumps[0]) && restores_to(0, BEGIN_MS + 40000, &dumps[1]));
+        finish();
+        pl_trusted_clock_deinit(&server_clock);
+    }
+}
+
+static void a_start_that_regions_dispute_refuses_only_the_times_that_may_lack_writes(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(HOUR_MS);
+    pl_trusted_clock_note_lead(&server_clock, HOUR_MS);
+    pl_trusted_clock_compare(&server_clock, PL_WITNESS_REGIONS, PL_COMPARISON_DIFFERS, 0);
+    pass_seconds(1, 0);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_seconds(60, 0);
+    CHECK(write_item(2, 1) == 0);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 30000) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + HOUR_MS + 30000, &dumps[0]));
+    pl_trusted_clock_confirm(&server_clock);
+    CHECK(restores_to(0, BEGIN_MS + 30000, &(struct pl_buf){ 0 }));
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static int refuse_rename(void *state, const char *from, const char *to, struct pl_reason *why)
+{
+    (void)state;
+    (void)to;
+    return pl_reason_set(why, PL_EFULL, "%s does not fit", from);
+}
+
+static void a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_passed(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(3000);
+    pass_seconds(1, 0);
+    CHECK(write_item(1, 1) == 0);
+    r.disk.rename = refuse_rename; /* so the feature cannot be enabled */
+    pass_seconds(60, -3000);
+    CHECK(table("Things")->history.gap_count == 0);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
+    r.disk = pl_disk_system();
+    pass_seconds(1, 0);
+    crash();
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static void a_step_that_was_believed_leaves_a_gap_when_it_is_undone(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(0);
+    pass_seconds(400, 0);
+    pass_seconds(310, 60000);
+    CHECK(write_item(1, 1) == 0);
+    pass_seconds(400, 0);
+    pass_seconds(400, -60000);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 712000) == PL_ERESTORETIME);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 690000) == 0);
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static void a_step_back_by_mistake_leaves_no_gap_when_it_is_undone(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(0);
+    pass_seconds(10, 0);
+    CHECK(write_item(1, 1) == 0);
+    pass_seconds(60, 0);
+    pass_seconds(5, -20000);
+    CHECK(table("Things")->history.gap_count == 1);
+    pass_seconds(5, 20000);
+    CHECK(table("Things")->history.gap_count == 0);
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static void the_correction_of_a_clock_that_was_behind_keeps_older_gaps(void)
+{
+    begin(RECOVERABLE);
+    pass_time(60000);
+    CHECK(write_item(1, 1) == 0);
+    pass_time(-59000);
+    wait_for(HOUR_MS);
+    pass_time(-2 * (int64_t)HOUR_MS);
+    pass_time(2 * (int64_t)HOUR_MS);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 30000) == PL_ERESTORETIME);
+    finish();
+}
+
 static void a_gap_includes_the_writes_before_the_step_back_was_noticed(void)
 {
     begin(RECOVERABLE);
@@ -815,6 +947,12 @@ int main(void)
     RUN(a_gap_outlives_its_wrong_times_and_a_crash);
     RUN(a_clock_that_was_behind_leaves_no_gap);
     RUN(a_small_step_back_leaves_a_gap_from_the_step_forward_before_it);
+    RUN(a_correction_soon_after_a_start_leaves_a_gap_from_that_start);
+    RUN(a_start_that_regions_dispute_refuses_only_the_times_that_may_lack_writes);
+    RUN(a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_passed);
+    RUN(a_step_that_was_believed_leaves_a_gap_when_it_is_undone);
+    RUN(a_step_back_by_mistake_leaves_no_gap_when_it_is_undone);
+    RUN(the_correction_of_a_clock_that_was_behind_keeps_older_gaps);
     RUN(a_gap_includes_the_writes_before_the_step_back_was_noticed);
     RUN(a_step_back_of_12_s_during_a_crash_leaves_a_gap);
     RUN(gaps_are_joined_and_never_lost);
