@@ -100,6 +100,18 @@ static void agree(struct pl_clocks *clocks, int64_t own_ms, int64_t median_ms, b
     atomic_store(&clocks->is_precise, is_precise);
 }
 
+/* Two clocks have no median. If they were close and one has left that time, it is the wrong one. */
+static void agree_in_pair(struct pl_clocks *clocks, int64_t own_ms, int64_t low_ms, int64_t high_ms)
+{
+    int64_t agreed_ms = atomic_load(&clocks->agreed_offset_ms);
+
+    if (high_ms - low_ms <= PRECISE_MS)
+        agree(clocks, own_ms, high_ms, true);
+    else if (!atomic_load(&clocks->is_precise) ||
+             (llabs(low_ms - agreed_ms) > PRECISE_MS && llabs(high_ms - agreed_ms) > PRECISE_MS))
+        agree(clocks, own_ms, high_ms, false);
+}
+
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster)
 {
     struct pl_roster_node *self = &roster->each[0];
@@ -117,7 +129,10 @@ enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_rost
     clocks->agreeing = near;
     if (2 * near <= all.count)
         return PL_CLOCK_DISPUTED;
-    agree(clocks, self->clock_offset_ms, median_ms, all.count >= 3);
+    if (all.count == 2)
+        agree_in_pair(clocks, self->clock_offset_ms, all.offsets_ms[0], all.offsets_ms[1]);
+    else
+        agree(clocks, self->clock_offset_ms, median_ms, all.count >= 3);
     return are_near(self->clock_offset_ms, median_ms) ? PL_CLOCK_RIGHT : PL_CLOCK_WRONG;
 }
 

@@ -16,13 +16,14 @@
  *
  * Histories need more than that, because a restore shows an error of milliseconds. So with three clocks or more, of which a single
  * wrong one cannot be the median, this machine's is used only within half a second of it. A reading is too low by the time that it
- * has travelled, so the agreed time follows a higher median at once, and a lower one only if that lasts.
+ * has travelled, so the agreed time follows a higher median at once, and a lower one only if that lasts. Two clocks that were as close
+ * keep their time until both have stepped.
  */
 struct pl_clocks {
     struct pl_clock machine;
     uint64_t began_ms;
     _Atomic int64_t agreed_offset_ms; /* from the monotonic clock */
-    atomic_bool is_precise;           /* it comes from three clocks or more */
+    atomic_bool is_precise;           /* it comes from three clocks or more, or from two that were close */
     uint64_t lower_since_ms;          /* since then all medians were below it; 0: the last was not */
     int agreeing;                     /* clocks that were near the median at the last comparison */
     unsigned confirmations;           /* of an operator, as far as they were acted on */

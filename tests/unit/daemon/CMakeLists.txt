@@ -9,6 +9,7 @@ pl_unit_test(compare_test pl_daemon_membership Threads::Threads)
 target_link_options(compare_test PRIVATE
   -Wl,--wrap=pl_peers_post,--wrap=pl_node_facts,--wrap=pl_digest_serve,--wrap=pl_neighbours_look)
 pl_unit_test(discovery_test pl_daemon_membership)
+pl_unit_test(clock_pair_test pl_daemon_membership PkgConfig::CJSON)
 pl_unit_test(roster_test pl_daemon_membership PkgConfig::CJSON)
 target_link_options(roster_test PRIVATE ${FAILING_ALLOCATION})
 pl_unit_test(forward_test pl_daemon_forward)
