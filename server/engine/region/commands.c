@@ -400,6 +400,12 @@ static int refuse_unrelated(const struct pl_flow *flow, const struct pl_region_v
     if (view->global.own == 0)
         return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s has items of its own", PL_SHOWN(flow->name),
                              PL_SHOWN(flow->words[0]));
+    if (view->global.state == PL_GLOBAL_JOINING &&
+        pl_region_find_live(&view->global, flow->regions->options.name) != NULL)
+        return pl_reason_set(why, PL_EINVALID,
+                             "%.*s in %.*s waits to join another table of that name. If a copy of this data "
+                             "directory has added it, drop it there",
+                             PL_SHOWN(flow->name), PL_SHOWN(flow->words[0]));
     if (flow->table->global != NULL && pl_region_check_peer(flow, flow->words[0], view, why) != 0)
         return PL_EINVALID;
     return pl_reason_set(why, PL_EINVALID, "%.*s in %.*s is a global table already: add %.*s from there",

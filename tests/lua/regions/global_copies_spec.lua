@@ -118,13 +118,33 @@ describe("a copy of a region", function()
     regions.set_links("cut", "ap", "us", true)
     start_spare()
     cluster.wait_until("the copy is refused", function()
-      local said = spare:shell("-c", "REGION ADD Things ap")
-      assert(not said:find "^OK", said)
+      local said, code = spare:shell("-c", "REGION ADD Things ap")
+      assert(code ~= 0, said)
       return said:find "ap cannot confirm the request", said
     end)
     says(ask("ap", "DESCRIBE Things"), "ResourceNotFoundException")
     regions.set_links("up", "ap", "us", true)
     wait_for("us", "REGION ADD Things ap", "OK")
+  end)
+
+  it("gets no items into a region that it adds unconfirmed, and its original is told what to do", function()
+    must("us", 'CREATE Alone {"partition_key":"K:S"}')
+    cluster.stop "us"
+    run "cp -a @/us @/copy"
+    for _, name in ipairs { "us", "ap" } do assert(regions.start_node(name)) end
+    regions.set_links("cut", "ap", "us", true)
+    start_spare()
+    cluster.wait_until("the copy is believed", function()
+      local said, code = spare:shell("-c", "REGION ADD Alone ap")
+      return code == 0 or said:find "already exists", said
+    end)
+    regions.set_links("up", "ap", "us", true)
+    wait_for("us", "REGION ADD Alone ap", "drop it there")
+    says(must("ap", "DESCRIBE Alone"), '"state":"joining"')
+    must("ap", "DROP Alone")
+    must("us", 'PUT Alone {"K":"first"}')
+    wait_for("us", "REGION ADD Alone ap", "OK")
+    wait_for("ap", 'GET Alone {"K":"first"}', '{"K":"first"}')
   end)
 
   it("cannot make another region leave, and is detached while its original goes on", function()
@@ -160,8 +180,8 @@ describe("a copy of a region", function()
     for _, name in ipairs { "Things", "Alone" } do
       regions.set_links(name == "Things" and "cut" or "up", "ap", "us", true) -- so eu must notice it, and then ap
       cluster.wait_until("the copy is refused", function()
-        local said = spare:shell("-c", ("REGION ADD %s ap"):format(name))
-        assert(not said:find "^OK", said)
+        local said, code = spare:shell("-c", ("REGION ADD %s ap"):format(name))
+        assert(code ~= 0, said)
         return said:find "finds another copy" or said:find "is detached", said
       end)
       says(ask("ap", "DESCRIBE %s", name), "ResourceNotFoundException")
