@@ -687,7 +687,7 @@ void region_run(uint64_t seed, bool steps_clocks, const char *folder, uint64_t e
     heal(run);
     settle(run);
     region_check_end(&run->world);
-    if (!failed(run) && !steps_clocks && last->ring.machines.count == 1)
+    if (!failed(run) && last->ring.machines.count == 1)
         run_last_act(run, last, folder);
     memcpy(failure, run->world.failure, sizeof run->world.failure);
     end(run);
