@@ -1,6 +1,5 @@
 --- A ring is restored to random times, after kills, moves and steps of its clocks. PL_RESTORES says how often.
--- The model has the true times between which each write was made. A clock that is wrong by no more than 10 s is used,
--- so it widens them by its error. Larger errors of one node must leave no trace.
+-- The model has the true times between which each write was made. The error of one node's clock must leave no trace.
 local cluster = require "cluster"
 local line_client = require "line_client"
 local recovery = require "recovery"
@@ -11,10 +10,12 @@ local trio = require "trio"
 
 local RESTORES = tonumber(os.getenv "PL_RESTORES") or 10
 local ROUNDS, NODES, KEYS, PARTITIONS, GROUPS = 1 + RESTORES // 10, 3, 12, 4, 2
-local SMALL_STEPS_S, LARGE_STEPS_S = { 1, 3, 9 }, { 12, 60, 7200, 86400, 365 * 86400 }
+-- On a busy machine, a delayed message can hide a step of one second. So only the campaign makes those.
+local SMALL_STEPS_S = { os.getenv "PL_RESTORES" and 1 or 3, 3, 9 }
+local LARGE_STEPS_S = { 12, 60, 7200, 86400, 365 * 86400 }
 local folder, nodes, client
 local versions -- by key: { value, from_ms, until_ms }, in their order. A deletion has no value
-local serial, error_s
+local serial
 local events -- the steps, kills, moves and restores, with their true times
 
 local function now_ms() return tonumber((server.execute "date +%s%3N")) end
@@ -52,8 +53,7 @@ local function write_some()
       assert(said:find "^OK" or said:find "Conflict", said)
       return said:find "^OK", said
     end)
-    local version = { value = kind ~= 2 and serial or nil, from_ms = from_ms + math.min(error_s, 0) * 1000,
-      until_ms = now_ms() + math.max(error_s, 0) * 1000 }
+    local version = { value = kind ~= 2 and serial or nil, from_ms = from_ms, until_ms = now_ms() }
     for _, written in ipairs(keys) do table.insert(versions[written], version) end
   end
 end
@@ -147,7 +147,7 @@ describe("each restore of a ring with kills and moves #long (PL_SEED=" .. seed .
   before_each(function()
     math.randomseed(seed)
     folder, nodes = ring.open("--voters", "3", "--partitions", tostring(PARTITIONS))
-    versions, events, serial, error_s = {}, {}, 0, 0
+    versions, events, serial = {}, {}, 0
     for key = 1, KEYS do versions[key] = {} end
     for i = 1, NODES do set_clock("n" .. i, 0) end
     ring.start_in_zones(NODES)
@@ -173,14 +173,11 @@ describe("each restore of a ring with kills and moves #long (PL_SEED=" .. seed .
   it("equals a model or is refused if a clock steps", function()
     local name
     compare(function(round)
-      local steps_s = round % 8 == 2 and SMALL_STEPS_S or LARGE_STEPS_S -- A small step costs several rounds' times.
+      local steps_s = round % 2 == 0 and SMALL_STEPS_S or LARGE_STEPS_S
       local step_s = steps_s[math.random(#steps_s)] * (math.random(2) == 1 and 1 or -1)
-      name, error_s = "n" .. math.random(NODES), math.abs(step_s) <= 10 and step_s or 0
+      name = "n" .. math.random(NODES)
       set_clock(name, step_s)
-    end, function()
-      set_clock(name, 0)
-      error_s = 0
-    end)
+    end, function() set_clock(name, 0) end)
     assert.is_true(restore("First", tonumber(ask "DESCRIBE Things":match '"earliest_ms":(%d+)'), function() end))
   end)
 end)
