@@ -12,6 +12,9 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs ${CMAKE_SOURCE_DIR}/examples DESTINAT
 install(DIRECTORY monitoring DESTINATION share/perilune)
 install(FILES ${CMAKE_SOURCE_DIR}/README.md DESTINATION share/doc/perilune)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/perilune RENAME copyright)
+foreach(library codemirror chart.js) # they are in the program, for the console
+  install(FILES ${PL_JAVASCRIPT_DOC_DIR}/libjs-${library}/copyright DESTINATION share/doc/perilune RENAME copyright.${library})
+endforeach()
 install(FILES completions/perilune.bash DESTINATION share/bash-completion/completions RENAME perilune)
 install(FILES completions/perilune.fish DESTINATION share/fish/vendor_completions.d)
 

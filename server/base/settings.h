@@ -98,6 +98,8 @@
            "interval between purges of the deletions that all regions have received")                        \
     HTTP(origins, TEXT, "http-origins", "", 0, 0, "ORIGIN,...|*",                                            \
          "web pages besides those on loopback that may use the DynamoDB API without keys")                   \
+    HTTP(console, CHOICE, "console", "auto", 0, 0, "auto|on|off",                                            \
+         "whether /console/ is served; auto is off if other machines can connect without a key")             \
     HTTP(account, DIGITS, "account", "000000000000", 12, 12, "ID",                                           \
          "12-digit account ID used in ARNs; ARNs of other accounts are rejected")                            \
     HTTP(table_delay_ms, NUMBER, "table-delay-ms", "0", 0, 3600000, "MS",                                    \

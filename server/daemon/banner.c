@@ -145,6 +145,23 @@ static void print_line_port(const struct pl_banner *banner, FILE *out)
     fputc('\n', out);
 }
 
+/* A browser cannot use the address that stands for all of them, so loopback is shown in its place. */
+static void print_console(const struct pl_banner *banner, FILE *out)
+{
+    const char *host = banner->http->host;
+    char address[PL_ADDRESS_TEXT_MAX];
+
+    pl_address_format(banner->http, address);
+    if (strcmp(host, PL_ADDRESS_LOOPBACKS) == 0 || strcmp(host, "0.0.0.0") == 0)
+        snprintf(address, sizeof address, "127.0.0.1:%u", banner->http->port);
+    else if (strcmp(host, "::") == 0)
+        snprintf(address, sizeof address, "[::1]:%u", banner->http->port);
+    if (banner->has_console)
+        fprintf(out, "  console        %s://%s/console/\n", banner->has_tls ? "https" : "http", address);
+    else if (banner->config->http.console == PL_CONSOLE_AUTO)
+        fputs("  console        off, because other machines can connect without a key: see --console\n", out);
+}
+
 void pl_banner_print(const struct pl_banner *banner, FILE *out)
 {
     char address[PL_ADDRESS_TEXT_MAX];
@@ -177,5 +194,7 @@ void pl_banner_print(const struct pl_banner *banner, FILE *out)
     warn_of_open_ports(banner, out);
     print_tables(banner, out);
     print_missing_modules(banner, out);
+    if (banner->http != NULL) /* last, because scripts count the lines before `tables` */
+        print_console(banner, out);
     fflush(out);
 }

@@ -658,7 +658,7 @@ static const struct {
     const char *names; /* each has a space before and after it */
 } groups[] = {
     { "Common", " scripts watch data in-memory seed listen http " },
-    { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins " },
+    { "Access", " tls-cert tls-key access-keys line-access eval keys-file http-origins console " },
     { "Monitoring", " log-format log-level slow-ms admin " },
     { "Storage",
       " partitions sync memory-mb scrub-every-s clock-settle-s ttl-sweep-ms stream-retention-ms " },

@@ -81,7 +81,19 @@ enum {
     HTTP_BODY_RATE_MIN = 4096,
 };
 
-static const struct pl_http_options *http_options(struct pl_frontend *f)
+/* The console runs lines, so a port that was open only to DynamoDB's API must not get it by an upgrade. */
+static void decide_on_console(struct pl_frontend *f)
+{
+    const struct pl_config *config = f->config;
+    bool is_loopback = pl_address_is_loopback(&config->server.http);
+
+    f->http.has_console = config->http.console == PL_CONSOLE_AUTO ? is_loopback || pl_frontend_has_keys(f)
+                                                                  : config->http.console == PL_CONSOLE_ON;
+    f->http.console_eval =
+        config->clients.eval == PL_EVAL_AUTO && is_loopback ? PL_EVAL_ON : config->clients.eval;
+}
+
+static const struct pl_http_options *http_options(struct pl_frontend *f, bool is_server)
 {
     const struct pl_config *config = f->config;
 
@@ -94,6 +106,8 @@ static const struct pl_http_options *http_options(struct pl_frontend *f)
         .clock = pl_clock_system(),
         .random = pl_random_system(),
     };
+    if (speaks_http(config) && is_server)
+        decide_on_console(f);
     return speaks_http(config) || f->dax != NULL ? &f->http : NULL;
 }
 
@@ -119,10 +133,10 @@ static int open_dax(struct pl_frontend *f)
 static int open_request_metrics(struct pl_frontend *f)
 {
     const struct pl_config *config = f->config;
+    bool is_always_on = f->has_admin || config->server.slow_ms != 0;
 
-    if (!f->has_admin && config->server.slow_ms == 0)
-        return 0;
-    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), config->server.slow_ms, f->logger);
+    f->requests = pl_request_metrics_new(pl_frontend_loop_count(config), is_always_on, config->server.slow_ms,
+                                         f->logger);
     return f->requests != NULL ? 0 : failed(f, "cannot start", PL_ENOMEM, NULL);
 }
 
@@ -156,13 +170,16 @@ int pl_frontend_start_loops(struct pl_frontend *f, struct pl_loop_options option
         rc = open_dax(f);
     if (rc != 0)
         return rc;
-    options.http = http_options(f);
+    options.http = http_options(f, options.node != NULL);
     options.dax = f->dax;
     f->loops = calloc(count, sizeof *f->loops);
     if (f->loops == NULL)
         return failed(f, "cannot start", PL_ENOMEM, NULL);
+    options.requests = f->requests;
+    options.loops = f->loops;
+    options.loop_count = count;
     while (f->loop_count < count && rc == 0) {
-        options.meter = pl_request_metrics_meter(f->requests, f->loop_count);
+        options.loop_index = f->loop_count;
         rc = pl_loop_start(&options, &f->loops[f->loop_count]);
         if (rc == 0)
             f->loop_count++;

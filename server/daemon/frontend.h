@@ -21,7 +21,7 @@ struct pl_frontend {
     bool has_admin;
 
     uv_loop_t *uv;
-    struct pl_request_metrics *requests; /* NULL: --admin and --slow-ms are off */
+    struct pl_request_metrics *requests;
     struct pl_loop **loops;
     uint32_t loop_count;
     struct pl_balance balance; /* of the loops; does nothing when their number is a setting */

@@ -203,6 +203,7 @@ static void thread_main(void *arg)
         uv_sem_post(&loop->started);
         return;
     }
+    pl_loop_choose_meter(loop);
     uv_check_start(&loop->check, checked);
     uv_prepare_start(&loop->prepare, prepared);
     uv_timer_start(&loop->tick, ticked, 1000, 1000);
@@ -505,6 +506,7 @@ static void ticked(uv_timer_t *timer)
     struct pl_client *c, *next;
 
     loop->touched = true;
+    pl_loop_choose_meter(loop);
     /* Forwarded writes fail with their link. Their clients get that reply before the next tick cuts them off. */
     if (overdue && !loop->gave_up_forwarded &&
         (loop->meta->rpc_client.queues != NULL || loop->scatters > 0)) {

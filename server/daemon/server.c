@@ -724,6 +724,7 @@ static void print_start(struct server *server, uint64_t start_ns, FILE *out)
         .http = server->front.http_listening ? &server->front.http_listener.address : NULL,
         .dax = server->front.dax_listening ? &server->front.dax_listener.address : NULL,
         .admin = server->admin != NULL ? &server->config->server.admin : NULL,
+        .has_console = server->front.http.has_console,
         .has_keys = pl_frontend_has_keys(&server->front),
         .has_tls = server->front.tls->keys != NULL,
         .ready_ms = (uv_hrtime() - start_ns) / 1000000,

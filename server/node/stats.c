@@ -111,6 +111,8 @@ static int add_table_stats(cJSON *json, struct pl_attachment *attachment, struct
     if (table != NULL) {
         rc = pl_table_stats(table, replica->counters, span, replica->left_out, &node->hot_keys,
                             &node->options.clock, json);
+        if (table->module.len > 0)
+            pl_json_add_bytes(json, "module", table->module);
         if (rc == 0 && pl_table_migration_id(table) != 0)
             rc = pl_table_stats_add_migration(table, replica->counters, span, stream_snapshot(attachment),
                                               json);

@@ -674,3 +674,15 @@ int pl_local_reset(struct pl_local *local, struct pl_bytes pair, struct pl_reaso
     (void)local, (void)pair, (void)why;
     abort();
 }
+
+struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i)
+{
+    (void)local, (void)i;
+    abort();
+}
+
+struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i)
+{
+    (void)local, (void)i;
+    abort();
+}

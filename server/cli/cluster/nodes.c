@@ -3,9 +3,9 @@
 
 #include "base/text.h"
 #include "cli/cluster/admin.h"
-#include "cli/cluster/verdict.h"
 #include "cli/shell/shell.h"
 #include "protocol/line/line_reply.h"
+#include "protocol/line/verdict.h"
 
 #include <cjson/cJSON.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { EXIT_FAILED = 1, EXIT_USAGE = 2, NODES_MAX = 256 };
+enum { EXIT_FAILED = 1, EXIT_USAGE = 2 };
 enum {
     TIMEOUT_S = 300,     /* also in the help */
     PATIENCE_MS = 30000, /* of a drain, with a cluster that does not answer */
@@ -50,11 +50,6 @@ static int ask_for_nodes(struct nodes *nodes, cJSON **out, struct pl_reason *why
 }
 
 /* ---- what follows from it --------------------------------------------------------------------------- */
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(pl_admin_text(*(cJSON *const *)a, "node"), pl_admin_text(*(cJSON *const *)b, "node"));
-}
 
 /* How far each is behind the one that leads, in entries of the log. */
 static void add_lag(cJSON *all)
@@ -252,21 +247,15 @@ static int print_json(const cJSON *all)
 /* Takes the list. */
 static int show(const struct nodes *nodes, cJSON *all)
 {
-    cJSON *rows[NODES_MAX], *sorted = cJSON_CreateArray();
-    int count = 0, rc = 0;
+    int rc = 0;
 
-    while (count < NODES_MAX && cJSON_GetArraySize(all) > 0)
-        rows[count++] = cJSON_DetachItemFromArray(all, 0);
-    qsort(rows, (size_t)count, sizeof rows[0], by_name);
-    for (int i = 0; i < count; i++)
-        cJSON_AddItemToArray(sorted, rows[i]);
-    cJSON_Delete(all);
-    add_lag(sorted);
+    pl_verdict_sort(all);
+    add_lag(all);
     if (nodes->json)
-        rc = print_json(sorted);
+        rc = print_json(all);
     else
-        print_text(sorted);
-    cJSON_Delete(sorted);
+        print_text(all);
+    cJSON_Delete(all);
     return rc;
 }
 

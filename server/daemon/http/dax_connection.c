@@ -63,7 +63,7 @@ static void finish(struct connection *c, struct pl_bytes error_type)
 {
     struct pl_request_meter *meter = c->client.loop->options.meter;
 
-    if (meter != NULL && is_api_call(c)) {
+    if (meter != NULL && c->began_ns != 0 && is_api_call(c)) {
         struct pl_metered_request metered = { .protocol = PL_METERED_DAX,
                                               .index = pl_dynamo_call_index(pl_dax_target(c->call.method)),
                                               .error_code = error_type,

@@ -2,6 +2,7 @@
 #include "daemon/http/endpoint.h"
 
 #include "daemon/forward/forward.h"
+#include "daemon/http/console.h"
 #include "daemon/http/local_endpoint.h"
 #include "daemon/loop/audit.h"
 #include "daemon/loop/client.h"
@@ -39,7 +40,7 @@ static void count_call(struct pl_exchange *x)
                                           .duration_ns = uv_hrtime() - x->began_ns };
 
     x->began_ns = 0;
-    if (pl_request_meter_count(meter, &metered))
+    if (meter != NULL && pl_request_meter_count(meter, &metered))
         pl_request_meter_log_slow(meter, &metered, pl_request_meter_table(&x->call.dynamo.op),
                                   &x->client->link);
 }
@@ -403,6 +404,10 @@ void pl_endpoint_serve(struct pl_exchange *x, struct pl_bytes body)
 {
     bool root = pl_bytes_equal(pl_http_text(&x->head, x->head.path), pl_str("/"));
 
+    if (!root && pl_console_is_for(x)) {
+        pl_console_serve(x, body);
+        return;
+    }
     write_cors(x);
     if (pl_buf_status(&x->more) != 0) {
         pl_endpoint_refuse(x, 503);

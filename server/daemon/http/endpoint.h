@@ -5,8 +5,8 @@
 #include "daemon/http/exchange.h"
 
 /**
- * DynamoDB's endpoint: answers a request whose head and body are complete. It checks in this order: a health
- * check (GET /), a browser's CORS request, 404 for other paths, the signature, the call itself
+ * DynamoDB's endpoint: answers a request whose head and body are complete. It checks in this order: the console
+ * (console.h), a health check (GET /), a browser's CORS request, 404 for other paths, the signature, the call itself
  * (protocol/dynamo).
  *
  * Ends with the exchange's `answered`, now or when the call's operations are back. Views of the head are

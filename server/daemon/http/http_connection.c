@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/http_connection.h"
 
+#include "daemon/http/console.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/http/exchange.h"
 #include "daemon/http/web_origin.h"
+#include "daemon/line/line_call.h"
 
 static struct pl_http_connection *of_client(struct pl_client *client)
 {
@@ -199,7 +201,7 @@ static void serve(struct pl_http_connection *c, struct pl_exchange *x)
     c->client.gathered_bytes = 0;
     c->client.running_bytes = x->body.len;
     pl_budget_note_request(&c->client.loop->budget, c->client.running_bytes);
-    if (is_from_foreign_page(c, &x->head)) {
+    if (is_from_foreign_page(c, &x->head) && !pl_console_is_for(x)) { /* it has stricter rules */
         refuse_page(c, x);
         return;
     }
@@ -371,12 +373,24 @@ static bool is_quiet(const struct pl_client *client)
     return c->exchange == NULL && c->began_ms == 0;
 }
 
+static void notified(struct pl_client *client)
+{
+    struct pl_http_connection *c = of_client(client);
+
+    if (c->running && c->exchange->line_call != NULL)
+        pl_line_call_notify(c->exchange->line_call);
+}
+
 static void tick(struct pl_client *client, uint64_t now)
 {
     struct pl_http_connection *c = of_client(client);
     const struct pl_http_options *options = shared(c)->options;
     uint64_t waited_ms = now > c->began_ms ? now - c->began_ms : 0;
 
+    if (c->running && c->exchange->line_call != NULL) {
+        pl_line_call_tick(c->exchange->line_call, now);
+        return;
+    }
     if (options->head_timeout_ms == 0 || c->began_ms == 0 || waited_ms <= options->head_timeout_ms ||
         !is_owed_more(client))
         return;
@@ -411,6 +425,7 @@ const struct pl_client_kind pl_http_connection_kind = {
     .size_bytes = sizeof(struct pl_http_connection),
     .consume = consume,
     .is_owed_more = is_owed_more,
+    .notified = notified,
     .is_quiet = is_quiet,
     .tick = tick,
     .drop_gathered = drop_gathered,

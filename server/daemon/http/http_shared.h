@@ -11,6 +11,8 @@ struct pl_http_settings {
     PL_HTTP_SETTINGS(PL_SETTING_FIELD)
 };
 
+enum pl_console_setting { PL_CONSOLE_AUTO, PL_CONSOLE_ON, PL_CONSOLE_OFF };
+
 /** The options of HTTP, the same for every loop. */
 struct pl_http_options {
     size_t body_bytes_max;    /* as sent, and as unpacked: a longer one is refused with 413 */
@@ -18,6 +20,8 @@ struct pl_http_options {
     uint32_t body_rate_min; /* average bytes a second; checked once a body has taken as long as a head may */
     struct pl_http_settings settings;
     struct pl_bytes region; /* in ARNs */
+    bool has_console;
+    unsigned console_eval; /* enum pl_eval_setting, for the console's lines */
     struct pl_clock clock;
     struct pl_random random;
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/http/local_endpoint.h"
 
+#include "daemon/http/console.h"
 #include "daemon/http/endpoint.h"
 #include "daemon/local/local.h"
 #include "daemon/loop/audit.h"
@@ -24,6 +25,10 @@ static void answer(struct pl_exchange *x, unsigned status, struct pl_bytes body)
 
 static void fail(struct pl_exchange *x, int rc, const struct pl_reason *why)
 {
+    if (pl_console_is_for(x)) {
+        pl_console_fail(x, rc, why);
+        return;
+    }
     pl_dynamo_fail(&x->call.dynamo, rc, why);
     answer(x, x->call.dynamo.status, pl_buf_view(&x->call.dynamo.body));
 }

@@ -90,7 +90,14 @@ int pl_web_origin_check_list(const char *list, struct pl_reason *why)
     return 0;
 }
 
-bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list)
+static bool is_address(const char *host)
+{
+    struct in6_addr address;
+
+    return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+}
+
+static bool is_allowed(struct pl_bytes origin, const char *list, bool any_matches_names)
 {
     struct origin asked, listed;
     bool is_valid = parse(origin, &asked);
@@ -98,21 +105,40 @@ bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list)
     while (list != NULL) {
         struct pl_bytes element = take_element(&list);
 
-        if (is_any(element) || (is_null(element) && is_null(origin)) ||
+        if ((is_any(element) && (any_matches_names || (is_valid && is_address(asked.host)))) ||
+            (is_null(element) && is_null(origin)) ||
             (is_valid && parse(element, &listed) && are_equal(&asked, &listed)))
             return true;
     }
     return is_valid && is_loopback(asked.host);
 }
 
+bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list)
+{
+    return is_allowed(origin, list, true);
+}
+
+bool pl_web_origin_is_named(struct pl_bytes origin, const char *list)
+{
+    return is_allowed(origin, list, false);
+}
+
 bool pl_web_origin_is_host_allowed(struct pl_bytes host, const char *list)
 {
     struct origin asked;
     char text[sizeof asked];
-    struct in6_addr address;
 
     snprintf(text, sizeof text, "http://%.*s", (int)host.len, host.data);
     return pl_web_origin_is_allowed(pl_str(text), list) ||
-           (parse(pl_str(text), &asked) && (inet_pton(AF_INET, asked.host, &address) == 1 ||
-                                            inet_pton(AF_INET6, asked.host, &address) == 1));
+           (parse(pl_str(text), &asked) && is_address(asked.host));
+}
+
+bool pl_web_origin_is_own(struct pl_bytes origin, struct pl_bytes host, bool has_tls)
+{
+    bool is_https = has_tls || pl_bytes_has_prefix(origin, pl_str("https:"));
+    struct origin asked, own;
+    char text[sizeof own + 8];
+
+    snprintf(text, sizeof text, "%s://%.*s", is_https ? "https" : "http", (int)host.len, host.data);
+    return parse(origin, &asked) && parse(pl_str(text), &own) && are_equal(&asked, &own);
 }

@@ -20,4 +20,10 @@ bool pl_web_origin_is_allowed(struct pl_bytes origin, const char *list);
 /** The same for a page that asks its own `host`, as in a Host field. An address is allowed, because nobody can point it elsewhere. */
 bool pl_web_origin_is_host_allowed(struct pl_bytes host, const char *list);
 
+/** Is `origin` that of a page from `host` itself? Without TLS either scheme is, because a proxy may have added TLS. */
+bool pl_web_origin_is_own(struct pl_bytes origin, struct pl_bytes host, bool has_tls);
+
+/** As pl_web_origin_is_allowed(), but `*` matches only addresses, because anybody can point a name at this machine. */
+bool pl_web_origin_is_named(struct pl_bytes origin, const char *list);
+
 #endif

@@ -3,10 +3,12 @@ add_library(pl_daemon_line STATIC
   backup.c
   connection.c
   handlers.c
+  line_call.c
   line_metrics.c
   order.c
   reload.c
   request.c
+  status.c
   tail.c
   watch.c
   watch_reply.c)

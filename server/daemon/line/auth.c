@@ -79,6 +79,7 @@ static int judge(struct pl_connection *c, const struct pl_line *line)
     auth->key = NULL;
     auth->has_nonce = false;
     pl_buf_clear(&auth->raw_table);
+    auth->client = &c->client;
     use_keys_of_loop(c);
     if (!has_nonce)
         return PL_EAUTH;
@@ -159,7 +160,7 @@ static int remember(struct pl_buf *name, struct pl_bytes text)
 /* Programs poll these, and they change nothing. */
 static bool is_status_query(const struct pl_line *line)
 {
-    return line->verb == &pl_verbs[PL_VERB_STATS] ||
+    return line->verb == &pl_verbs[PL_VERB_STATS] || line->verb == &pl_verbs[PL_VERB_METRICS] ||
            (line->verb == &pl_verbs[PL_VERB_REGION] && line->region == PL_LINE_REGION_LIST) ||
            (line->verb == &pl_verbs[PL_VERB_RING] && line->ring.action == PL_LINE_RING_SHOW) ||
            (line->verb == &pl_verbs[PL_VERB_NODE] && line->word.len == 0 && !line->confirms_clock);
@@ -169,16 +170,16 @@ static bool is_status_query(const struct pl_line *line)
  * A raw import gets one line in the log, and not one for each item. A table's definition is left out, but RECOVERY keeps its
  * arguments, because only they say what it does.
  */
-static void audit_action(struct pl_connection *c, const struct pl_line *line, const struct pl_operation *op,
+static void audit_action(struct pl_auth *auth, const struct pl_line *line, const struct pl_operation *op,
                          const struct pl_access *access)
 {
     const char *request = line->verb->word;
     struct pl_bytes subject = pl_bytes_trim(line->rest);
 
     if (op->asked.actor == PL_ACTOR_RAW) {
-        if (pl_bytes_equal(pl_buf_view(&c->auth.raw_table), access->name))
+        if (pl_bytes_equal(pl_buf_view(&auth->raw_table), access->name))
             return;
-        (void)remember(&c->auth.raw_table, access->name); /* without memory, the next one is logged too */
+        (void)remember(&auth->raw_table, access->name); /* without memory, the next one is logged too */
         request = "RAW";
         subject = access->name;
     } else if (line->verb->kind == PL_VERB_OPERATION && pl_operation_kind(op->name) == PL_OPERATION_SCHEMA &&
@@ -186,39 +187,38 @@ static void audit_action(struct pl_connection *c, const struct pl_line *line, co
         subject = access->name;
     }
     if (!is_status_query(line))
-        pl_audit_action(c->client.loop, &c->client.link, access, request, subject);
+        pl_audit_action(auth->client->loop, &auth->client->link, access, request, subject);
 }
 
 /* For all but the usual case. `rc` is the decision. */
-__attribute__((noinline)) static int conclude(struct pl_connection *c, const struct pl_line *line,
+__attribute__((noinline)) static int conclude(struct pl_auth *auth, const struct pl_line *line,
                                               struct pl_operation *op, const struct pl_access *access, int rc)
 {
     bool is_backup = line->verb == &pl_verbs[PL_VERB_BACKUP];
 
     if (rc == PL_EDENIED) {
-        pl_audit_refusal(c->client.loop, &c->client.link, access, line->verb->word);
+        pl_audit_refusal(auth->client->loop, &auth->client->link, access, line->verb->word);
         return pl_access_explain(access, line->verb->word, pl_operation_why(op));
     }
     if (rc == 0 && (access->permission == PL_PERMISSION_ADMIN || is_backup))
-        audit_action(c, line, op, access);
+        audit_action(auth, line, op, access);
     if (rc == 0 && line->verb->kind == PL_VERB_LASTING)
-        rc = remember(&c->auth.followed, is_backup ? line->word : op->asked.table_name);
+        rc = remember(&auth->followed, is_backup ? line->word : op->asked.table_name);
     return rc;
 }
 
-int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op)
+int pl_auth_authorize(struct pl_auth *auth, const struct pl_line *line, struct pl_operation *op)
 {
-    struct pl_access access = { .key = c->auth.key };
+    struct pl_access access = { .key = auth->key };
     int rc = pl_line_authorize(&access, line, op);
 
-    if (rc == 0 && pl_auth_is_plain(line, op) &&
-        op->asked.table_name.len <= sizeof c->auth.allowed[0].table) {
-        c->auth.allowed[op->name].len = (uint8_t)op->asked.table_name.len;
-        memcpy(c->auth.allowed[op->name].table, op->asked.table_name.data, op->asked.table_name.len);
+    if (rc == 0 && pl_auth_is_plain(line, op) && op->asked.table_name.len <= sizeof auth->allowed[0].table) {
+        auth->allowed[op->name].len = (uint8_t)op->asked.table_name.len;
+        memcpy(auth->allowed[op->name].table, op->asked.table_name.data, op->asked.table_name.len);
     }
     if (rc == 0 && access.permission != PL_PERMISSION_ADMIN && line->verb->kind != PL_VERB_LASTING)
         return 0;
-    return op->reply.rc = conclude(c, line, op, &access, rc);
+    return op->reply.rc = conclude(auth, line, op, &access, rc);
 }
 
 /* --- new keys --- */

@@ -18,6 +18,7 @@ struct pl_loop;
  * A proof that is delayed stays unread in the connection's input, and so does all that follows it.
  */
 struct pl_auth {
+    struct pl_client *client;        /* set with `key` */
     const struct pl_access_key *key; /* as whom the connection has authenticated; NULL: as nobody */
     struct pl_key_set *keys;         /* a reference to the set that has `key`; NULL without a keys file */
     struct pl_buf followed;          /* the table of its last TAIL or BACKUP */
@@ -60,10 +61,10 @@ static inline bool pl_auth_was_allowed(const struct pl_auth *auth, const struct 
 }
 
 /**
- * May the key of a connection that has authenticated make this parsed request? Logs refusals and administrative actions.
+ * May the key of a client that has authenticated make this parsed request? Logs refusals and administrative actions.
  * A failure, PL_EDENIED or PL_ENOMEM, is also put into the reply of `op`.
  */
-int pl_auth_authorize(struct pl_connection *c, const struct pl_line *line, struct pl_operation *op);
+int pl_auth_authorize(struct pl_auth *auth, const struct pl_line *line, struct pl_operation *op);
 
 /**
  * Go on with the keys that the client's loop has now. A connection is closed if its key is gone, has another secret, or may no

@@ -4,7 +4,6 @@
 #include "daemon/line/handlers.h"
 #include "daemon/line/line_metrics.h"
 #include "node/stats.h"
-#include "protocol/line/line_authorize.h"
 
 static struct pl_connection *of_client(struct pl_client *client)
 {
@@ -206,12 +205,6 @@ static size_t weight_of(const struct pl_request *request)
     return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
 }
 
-static bool is_refused(const struct pl_request *request)
-{
-    return request->op.reply.rc == PL_ENOTLEADER && request->loop->role != NULL &&
-           pl_request_may_travel(request);
-}
-
 static void fail(struct pl_request *request, int rc, const struct pl_reason *why)
 {
     request->op.reply = (struct pl_reply){ 0 };
@@ -226,10 +219,6 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
     c->forwarded_bytes -= weight_of(request);
     if (rc == 0)
         rc = pl_request_complete_forward(request);
-    if (rc == 0 && request->line.verb == &pl_verbs[PL_VERB_TABLES] && request->authenticated != NULL) {
-        pl_line_filter_tables(&request->reply, request->line.tag, c->auth.key);
-        rc = pl_buf_status(&request->reply);
-    }
     request->written = rc == 0;
     if (rc != 0)
         fail(request, rc, why);
@@ -260,7 +249,7 @@ static void forward_refused(struct pl_connection *c)
     for (struct pl_request *request = c->first; request != NULL; request = request->next) {
         if (request == written)
             written = NULL;
-        if (request->complete || !is_refused(request))
+        if (request->complete || !pl_request_is_refused(request))
             continue;
         request->complete = written != NULL;
         if (request->complete)
@@ -286,7 +275,7 @@ static void came_back_in_order(struct pl_connection *c, struct pl_request *reque
 {
     if (c->has_refused && request->op.asked.consistent)
         fail(request, PL_ENOTLEADER, NULL); /* it must not show an older state than the GET before it will */
-    request->complete = !is_refused(request);
+    request->complete = !pl_request_is_refused(request);
     if (!request->complete)
         c->has_refused = true;
     else if (request != c->first && request->op.name == PL_OP_GET)
@@ -320,7 +309,7 @@ static void done(struct pl_request *request)
         c->forwarded_bytes -= weight_of(request);
     if (request->in_order && loop_of(c)->role != NULL)
         came_back_in_order(c, request);
-    else if (is_refused(request))
+    else if (pl_request_is_refused(request))
         forward(c, request);
     else
         came_back(request);
@@ -398,7 +387,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
     request->done = done;
     request->owner = c;
     if (c->auth.key != NULL)
-        request->authenticated = c;
+        request->authenticated = &c->auth;
     request->in_order = line->tag.len == 0;
     request->behind_forwarded = request->in_order && c->forwarded.first != NULL;
     c->may_be_slow = line->verb != &pl_verbs[PL_VERB_GET] && line->verb != &pl_verbs[PL_VERB_PUT];
@@ -410,7 +399,7 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         c->running += request->in_order && !request->is_scattered;
         c->scattered += request->is_scattered;
         c->forwarded_bytes += request->is_scattered || is_in_cache(c) ? weight_of(request) : 0;
-    } else if (is_refused(request)) {
+    } else if (pl_request_is_refused(request)) {
         wait_for_reply(c, request);
         forward_in_turn(c, request);
     } else {
@@ -428,17 +417,13 @@ static void answer_here(struct pl_connection *c, struct pl_line *line)
     int rc;
 
     control.connection = c;
-    control.line = line;
-    control.why.text[0] = '\0';
-    pl_operation_init(&control.op, PL_OP_TABLES);
-    rc = pl_line_parse(line, &control.op, &control.why);
-    if (rc == 0 && c->auth.key != NULL && pl_auth_authorize(c, line, &control.op) != 0)
-        rc = pl_reason_set(&control.why, control.op.reply.rc, "%s", pl_reply_sentence(&control.op.reply));
-    if (rc == 0)
-        rc = pl_line_handler_of(line->verb)->answer(&control);
+    control.client = &c->client;
+    control.auth = &c->auth;
+    control.out = out(c);
+    control.tail = (struct pl_tail_owner){ .client = &c->client, .out = out(c), .slot = &c->tail };
+    rc = pl_line_control_answer(&control, line);
     if (rc != 0)
         refuse_line(c, line, rc, &control.why);
-    pl_operation_deinit(&control.op);
 }
 
 /* --- reading requests --- */

@@ -5,6 +5,7 @@
 #include "daemon/backup/ring_snapshot.h"
 #include "daemon/forward/scatter.h"
 #include "daemon/line/reload.h"
+#include "daemon/line/status.h"
 #include "daemon/line/watch.h"
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
@@ -13,6 +14,12 @@
 #include "protocol/line/line_authorize.h"
 
 /* --- verbs about the node --- */
+
+static const struct pl_tables *tables_of(const struct pl_request *request)
+{
+    return request->guest == NULL ? pl_loop_tables(request->loop)
+                                  : pl_router_tables(pl_request_router(request));
+}
 
 static void commanded(void *state, int rc, const struct pl_reason *why, struct pl_bytes answer)
 {
@@ -38,7 +45,7 @@ static bool is_wanted(void *state)
 /* So far, CHECK has read one replica of each group. */
 static void compare_replicas(struct pl_request *request, struct pl_bytes report)
 {
-    int rc = pl_scrub_all(request->loop->attachment, report, is_wanted, compared, request);
+    int rc = pl_scrub_all(pl_request_attachment(request), report, is_wanted, compared, request);
 
     if (rc != 0)
         compared(request, rc, pl_str(""));
@@ -76,7 +83,7 @@ static void checked(void *state, int rc, struct pl_bytes report)
 
 static bool run_command(struct pl_request *request, struct pl_node_command command)
 {
-    int rc = pl_node_run_command(request->loop->attachment, &command, commanded, request);
+    int rc = pl_node_run_command(pl_request_attachment(request), &command, commanded, request);
 
     return rc != 0 && pl_request_end(request, rc);
 }
@@ -105,7 +112,7 @@ static bool run_where(struct pl_request *request)
     if (pl_role_is_ring(loop->role) && pl_role_lead_term(loop->role) == 0 &&
         pl_role_leader(loop->role).node != 0 && !pl_role_is_isolated(loop->role))
         return pl_request_end(request, PL_ENOTLEADER);
-    if (pl_prepare(&request->op, pl_loop_tables(loop), pl_node_partition_count(loop->options.node)) != 0)
+    if (pl_prepare(&request->op, tables_of(request), pl_node_partition_count(loop->options.node)) != 0)
         return true;
     command.order.partition = request->op.plan.partition;
     return run_command(request, command);
@@ -143,7 +150,7 @@ static bool run_check(struct pl_request *request)
 {
     int rc = pl_ring_snapshot_is_needed(request->loop)
                  ? pl_ring_snapshot_check(request->loop, request->link, checked_groups, request)
-                 : pl_node_check(request->loop->attachment, checked, request);
+                 : pl_node_check(pl_request_attachment(request), checked, request);
 
     return rc != 0 && pl_request_end(request, rc);
 }
@@ -189,9 +196,9 @@ static bool run_stats(struct pl_request *request)
     if (table.len > 0 && role != NULL && pl_role_lead_term(role) == 0 &&
         !(pl_role_is_isolated(role) && pl_role_serves_reads(role)))
         return pl_request_end(request, PL_ENOTLEADER);
-    if (table.len > 0 && pl_tables_find(pl_loop_tables(request->loop), table) == NULL)
+    if (table.len > 0 && pl_tables_find(tables_of(request), table) == NULL)
         return refuse_table(request, table);
-    pl_node_stats(request->loop->attachment, table, &request->answer);
+    pl_node_stats(pl_request_attachment(request), table, &request->answer);
     return true;
 }
 
@@ -201,13 +208,13 @@ static bool run_tables(struct pl_request *request)
     const struct pl_role *role = request->loop->role;
     bool is_current = role == NULL || pl_role_knows_tables(role);
     const struct pl_tables *tables =
-        is_current ? pl_router_tables(request->loop->router) : pl_loop_tables(request->loop);
+        is_current ? pl_router_tables(pl_request_router(request)) : pl_loop_tables(request->loop);
 
     /* With several groups each node has a copy of the tables, and they cannot change while g0 has no majority. */
     if (is_current || (pl_role_is_isolated(role) && tables->catalog_version != 0)) {
         pl_line_write_tables(&request->answer, request->line.tag, tables);
         if (request->authenticated != NULL)
-            pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->auth.key);
+            pl_line_filter_tables(&request->answer, request->line.tag, request->authenticated->key);
         return true;
     }
     if (pl_role_is_ring(role))
@@ -266,44 +273,39 @@ static bool run_invalidate(struct pl_request *request)
 
 /* --- verbs about the connection --- */
 
-static struct pl_buf *out(const struct pl_line_control *control)
-{
-    return pl_client_out(&control->connection->client);
-}
-
 static int answer_ok(struct pl_line_control *control)
 {
-    pl_line_write_ok(out(control), control->line->tag, pl_str(""));
+    pl_line_write_ok(control->out, control->line->tag, pl_str(""));
     return 0;
 }
 
 static int answer_nodes(struct pl_line_control *control)
 {
-    struct pl_loop *loop = control->connection->client.loop;
+    struct pl_loop *loop = control->client->loop;
 
     pl_buf_clear(&loop->words);
     pl_node_nodes(loop->options.node, &loop->words);
     if (pl_buf_status(&loop->words) != 0)
-        pl_line_write_error(out(control), control->line->tag, PL_ENOMEM, NULL);
+        pl_line_write_error(control->out, control->line->tag, PL_ENOMEM, NULL);
     else
-        pl_line_write_ok(out(control), control->line->tag, pl_buf_view(&loop->words));
+        pl_line_write_ok(control->out, control->line->tag, pl_buf_view(&loop->words));
     return 0;
 }
 
 static int answer_hello(struct pl_line_control *control)
 {
-    struct pl_loop *loop = control->connection->client.loop;
+    struct pl_loop *loop = control->client->loop;
     const struct pl_datadir_facts *facts = pl_node_facts(loop->options.node);
     struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
 
-    if (pl_line_write_hello(out(control), control->line, database) == 2)
+    if (pl_line_write_hello(control->out, control->line, database) == 2 && control->connection != NULL)
         control->connection->heartbeat_ms = uv_now(&loop->uv);
     return 0;
 }
 
 static int answer_help(struct pl_line_control *control)
 {
-    pl_line_write_help(out(control), control->line);
+    pl_line_write_help(control->out, control->line);
     return 0;
 }
 
@@ -324,7 +326,7 @@ static int begin_tail(struct pl_line_control *control)
 {
     const struct pl_line *line = control->line;
 
-    return pl_tail_begin(control->connection, line->tag, control->op.asked.table_name,
+    return pl_tail_begin(&control->tail, line->tag, control->op.asked.table_name,
                          line->word.len > 0 ? line->word : pl_str("latest"), &control->why);
 }
 
@@ -343,6 +345,8 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_CHECK].run = run_check,
     [PL_VERB_WATCH].run = pl_watch_run,
     [PL_VERB_INVALIDATE].run = run_invalidate,
+    [PL_VERB_HEALTH].run = pl_line_status_run_health,
+    [PL_VERB_METRICS].run = pl_line_status_run_metrics,
 
     [PL_VERB_TAIL].answer = begin_tail,
     [PL_VERB_BACKUP].answer = begin_backup,
@@ -352,9 +356,27 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_HELP].answer = answer_help,
     [PL_VERB_ORDER].answer = answer_order,
     [PL_VERB_QUIT].answer = answer_quit,
+    [PL_VERB_WHOAMI].answer = pl_line_status_answer_whoami,
 };
 
 const struct pl_line_handler *pl_line_handler_of(const struct pl_verb *verb)
 {
     return &handlers[verb - pl_verbs];
+}
+
+int pl_line_control_answer(struct pl_line_control *control, struct pl_line *line)
+{
+    struct pl_operation *op = &control->op;
+    int rc;
+
+    control->line = line;
+    control->why.text[0] = '\0';
+    pl_operation_init(op, PL_OP_TABLES);
+    rc = pl_line_parse(line, op, &control->why);
+    if (rc == 0 && control->auth->key != NULL && pl_auth_authorize(control->auth, line, op) != 0)
+        rc = pl_reason_set(&control->why, op->reply.rc, "%s", pl_reply_sentence(&op->reply));
+    if (rc == 0)
+        rc = pl_line_handler_of(line->verb)->answer(control);
+    pl_operation_deinit(op);
+    return rc;
 }

@@ -4,9 +4,15 @@
 
 #include "daemon/line/connection.h"
 
-/** A parsed and permitted line that concerns its connection. It lives only during the handler's call. */
+/** A line that pl_request_run() does not take. It lives only during the handler's call. */
 struct pl_line_control {
-    struct pl_connection *connection;
+    /* The caller sets these. */
+    struct pl_connection *connection; /* NULL: the line came by itself (line_call.h) */
+    struct pl_client *client;
+    struct pl_auth *auth;
+    struct pl_buf *out;
+    struct pl_tail_owner tail; /* if it is a TAIL */
+
     const struct pl_line *line;
     struct pl_operation op; /* only holds arguments, and is never run */
     struct pl_reason why;   /* may get the message of a failure */
@@ -21,5 +27,8 @@ struct pl_line_handler {
 };
 
 const struct pl_line_handler *pl_line_handler_of(const struct pl_verb *verb);
+
+/** Parse the line, check its permissions, and call its `answer`. After a failure the caller writes the ERR, with `why`. */
+int pl_line_control_answer(struct pl_line_control *control, struct pl_line *line);
 
 #endif

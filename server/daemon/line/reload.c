@@ -83,7 +83,7 @@ static void reloaded(void *state, int rc, const struct pl_reason *why, struct pl
 
 bool pl_reload_run(struct pl_request *request)
 {
-    struct pl_attachment *attachment = request->loop->attachment;
+    struct pl_attachment *attachment = pl_request_attachment(request);
     int rc = request->line.only_checks ? pl_node_check_reload(attachment, request->modules, reloaded, request)
                                        : pl_node_reload(attachment, request->modules, reloaded, request);
 

@@ -224,7 +224,7 @@ static void resume(struct pl_operation *op)
 
     if (request->link->closing)
         op->row = NULL;
-    if (!pl_router_run(request->loop->router, op))
+    if (!pl_router_run(pl_request_router(request), op))
         return;
     if (op->reply.rc == PL_ENOTLEADER)
         request->rows->len = before_rows;
@@ -287,7 +287,7 @@ static bool run_operation(struct pl_request *request)
     op->asked.deferrable = request->deferrable;
     op->resume = request->may_park && request->kept ? resume : NULL;
     op->sequence = request->sequence;
-    return pl_router_run(request->loop->router, op) && !goes_on_counting(request);
+    return pl_router_run(pl_request_router(request), op) && !goes_on_counting(request);
 }
 
 static bool count_page(struct pl_request *request)
@@ -324,13 +324,13 @@ static bool travels_unparsed(struct pl_request *request)
     request->op.name = request->line.verb->operation;
     return form_of(request) != PL_RUN_HERE &&
            (request->authenticated == NULL ||
-            pl_line_is_surely_allowed(&request->line, request->authenticated->auth.key));
+            pl_line_is_surely_allowed(&request->line, request->authenticated->key));
 }
 
 /* A leader of an older release closes the link for a verb that it does not know, but only refuses a wrong CALL. */
 static int admit_eval(struct pl_request *request)
 {
-    unsigned setting = request->loop->options.settings.eval;
+    unsigned setting = request->eval != NULL ? *request->eval : request->loop->options.settings.eval;
     struct pl_buf *text = &request->text;
 
     if (request->is_from_node)
@@ -358,7 +358,7 @@ static bool run(struct pl_request *request)
     if (!parse(request))
         return true;
     if (request->authenticated != NULL &&
-        !pl_auth_was_allowed(&request->authenticated->auth, &request->line, &request->op) &&
+        !pl_auth_was_allowed(request->authenticated, &request->line, &request->op) &&
         pl_auth_authorize(request->authenticated, &request->line, &request->op) != 0)
         return true;
     if (pl_operation_is_eval(&request->op) && (request->op.reply.rc = admit_eval(request)) != 0)
@@ -479,6 +479,10 @@ int pl_request_complete_forward(struct pl_request *request)
 {
     struct pl_buf encoded = request->reply;
 
+    if (is_verb(request, PL_VERB_TABLES) && request->authenticated != NULL) {
+        pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
+        return pl_buf_status(&request->reply);
+    }
     if (!request->is_rpc)
         return 0;
     pl_buf_clear(&request->answer);

@@ -17,15 +17,17 @@ struct pl_request {
     struct pl_buf reply;       /* the leader's, or one that was written ahead of its turn */
 
     /* What follows is zeroes in an empty request. The owner sets these: */
-    struct pl_line line;        /* views into the input, into op.arena, or into `text` */
-    struct pl_bytes modules;    /* of a RELOAD that another node has forwarded; lent while it begins */
-    const struct pl_link *link; /* once it is closing, nobody waits for the reply */
-    struct pl_buf *rows;        /* they are appended within pl_request_run(), or just before `done` */
-    struct pl_connection *authenticated;    /* whose key must allow the request; NULL: nothing is checked */
-    bool is_from_node;                      /* which has checked what its client may do */
-    bool is_broadcast;                      /* another node has sent it to all (broadcast.h) */
-    bool deferrable;                        /* a GET may wait for the end of the turn */
-    bool may_park;                          /* it may wait for the disk elsewhere (node/router/parking.h) */
+    struct pl_line line;               /* views into the input, into op.arena, or into `text` */
+    struct pl_bytes modules;           /* of a RELOAD that another node has forwarded; lent while it begins */
+    const struct pl_link *link;        /* once it is closing, nobody waits for the reply */
+    struct pl_buf *rows;               /* they are appended within pl_request_run(), or just before `done` */
+    struct pl_auth *authenticated;     /* whose key must allow the request; NULL: nothing is checked */
+    const struct pl_loop_guest *guest; /* whose tables it uses; NULL: those of the loop's node */
+    const unsigned *eval; /* replaces the loop's setting, which is for the line port; may be NULL */
+    bool is_from_node;    /* which has checked what its client may do */
+    bool is_broadcast;    /* another node has sent it to all (broadcast.h) */
+    bool deferrable;      /* a GET may wait for the end of the turn */
+    bool may_park;        /* it may wait for the disk elsewhere (node/router/parking.h) */
     struct pl_operation_sequence *sequence; /* see struct pl_operation */
     bool behind_forwarded; /* what needs the leader is refused, even if this node has just begun to lead */
     /** With several groups: may it be scattered now? If not, the owner calls pl_request_leave() later. May be NULL. */
@@ -82,6 +84,16 @@ static inline bool pl_request_takes(const struct pl_verb *verb)
     return verb->kind == PL_VERB_OPERATION || verb->kind == PL_VERB_ADMIN;
 }
 
+static inline struct pl_attachment *pl_request_attachment(const struct pl_request *request)
+{
+    return request->guest == NULL ? request->loop->attachment : request->guest->attachment;
+}
+
+static inline struct pl_router *pl_request_router(const struct pl_request *request)
+{
+    return request->guest == NULL ? request->loop->router : pl_attachment_router(request->guest->attachment);
+}
+
 /** True: it has its reply. False: `done` will be called exactly once, later, and the line is kept until then. */
 bool pl_request_run(struct pl_request *request);
 
@@ -105,6 +117,13 @@ void pl_request_write_reply(const struct pl_request *request, struct pl_buf *out
 
 /** May the leader answer such a request in this node's place? */
 bool pl_request_may_travel(const struct pl_request *request);
+
+/** Must one that has its reply be forwarded instead? */
+static inline bool pl_request_is_refused(const struct pl_request *request)
+{
+    return request->op.reply.rc == PL_ENOTLEADER && request->loop->role != NULL &&
+           pl_request_may_travel(request);
+}
 
 /** Of one that has its reply. One that is refused has left no rows, and its line is kept. */
 enum pl_outcome pl_request_outcome(const struct pl_request *request);

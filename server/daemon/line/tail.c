@@ -1,18 +1,29 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/line/tail.h"
 
-#include "daemon/line/connection.h"
+#include "protocol/line/line.h"
 
 #include <stdlib.h>
 
 static struct pl_loop *loop_of(const struct pl_tail *tail)
 {
-    return tail->connection->client.loop;
+    return tail->owner.client->loop;
 }
 
 static struct pl_buf *out(struct pl_tail *tail)
 {
-    return pl_client_out(&tail->connection->client);
+    return tail->owner.out;
+}
+
+static bool is_page(const struct pl_tail *tail)
+{
+    return tail->owner.page_ended != NULL;
+}
+
+/* Does it end after the records up to now? */
+static bool is_last(const struct pl_tail *tail)
+{
+    return is_page(tail) || tail->owner.client->ending;
 }
 
 /* ---- beginning and ending --------------------------------------------------------------------------- */
@@ -59,37 +70,39 @@ static int open_reader(struct pl_tail *tail, struct pl_bytes from, bool is_remot
     struct pl_stream_reader_options options = {
         .table_name = pl_buf_view(&tail->table), .from = from, .ready = ready, .state = tail
     };
-    int rc = is_remote ? PL_ENOTLEADER
-                       : pl_stream_reader_open(loop_of(tail)->attachment, &options, &tail->reader, why);
+    struct pl_attachment *attachment =
+        tail->owner.guest != NULL ? tail->owner.guest->attachment : loop_of(tail)->attachment;
+    int rc = is_remote ? PL_ENOTLEADER : pl_stream_reader_open(attachment, &options, &tail->reader, why);
 
     return is_elsewhere(rc)
                ? pl_remote_tail_open(loop_of(tail), &options, tail->reader != NULL, &tail->remote)
                : rc;
 }
 
-int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes table, struct pl_bytes from,
-                  struct pl_reason *why)
+int pl_tail_begin(const struct pl_tail_owner *owner, struct pl_bytes tag, struct pl_bytes table,
+                  struct pl_bytes from, struct pl_reason *why)
 {
     struct pl_tail *tail = calloc(1, sizeof *tail);
-    const struct pl_role *role = c->client.loop->role;
+    const struct pl_role *role = owner->client->loop->role;
     int rc;
 
     if (tail == NULL)
         return PL_ENOMEM;
-    tail->connection = c;
+    tail->owner = *owner;
     pl_buf_append_bytes(&tail->tag, tag);
     pl_buf_append_bytes(&tail->table, table);
     rc = pl_buf_status(&tail->tag) != 0 ? PL_ENOMEM : pl_buf_status(&tail->table);
     if (rc == 0)
-        rc = open_reader(
-            tail, from, c->client.loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)), why);
+        rc = open_reader(tail, from,
+                         owner->client->loop->is_spread || (pl_role_is_ring(role) && !pl_role_is_whole(role)),
+                         why);
     if (rc != 0) {
         free_tail(tail);
         return rc;
     }
     tail->opening = tail->remote != NULL;
-    c->tail = tail;
-    pl_client_hold(&c->client);
+    *owner->slot = tail;
+    pl_client_hold(owner->client);
     enlist(tail);
     return 0;
 }
@@ -100,19 +113,21 @@ int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes 
  */
 static void leave(struct pl_tail *tail)
 {
-    struct pl_connection *c = tail->connection;
+    struct pl_tail_owner owner = tail->owner;
 
     if (tail->reader != NULL)
         pl_stream_reader_close(tail->reader);
     else
         pl_remote_tail_close(tail->remote);
-    c->tail = NULL;
+    *owner.slot = NULL;
     if (tail->listed)
         tail->over = true;
     else
         free_tail(tail);
-    pl_client_heard(&c->client);
-    pl_client_release(&c->client);
+    if (owner.page_ended != NULL)
+        owner.page_ended(owner.slot);
+    pl_client_heard(owner.client);
+    pl_client_release(owner.client);
 }
 
 /* ---- telling ---------------------------------------------------------------------------------------- */
@@ -128,7 +143,7 @@ static int tell_record(void *state, struct pl_bytes json)
 }
 
 /* {"position":".."} with further members, in the loop's scratch buffer. */
-static struct pl_bytes position_object(struct pl_tail *tail, bool end, bool stream_ended)
+static struct pl_bytes position_object(struct pl_tail *tail, bool end, const char *flag)
 {
     struct pl_buf *words = &loop_of(tail)->words;
 
@@ -136,8 +151,8 @@ static struct pl_bytes position_object(struct pl_tail *tail, bool end, bool stre
     pl_buf_append_byte(words, '{');
     if (end)
         pl_buf_append_format(words, "\"count\":%llu,", (unsigned long long)tail->count);
-    if (stream_ended)
-        pl_buf_append_bytes(words, pl_str("\"ended\":true,"));
+    if (flag != NULL)
+        pl_buf_append_format(words, "\"%s\":true,", flag);
     pl_buf_append_bytes(words, pl_str("\"position\":\""));
     if (tail->reader != NULL)
         pl_stream_reader_position(tail->reader, words);
@@ -155,19 +170,20 @@ static void tell(struct pl_tail *tail, void (*write)(struct pl_buf *, struct pl_
         out(tail)->failed = true;
     write(out(tail), pl_buf_view(&tail->tag), object);
     tail->told = true;
-    pl_client_mark_dirty(&tail->connection->client);
+    pl_client_mark_dirty(tail->owner.client);
 }
 
-static void end(struct pl_tail *tail, bool stream_ended)
+/* `flag` names a member that says why, or is NULL. */
+static void end(struct pl_tail *tail, const char *flag)
 {
-    if (pl_client_is_open(&tail->connection->client))
-        tell(tail, pl_line_write_end_of, position_object(tail, true, stream_ended));
+    if (pl_client_is_open(tail->owner.client))
+        tell(tail, pl_line_write_end_of, position_object(tail, true, flag));
     leave(tail);
 }
 
 void pl_tail_end(struct pl_tail *tail)
 {
-    end(tail, false);
+    end(tail, NULL);
 }
 
 static void fail(struct pl_tail *tail, int rc, const char *sentence)
@@ -179,7 +195,7 @@ static void fail(struct pl_tail *tail, int rc, const char *sentence)
     else if (rc == PL_ETRIMMED)
         pl_reason_set(&why, rc, "records that were not told yet are kept no longer: start from oldest");
     pl_line_write_error(out(tail), pl_buf_view(&tail->tag), rc, &why);
-    pl_client_mark_dirty(&tail->connection->client);
+    pl_client_mark_dirty(tail->owner.client);
     leave(tail);
 }
 
@@ -188,7 +204,7 @@ static void fail(struct pl_tail *tail, int rc, const char *sentence)
 /* Limits the memory for a client that reads more slowly than records are written. */
 static bool has_room(const struct pl_tail *tail)
 {
-    return pl_link_unsent(&tail->connection->client.link) < loop_of(tail)->options.unsent_bytes_max;
+    return pl_link_unsent(&tail->owner.client->link) < loop_of(tail)->options.unsent_bytes_max;
 }
 
 /* The replica was retired or has lost a partition, so the leaders are read from the same position. */
@@ -209,8 +225,8 @@ static int move_to_leaders(struct pl_tail *tail)
 
 static int read_remotely(struct pl_tail *tail, struct pl_stream_reader_progress *progress)
 {
-    struct pl_client *client = &tail->connection->client;
-    int rc = pl_remote_tail_read_json(tail->remote, client->ending, tell_record, tail, progress);
+    struct pl_client *client = tail->owner.client;
+    int rc = pl_remote_tail_read_json(tail->remote, is_last(tail), tell_record, tail, progress);
 
     if (tail->opening && !progress->pending) {
         tail->opening = false;
@@ -228,6 +244,9 @@ static int read_records(struct pl_tail *tail, struct pl_stream_reader_progress *
     return rc == 0 && tail->reader == NULL ? read_remotely(tail, progress) : rc;
 }
 
+/* A page ends with the read that fills it. */
+enum { PAGE_BYTES = 256 * 1024 };
+
 static void read_on(struct pl_tail *tail)
 {
     struct pl_stream_reader_progress progress = { 0 };
@@ -237,17 +256,19 @@ static void read_on(struct pl_tail *tail)
     if (rc == 0 && progress.pending && tail->count == before)
         return;
     if (tail->count > before)
-        pl_client_mark_dirty(&tail->connection->client);
-    if (rc == 0 && !progress.ended && !tail->told)
-        tell(tail, pl_line_write_row_of, position_object(tail, false, false));
+        pl_client_mark_dirty(tail->owner.client);
+    if (rc == 0 && !progress.ended && !tail->told && !is_page(tail))
+        tell(tail, pl_line_write_row_of, position_object(tail, false, NULL));
     if (rc != 0)
         fail(tail, rc, progress.sentence);
     else if (progress.ended)
-        end(tail, true);
+        end(tail, "ended");
+    else if (progress.more && is_page(tail) && out(tail)->len >= PAGE_BYTES)
+        end(tail, "more");
     else if (progress.more)
         enlist(tail);
-    else if (tail->connection->client.ending && !progress.pending)
-        end(tail, false);
+    else if (is_last(tail) && !progress.pending)
+        end(tail, NULL);
 }
 
 void pl_tail_go_on(struct pl_tail *tail)
@@ -257,7 +278,7 @@ void pl_tail_go_on(struct pl_tail *tail)
         free_tail(tail);
         return;
     }
-    if (!pl_client_is_open(&tail->connection->client))
+    if (!pl_client_is_open(tail->owner.client))
         return; /* its END is on its way */
     tail->waits = !has_room(tail);
     if (!tail->waits)
@@ -266,7 +287,7 @@ void pl_tail_go_on(struct pl_tail *tail)
 
 void pl_tail_resume(struct pl_tail *tail)
 {
-    struct pl_client *client = &tail->connection->client;
+    struct pl_client *client = tail->owner.client;
 
     if (client->gone)
         leave(tail);
@@ -285,6 +306,6 @@ void pl_tail_tick(struct pl_tail *tail, uint64_t now_ms)
     else if (tail->cut_ms == 0)
         tail->cut_ms = now_ms;
     else if (now_ms >= tail->cut_ms + PL_TAIL_WAIT_MS_MAX && !tail->listed && !tail->waits &&
-             pl_client_is_open(&tail->connection->client))
+             pl_client_is_open(tail->owner.client))
         fail(tail, PL_ECLOSED, PL_TAIL_CUT_OFF);
 }

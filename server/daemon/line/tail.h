@@ -5,7 +5,18 @@
 #include "daemon/forward/remote_tail.h"
 #include "daemon/loop/client.h"
 
-struct pl_connection;
+/** For whom a TAIL reads. Everything is lent until it has ended. */
+struct pl_tail_owner {
+    struct pl_client *client;
+    struct pl_buf *out;
+    struct pl_tail **slot;             /* points to the TAIL while it runs, and is NULL afterwards */
+    const struct pl_loop_guest *guest; /* whose table it is; NULL: the loop's node has it */
+    /**
+     * NULL: the TAIL follows the stream. Otherwise it reads one page of the records up to now, writes no rows of positions, and
+     * then calls this, never from within pl_tail_begin().
+     */
+    void (*page_ended)(struct pl_tail **slot);
+};
 
 /**
  * A running TAIL; a connection has one at most. While there may be something to read, it is on its loop's
@@ -21,7 +32,7 @@ struct pl_connection;
  * client only shuts down its output, the TAIL ends after the records up to that moment.
  */
 struct pl_tail {
-    struct pl_connection *connection;
+    struct pl_tail_owner owner;
     struct pl_tail *next;            /* on the loop's list */
     struct pl_stream_reader *reader; /* NULL: no replica here has all partitions, and `remote` reads */
     struct pl_remote_tail *remote;
@@ -36,8 +47,8 @@ struct pl_tail {
 };
 
 /** On failure no TAIL has begun, and nothing was written. */
-int pl_tail_begin(struct pl_connection *c, struct pl_bytes tag, struct pl_bytes table, struct pl_bytes from,
-                  struct pl_reason *why);
+int pl_tail_begin(const struct pl_tail_owner *owner, struct pl_bytes tag, struct pl_bytes table,
+                  struct pl_bytes from, struct pl_reason *why);
 
 /** Write END and free the tail. This may free a connection that has disconnected. */
 void pl_tail_end(struct pl_tail *tail);

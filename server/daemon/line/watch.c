@@ -124,7 +124,7 @@ static int begin_to_wait(struct pl_request *request, struct pl_port *port,
 static int keep_readable(struct pl_request *request, struct pl_watch_question *question,
                          struct pl_reason *why)
 {
-    struct pl_access access = { .key = request->authenticated->auth.key };
+    struct pl_access access = { .key = request->authenticated->key };
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < question->name_count; i++)

@@ -221,12 +221,17 @@ struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i)
     return local != NULL && i < atomic_load(&local->pair_count) ? local->pairs[i].database.node : NULL;
 }
 
+struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i)
+{
+    return pl_bytes(local->pairs[i].name, local->pairs[i].name_len);
+}
+
 struct pl_node *pl_local_find(const struct pl_local *local, struct pl_bytes pair)
 {
     if (!local->options.mode.separates_pairs)
         return local->main.node;
     for (uint32_t i = 0, count = atomic_load(&local->pair_count); i < count; i++)
-        if (pl_bytes_equal(pair, pl_bytes(local->pairs[i].name, local->pairs[i].name_len)))
+        if (pl_bytes_equal(pair, pl_local_pair_name(local, i)))
             return local->pairs[i].database.node;
     return NULL;
 }

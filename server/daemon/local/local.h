@@ -65,5 +65,7 @@ int pl_local_reload_pairs(struct pl_local *local, struct pl_reason *why);
 
 /** The node of the pair that came as number `i`, from 0. NULL after the last, and if `local` is NULL. */
 struct pl_node *pl_local_pair_node(const struct pl_local *local, uint32_t i);
+/** The name of such a pair, which must exist. Good until pl_local_close(). */
+struct pl_bytes pl_local_pair_name(const struct pl_local *local, uint32_t i);
 
 #endif

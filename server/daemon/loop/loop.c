@@ -99,3 +99,10 @@ uint32_t pl_loop_connection_count(const struct pl_loop *loop)
 {
     return atomic_load(&loop->connection_count);
 }
+
+void pl_loop_choose_meter(struct pl_loop *loop)
+{
+    struct pl_loop_options *options = &loop->options;
+
+    options->meter = pl_request_metrics_meter(options->requests, options->loop_index, uv_now(&loop->uv));
+}

@@ -47,7 +47,10 @@ struct pl_loop_options {
     struct pl_node *node;       /* outlives the loop. NULL in a cache */
     struct pl_backend *backend; /* in a cache, else NULL. It outlives the loop */
     const struct pl_logger *logger;
-    struct pl_request_meter *meter; /* NULL: requests are not counted. Lent until pl_loop_join() */
+    struct pl_request_metrics *requests; /* may be NULL. Lent until pl_loop_join() */
+    struct pl_request_meter *meter;      /* this loop's, or NULL while requests are not counted */
+    struct pl_loop *const *loops; /* all that serve clients. They are there before the first client is */
+    uint32_t loop_count, loop_index;
     struct pl_client_settings settings;
     struct pl_keyring
         *keyring; /* NULL: no keys file. Else its keys replace those of `settings`. Outlives the loop */
@@ -102,6 +105,9 @@ struct pl_loop_arrival {
 
 /** Hand over a client of another loop, with its socket. PL_ECLOSED and PL_ENOMEM leave both with the caller. */
 int pl_loop_take_over(struct pl_loop *loop, struct pl_client *client, int fd);
+
+/** Set `options.meter`, depending on whether anybody wants requests counted now. */
+void pl_loop_choose_meter(struct pl_loop *loop);
 
 /** For a link to another node on this loop. */
 struct pl_peer_link_options pl_loop_peer_link_options(struct pl_loop *loop,

@@ -2,6 +2,7 @@
 #include "daemon/loop/request_metrics.h"
 
 #include "base/prometheus.h"
+#include "model/json/tree.h"
 #include "protocol/dynamo/call.h"
 #include "protocol/line/verbs.h"
 #include "protocol/net/link.h"
@@ -45,17 +46,20 @@ struct pl_request_meter {
 };
 
 struct pl_request_metrics {
+    bool is_always_on;
+    _Atomic uint64_t on_until_ms;
     uint32_t meter_count;
     struct pl_request_meter meters[];
 };
 
-struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, uint64_t slow_ms,
+struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, bool is_always_on, uint64_t slow_ms,
                                                   const struct pl_logger *logger)
 {
     struct pl_request_metrics *metrics = calloc(1, sizeof *metrics + meter_count * sizeof metrics->meters[0]);
 
     if (metrics == NULL)
         return NULL;
+    metrics->is_always_on = is_always_on;
     metrics->meter_count = meter_count;
     for (uint32_t i = 0; i < meter_count; i++) {
         metrics->meters[i].slow_ns = slow_ms == 0 ? UINT64_MAX : slow_ms * MS;
@@ -69,9 +73,12 @@ void pl_request_metrics_free(struct pl_request_metrics *metrics)
     free(metrics);
 }
 
-struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *metrics, uint32_t index)
+struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *metrics, uint32_t index,
+                                                  uint64_t now_ms)
 {
-    return metrics == NULL ? NULL : &metrics->meters[index];
+    bool is_on = metrics != NULL && (metrics->is_always_on || now_ms < atomic_load(&metrics->on_until_ms));
+
+    return is_on ? &metrics->meters[index] : NULL;
 }
 
 static const char *protocol_name(uint32_t operation)
@@ -258,4 +265,39 @@ void pl_request_metrics_write(const struct pl_request_metrics *metrics, struct p
     pl_prometheus_write_head(out, DURATION_NAME, "histogram",
                              "Time from reading a request to having its reply.");
     write_family(metrics, out, write_histogram);
+}
+
+/* --- for METRICS --- */
+
+enum { ON_AFTER_REPORT_MS = 30000 };
+
+static void add_counters(cJSON *to, const uint64_t *sums)
+{
+    cJSON *outcomes = pl_json_add_object(to, "outcomes"), *buckets = pl_json_add_array(to, "buckets");
+
+    for (int i = 0; i < OUTCOME_TOTAL; i++)
+        pl_json_add_number(outcomes, outcome_names[i], (double)sums[FIRST_OUTCOME + i]);
+    for (int i = 0; i < BUCKET_TOTAL; i++)
+        pl_json_add_number(buckets, NULL, (double)sums[FIRST_BUCKET + i]);
+}
+
+void pl_request_metrics_report(struct pl_request_metrics *metrics, uint64_t now_ms, cJSON *to)
+{
+    cJSON *ends = pl_json_add_array(to, "bucket_ends_ms"), *operations = pl_json_add_array(to, "requests");
+    uint64_t sums[COUNTER_TOTAL];
+
+    atomic_store(&metrics->on_until_ms, now_ms + ON_AFTER_REPORT_MS);
+    for (int i = 0; i < BUCKET_TOTAL - 1; i++)
+        pl_json_add_number(ends, NULL, (double)bucket_ends_ns[i] / MS);
+    for (uint32_t operation = 0; operation < OPERATION_TOTAL; operation++) {
+        cJSON *at;
+
+        if ((operation < PL_VERB_TOTAL && (pl_verbs[operation].flags & PL_VERB_LONG_POLL) != 0) ||
+            !sum_meters(metrics, operation, sums))
+            continue;
+        at = pl_json_add_object(operations, NULL);
+        pl_json_add_text(at, "protocol", protocol_name(operation));
+        pl_json_add_text(at, "operation", operation_name(operation));
+        add_counters(at, sums);
+    }
 }

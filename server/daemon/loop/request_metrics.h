@@ -14,17 +14,25 @@
 struct pl_request_metrics;
 struct pl_request_meter;
 
+struct cJSON;
 struct pl_link;
 struct pl_operation;
 
-/** With `meter_count` meters. `slow_ms` 0 logs nothing. `logger` is lent until it is freed. NULL: no memory. */
-struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, uint64_t slow_ms,
+/**
+ * With `meter_count` meters. Unless `is_always_on`, they count only for a while after each pl_request_metrics_report(). `slow_ms` 0
+ * logs nothing. `logger` is lent until it is freed. NULL: no memory.
+ */
+struct pl_request_metrics *pl_request_metrics_new(uint32_t meter_count, bool is_always_on, uint64_t slow_ms,
                                                   const struct pl_logger *logger);
 /** NULL is allowed. */
 void pl_request_metrics_free(struct pl_request_metrics *metrics);
 
-/** NULL if `metrics` is. */
-struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *metrics, uint32_t index);
+/** NULL if `metrics` is, or if nobody wants requests counted at the monotonic `now_ms`. */
+struct pl_request_meter *pl_request_metrics_meter(struct pl_request_metrics *metrics, uint32_t index,
+                                                  uint64_t now_ms);
+
+/** Add the sums of all meters to an object, without the requests that wait on purpose. Any thread. */
+void pl_request_metrics_report(struct pl_request_metrics *metrics, uint64_t now_ms, struct cJSON *to);
 
 /** Append the sums of all meters in the text format of Prometheus. Any thread. Failures show in pl_buf_status(). */
 void pl_request_metrics_write(const struct pl_request_metrics *metrics, struct pl_buf *out);

@@ -167,7 +167,7 @@ static void passed(struct pl_origin_request *sent, const struct pl_origin_reply 
     else
         pl_line_request_append(request, reply->lines);
     if (verb_of(request) == PL_VERB_TABLES && request->authenticated != NULL)
-        pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->auth.key);
+        pl_line_filter_tables(&request->reply, request->line.tag, request->authenticated->key);
     pl_line_request_end(request);
     if (may_answer)
         request->done(request);

@@ -11,6 +11,10 @@ static const char *phrase(unsigned status)
         return "Continue";
     case 200:
         return "OK";
+    case 304:
+        return "Not Modified";
+    case 308:
+        return "Permanent Redirect";
     case 400:
         return "Bad Request";
     case 403:

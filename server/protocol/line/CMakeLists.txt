@@ -8,5 +8,6 @@ add_library(pl_protocol_line STATIC
   line_reply.c
   line_transact.c
   line_write.c
-  verbs.c)
+  verbs.c
+  verdict.c)
 target_link_libraries(pl_protocol_line PUBLIC pl_protocol_net pl_protocol_access)

@@ -248,6 +248,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_BACKUP] = {
         .word = "BACKUP", .kind = PL_VERB_LASTING, .arguments = { PL_ARGUMENT_WORD }, .permission = PL_PERMISSION_READ,
+        .flags = PL_VERB_NEEDS_CONNECTION,
         .grammar = "BACKUP [table]",
         .summary = "stream a snapshot of the database or of one table; used by perilune backup and export",
         .example = "BACKUP Messages",
@@ -267,7 +268,7 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
     },
     [PL_VERB_AUTH] = {
         .word = "AUTH", .kind = PL_VERB_CONTROL, .open = true,
-        .arguments = { PL_ARGUMENT_ACCESS_KEY, PL_ARGUMENT_PROOF },
+        .arguments = { PL_ARGUMENT_ACCESS_KEY, PL_ARGUMENT_PROOF }, .flags = PL_VERB_NEEDS_CONNECTION,
         .grammar = "AUTH id [proof]",
         .summary = "authenticate with an access key: send the id to get a nonce, then the id and the proof, "
                    "which is the hex HMAC-SHA-256 of the nonce keyed with the secret",
@@ -280,13 +281,14 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .example = "HELP PUT",
     },
     [PL_VERB_ORDER] = {
-        .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER }, .flags = PL_VERB_ANY_KEY,
+        .word = "ORDER", .kind = PL_VERB_CONTROL, .arguments = { PL_ARGUMENT_ORDER },
+        .flags = PL_VERB_ANY_KEY | PL_VERB_NEEDS_CONNECTION,
         .grammar = "ORDER ALL | KEY | ITEM",
         .summary = "in a ring, keep all requests of this connection in order, or those for one partition key or item",
         .example = "ORDER KEY",
     },
     [PL_VERB_QUIT] = {
-        .word = "QUIT", .kind = PL_VERB_CONTROL, .open = true,
+        .word = "QUIT", .kind = PL_VERB_CONTROL, .open = true, .flags = PL_VERB_NEEDS_CONNECTION,
         .grammar = "QUIT",
         .summary = "finish pending requests, then close the connection",
         .example = "QUIT",
@@ -304,6 +306,25 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .grammar = "INVALIDATE [table]",
         .summary = "make a cache forget the entries of one table, or all; a server has none, and answers OK",
         .example = "INVALIDATE Messages",
+    },
+    [PL_VERB_HEALTH] = {
+        .word = "HEALTH", .kind = PL_VERB_ADMIN,
+        .flags = PL_VERB_ANY_KEY | PL_VERB_STAYS_ON_NODE, /* it shows no more than NODES */
+        .grammar = "HEALTH",
+        .summary = "list the nodes that answer now, and say which failures a write survives",
+        .example = "HEALTH",
+    },
+    [PL_VERB_METRICS] = {
+        .word = "METRICS", .kind = PL_VERB_ADMIN, .permission = PL_PERMISSION_ADMIN, .flags = PL_VERB_STAYS_ON_NODE,
+        .grammar = "METRICS",
+        .summary = "show this server's requests, latencies and memory; it then times requests for 30 seconds",
+        .example = "METRICS",
+    },
+    [PL_VERB_WHOAMI] = {
+        .word = "WHOAMI", .kind = PL_VERB_CONTROL, .flags = PL_VERB_ANY_KEY,
+        .grammar = "WHOAMI",
+        .summary = "show the access key in use, and its permissions",
+        .example = "WHOAMI",
     },
 };
 

@@ -46,6 +46,9 @@ enum pl_verb_name {
     PL_VERB_QUIT,
     PL_VERB_WATCH,
     PL_VERB_INVALIDATE,
+    PL_VERB_HEALTH,
+    PL_VERB_METRICS,
+    PL_VERB_WHOAMI,
     PL_VERB_TOTAL
 };
 
@@ -154,7 +157,8 @@ enum pl_verb_flag {
     PL_VERB_NEEDS_NODE = 1 << 4,    /* PL_VERB_CONTROL: a cache cannot use its handler */
     PL_VERB_PASSES_CACHE =
         1 << 5, /* a cache sends it to the origin. It refuses others, unless it has its own answer */
-    PL_VERB_LONG_POLL = 1 << 6, /* it waits on purpose, so it is not logged as slow */
+    PL_VERB_LONG_POLL = 1 << 6,        /* it waits on purpose, so it is not logged as slow */
+    PL_VERB_NEEDS_CONNECTION = 1 << 7, /* it is refused as a single line over HTTP */
 };
 
 struct pl_verb {

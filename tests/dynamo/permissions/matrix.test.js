@@ -106,6 +106,8 @@ const LINES = [
   ["RING LEADERS", []],
   ["NODES", []],
   ["NODE LIST", []],
+  ["HEALTH", []],
+  ["METRICS", [SERVER]],
   ...["LEAD nobody", "REMOVE nobody", "CHECK"].map((order) => [`NODE ${order}`, [SERVER], NO_CLUSTER]),
   ["REGION LIST", [SERVER], NO_REGIONS],
   ["REGION LIST Mine", [SEE], NO_REGIONS],
@@ -124,7 +126,7 @@ const LINES = [
   ["CHECK", [SERVER]],
   ["BACKUP", ["read *"]],
   ["BACKUP Mine", [R]],
-  ...["PING", "HELLO", "HELP", "AUTH root", "ORDER ALL"].map((line) => [line, []]),
+  ...["PING", "HELLO", "HELP", "AUTH root", "ORDER ALL", "WHOAMI"].map((line) => [line, []]),
   ["QUIT", [], { lasts: true }],
 ];
 

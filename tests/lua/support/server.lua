@@ -315,11 +315,15 @@ function server:wait_for_triggers(table_name)
   error("the triggers never came to an end: " .. text, 2)
 end
 
---- Ask the server to end, and wait until it has. What it printed after its start lines is in `rest`.
+--- Ask the server to end, and wait until it has. What it printed after its start lines is in `rest`,
+-- and the console's address in `console`.
 -- @treturn number its exit code, negative when a signal ended it
 function server:stop()
   server.execute("kill -TERM " .. self.pid)
-  self.rest = self.pipe:read("a")
+  self.rest = self.pipe:read("a"):gsub("  console +([^\n]*)\n", function(address)
+    self.console = address
+    return ""
+  end)
   local _, how, code = self.pipe:close()
   self.stopped = true
   local of_holders = stop_all(self.holders or {})

@@ -1,8 +1,43 @@
 /* SPDX-License-Identifier: MIT */
-#include "cli/cluster/verdict.h"
+#include "protocol/line/verdict.h"
 
-#include "cli/cluster/admin.h"
 #include "model/json/tree.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+static const char *text_of(const cJSON *row, const char *name)
+{
+    return pl_json_get_text(row, name, "");
+}
+
+static bool is(const cJSON *row, const char *name, const char *text)
+{
+    return strcmp(text_of(row, name), text) == 0;
+}
+
+__attribute__((format(printf, 3, 4))) static void append(char *text, size_t size, const char *format, ...)
+{
+    size_t len = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text + len, size - len, format, args);
+    va_end(args);
+}
+
+/* Move the first of those that are not sorted yet to the end, until all have been moved. */
+void pl_verdict_sort(cJSON *all)
+{
+    for (int left = cJSON_GetArraySize(all); left > 0; left--) {
+        cJSON *first = all->child, *row = first;
+
+        for (int i = 0; i < left; i++, row = row->next)
+            if (strcmp(text_of(row, "node"), text_of(first, "node")) < 0)
+                first = row;
+        cJSON_AddItemToArray(all, cJSON_DetachItemViaPointer(all, first));
+    }
+}
 
 /* ---- groups and zones --------------------------------------------------------------------------------- */
 
@@ -24,12 +59,12 @@ static bool votes_in(const cJSON *row, const cJSON *group)
 
 static bool counts(const cJSON *row)
 {
-    return !pl_admin_is(row, "state", "gone");
+    return !is(row, "state", "gone");
 }
 
 static bool share_zone(const cJSON *a, const cJSON *b)
 {
-    return a != b && counts(b) && pl_admin_is(b, "zone", pl_admin_text(a, "zone"));
+    return a != b && counts(b) && is(b, "zone", text_of(a, "zone"));
 }
 
 int pl_verdict_count_zones(const cJSON *all)
@@ -39,7 +74,7 @@ int pl_verdict_count_zones(const cJSON *all)
     for (const cJSON *row = all->child; row != NULL; row = row->next) {
         const cJSON *earlier = all->child;
 
-        if (counts(row) && pl_admin_is(row, "zone", ""))
+        if (counts(row) && is(row, "zone", ""))
             return 0;
         while (earlier != row && !share_zone(row, earlier))
             earlier = earlier->next;
@@ -59,10 +94,10 @@ bool pl_verdict_holds_all_alone(const cJSON *all, const cJSON *row)
             return false;
         cJSON_ArrayForEach(group, groups_of(other)) if (!votes_in(row, group)) return false;
         has_spread =
-            has_spread || (pl_admin_is(other, "state", "up") && cJSON_GetArraySize(groups_of(other)) > 0 &&
+            has_spread || (is(other, "state", "up") && cJSON_GetArraySize(groups_of(other)) > 0 &&
                            cJSON_GetArraySize(groups_of(other)) < cJSON_GetArraySize(groups_of(row)));
     }
-    return has_spread && pl_admin_is(row, "state", "up") && pl_verdict_count_zones(all) > 1 &&
+    return has_spread && is(row, "state", "up") && pl_verdict_count_zones(all) > 1 &&
            pl_verdict_count_zones(all) <= 3;
 }
 
@@ -83,9 +118,9 @@ static struct tally count_voters(const cJSON *all, const cJSON *group)
         if (!votes_in(row, group))
             continue;
         tally.voters++;
-        if (pl_admin_is(row, "state", "missing"))
-            pl_admin_append(tally.missing, sizeof tally.missing, "%s%s",
-                            tally.missing[0] == '\0' ? "" : " or ", pl_admin_text(row, "node"));
+        if (is(row, "state", "missing"))
+            append(tally.missing, sizeof tally.missing, "%s%s", tally.missing[0] == '\0' ? "" : " or ",
+                   text_of(row, "node"));
         else
             tally.up++;
         for (const cJSON *other = row->next; other != NULL; other = other->next)
@@ -128,13 +163,13 @@ static struct tally find_weakest(const cJSON *all)
 static void add_problem(const cJSON *row, char *text, size_t size)
 {
     const char *separator = text[0] == '\0' ? "" : "; ";
-    bool is_up = pl_admin_is(row, "state", "up") || pl_admin_is(row, "state", "draining");
+    bool is_up = is(row, "state", "up") || is(row, "state", "draining");
 
     if (cJSON_HasObjectItem(row, "problem"))
-        pl_admin_append(text, size, "%s%s", separator, pl_admin_text(row, "problem"));
+        append(text, size, "%s%s", separator, text_of(row, "problem"));
     else if (groups_of(row) == NULL && votes_in(row, NULL) &&
              (!is_up || cJSON_HasObjectItem(row, "full") || cJSON_HasObjectItem(row, "lacks_modules")))
-        pl_admin_append(text, size, "%s%s is not ready", separator, pl_admin_text(row, "node"));
+        append(text, size, "%s%s is not ready", separator, text_of(row, "node"));
 }
 
 static void describe_two_disks(const cJSON *all, const struct tally *tally, const char *problems, char *out,
@@ -144,16 +179,16 @@ static void describe_two_disks(const cJSON *all, const struct tally *tally, cons
 
     snprintf(out, size, "a write is on two disks when it is acknowledged");
     if (tally->up < tally->voters)
-        pl_admin_append(out, size, ". No other node that votes%s may fail until %s is back",
-                        tally->group != NULL ? " in its groups" : "", tally->missing);
+        append(out, size, ". No other node that votes%s may fail until %s is back",
+               tally->group != NULL ? " in its groups" : "", tally->missing);
     else if (tally->voters == 2)
-        pl_admin_append(out, size, ". Neither node may fail until a third one votes");
+        append(out, size, ". Neither node may fail until a third one votes");
     else if (problems[0] != '\0')
-        pl_admin_append(out, size, ". It is not safe to stop a node: %s", problems);
+        append(out, size, ". It is not safe to stop a node: %s", problems);
     else if (has_zones && !tally->shares_zone)
-        pl_admin_append(out, size, ", and any one zone may fail");
+        append(out, size, ", and any one zone may fail");
     else
-        pl_admin_append(out, size, ", and any one node may fail%s", has_zones ? ", but not every zone" : "");
+        append(out, size, ", and any one node may fail%s", has_zones ? ", but not every zone" : "");
 }
 
 bool pl_verdict_judge(const cJSON *all, char *out, size_t size)

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-#ifndef PL_CLI_CLUSTER_VERDICT_H
-#define PL_CLI_CLUSTER_VERDICT_H
+#ifndef PL_PROTOCOL_LINE_VERDICT_H
+#define PL_PROTOCOL_LINE_VERDICT_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 struct cJSON;
 
-/* What follows from `all`, the reply to NODES. */
+/* What follows from `all`, the reply to NODES. `perilune node` and HEALTH share it, so that they agree. */
+
+/** Sort the rows by the nodes' names. The sentences name nodes in the order of the rows. */
+void pl_verdict_sort(struct cJSON *all);
 
 /** What a write survives, as a sentence about the weakest group. True: any one node may fail. */
 bool pl_verdict_judge(const struct cJSON *all, char *out, size_t size);
