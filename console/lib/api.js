@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: MIT
+// All requests to the server, the key that signs them, and the state of the connection.
+import { sign } from "./sign.js";
+import { parseJson } from "./values.js";
+
+const HEARTBEAT_MS = 5000;
+const RECONNECT_MS = 1000;
+const START_TIMEOUT_MS = 10_000;
+
+export const LOST = "ConnectionLost";
+
+export class ApiError extends Error {
+  /** @param {string} code @param {string} message @param {any[]} [rows] that came before the error */
+  constructor(code, message, rows = []) {
+    super(message);
+    this.code = code;
+    this.rows = rows;
+  }
+}
+
+/**
+ * @typedef {object} Server
+ * @property {boolean} allowed whether this page may use the server
+ * @property {string} [reason] why it may not
+ * @property {boolean} keys whether requests need an access key
+ * @property {string} version
+ * @property {string} [node]
+ * @property {string} region
+ * @property {boolean} clustered
+ * @property {{ key: string, region: string }[]} [pairs] only in `perilune local` without -sharedDb
+ */
+
+/** @typedef {"read" | "write" | "call" | "replicate" | "admin"} Permission */
+
+export const session = {
+  server: /** @type {Server} */ ({}),
+  /** The ID and region that sign requests, if any do. */
+  signer: /** @type {{ id: string, region: string } | undefined} */ (undefined),
+  /** Missing until somebody has signed in. */
+  permissions: /** @type {Record<Permission, string[]> | undefined} */ (undefined),
+  connected: true,
+};
+
+/** Dispatches `lost` and `back` for the connection, and `signedout` when the server no longer accepts the key. */
+export const events = new EventTarget();
+
+/** The secret exists only in this variable. @type {import("./sign.js").Credentials | undefined} */
+let credentials;
+let clockOffsetMs = 0;
+let heartbeat = 0;
+
+/** The time by the server's clock. */
+export const now = () => Date.now() + clockOffsetMs;
+
+/** @param {boolean} connected */
+function setConnected(connected) {
+  if (session.connected === connected) return;
+  session.connected = connected;
+  if (!connected) scheduleHeartbeat();
+  events.dispatchEvent(new Event(connected ? "back" : "lost"));
+}
+
+/** @param {URL} url @param {RequestInit} options */
+async function post(url, options) {
+  try {
+    const response = await fetch(url, { ...options, method: "POST" });
+    // These come from a proxy whose server is away. The server's own errors have a header that says so.
+    if (response.status > 500 && !response.headers.has("x-amzn-requestid")) throw new Error(response.statusText);
+    const text = await response.text();
+    setConnected(true);
+    return { status: response.status, text };
+  } catch (error) {
+    if (/** @type {Error} */ (error).name === "AbortError") throw error;
+    setConnected(false);
+    throw new ApiError(LOST, "The server did not answer. If this was a write, it may or may not have happened.");
+  }
+}
+
+function scheduleHeartbeat() {
+  const beat = () => (document.hidden ? scheduleHeartbeat() : askServer().catch(() => {}));
+  clearTimeout(heartbeat);
+  heartbeat = window.setTimeout(beat, session.connected ? HEARTBEAT_MS : RECONNECT_MS);
+}
+
+/** Updates `session.server`. From the first call on, this is repeated, which shows when the connection is lost and when it is back. */
+export async function askServer() {
+  try {
+    const { status, text } = await post(new URL("start", document.baseURI), { signal: AbortSignal.timeout(START_TIMEOUT_MS) });
+    if (status !== 200) throw new ApiError(`HTTP ${status}`, text);
+    const { now_ms, ...server } = JSON.parse(text);
+    if (now_ms) clockOffsetMs = now_ms - Date.now();
+    return (session.server = server);
+  } finally {
+    scheduleHeartbeat();
+  }
+}
+
+/** @param {string} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
+function postSigned(path, headers, body, signal) {
+  const url = new URL(path, document.baseURI);
+  return post(url, { headers: credentials ? sign(credentials, { url, headers, body }, now()) : headers, body, signal });
+}
+
+/** @param {string} code @param {string} message @param {any[]} [rows] */
+function refusal(code, message, rows) {
+  if (session.permissions && /^(UnrecognizedClient|InvalidSignature|MissingAuthenticationToken)/.test(code)) {
+    signOut();
+    events.dispatchEvent(new CustomEvent("signedout", { detail: message }));
+  }
+  return new ApiError(code, message, rows);
+}
+
+/**
+ * Sends one request of the line protocol. `result` is what follows OK or END, if anything does. ERR is thrown as an ApiError.
+ * @param {string} text
+ * @param {{ signal?: AbortSignal }} [options]
+ * @returns {Promise<{ rows: any[], result: any, ms: number }>}
+ */
+export async function line(text, { signal } = {}) {
+  const begun = performance.now();
+  const reply = await postSigned("lines", { "content-type": "text/plain" }, text, signal);
+  const ms = performance.now() - begun, rows = [];
+  for (const one of reply.text.split("\n")) {
+    const [, word, rest] = /^(?:#\S+ )?(ROW|OK|END|ERR)(?: (.*))?$/s.exec(one) ?? [];
+    if (word === "ROW") rows.push(parseJson(rest));
+    else if (word === "ERR") throw refusal(rest.split(" ", 1)[0], rest.slice(rest.indexOf(" ") + 1), rows);
+    else if (word) return { rows, result: rest === undefined ? undefined : parseJson(rest), ms };
+  }
+  throw new ApiError(`HTTP ${reply.status}`, reply.text.slice(0, 500));
+}
+
+/**
+ * Calls an operation of DynamoDB's API.
+ * @param {string} operation
+ * @param {object} input
+ * @param {{ signal?: AbortSignal }} [options]
+ * @returns {Promise<any>}
+ */
+export async function call(operation, input, { signal } = {}) {
+  const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `DynamoDB_20120810.${operation}` };
+  const { status, text } = await postSigned("/", headers, JSON.stringify(input), signal);
+  if (!text.startsWith("{")) throw new ApiError(`HTTP ${status}`, text.slice(0, 500));
+  const output = JSON.parse(text);
+  if (status !== 200) throw refusal(String(output.__type).replace(/.*#/, ""), output.message ?? output.Message ?? "");
+  return output;
+}
+
+/**
+ * Signs all further requests with a key, if the server accepts it.
+ * @param {import("./sign.js").Credentials} [key] without one, requests are not signed
+ */
+export async function signIn(key) {
+  signOut();
+  credentials = key;
+  try {
+    session.permissions = (await line("WHOAMI")).result.permissions;
+    session.signer = key && { id: key.id, region: key.region };
+  } catch (error) {
+    signOut();
+    throw error;
+  }
+}
+
+export function signOut() {
+  credentials = session.signer = session.permissions = undefined;
+}
+
+/** @param {string} pattern in which `*` stands for any characters @param {string} name */
+const matches = (pattern, name) => new RegExp(`^${pattern.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`).test(name);
+
+/** @param {Permission} permission @param {string} [name] of a table or procedure. Without one, the permission is needed on `*` */
+export const may = (permission, name = "") => session.permissions?.[permission].some((pattern) => matches(pattern, name)) ?? false;
+
+/** Why the key may not do that, or "" if it may. @param {Permission} permission @param {string} [name] */
+export const denial = (permission, name = "") =>
+  may(permission, name) ? "" : `The key ${session.signer?.id} lacks the permission ${permission}=${name || "*"}.`;

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MIT
+// Tables: their names, their definitions, and the frame of the views that show one table.
+import { line } from "./api.js";
+import { fill, h } from "./dom.js";
+import { input, select } from "./forms.js";
+import { address, go, remember } from "./route.js";
+import { empty, load } from "./states.js";
+import { attribute } from "./values.js";
+
+/** @typedef {Record<string, any>} Description the reply of DESCRIBE */
+/** @typedef {{ name: string, type: string }} Key */
+
+const LISTED_MAX = 200;
+
+/** @param {AbortSignal} [signal] @returns {Promise<Description[]>} the rows of TABLES, by name */
+export const listTables = async (signal) =>
+  (await line("TABLES", { signal })).rows.sort((a, b) => a.table.localeCompare(b.table, "en", { numeric: true }));
+
+/** A name from an address must not become several words of a request. @param {string} name */
+export function checkedName(name) {
+  if (!/^[\w.-]+$/.test(name)) throw new Error(`No table or index can have the name ${name}.`);
+  return name;
+}
+
+/** @param {string} table @param {AbortSignal} [signal] @returns {Promise<Description>} */
+export const describe = async (table, signal) => (await line(`DESCRIBE ${checkedName(table)}`, { signal })).result;
+
+/** @param {string | string[] | undefined} written as in a definition: `"Name:S"`, or a list of those @returns {Key[]} */
+export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ name: key.slice(0, -2), type: key.slice(-1) }));
+
+/** The key attributes of a table, or of one of its indexes. @param {Description} table @param {string} [index] */
+export function keysOf(table, index) {
+  const source = index ? attribute(table.indexes ?? {}, index) : table;
+  if (!source) throw new Error(`The table ${table.table} has no index ${index}.`);
+  const partition = parseKeys(source.partition_key ?? table.partition_key), sort = parseKeys(source.sort_key);
+  return { partition, sort, all: [...partition, ...sort] };
+}
+
+/** @param {string | string[] | undefined} written */
+export const keyLabel = (written) =>
+  parseKeys(written).map(({ name, type }) => h("span", { class: "key" }, name, " ", h("span", { class: "type" }, type)));
+
+/** @param {string} section @param {string[]} names @param {string} current */
+function tableChooser(section, names, current) {
+  const list = h("ul"), search = input("", { type: "search", placeholder: "Find a table", "aria-label": "Find a table", oninput: draw });
+  function draw() {
+    const found = names.filter((name) => name.toLowerCase().includes(search.value.toLowerCase()));
+    const link = (/** @type {string} */ name) => h("a", { href: address([section, name]), "aria-current": name === current && "page" }, name);
+    fill(list, found.slice(0, LISTED_MAX).map((name) => h("li", {}, link(name))),
+      found.length > LISTED_MAX && h("li", { class: "hint" }, `and ${found.length - LISTED_MAX} more`));
+  }
+  draw();
+  const narrow = select(names, current, { "aria-label": "Table", onchange: () => go(address([section, narrow.value])) });
+  return h("nav", { class: "chooser", "aria-label": "Tables" }, search, list, narrow);
+}
+
+/**
+ * The list of tables beside the content for one of them, at `#/SECTION/TABLE`. An address without a table shows the first.
+ * @param {import("./route.js").View} view
+ * @param {string} section
+ * @param {(table: Description) => import("./dom.js").Child | Promise<import("./dom.js").Child>} produce
+ */
+export async function withTable({ path, signal }, section, produce) {
+  const names = (await listTables(signal)).map((row) => row.table), name = path[0] ?? names[0];
+  if (name === undefined) return empty("There are no tables yet", h("a", { href: address(["tables"]) }, "Create one under Tables"));
+  if (path.length === 0) remember(address([section, name]), { replace: true });
+  const content = h("div", { class: "stack" });
+  load(content, signal, async () => produce(await describe(name, signal)));
+  return h("div", { class: "with-chooser" }, tableChooser(section, names, name), content);
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: MIT
+// Builds elements. A string always becomes a text node: no file of the console parses HTML.
+
+/** @typedef {Node | string | number | false | null | undefined} Leaf */
+/** @typedef {Leaf | (Leaf | (Leaf | Leaf[])[])[]} Child */
+/** @typedef {Record<string, string | number | boolean | null | undefined | ((event: any) => unknown)>} Attributes */
+
+/** @param {Child[]} children */
+const nodesOf = (children) =>
+  /** @type {Leaf[]} */ (children.flat(4))
+    .filter((child) => child !== false && child !== null && child !== undefined)
+    .map((child) => (child instanceof Node ? child : String(child)));
+
+/**
+ * @template {Element} E
+ * @param {E} element
+ * @param {Attributes} attributes
+ * @param {Child[]} children
+ */
+function build(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === "function") element.addEventListener(name.slice(2), value);
+    else if (value !== false && value !== null && value !== undefined) element.setAttribute(name, value === true ? "" : String(value));
+  }
+  element.append(...nodesOf(children));
+  return element;
+}
+
+/**
+ * An HTML element, as in `h("a", { href, onclick }, "text")`. Attributes and children that are false or missing are left out.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Attributes} [attributes]
+ * @param {...Child} children
+ */
+export const h = (tag, attributes = {}, ...children) => build(document.createElement(tag), attributes, children);
+
+/** @param {string} tag @param {Attributes} [attributes] @param {...Child} children */
+export const svg = (tag, attributes = {}, ...children) =>
+  build(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+
+/** @param {Element} element */
+const nameOf = (element) => element.getAttribute("aria-label") ?? element.textContent;
+
+/**
+ * Replaces the children. If one of them had the focus, its successor of the same name gets it, so a refresh does not disturb the keyboard.
+ * @param {Element} target
+ * @param {...Child} children
+ */
+export function fill(target, ...children) {
+  const focused = document.activeElement !== target && target.contains(document.activeElement) ? document.activeElement : null;
+  target.replaceChildren(...nodesOf(children));
+  if (!focused) return;
+  const successor = [...target.querySelectorAll(focused.localName)].find((other) => nameOf(other) === nameOf(focused));
+  if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
+}
+
+let lastId = 0;
+export const uniqueId = () => `id${++lastId}`;
+
+/** @type {Map<string, Promise<unknown>>} */
+const loads = new Map();
+
+/**
+ * Loads a classic script or a stylesheet once. After a failure, the next call tries again.
+ * @param {string} path
+ */
+export function loadFile(path) {
+  const load = loads.get(path) ?? new Promise((resolve, reject) => {
+    const element = path.endsWith(".css") ? h("link", { rel: "stylesheet", href: path }) : h("script", { src: path });
+    element.onload = resolve;
+    element.onerror = () => {
+      loads.delete(path);
+      element.remove();
+      reject(new Error(`The file ${path} could not be loaded.`));
+    };
+    document.head.prepend(element); // so the console's own styles win
+  });
+  loads.set(path, load);
+  return load;
+}
+
+/** @param {string} text @param {"" | "good" | "warn" | "bad" | "accent"} [tone] */
+export const badge = (text, tone = "") => h("span", { class: `badge ${tone}` }, text);
+
+/** @param {Child} title @param {...Child} actions */
+export const heading = (title, ...actions) => h("div", { class: "heading" }, h("h1", {}, title), h("div", { class: "actions" }, ...actions));
+
+/** @param {string} title @param {Child} actions @param {...Child} children */
+export const card = (title, actions, ...children) =>
+  h("section", { class: "card" }, h("div", { class: "heading" }, h("h2", {}, title), h("div", { class: "actions" }, actions)), ...children);
+
+/** @param {([string, Child] | false | undefined)[]} pairs names with their values */
+export const facts = (pairs) =>
+  h("dl", { class: "facts" }, pairs.map((pair) => pair && h("div", {}, h("dt", {}, pair[0]), h("dd", {}, pair[1]))));
+
+/**
+ * A table that scrolls sideways where it does not fit.
+ * @param {string} label its name for screen readers
+ * @param {(string | { title: Child, number?: boolean })[]} columns
+ * @param {Child[][]} rows
+ */
+export function dataTable(label, columns, rows) {
+  const heads = columns.map((column) => (typeof column === "string" ? { title: column, number: false } : column));
+  const classOf = (/** @type {number} */ i) => heads[i].number && "number";
+  return h("div", { class: "scroller", tabindex: 0, role: "group", "aria-label": label },
+    h("table", { "aria-label": label },
+      h("thead", {}, h("tr", {}, heads.map(({ title }, i) => h("th", { scope: "col", class: classOf(i) }, title)))),
+      h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((cell, i) => h("td", { class: classOf(i) }, cell)))))));
+}
+
+/** Reports a success for a few seconds. @param {string} text */
+export function toast(text) {
+  const element = h("p", {}, text);
+  document.getElementById("toasts")?.replaceChildren(element);
+  setTimeout(() => element.remove(), 4000);
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: MIT
+// Figures as people read them.
+
+/** @param {number} n */
+export const count = (n) => Number(n).toLocaleString("en-US", { maximumFractionDigits: 1 });
+
+/** @param {number} n @param {string} one @param {string} [many] */
+export const plural = (n, one, many = `${one}s`) => `${count(n)} ${Number(n) === 1 ? one : many}`;
+
+/** @param {number} n */
+export function bytes(n) {
+  const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), 4);
+  return `${count(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+/** @param {number} ms */
+export function duration(ms) {
+  if (ms < 1000) return `${count(ms < 10 ? ms : Math.round(ms))} ms`;
+  if (ms < 120_000) return `${count(ms / 1000)} s`;
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
+  return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`;
+}
+
+/** In the browser's time zone, as `2026-01-31 14:05:09`. @param {number} ms since 1970 */
+export const time = (ms) => new Date(Number(ms)).toLocaleString("sv-SE");

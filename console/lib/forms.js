@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MIT
+// Buttons, fields, forms and dialogs.
+import { fill, h, uniqueId } from "./dom.js";
+import { problem } from "./states.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+/** @typedef {import("./dom.js").Attributes} Attributes */
+
+/**
+ * @param {string} label
+ * @param {(() => unknown) | "submit"} action
+ * @param {{ kind?: "primary" | "danger" | "quiet", denied?: string, name?: string }} [options]
+ *   `denied` disables the button, and is the reason. `name` replaces the label for screen readers
+ */
+export function button(label, action, { kind, denied, name } = {}) {
+  const attributes = { type: action === "submit" && !denied ? "submit" : "button", class: kind, "aria-label": name };
+  if (!denied) return h("button", { ...attributes, onclick: action !== "submit" && (() => action()) }, label);
+  // The attribute `disabled` would keep the keyboard, and so the reason, away from the button.
+  const id = uniqueId();
+  return h("span", { class: "denied" },
+    h("button", { ...attributes, "aria-disabled": "true", "aria-describedby": id }, label),
+    h("span", { id, role: "tooltip" }, denied));
+}
+
+/** @param {string} [value] @param {Attributes} [attributes] */
+export const input = (value = "", attributes = {}) =>
+  h("input", { type: "text", value, autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...attributes });
+
+/** @param {string[] | Record<string, string>} options values, or the label of each value @param {string} [value] @param {Attributes} [attributes] */
+export function select(options, value, attributes = {}) {
+  const pairs = Array.isArray(options) ? options.map((option) => [option, option]) : Object.entries(options);
+  return h("select", attributes, pairs.map(([option, label]) => h("option", { value: option, selected: option === value }, label)));
+}
+
+/** @param {string} label @param {HTMLElement} control @param {Child} [hint] */
+export function field(label, control, hint) {
+  control.id ||= uniqueId();
+  if (hint) control.setAttribute("aria-describedby", `${control.id}-hint`);
+  return h("div", { class: "field" }, h("label", { for: control.id }, label), control, hint && h("p", { class: "hint", id: `${control.id}-hint` }, hint));
+}
+
+/** @param {string} label @param {HTMLInputElement} control a checkbox or a radio button */
+export const choice = (label, control) => h("label", { class: "choice" }, control, label);
+
+/** @param {boolean} [checked] */
+export const checkbox = (checked = false) => h("input", { type: "checkbox", checked });
+
+/** An error that a form shows beside a control. */
+export class FieldError extends Error {
+  /** @param {HTMLElement} control @param {string} message */
+  constructor(control, message) {
+    super(message);
+    this.control = control;
+  }
+}
+
+/**
+ * For `catch`: throws the error again, at the first control whose pattern its message matches.
+ * @param {[RegExp, HTMLElement | undefined][]} suspects
+ * @returns {(error: Error) => never}
+ */
+export const blame = (suspects) => (error) => {
+  const control = suspects.find(([pattern, suspect]) => suspect && pattern.test(error.message))?.[1];
+  throw control ? new FieldError(control, error.message) : error;
+};
+
+/** @param {HTMLFormElement} within */
+function clearErrors(within) {
+  for (const message of within.querySelectorAll(".field-error")) message.remove();
+  for (const control of within.querySelectorAll("[aria-invalid]")) {
+    control.removeAttribute("aria-invalid");
+    control.removeAttribute("aria-errormessage");
+  }
+}
+
+/** @param {FieldError} error */
+function showFieldError({ control, message }) {
+  const id = uniqueId();
+  (control.closest(".fields") ?? control.closest(".field"))?.append(h("p", { id, class: "field-error", role: "alert" }, message));
+  control.setAttribute("aria-invalid", "true");
+  control.setAttribute("aria-errormessage", id);
+  control.focus();
+}
+
+/**
+ * A form that keeps its input when `submit` fails. It shows a FieldError beside its control, and any other error above the buttons.
+ * @param {Child} content
+ * @param {Child} buttons
+ * @param {() => unknown} submit
+ */
+export function form(content, buttons, submit) {
+  const errors = h("div", { class: "errors" });
+  const element = h("form", { novalidate: true }, h("div", { class: "content" }, content), errors, buttons && h("div", { class: "actions" }, buttons));
+  element.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    if (element.hasAttribute("aria-busy")) return;
+    element.setAttribute("aria-busy", "true");
+    clearErrors(element);
+    fill(errors);
+    try {
+      await submit();
+    } catch (error) {
+      if (error instanceof FieldError && element.contains(error.control)) showFieldError(error);
+      else if (/** @type {Error} */ (error).name !== "AbortError") fill(errors, problem(error));
+    } finally {
+      element.removeAttribute("aria-busy");
+    }
+  });
+  return element;
+}
+
+/**
+ * Opens a modal dialog. It is removed when it closes, and it closes when the view is left.
+ * @param {string} title
+ * @param {...Child} children
+ */
+export function dialog(title, ...children) {
+  const id = uniqueId();
+  const element = h("dialog", { "aria-labelledby": id, onclose: () => element.remove() }, h("h2", { id }, title), ...children);
+  document.body.append(element);
+  element.showModal();
+  return element;
+}
+
+/**
+ * A dialog with a form, which stays open until `submit` succeeds.
+ * @param {{ title: string, content: Child, action: string, kind?: "primary" | "danger", submit: () => unknown }} options
+ * @returns {Promise<boolean>} false if it was cancelled
+ */
+export function formDialog({ title, content, action, kind = "primary", submit }) {
+  return new Promise((resolve) => {
+    const buttons = [button("Cancel", () => element.close()), button(action, "submit", { kind })];
+    const element = dialog(title, form(content, buttons, async () => {
+      await submit();
+      resolve(true);
+      element.close();
+    }));
+    element.addEventListener("close", () => resolve(false));
+  });
+}
+
+/**
+ * Asks for the name of what is about to be destroyed, and then runs `submit`.
+ * @param {{ title: string, warning: Child, name: string, action: string, submit: () => unknown }} options
+ */
+export function confirmByName({ title, warning, name, action, submit }) {
+  const typed = input();
+  return formDialog({
+    title, action, kind: "danger",
+    content: [h("p", {}, warning), field(`Type ${name} to confirm`, typed)],
+    submit() {
+      if (typed.value.trim() !== name) throw new FieldError(typed, `This is not ${name}.`);
+      return submit();
+    },
+  });
+}

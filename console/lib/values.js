@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: MIT
+// The console holds items as the line protocol writes them: plain JSON, with `{"$set":[..]}`, `{"$binary":".."}` and `{"$map":{..}}`.
+
+/** @typedef {any} Value */
+/** @typedef {Record<string, Value>} Item */
+/** @typedef {"S" | "N" | "B" | "BOOL" | "NULL" | "L" | "M" | "SS" | "NS" | "BS"} Type */
+
+/** @type {Record<Type, string>} */
+export const TYPE_NAMES = {
+  S: "String", N: "Number", B: "Binary", BOOL: "Boolean", NULL: "Null", L: "List", M: "Map",
+  SS: "String set", NS: "Number set", BS: "Binary set",
+};
+
+/** A number whose text a double would change. It computes as a double, and prints with all its digits. */
+class Exact extends Number {
+  #text;
+
+  /** @param {string} text */
+  constructor(text) {
+    super(text);
+    this.#text = text;
+  }
+
+  toString() {
+    return this.#text;
+  }
+}
+
+/** Text that is no JSON number is left for the server to accept or refuse. @param {string} text @returns {Value} */
+export function numberOf(text) {
+  if (!/^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/.test(text)) return { $number: text };
+  return String(Number(text)) === text ? Number(text) : new Exact(text);
+}
+
+/** @param {Item} object @param {(value: Value) => Value} change @returns {Item} */
+export const mapValues = (object, change) => Object.fromEntries(Object.entries(object).map(([name, value]) => [name, change(value)]));
+
+/** Unlike `item[name]`, this finds no inherited property such as `constructor`. @param {Item} item @param {string} name */
+export const attribute = (item, name) => (Object.hasOwn(item, name) ? item[name] : undefined);
+
+/** @param {Value} value @returns {value is Item} */
+export const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Exact);
+
+/** @param {Value} marked @returns {Value} */
+function unmark(marked) {
+  if (typeof marked === "string") return marked[0] === "n" ? numberOf(marked.slice(1)) : marked.slice(1);
+  if (Array.isArray(marked)) return marked.map(unmark);
+  return isObject(marked) ? Object.fromEntries(Object.entries(marked).map(([name, value]) => [name.slice(1), unmark(value)])) : marked;
+}
+
+/**
+ * Like `JSON.parse`, but numbers keep their digits. They pass through the parser as strings, and a first letter tells the two apart.
+ * @param {string} text
+ * @returns {Value}
+ */
+export function parseJson(text) {
+  JSON.parse(text); // so an error names a position in the original
+  const mark = (/** @type {string} */ token) => (token[0] === '"' ? `"s${token.slice(1)}` : `"n${token}"`);
+  return unmark(JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, mark)));
+}
+
+/**
+ * Like `JSON.stringify`, but numbers keep their digits.
+ * @param {Value} value
+ * @param {string} [margin] if given, long values get several lines, which begin with it
+ * @returns {string}
+ */
+export function toJson(value, margin) {
+  if (value instanceof Exact) return String(value);
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const isList = Array.isArray(value), [open, close] = isList ? "[]" : "{}";
+  const inner = margin === undefined ? undefined : `${margin}  `, space = margin === undefined ? "" : " ";
+  const parts = Object.entries(value).map(([name, part]) => (isList ? "" : `${JSON.stringify(name)}:${space}`) + toJson(part, inner));
+  const flat = open + parts.join(`,${space}`) + close;
+  return margin === undefined || flat.length <= 60 ? flat : `${open}\n${inner}${parts.join(`,\n${inner}`)}\n${margin}${close}`;
+}
+
+/** The key of an object such as `{"$set":[..]}`. @param {Item} object */
+function tagOf(object) {
+  const names = Object.keys(object);
+  return names.length === 1 && names[0].startsWith("$") ? names[0] : undefined;
+}
+
+/** @param {Value} value @returns {Type} */
+export function typeOf(value) {
+  if (value === null) return "NULL";
+  if (typeof value === "string") return "S";
+  if (typeof value === "boolean") return "BOOL";
+  if (Array.isArray(value)) return "L";
+  if (!isObject(value)) return "N";
+  const tag = tagOf(value);
+  if (tag === "$set" && Array.isArray(value.$set)) return /** @type {Partial<Record<Type, Type>>} */ ({ N: "NS", B: "BS" })[typeOf(value.$set[0])] ?? "SS";
+  return tag === "$binary" ? "B" : tag === "$number" ? "N" : "M";
+}
+
+/** The members of a map. @param {Item} map @returns {Item} */
+export const membersOf = (map) => (tagOf(map) === "$map" ? map.$map : map);
+
+/** The opposite of `membersOf`. @param {Item} members */
+export const mapOf = (members) => (tagOf(members) ? { $map: members } : members);
+
+/** A string, a number or base64 without quotes, and JSON for the other types. @param {Value} value @returns {string} */
+export function textOf(value) {
+  const type = typeOf(value);
+  if (type === "S") return value;
+  return type === "B" ? value.$binary : type === "N" ? String(value.$number ?? value) : toJson(value);
+}
+
+/** The value of a key or a filter, from what was typed. @param {string} type @param {string} text @returns {Value} */
+export function scalarOf(type, text) {
+  if (type === "N") return numberOf(text.trim());
+  if (type === "B") return { $binary: text.trim() };
+  return type === "BOOL" ? text.trim() === "true" : type === "NULL" ? null : text;
+}
+
+/** In the typed JSON of DynamoDB's API. @param {Value} value @returns {Item} */
+export function toTyped(value) {
+  const type = typeOf(value);
+  switch (type) {
+    case "NULL": return { NULL: true };
+    case "BOOL": return { BOOL: value };
+    case "L": return { L: value.map(toTyped) };
+    case "M": return { M: mapValues(membersOf(value), toTyped) };
+    case "SS": case "NS": case "BS": return { [type]: value.$set.map(textOf) };
+    default: return { [type]: textOf(value) };
+  }
+}
+
+/** @param {Item} typed @returns {Value} */
+export function fromTyped(typed) {
+  const [[type, content]] = Object.entries(typed);
+  switch (type) {
+    case "NULL": return null;
+    case "BOOL": return content;
+    case "L": return content.map(fromTyped);
+    case "M": return mapOf(mapValues(content, fromTyped));
+    case "SS": case "NS": case "BS": return { $set: content.map((/** @type {string} */ text) => scalarOf(type[0], text)) };
+    default: return scalarOf(type, content);
+  }
+}
+
+/** Whether two values are written the same. A missing one is `undefined`. @param {Value} a @param {Value} b */
+export const same = (a, b) => toJson(a) === toJson(b);

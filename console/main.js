@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: MIT
+// The frame of the console. It signs in, and shows the view that the address names.
+import { askServer, events, session, signOut } from "./lib/api.js";
+import { fill, h } from "./lib/dom.js";
+import { button, select } from "./lib/forms.js";
+import { address, currentRoute, go } from "./lib/route.js";
+import { empty, load } from "./lib/states.js";
+import * as gate from "./views/sign_in.js";
+
+/**
+ * Each view is the module `views/NAME.js`, whose `show(view)` returns its content. With `ofTable`, its link keeps the present table.
+ * @type {Map<string, { title: string, ofTable?: boolean }>}
+ */
+const VIEWS = new Map([
+  ["tables", { title: "Tables" }],
+  ["items", { title: "Items", ofTable: true }],
+  ["workbench", { title: "Workbench" }],
+  ["live", { title: "Live", ofTable: true }],
+  ["health", { title: "Health" }],
+  ["recovery", { title: "Recovery" }],
+]);
+const THEME = "perilune.theme";
+
+const part = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+let leaving = new AbortController();
+let hasStarted = false;
+let lastTable = "";
+let signedOutReason = "";
+
+const theme = select({ auto: "System", light: "Light", dark: "Dark" }, localStorage.getItem(THEME) ?? "auto", {
+  "aria-label": "Theme",
+  onchange() {
+    localStorage.setItem(THEME, (document.documentElement.dataset.theme = theme.value));
+    dispatchEvent(new Event("themechange"));
+  },
+});
+
+/** @param {string} [current] the name of the view, once somebody has signed in */
+function drawFrame(current) {
+  const { signer, server } = session;
+  const links = [...VIEWS].map(([name, { title, ofTable }]) =>
+    h("a", { href: address(ofTable && lastTable ? [name, lastTable] : [name]), "aria-current": name === current && "page" }, title));
+  fill(part("views"), current !== undefined && links);
+  fill(part("session"),
+    signer && h("span", { class: "signer" }, server.pairs ? `${signer.id} · ${signer.region}` : signer.id),
+    signer && button(server.keys ? "Sign out" : "Change", () => leave(""), { kind: "quiet" }),
+    theme);
+  fill(part("server"), server.version && [`Perilune ${server.version}`, server.node, server.region].filter(Boolean).join(" · "));
+}
+
+/** @param {string} reason */
+function leave(reason) {
+  signOut();
+  signedOutReason = reason;
+  lastTable = "";
+  go();
+}
+
+function signedIn() {
+  events.dispatchEvent(new Event("signedin"));
+}
+
+/** A browser remembers that a module failed to load, so another attempt needs another URL. @param {string} name */
+const importView = (name) => import(`./views/${name}.js`).catch(async () => {
+  await askServer();
+  return import(`./views/${name}.js?${Date.now()}`);
+});
+
+/** @param {AbortSignal} signal */
+async function content(signal) {
+  if (!hasStarted) {
+    if ((await askServer()).allowed) await gate.signInUnasked();
+    hasStarted = session.server.allowed;
+    if (session.permissions) signedIn();
+  }
+  signal.throwIfAborted();
+  if (!session.permissions) {
+    drawFrame();
+    if (session.server.allowed) return gate.show(() => (signedIn(), go()), signedOutReason);
+    return h("section", { class: "card gate" }, h("h1", {}, "The console cannot be used from here"), h("p", {}, session.server.reason));
+  }
+  const { path: [name = "tables", ...path], query } = currentRoute(), view = VIEWS.get(name);
+  if (name === "tables" || view?.ofTable) lastTable = path[0] ?? "";
+  document.title = [path[0], view?.title, "Perilune"].filter(Boolean).join(" · ");
+  drawFrame(name);
+  if (!view) return empty("There is no such view", h("a", { href: address(["tables"]) }, "Show the tables"));
+  return (await importView(name)).show({ path, query, signal });
+}
+
+async function show() {
+  leaving.abort();
+  const { signal } = (leaving = new AbortController()), main = part("view"), hadFocus = main.contains(document.activeElement);
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  await load(main, signal, () => content(signal));
+  const wanted = main.querySelector("[autofocus]") ?? (hadFocus && main);
+  if (!signal.aborted && wanted instanceof HTMLElement) wanted.focus({ preventScroll: true });
+}
+
+events.addEventListener("lost", () => fill(part("connection"), h("p", {}, "The connection to the server is lost. Trying again…")));
+events.addEventListener("back", () => fill(part("connection")));
+events.addEventListener("signedout", (event) => leave(/** @type {CustomEvent} */ (event).detail));
+part("skip").addEventListener("click", () => part("view").focus());
+addEventListener("hashchange", show);
+document.documentElement.dataset.theme = theme.value;
+show();

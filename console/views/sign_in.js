@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: MIT
+// Asks for an access key, or in `perilune local` for a pair of key and region.
+import { askServer, session, signIn } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { FieldError, blame, button, field, form, input } from "../lib/forms.js";
+
+const PAIR = "perilune.pair";
+
+/** Without keys, the server looks only at the ID and the region of a signature. @param {{ key: string, region: string }} pair */
+async function usePair(pair) {
+  await signIn({ id: pair.key, region: pair.region, secret: "" });
+  sessionStorage.setItem(PAIR, JSON.stringify(pair));
+}
+
+/** Signs in if there is nothing to ask: the server has no keys, and at most one pair, or this tab has chosen one before. */
+export async function signInUnasked() {
+  const { keys, pairs } = session.server;
+  if (keys) return;
+  if (!pairs) return signIn();
+  const chosen = pairs.find((pair) => JSON.stringify({ key: pair.key, region: pair.region }) === sessionStorage.getItem(PAIR));
+  if (chosen || pairs.length === 1) await usePair(chosen ?? pairs[0]);
+}
+
+/** Both go into a header. @param {HTMLInputElement} control */
+function wordOf(control) {
+  const word = control.value.trim();
+  if (!/^[!-~]+$/.test(word)) throw new FieldError(control, "Enter one word of ASCII letters, digits or punctuation.");
+  return word;
+}
+
+/** @param {() => void} done */
+function keyForm(done) {
+  const id = input("", { autocomplete: "username", autofocus: true }), region = input(session.server.region);
+  const secret = input("", { type: "password", autocomplete: "current-password" });
+  const fields = [
+    field("Access key ID", id),
+    field("Secret", secret, "The secret signs requests in this tab. It is never sent or stored, so a reload asks for it again."),
+    session.server.pairs && field("Region", region),
+  ];
+  return form(fields, button("Sign in", "submit", { kind: "primary" }), async () => {
+    await signIn({ id: wordOf(id), secret: secret.value, region: wordOf(region) }).catch(blame([[/signature/i, secret], [/token|key/i, id]]));
+    done();
+  });
+}
+
+/** @param {() => void} done */
+async function pairForm(done) {
+  const { pairs = [] } = await askServer();
+  const key = input(), region = input(session.server.region);
+  const open = (/** @type {{ key: string, region: string }} */ pair) => {
+    [key.value, region.value] = [pair.key, pair.region];
+    element.requestSubmit();
+  };
+  const content = [
+    h("p", { class: "hint" }, "Each pair of access key ID and region has its own tables. ",
+      pairs.length > 0 ? "Programs have used these:" : "No program has used one yet."),
+    h("div", { class: "pairs" }, pairs.map((pair) => button(`${pair.key} · ${pair.region}`, () => open(pair)))),
+    field("Access key ID", key),
+    field("Region", region),
+  ];
+  const element = form(content, button("Open", "submit", { kind: "primary" }), async () => {
+    await usePair({ key: wordOf(key), region: wordOf(region) });
+    done();
+  });
+  return element;
+}
+
+/** @param {() => void} done @param {string} [reason] why the last key stopped working */
+export async function show(done, reason) {
+  const { keys } = session.server;
+  return h("section", { class: "card gate" },
+    h("h1", {}, keys ? "Sign in" : "Choose a key and region"),
+    reason && h("p", { class: "notice bad", role: "alert" }, reason),
+    keys ? keyForm(done) : await pairForm(done));
+}
