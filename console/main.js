@@ -3,6 +3,7 @@
 import { askServer, events, session, signOut } from "./lib/api.js";
 import { fill, h } from "./lib/dom.js";
 import { button, select } from "./lib/forms.js";
+import { startSampling } from "./lib/metrics.js";
 import { address, currentRoute, go } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";
 import * as gate from "./views/sign_in.js";
@@ -98,6 +99,7 @@ async function show() {
 }
 
 events.addEventListener("lost", () => fill(part("connection"), h("p", {}, "The connection to the server is lost. Trying again…")));
+events.addEventListener("signedin", startSampling);
 events.addEventListener("back", () => fill(part("connection")));
 events.addEventListener("signedout", (event) => leave(/** @type {CustomEvent} */ (event).detail));
 part("skip").addEventListener("click", () => part("view").focus());

@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: MIT
-// For all JavaScript of the project: the tests and the bench. It lies here because the packages do.
+// For all JavaScript of the project: the console, the tests and the bench. It lies here because the packages do.
 import js from "@eslint/js";
 import globals from "globals";
 
 export default [
   js.configs.recommended,
+  { rules: { "no-unused-vars": ["error", { argsIgnorePattern: "^_", ignoreRestSiblings: true }] } },
+  { ignores: ["console/**"], languageOptions: { globals: globals.nodeBuiltin } },
+  { files: ["console/**", "tests/console/**", "bench/console.mjs"], languageOptions: { globals: globals.browser } },
   {
-    languageOptions: { globals: globals.nodeBuiltin },
-    rules: { "no-unused-vars": ["error", { argsIgnorePattern: "^_", ignoreRestSiblings: true }] },
+    // Stored text must reach the page only as text.
+    files: ["console/**"],
+    rules: {
+      "no-restricted-properties": ["error", ...["innerHTML", "outerHTML", "insertAdjacentHTML", "setHTMLUnsafe", "createContextualFragment"]
+        .map((property) => ({ property }))],
+    },
   },
 ];

@@ -8,6 +8,7 @@ local CASES = {
   { "shellcheck", "bench/planted", "#!/bin/sh\nls %s\n", '"$1"', "$1", "SC2086" },
   { "tsc", "bench/planted.mjs", 'import "./nodes.mjs";\n/** @type {number} */\nexport const count = %s;\n',
     "1", '"one"', "TS2322" },
+  { "tsc", "console/planted.js", "export const title = %s.title;\n", "document", "process", "Cannot find name" },
   { "lua-language-server", "lua/planted.lua", "---@type integer\nlocal count = %s\nreturn count\n",
     "1", '"one"', "Cannot assign" },
 }
@@ -37,7 +38,7 @@ describe("tests/lint #long", function()
         :format(path, server.quote(text:format(part)), path, checker, path))
     end
 
-    it("fails when " .. checker .. " finds a mistake in a new file", function()
+    it("fails when " .. checker .. " finds a mistake in the new " .. path, function()
       local output, code = lint(right)
       if code == 0 and output:find "^skipped" then pending(output) end
       assert.are.equal("1 passed, 0 failed\n", output)

@@ -316,14 +316,11 @@ function server:wait_for_triggers(table_name)
 end
 
 --- Ask the server to end, and wait until it has. What it printed after its start lines is in `rest`,
--- and the console's address in `console`.
+-- without the line for the console.
 -- @treturn number its exit code, negative when a signal ended it
 function server:stop()
   server.execute("kill -TERM " .. self.pid)
-  self.rest = self.pipe:read("a"):gsub("  console +([^\n]*)\n", function(address)
-    self.console = address
-    return ""
-  end)
+  self.rest = self.pipe:read("a"):gsub("  console [^\n]*\n", "")
   local _, how, code = self.pipe:close()
   self.stopped = true
   local of_holders = stop_all(self.holders or {})

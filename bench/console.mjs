@@ -1,0 +1,85 @@
+// The console in headless Chromium: node bench/console.mjs DIRECTORY [--quick] [--items N]
+// How long its first view takes, whether a large table opens as fast as a small one, and what an open page costs the server.
+import { execFileSync } from "node:child_process";
+import { readFileSync, readdirSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { setTimeout as pause } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { measurePairs, untilIdle } from "./pairs.mjs";
+import { median, startServer } from "./server.mjs";
+
+const { values, positionals: [directory = "build/bench"] } = parseArgs({
+  allowPositionals: true, options: { quick: { type: "boolean" }, items: { type: "string" } },
+});
+const BUILD = process.env.PL_BUILD ?? "build/release";
+const ITEMS = Number(values.items ?? (values.quick ? 50_000 : 5_000_000));
+const [ROUNDS, WATCH_MS] = values.quick ? [5, 5000] : [15, 30_000];
+const SMALL_ITEMS = 100;
+
+const { chromium } = createRequire(new URL("../tests/dynamo/", import.meta.url))("playwright-core");
+const browser = await chromium.launch({ executablePath: execFileSync("which", ["chromium"], { encoding: "utf8" }).trim() });
+
+/** @param {number} items of the table Bench */
+async function startWith(items) {
+  const data = `${directory}/data.console-${items}`;
+  rmSync(data, { recursive: true, force: true });
+  const server = await startServer([`${BUILD}/perilune`], ["--data", data, "--scripts", "bench/tables"]);
+  const load = `--protocol line --port ${server.line} --load --operation put --keys ${items} --value-bytes 100 --connections 4 --pipeline 64`;
+  execFileSync(`${BUILD}/bench/load`, load.split(" "));
+  return { ...server, data, url: `http://127.0.0.1:${server.http}/console/` };
+}
+
+/**
+ * The milliseconds from the start of the navigation to the frame that shows an element, with an empty cache.
+ * @param {string} url
+ * @param {string} selector
+ * @returns {Promise<number>}
+ */
+async function timeToShow(url, selector) {
+  const page = await browser.newPage();
+  await page.addInitScript((/** @type {string} */ wanted) => Object.assign(window, {
+    shownMs: new Promise((resolve) => new MutationObserver(() => {
+      if (document.querySelector(wanted)) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+    }).observe(document, { childList: true, subtree: true })),
+  }), selector);
+  await pause(500); // the browser is still starting the page's process
+  await page.goto(url, { waitUntil: "commit" });
+  const ms = await page.evaluate("shownMs");
+  await page.close();
+  return ms;
+}
+
+/** The CPU time that a process takes, in percent of a core. Clock ticks would be too coarse. @param {number} pid */
+async function percentOfCore(pid) {
+  const usedNs = () => readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, "latin1")), 0);
+  const before = usedNs();
+  await pause(WATCH_MS);
+  return (usedNs() - before) / WATCH_MS / 1e4;
+}
+
+/** @param {string} what @param {string} result @param {string} goal @param {boolean} isReached */
+const report = (what, result, goal, isReached) => console.log(`| ${what} | ${result} | ${goal} | ${isReached ? "reached" : "NOT REACHED"} |`);
+
+const servers = [await startWith(ITEMS), await startWith(SMALL_ITEMS)], [large, small] = servers;
+await Promise.all(servers.map(untilIdle));
+console.log(`medians of ${ROUNDS} loads with an empty cache\n\n| measure | result | goal | |\n|---|---|---|---|`);
+
+const firstMs = [];
+for (let round = 0; round < ROUNDS; round++) firstMs.push(await timeToShow(large.url, "main tbody tr"));
+report("the first view", `${median(firstMs).toFixed(0)} ms`, "at most 300 ms", median(firstMs) <= 300);
+
+const { medians, ratio } = await measurePairs(ROUNDS, (which) => timeToShow(`${servers[which].url}#/items/Bench`, "main .grid tbody tr"));
+report(`the items of a table of ${ITEMS}, and of ${SMALL_ITEMS}`, `${medians[0].toFixed(0)} and ${medians[1].toFixed(0)} ms, ratio ${ratio.toFixed(2)}`,
+  "at most 1.1", ratio <= 1.1);
+await small.stop();
+
+const idle = await percentOfCore(large.pid), page = await browser.newPage();
+for (const view of ["tables", "health", "live/BenchTrigger"]) {
+  await page.goto(`${large.url}#/${view}`);
+  await pause(1000);
+  const percent = await percentOfCore(large.pid);
+  report(`the server's CPU with #/${view} open`, `${percent.toFixed(2)} % of a core, ${idle.toFixed(2)} % without`, "under 1 % more", percent - idle < 1);
+}
+await browser.close();
+await large.stop();
+for (const { data } of servers) rmSync(data, { recursive: true });

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MIT
+// The dead letters of a trigger, at `#/live/TABLE/TRIGGER`.
+import { denial, line } from "../lib/api.js";
+import { checkedName } from "../lib/catalog.js";
+import { card, fill, h, heading } from "../lib/dom.js";
+import { plural, time } from "../lib/format.js";
+import { button, confirmByName } from "../lib/forms.js";
+import { showRecord } from "../lib/record.js";
+import { address } from "../lib/route.js";
+import { empty, load, problem } from "../lib/states.js";
+import { toJson } from "../lib/values.js";
+
+const PAGE_LETTERS = 25;
+
+/** @param {string} table @param {string} trigger @param {import("../lib/route.js").View} view */
+export function showDeadLetters(table, trigger, { query, signal }) {
+  const request = `DEADLETTERS ${table}/${checkedName(trigger)}`, after = query.get("after"), denied = denial("admin", table);
+  const page = h("div", { class: "stack" }), outcome = h("div", { class: "errors", role: "status" });
+  const refresh = () => load(page, signal, readPage, { keep: true });
+  let isReplaying = false;
+
+  /** @param {string} tone @param {...string} texts */
+  const report = (tone, ...texts) => fill(outcome, h("div", { class: `notice ${tone}` }, texts.map((text) => h("p", {}, text))));
+
+  /** @param {string} id or ALL */
+  async function replay(id) {
+    if (isReplaying) return;
+    isReplaying = true;
+    report("", "Replaying…");
+    try {
+      const { replayed, failed, error } = (await line(`${request} REPLAY ${id}`)).result;
+      if (failed > 0) report("warn", `${plural(replayed, "dead letter")} replayed, and ${failed} failed again.`, error);
+      else report("good", `${plural(replayed, "dead letter")} replayed.`);
+    } catch (error) {
+      fill(outcome, problem(error));
+    }
+    isReplaying = false;
+    await refresh();
+  }
+
+  /** @param {string} id or ALL */
+  const purge = (id) => confirmByName({
+    title: id === "ALL" ? "Purge all dead letters" : `Purge the dead letter ${id}`,
+    warning: `The trigger will never handle ${id === "ALL" ? "these records" : "this record"}. This cannot be undone.`,
+    name: trigger, action: "Purge",
+    async submit() {
+      report("good", `${plural((await line(`${request} PURGE ${id}`)).result.purged, "dead letter")} purged.`);
+      refresh();
+    },
+  });
+
+  /** @param {any} letter */
+  const showLetter = (letter) => showRecord(letter,
+    h("p", { class: "failure" }, letter.error),
+    h("div", { class: "actions" },
+      h("span", { class: "hint" }, `${letter.id}: ${plural(letter.attempts, "attempt")}, the last at ${time(letter.failed_at * 1000)}`),
+      h("span", { class: "push" }),
+      button("Replay", () => replay(letter.id), { denied, name: `Replay ${letter.id}` }),
+      button("Purge", () => purge(letter.id), { kind: "danger", denied, name: `Purge ${letter.id}` })));
+
+  async function readPage() {
+    const { rows, result } = await line(`${request} LIMIT ${PAGE_LETTERS}${after ? ` AFTER ${toJson({ id: after })}` : ""}`, { signal });
+    const link = (/** @type {string} */ text, /** @type {string | undefined} */ id) => h("a", { href: address(["live", table, trigger], { after: id }) }, text);
+    return [
+      rows.length > 0 ? h("ol", { class: "records", "aria-label": "Dead letters" }, rows.map(showLetter))
+        : empty(after ? "There are no more dead letters" : "There are no dead letters", h("p", {}, "A record becomes one when the trigger no longer retries it.")),
+      (after || result.next) && h("div", { class: "actions" }, after && link("First page", undefined), result.next && link("Next page", result.next.id)),
+    ];
+  }
+
+  refresh();
+  const actions = [button("Refresh", refresh), button("Replay all", () => replay("ALL"), { denied }), button("Purge all", () => purge("ALL"), { kind: "danger", denied })];
+  return [heading([h("a", { href: address(["live", table]) }, table), ` / ${trigger}`]), card("Dead letters", actions, outcome, page)];
+}
