@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // Tables: their names, their definitions, and the frame of the views that show one table.
-import { line } from "./api.js";
+import { line, may } from "./api.js";
 import { fill, h } from "./dom.js";
 import { input, select } from "./forms.js";
 import { address, go, remember } from "./route.js";
@@ -24,6 +24,10 @@ export function checkedName(name) {
 
 /** @param {string} table @param {AbortSignal} [signal] @returns {Promise<Description>} */
 export const describe = async (table, signal) => (await line(`DESCRIBE ${checkedName(table)}`, { signal })).result;
+
+/** The file of the Lua module that defines a table, if one does and the key may know. @param {string} table @param {AbortSignal} [signal] */
+export const moduleOf = async (table, signal) =>
+  may("read", table) ? line(`STATS ${checkedName(table)}`, { signal }).then(({ result }) => result.module, () => undefined) : undefined;
 
 /** @param {string | string[] | undefined} written as in a definition: `"Name:S"`, or a list of those @returns {Key[]} */
 export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ name: key.slice(0, -2), type: key.slice(-1) }));

@@ -45,6 +45,22 @@ export const choice = (label, control) => h("label", { class: "choice" }, contro
 /** @param {boolean} [checked] */
 export const checkbox = (checked = false) => h("input", { type: "checkbox", checked });
 
+/**
+ * Radio buttons that look like one switch.
+ * @param {string} label
+ * @param {Record<string, string>} options the label of each value
+ * @param {string} chosen
+ * @param {() => void} onchange
+ */
+export function segments(label, options, chosen, onchange) {
+  const name = uniqueId(), radios = Object.keys(options).map((value) => h("input", { type: "radio", name, value, checked: value === chosen, onchange }));
+  return {
+    element: h("div", { class: "segments", role: "radiogroup", "aria-label": label }, radios.map((radio) => choice(options[radio.value], radio))),
+    value: () => radios.find((radio) => radio.checked)?.value ?? chosen,
+    choose: (/** @type {string} */ value) => radios.forEach((radio) => (radio.checked = radio.value === value)),
+  };
+}
+
 /** An error that a form shows beside a control. */
 export class FieldError extends Error {
   /** @param {HTMLElement} control @param {string} message */
@@ -76,7 +92,7 @@ function clearErrors(within) {
 /** @param {FieldError} error */
 function showFieldError({ control, message }) {
   const id = uniqueId();
-  (control.closest(".fields") ?? control.closest(".field"))?.append(h("p", { id, class: "field-error", role: "alert" }, message));
+  (control.closest(".fields") ?? control.closest(".field, .actions"))?.append(h("p", { id, class: "field-error", role: "alert" }, message));
   control.setAttribute("aria-invalid", "true");
   control.setAttribute("aria-errormessage", id);
   control.focus();
@@ -84,6 +100,7 @@ function showFieldError({ control, message }) {
 
 /**
  * A form that keeps its input when `submit` fails. It shows a FieldError beside its control, and any other error above the buttons.
+ * Its method `attempt` runs another action in the same way.
  * @param {Child} content
  * @param {Child} buttons
  * @param {() => unknown} submit
@@ -91,27 +108,31 @@ function showFieldError({ control, message }) {
 export function form(content, buttons, submit) {
   const errors = h("div", { class: "errors" });
   const element = h("form", { novalidate: true }, h("div", { class: "content" }, content), errors, buttons && h("div", { class: "actions" }, buttons));
-  element.addEventListener("submit", async (event) => {
-    event.preventDefault();
+  /** @param {() => unknown} action */
+  async function attempt(action) {
     if (element.hasAttribute("aria-busy")) return;
     element.setAttribute("aria-busy", "true");
     clearErrors(element);
     fill(errors);
     try {
-      await submit();
+      await action();
     } catch (error) {
       if (error instanceof FieldError && element.contains(error.control)) showFieldError(error);
       else if (/** @type {Error} */ (error).name !== "AbortError") fill(errors, problem(error));
     } finally {
       element.removeAttribute("aria-busy");
     }
+  }
+  element.addEventListener("submit", (event) => {
+    event.preventDefault();
+    attempt(submit);
   });
-  return element;
+  return Object.assign(element, { attempt });
 }
 
 /**
  * Opens a modal dialog. It is removed when it closes, and it closes when the view is left.
- * @param {string} title
+ * @param {Child} title
  * @param {...Child} children
  */
 export function dialog(title, ...children) {

@@ -38,6 +38,9 @@ export const mapValues = (object, change) => Object.fromEntries(Object.entries(o
 /** Unlike `item[name]`, this finds no inherited property such as `constructor`. @param {Item} item @param {string} name */
 export const attribute = (item, name) => (Object.hasOwn(item, name) ? item[name] : undefined);
 
+/** Those of the named attributes that the item has. @param {Item} item @param {string[]} names @returns {Item} */
+export const pick = (item, names) => Object.fromEntries(names.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]]));
+
 /** @param {Value} value @returns {value is Item} */
 export const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Exact);
 
@@ -106,11 +109,41 @@ export function textOf(value) {
   return type === "B" ? value.$binary : type === "N" ? String(value.$number ?? value) : toJson(value);
 }
 
-/** The value of a key or a filter, from what was typed. @param {string} type @param {string} text @returns {Value} */
-export function scalarOf(type, text) {
+/** @param {string} type @param {string} text @returns {Value} */
+function scalarOf(type, text) {
   if (type === "N") return numberOf(text.trim());
   if (type === "B") return { $binary: text.trim() };
   return type === "BOOL" ? text.trim() === "true" : type === "NULL" ? null : text;
+}
+
+/** What `parseValue` reads back. @param {Value} value */
+export function editableText(value) {
+  const type = typeOf(value);
+  if (type.length === 2) return toJson(type === "BS" ? value.$set.map(textOf) : value.$set, "");
+  return type === "L" || type === "M" ? toJson(type === "M" ? membersOf(value) : value, "") : textOf(value);
+}
+
+/** @type {Partial<Record<Type, [RegExp, string]>>} */
+const SYNTAX = {
+  N: [/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, "Enter a number, such as 12.5."],
+  B: [/^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/, "Enter base64, such as aGk=."],
+  BOOL: [/^(true|false)$/, "Enter true or false."],
+  L: [/^\[/, 'Enter a JSON array, such as ["a", 1].'],
+  M: [/^\{/, 'Enter a JSON object, such as {"a": 1}.'],
+  SS: [/^\[\s*"/, 'Enter one or more strings, as in ["a", "b"].'],
+  NS: [/^\[\s*[-\d]/, "Enter one or more numbers, as in [1, 2]."],
+  BS: [/^\[\s*"/, 'Enter one or more strings of base64, as in ["aGk="].'],
+};
+
+/** The value that was typed. If it is not of that type, the error says what to enter. @param {Type} type @param {string} text @returns {Value} */
+export function parseValue(type, text) {
+  const [syntax, advice] = SYNTAX[type] ?? [/^/];
+  if (!syntax.test(text.trim())) throw new Error(advice);
+  if (type === "L" || type === "M") return type === "M" ? mapOf(parseJson(text)) : parseJson(text);
+  if (type.length !== 2) return scalarOf(type, text);
+  const members = /** @type {Value[]} */ (parseJson(text));
+  if (members.some((member) => typeOf(member) !== (type === "NS" ? "N" : "S"))) throw new Error(advice);
+  return { $set: type === "BS" ? members.map((member) => parseValue("B", member)) : members };
 }
 
 /** In the typed JSON of DynamoDB's API. @param {Value} value @returns {Item} */

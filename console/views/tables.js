@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The list of tables at `#/tables`, and the structure of one at `#/tables/NAME`.
 import { denial, session } from "../lib/api.js";
-import { describe, keyLabel, listTables, withTable } from "../lib/catalog.js";
+import { describe, keyLabel, listTables, moduleOf, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
 import { bytes, count, plural, time } from "../lib/format.js";
 import { button, input } from "../lib/forms.js";
@@ -35,10 +35,10 @@ const features = (table) => h("span", { class: "badges" },
 /** The list appears at once. Each table's figures follow when its description arrives. @param {Description} row @param {AbortSignal} signal */
 function listRow({ table: name, partition_key, sort_key, indexes }, signal) {
   const [items, size, marks] = [h("span"), h("span"), h("span")];
-  describe(name, signal).then((table) => {
+  Promise.all([describe(name, signal), moduleOf(name, signal)]).then(([table, module]) => {
     fill(items, table.counts_incomplete && "at least ", count(table.items));
     fill(size, bytes(table.size_bytes));
-    fill(marks, features(table));
+    fill(marks, features({ ...table, module }));
   }, (error) => fill(marks, h("span", { class: "badge bad", title: error.message }, error.code ?? "failed")));
   const browse = !denial("read", name) && h("a", { href: address(["items", name]), "aria-label": `Items of ${name}` }, "Items");
   return [h("a", { href: address(["tables", name]) }, name), keyLabel(partition_key), keyLabel(sort_key), indexes.length || "", items, size, marks, browse];
@@ -111,7 +111,8 @@ function indexTable(table, denied, after) {
 }
 
 /** @param {Description} first @param {AbortSignal} signal */
-function showTable(first, signal) {
+async function showTable(first, signal) {
+  const module = await moduleOf(first.table, signal);
   const name = first.table, content = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
   const showError = (/** @type {unknown} */ error) => fill(errors, problem(error));
   let table = first, drawn = "", pauses = 0;
@@ -121,10 +122,10 @@ function showTable(first, signal) {
     const state = toJson({ ...table, recovery: null });
     if (state === drawn) return;
     drawn = state;
-    const denied = denial("admin", name) || (table.module ? "A Lua module defines this table. Edit the module, and send RELOAD." : "");
+    const denied = denial("admin", name) || (module ? `The module ${module} defines this table. Edit it, and send RELOAD.` : "");
     const protection = table.deletion_protection ? "The table is protected. Turn that off in its settings first." : "";
     fill(content,
-      heading([name, table.module && badge("module", "accent"), table.state !== "active" && badge(table.state, "warn")],
+      heading([name, module && badge(`module ${module}`, "accent"), table.state !== "active" && badge(table.state, "warn")],
         button("Settings", () => after(changeSettings(table)), { denied }),
         button("Drop", () => dropTable(table), { kind: "danger", denied: denied || protection }),
         button("Browse items", () => go(address(["items", name])), { kind: "primary", denied: denial("read", name) })),

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: MIT
+// A request as data, and written as a line, as Lua, or as a command of the AWS CLI. The console sends the line.
+import { session } from "./api.js";
+import { mapValues, membersOf, textOf, toJson, toTyped, typeOf } from "./values.js";
+
+/** @typedef {import("./values.js").Value} Value */
+/** @typedef {import("./values.js").Item} Item */
+
+/**
+ * One part of a condition. All parts must hold.
+ * @typedef {object} Term
+ * @property {string} name of an attribute
+ * @property {string} test a key of TESTS
+ * @property {Value[]} values
+ * @property {boolean} [nested] whether the name is a path, such as `Lines[0].Price`
+ */
+
+/**
+ * @typedef {object} Request
+ * @property {"SCAN" | "QUERY" | "GET" | "PUT" | "UPDATE" | "DEL"} verb
+ * @property {string} table
+ * @property {string} [index]
+ * @property {Item} [subject] the item of a PUT, or else the key
+ * @property {[string, Value][]} [set]
+ * @property {string[]} [remove]
+ * @property {Term[]} [where]
+ * @property {Term[]} [filter]
+ * @property {Term[]} [condition]
+ * @property {number} [limit]
+ * @property {Item} [after]
+ * @property {boolean} [descending]
+ * @property {boolean} [consistent]
+ */
+
+/** @typedef {{ label: string, operands: number, write: (path: string, ...values: string[]) => string }} Test */
+
+/** @type {Map<string, Test>} */
+export const TESTS = new Map(/** @type {[string, Test][]} */ ([
+  ...Object.entries({ "=": "=", "<>": "≠", "<": "<", "<=": "≤", ">": ">", ">=": "≥" })
+    .map(([sign, label]) => [sign, /** @type {Test} */ ({ label, operands: 1, write: (path, value) => `${path} ${sign} ${value}` })]),
+  ["between", { label: "between", operands: 2, write: (path, low, high) => `${path} BETWEEN ${low} AND ${high}` }],
+  ["begins", { label: "begins with", operands: 1, write: (path, value) => `begins_with(${path}, ${value})` }],
+  ["contains", { label: "contains", operands: 1, write: (path, value) => `contains(${path}, ${value})` }],
+  ["lacks", { label: "does not contain", operands: 1, write: (path, value) => `NOT contains(${path}, ${value})` }],
+  ["exists", { label: "exists", operands: 0, write: (path) => `attribute_exists(${path})` }],
+  ["missing", { label: "does not exist", operands: 0, write: (path) => `attribute_not_exists(${path})` }],
+]));
+
+const SYNTAX = new RegExp("^(and|or|not|in|between|set|remove|add|delete|true|false|null|if|else|return|where|filter|select|count|limit|" +
+  "asc|desc|after|consistent|segment|names|values|capacity|raw|fill)$", "i");
+const LUA_KEYWORD = /^(and|break|do|else|elseif|end|false|for|function|goto|if|in|local|nil|not|or|repeat|return|then|true|until|while)$/;
+const LITERAL_CHARACTERS = 200;
+
+/** Whether an expression of the line protocol can have this name without a placeholder. @param {string} name */
+export const isPlainName = (name) => /^[A-Za-z]\w{0,23}$/.test(name) && !SYNTAX.test(name);
+
+/**
+ * The expressions of a request, with the placeholders that they use.
+ * @param {Request} request
+ * @param {{ names?: boolean, values?: boolean }} inline which of the two need no placeholders, unless they are unusual
+ */
+function expressionsOf({ set = [], remove = [], where, filter, condition }, inline) {
+  /** @type {Map<string, string>} */
+  const placeholders = new Map();
+  /** @type {Item} */
+  const values = {};
+  const name = (/** @type {string} */ text) => {
+    if (inline.names && isPlainName(text)) return text;
+    if (!placeholders.has(text)) placeholders.set(text, `#n${placeholders.size}`);
+    return /** @type {string} */ (placeholders.get(text));
+  };
+  const value = (/** @type {Value} */ given) => {
+    const literal = toJson(given), placeholder = `:v${Object.keys(values).length}`;
+    if (inline.values && literal.length <= LITERAL_CHARACTERS) return literal;
+    values[placeholder] = given;
+    return placeholder;
+  };
+  const all = (/** @type {Term[]} */ terms = []) => terms.map((term) => {
+    const path = term.nested ? term.name.replace(/(?<=^|\.)[^.[]+/g, name) : name(term.name);
+    return /** @type {Test} */ (TESTS.get(term.test)).write(path, ...term.values.map(value));
+  }).join(" AND ");
+  const update = [
+    set.length > 0 && `SET ${set.map(([target, given]) => `${name(target)} = ${value(given)}`).join(", ")}`,
+    remove.length > 0 && `REMOVE ${remove.map(name).join(", ")}`,
+  ].filter(Boolean).join(" ");
+  const written = { update, where: all(where), filter: all(filter), condition: all(condition) };
+  return {
+    ...written,
+    names: placeholders.size > 0 ? Object.fromEntries([...placeholders].map(([text, placeholder]) => [placeholder, text])) : undefined,
+    values: Object.keys(values).length > 0 ? values : undefined,
+  };
+}
+
+/** @param {Request} request */
+const sourceOf = ({ table, index }) => (index ? `${table}/${index}` : table);
+
+/** @param {Request} request */
+export function asLine(request) {
+  const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true, values: true });
+  const { verb, subject, limit, after, descending, consistent } = request;
+  return [
+    verb, sourceOf(request), subject && toJson(subject), update, where && `WHERE ${where}`, filter && `FILTER ${filter}`, condition && `IF ${condition}`,
+    limit && `LIMIT ${limit}`, descending && "DESC", after && `AFTER ${toJson(after)}`, consistent && "CONSISTENT",
+    names && `NAMES ${toJson(names)}`, values && `VALUES ${toJson(values)}`,
+  ].filter(Boolean).join(" ");
+}
+
+/** @param {string} character */
+const luaEscape = (character) => `\\${String(character.charCodeAt(0)).padStart(3, "0")}`;
+
+/** @param {string} text */
+const luaString = (text) => `"${text.replace(/["\\]/g, "\\$&").replace(/\n/g, "\\n").replace(/[^ -~\x80-\uffff]/g, luaEscape)}"`;
+
+/** @param {Record<string, string | false | undefined>} fields their values are Lua already */
+function luaTable(fields) {
+  const parts = Object.entries(fields).filter(([, text]) => text)
+    .map(([name, text]) => `${/^[A-Za-z_]\w*$/.test(name) && !LUA_KEYWORD.test(name) ? name : `[${luaString(name)}]`} = ${text}`);
+  return parts.length > 0 ? `{ ${parts.join(", ")} }` : "{}";
+}
+
+/** @param {Item} item */
+const luaItem = (item) => luaTable(mapValues(item, luaValue));
+
+/** @param {Value} value @returns {string} */
+function luaValue(value) {
+  const type = typeOf(value), text = textOf(value);
+  switch (type) {
+    case "S": return luaString(value);
+    case "N": return /^-?\d{1,15}$/.test(text) ? text : `perilune.decimal(${luaString(text)})`;
+    case "B": return `perilune.binary("${atob(text).replace(/[^ !#-[\]-~]/g, luaEscape)}")`;
+    case "BOOL": return text;
+    case "NULL": return "perilune.null";
+    case "L": return value.length > 0 ? `{ ${value.map(luaValue).join(", ")} }` : "perilune.list {}";
+    case "M": return luaItem(membersOf(value));
+    default: return `perilune.set { ${value.$set.map(luaValue).join(", ")} }`;
+  }
+}
+
+/** @param {Request} request */
+export function asLua(request) {
+  const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true });
+  const { verb, subject, limit, after, descending, consistent } = request;
+  const unmarked = (/** @type {Item} */ placeholders) => Object.fromEntries(Object.entries(placeholders).map(([name, value]) => [name.slice(1), value]));
+  const options = luaTable({
+    filter: filter && luaString(filter), condition: condition && luaString(condition),
+    names: names && luaItem(unmarked(names)), values: values && luaItem(unmarked(values)),
+    limit: limit ? String(limit) : "", descending: descending && "true", after: after && luaItem(after), consistent: consistent && "true",
+  });
+  const method = { SCAN: "scan_page", QUERY: "query_page", GET: "get", PUT: "put", UPDATE: "update", DEL: "delete" }[verb];
+  const parts = [luaString(sourceOf(request)), subject && luaItem(subject), update && luaString(update), where && luaString(where)];
+  return `return db:${method}(${parts.filter(Boolean).join(", ")}${options === "{}" ? "" : `,\n  ${options}`})`;
+}
+
+/** @param {string} text */
+const shellWord = (text) => (/^[\w./:-]+$/.test(text) ? text : `'${text.replace(/'/g, "'\\''")}'`);
+
+/** @param {Request} request */
+export function asCommand(request) {
+  const { update, where, filter, condition, names, values } = expressionsOf(request, {});
+  const { verb, table, index, subject, limit, after, descending, consistent } = request, { server, signer } = session;
+  const typed = (/** @type {Item | undefined} */ item) => item && JSON.stringify(mapValues(item, toTyped));
+  const flags = Object.entries({
+    "table-name": table, "index-name": index, [verb === "PUT" ? "item" : "key"]: typed(subject), "update-expression": update,
+    "key-condition-expression": where, "filter-expression": filter, "condition-expression": condition,
+    "expression-attribute-names": names && JSON.stringify(names), "expression-attribute-values": typed(values),
+    "limit": limit, "no-scan-index-forward": descending, "exclusive-start-key": typed(after), "consistent-read": consistent,
+    "endpoint-url": location.origin, "region": signer?.region ?? server.region,
+  }).filter(([, value]) => value)
+    .map(([flag, value]) => `--${flag}${value === true ? "" : (String(value).startsWith("-") ? "=" : " ") + shellWord(String(value))}`);
+  const command = { SCAN: "scan", QUERY: "query", GET: "get-item", PUT: "put-item", UPDATE: "update-item", DEL: "delete-item" }[verb];
+  // In `perilune local`, the key's ID selects the tables.
+  const pair = server.pairs && signer ? `AWS_ACCESS_KEY_ID=${shellWord(signer.id)} ${server.keys ? "" : "AWS_SECRET_ACCESS_KEY=any "}` : "";
+  return [`${pair}aws dynamodb ${command}`, ...flags].join(" \\\n  ");
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: MIT
+// The dialog that shows, changes, creates and deletes an item.
+//
+// A save is an UPDATE of the attributes that the user changed, on the condition that the attributes shown still have their values.
+// No condition can say "and there is no other attribute", so a PUT could remove one that somebody has just added.
+import { ApiError, denial, line } from "../lib/api.js";
+import { keysOf } from "../lib/catalog.js";
+import { dataTable, fill, h, toast } from "../lib/dom.js";
+import { FieldError, button, dialog, form, formDialog, segments } from "../lib/forms.js";
+import { columnsOf, showValue } from "../lib/grid.js";
+import { asLine } from "../lib/requests.js";
+import { problem } from "../lib/states.js";
+import { attribute, pick, same, toJson } from "../lib/values.js";
+import { showRequest } from "./item_export.js";
+import { attributeFields, jsonFields } from "./item_fields.js";
+
+/** @typedef {import("../lib/requests.js").Request} Request */
+/** @typedef {import("../lib/requests.js").Term} Term */
+/** @typedef {import("../lib/values.js").Item} Item */
+
+// An expression has at most 300 operators and 4,096 bytes.
+const TERMS_MAX = 100;
+
+/** The names of the attributes that differ. @param {Item} a @param {Item} b */
+const differences = (a, b) => columnsOf([a, b]).filter((name) => !same(attribute(a, name), attribute(b, name)));
+
+/**
+ * The condition that an item is as it was shown. It covers all of `changed`, and as many other attributes as fit.
+ * @param {Item} shown @param {string[]} keys @param {string[]} changed
+ * @returns {Term[]}
+ */
+function unchanged(shown, keys, changed) {
+  const others = Object.keys(shown).filter((name) => !keys.includes(name) && !changed.includes(name));
+  const term = (/** @type {string} */ name) => (Object.hasOwn(shown, name) ? { name, test: "=", values: [shown[name]] } : { name, test: "missing", values: [] });
+  return [{ name: keys[0], test: "exists", values: [] }, ...[...changed, ...others.slice(0, Math.max(TERMS_MAX - changed.length, 0))].map(term)];
+}
+
+/** @param {Item} shown @param {Item} stored @param {Item} edited */
+function conflictTable(shown, stored, edited) {
+  const cell = (/** @type {Item} */ item, /** @type {string} */ name) => showValue(attribute(item, name)) ?? h("span", { class: "muted" }, "absent");
+  const isMine = (/** @type {string} */ name) => !same(attribute(shown, name), attribute(edited, name));
+  return dataTable("Changes by somebody else", ["Attribute", "When you opened it", "Now", "Yours"], differences(shown, stored).map((name) =>
+    [h("span", { class: "value" }, name), cell(shown, name), cell(stored, name), isMine(name) ? cell(edited, name) : h("span", { class: "muted" }, "unchanged")]));
+}
+
+/**
+ * Resolves when the dialog closes, to whether the stored item may differ from that in the grid.
+ * @param {import("../lib/catalog.js").Description} description
+ * @param {Item | undefined} key without one, the item is new
+ * @param {AbortSignal} signal
+ * @returns {Promise<boolean>}
+ */
+export async function editItem(description, key, signal) {
+  const table = description.table, keyAttributes = keysOf(description).all, keys = keyAttributes.map(({ name }) => name), denied = denial("write", table);
+  const reading = (/** @type {Item} */ item) => /** @type {Request} */ ({ verb: "GET", table, subject: pick(item, keys), consistent: true });
+  const readStored = async (/** @type {Item} */ item) => (await line(asLine(reading(item)), { signal })).result;
+  /** The stored item that the user has seen, or undefined for a new one. @type {Item | undefined} */
+  let shown = key && await readStored(key);
+  if (key && !shown) throw new Error(`The item ${toJson(key)} does not exist any more.`);
+  let hasChanged = false;
+  /** @type {import("./item_fields.js").Fields} */
+  let fields;
+  const body = h("div"), notice = h("div", { class: "errors" }), buttons = h("div", { class: "actions editor-actions" }), title = h("span");
+  let drawnMode = "attributes";
+  const mode = segments("Form of the item", { attributes: "Attributes", json: "JSON" }, drawnMode, () => {
+    // Input that cannot be read keeps the present form.
+    editor.attempt(() => {
+      const wanted = mode.value();
+      mode.choose(drawnMode);
+      const item = fields.read(true);
+      mode.choose(wanted);
+      draw(item);
+    });
+  });
+
+  /** @param {Item} item */
+  function draw(item) {
+    drawnMode = mode.value();
+    fields = (drawnMode === "json" ? jsonFields : attributeFields)(item, { keys: keyAttributes, isNew: !shown, readonly: Boolean(denied) });
+    fill(title, shown ? `Item of ${table}` : `New item in ${table}`);
+    fill(body, fields.element);
+    fill(buttons,
+      shown && button("Delete", () => editor.attempt(remove), { kind: "danger", denied }),
+      shown && button("Duplicate", () => editor.attempt(() => restart(undefined, fields.read())), { denied }),
+      button("Copy as…", () => editor.attempt(() => showRequest(saving(fields.read()) ?? reading(shown ?? {})))),
+      h("span", { class: "push" }), button(denied ? "Close" : "Cancel", () => element.close()), button("Save", "submit", { kind: "primary", denied }));
+  }
+
+  /** @param {Item | undefined} stored @param {Item} item */
+  function restart(stored, item) {
+    shown = stored;
+    fill(notice);
+    draw(item);
+    /** @type {HTMLElement | null} */ (body.querySelector("textarea:not([readonly])") ?? body.querySelector("textarea"))?.focus();
+  }
+
+  /** The request that stores the edits, if there are any. @param {Item} item @returns {Request | undefined} */
+  function saving(item) {
+    if (!shown) return { verb: "PUT", table, subject: item, condition: [{ name: keys[0], test: "missing", values: [] }] };
+    const changed = differences(shown, item);
+    if (changed.some((name) => keys.includes(name))) throw new Error("The key of an item cannot change. Duplicate makes an item with another key.");
+    return changed.length === 0 ? undefined : {
+      verb: "UPDATE", table, subject: pick(shown, keys), condition: unchanged(shown, keys, changed),
+      set: changed.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]]), remove: changed.filter((name) => !Object.hasOwn(item, name)),
+    };
+  }
+
+  /** @param {Item} before @param {Item | undefined} stored */
+  function showConflict(before, stored) {
+    const merged = () => {
+      const edited = fields.read(), mine = differences(before, edited);
+      return Object.fromEntries([...Object.entries(stored ?? {}).filter(([name]) => !mine.includes(name)), ...Object.entries(pick(edited, mine))]);
+    };
+    hasChanged = true;
+    fill(notice, h("div", { class: "notice warn", role: "alert" },
+      h("p", {}, `Somebody else has ${stored ? "changed" : "deleted"} this item since you opened it. Nothing was written.`),
+      stored && conflictTable(before, stored, draft() ?? before),
+      h("div", { class: "actions" }, stored
+        ? [button("Keep my edits on top of theirs", () => editor.attempt(() => restart(stored, merged()))), button("Discard my edits", () => restart(stored, stored))]
+        : button("Edit it as a new item", () => editor.attempt(() => restart(undefined, fields.read()))))));
+    notice.querySelector("button")?.focus();
+  }
+
+  /** Closes the dialog if the write succeeds. @param {Request} request @param {string} done */
+  async function write(request, done) {
+    try {
+      await line(`${asLine(request)} ELSE ALL_OLD`);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const isConflict = error.code === "ConditionalCheckFailedException";
+      if (isConflict && shown) return showConflict(shown, error.rows[0]);
+      const control = /^(Validation|Serialization|WriteRejected|Conditional)/.test(error.code) && fields.controlOf(isConflict ? keys[keys.length - 1] : error.message);
+      const message = isConflict ? "An item with this key exists already." : error.message;
+      throw control ? new FieldError(control, message) : new ApiError(error.code, message);
+    }
+    hasChanged = true;
+    toast(done);
+    element.close();
+  }
+
+  async function remove() {
+    const before = /** @type {Item} */ (shown), subject = pick(before, keys);
+    const content = h("p", {}, "The item ", h("code", {}, toJson(subject)), " will be deleted.");
+    if (!(await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} }))) return;
+    // The condition would not notice a new attribute.
+    const stored = await readStored(before);
+    if (!stored || differences(before, stored).length > 0) showConflict(before, stored);
+    else await write({ verb: "DEL", table, subject, condition: unchanged(before, keys, []) }, "Deleted the item");
+  }
+
+  /** The edited item, unless it has a mistake. */
+  function draft() {
+    try {
+      return fields.read(true);
+    } catch {
+      return undefined;
+    }
+  }
+
+  const editor = form([notice, body], buttons, async () => {
+    const request = denied ? undefined : saving(fields.read());
+    if (request) await write(request, shown ? "Saved the item" : "Created the item");
+    else element.close();
+  });
+  const element = dialog(title, h("div", { class: "editor-mode" }, mode.element), editor);
+  element.classList.add("wide");
+  element.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && editor.requestSubmit());
+  element.addEventListener("cancel", (event) => {
+    const item = draft();
+    if (item && differences(shown ?? {}, item).length === 0) return;
+    event.preventDefault();
+    fill(/** @type {Element} */ (editor.querySelector(":scope > .errors")), problem("There are unsaved edits. Cancel discards them."));
+  });
+  restart(shown, shown ?? {});
+  return new Promise((resolve) => element.addEventListener("close", () => resolve(hasChanged)));
+}

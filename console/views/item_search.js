@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: MIT
+// The fields that describe a query or a scan.
+import { keysOf } from "../lib/catalog.js";
+import { fill, h, uniqueId } from "../lib/dom.js";
+import { FieldError, button, checkbox, choice, field, input, segments, select } from "../lib/forms.js";
+import { TESTS } from "../lib/requests.js";
+import { TYPE_NAMES, parseValue, textOf, typeOf } from "../lib/values.js";
+
+/** @typedef {import("../lib/requests.js").Request} Request */
+/** @typedef {import("../lib/requests.js").Term} Term */
+/** @typedef {import("../lib/values.js").Type} Type */
+
+const KEY_TESTS = ["=", "<", "<=", ">", ">=", "between", "begins"];
+const FILTER_TYPES = /** @type {Type[]} */ (["S", "N", "B", "BOOL", "NULL"]);
+const PATH = /^[^.[\]]+(\.[^.[\]]+|\[\d+\])+$/;
+
+/** @param {string[]} tests @param {string | undefined} chosen @param {string} label */
+const testSelect = (tests, chosen, label) =>
+  select(Object.fromEntries(tests.map((test) => [test, TESTS.get(test)?.label ?? test])), chosen, { "aria-label": label });
+
+/** As many inputs as the chosen test has operands. @param {HTMLSelectElement} test @param {string} label @param {Term} [term] */
+function operandFields(test, label, term) {
+  const controls = [0, 1].map((i) => input(term?.values[i] === undefined ? "" : textOf(term.values[i])));
+  const elements = [field(label, controls[0]), field("Up to", controls[1])];
+  const used = () => controls.slice(0, TESTS.get(test.value)?.operands);
+  const draw = () => elements.forEach((element, i) => (element.hidden = i >= used().length));
+  test.addEventListener("change", draw);
+  draw();
+  /** @param {Type} type */
+  const read = (type) => used().map((control) => {
+    try {
+      return parseValue(type, control.value);
+    } catch (error) {
+      throw new FieldError(control, /** @type {Error} */ (error).message);
+    }
+  });
+  return { elements, first: controls[0], read };
+}
+
+/** @param {import("../lib/catalog.js").Key} key @param {boolean} isPartition @param {Term} [term] */
+function keyRow({ name, type }, isPartition, term) {
+  const test = testSelect(isPartition ? ["="] : KEY_TESTS.filter((one) => one !== "begins" || type !== "N"), term?.test, `Comparison of ${name}`);
+  const { elements, first, read } = operandFields(test, name, term);
+  first.placeholder = `${isPartition ? "partition key" : "sort key, optional"} (${TYPE_NAMES[/** @type {Type} */ (type)].toLowerCase()})`;
+  return {
+    element: h("div", { class: "fields" }, !isPartition && test, elements),
+    control: first,
+    /** @returns {Term[]} */
+    read() {
+      if (first.value === "" && isPartition) throw new FieldError(first, "A query needs a value of the partition key. A scan does not.");
+      return first.value === "" ? [] : [{ name, test: test.value, values: read(/** @type {Type} */ (type)) }];
+    },
+  };
+}
+
+/** @param {Map<string, Type>} seen the attributes of the items so far @param {string} list the ID of their names @param {() => void} remove @param {Term} [term] */
+function filterRow(seen, list, remove, term) {
+  const types = Object.fromEntries(FILTER_TYPES.map((one) => [one, TYPE_NAMES[one]]));
+  const type = select(types, term?.values.length ? typeOf(term.values[0]) : "S", { "aria-label": "Type of the value" });
+  const test = testSelect([...TESTS.keys()], term?.test, "Comparison"), { elements, first, read } = operandFields(test, "Value", term);
+  const name = input(term?.name, {
+    list, placeholder: "Name, or Address.City",
+    oninput() {
+      const known = seen.get(name.value)?.replace(/^([SNB])S$/, "$1");
+      if (known && known in types) type.value = known;
+    },
+  });
+  return {
+    element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Attribute", name), test, elements, type,
+      button("Remove", remove, { kind: "quiet", name: "Remove the filter" })),
+    name, control: first,
+    /** @returns {Term[]} */
+    read() {
+      if (name.value === "" && first.value === "") return [];
+      if (name.value === "") throw new FieldError(name, "Name the attribute to compare.");
+      const nested = name.value === term?.name ? term.nested : PATH.test(name.value) && !seen.has(name.value);
+      return [{ name: name.value, test: test.value, values: read(/** @type {Type} */ (type.value)), ...(nested && { nested }) }];
+    },
+  };
+}
+
+/**
+ * @param {import("../lib/catalog.js").Description} table
+ * @param {Request} first what the fields show at first
+ * @param {import("../lib/dom.js").Child} actions for the end of the first row
+ */
+export function searchFields(table, first, actions) {
+  /** @type {Map<string, Type>} */
+  const seen = new Map();
+  const names = h("datalist", { id: uniqueId() }), keys = h("div", { class: "key-rows" }), filters = h("div", { class: "stack" });
+  const verb = segments("Kind of read", { SCAN: "Scan", QUERY: "Query" }, first.verb, drawKeys);
+  const source = select({ "": "The table", ...Object.fromEntries(Object.keys(table.indexes ?? {}).map((name) => [`/${name}`, `Index ${name}`])) },
+    first.index ? `/${first.index}` : "", { "aria-label": "Table or index", onchange: drawKeys });
+  const descending = checkbox(first.descending), consistent = checkbox(first.consistent);
+  const descendingChoice = choice("Descending", descending), consistentChoice = choice("Consistent", consistent);
+  const index = () => source.value.slice(1) || undefined;
+  /** Rows are kept, so their input survives a change of the index. @type {Map<string, ReturnType<typeof keyRow>>} */
+  const allKeyRows = new Map();
+  /** @type {ReturnType<typeof keyRow>[]} */
+  let keyRows = [];
+  /** @type {Set<ReturnType<typeof filterRow>>} */
+  const filterRows = new Set();
+
+  function drawKeys() {
+    const { partition, all } = keysOf(table, index()), isQuery = verb.value() === "QUERY";
+    keyRows = (isQuery ? all : []).map((key) => {
+      const id = `${partition.includes(key)} ${key.name}`;
+      const row = allKeyRows.get(id) ?? keyRow(key, partition.includes(key), first.where?.find((term) => term.name === key.name));
+      allKeyRows.set(id, row);
+      return row;
+    });
+    fill(keys, keyRows.map((row) => row.element));
+    keys.hidden = descendingChoice.hidden = !isQuery;
+    consistentChoice.hidden = Boolean(index() && table.indexes[source.value.slice(1)].partition_key);
+  }
+
+  /** @param {Term} [term] */
+  function addFilter(term) {
+    const row = filterRow(seen, names.id, () => {
+      filterRows.delete(row);
+      row.element.remove();
+      add.focus();
+    }, term);
+    filterRows.add(row);
+    filters.append(row.element);
+    return row;
+  }
+
+  const add = button("Add filter", () => addFilter().name.focus(), { kind: "quiet" });
+  drawKeys();
+  first.filter?.forEach(addFilter);
+  return {
+    element: [h("div", { class: "actions" }, verb.element, source, descendingChoice, consistentChoice, add, h("div", { class: "actions push" }, actions)), keys, filters, names],
+
+    /** @returns {Request} */
+    read: () => ({
+      verb: verb.value() === "QUERY" ? "QUERY" : "SCAN", table: table.table, index: index(),
+      where: keyRows.flatMap((row) => row.read()), filter: [...filterRows].flatMap((row) => row.read()),
+      descending: descending.checked && !descendingChoice.hidden, consistent: consistent.checked && !consistentChoice.hidden,
+    }),
+
+    /** Where the server's messages belong. With several rows, it is not known which one is meant. @returns {[RegExp, HTMLElement | undefined][]} */
+    suspects: () => [
+      [/filter/i, filterRows.size === 1 ? [...filterRows][0].control : undefined],
+      [/^(?!.*filter).*(key ?condition|range key|sort key)/i, keyRows.findLast((row) => row.control.value)?.control],
+      [/hash ?key|partition key/i, keyRows[0]?.control],
+      [/index/i, source],
+    ],
+
+    /** Offers the attributes of these items in the filters. @param {import("../lib/values.js").Item[]} items */
+    learn(items) {
+      for (const item of items) for (const [name, value] of Object.entries(item)) if (seen.size < 1000) seen.set(name, typeOf(value));
+      fill(names, [...seen.keys()].sort().map((value) => h("option", { value })));
+    },
+  };
+}

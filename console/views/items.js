@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: MIT
+// The items of a table, a page at a time, at `#/items/TABLE`. The address also has the search, the page and the open item.
+import { denial, line } from "../lib/api.js";
+import { keysOf, withTable } from "../lib/catalog.js";
+import { fill, h, heading } from "../lib/dom.js";
+import { count, duration, plural } from "../lib/format.js";
+import { blame, button, form, select } from "../lib/forms.js";
+import { grid, showValue } from "../lib/grid.js";
+import { TESTS, asLine } from "../lib/requests.js";
+import { address, remember } from "../lib/route.js";
+import { empty, load, problem } from "../lib/states.js";
+import { attribute, isObject, parseJson, pick, toJson } from "../lib/values.js";
+import { editItem } from "./item_editor.js";
+import { download, showRequest } from "./item_export.js";
+import { searchFields } from "./item_search.js";
+
+/** @typedef {import("../lib/catalog.js").Description} Description */
+/** @typedef {import("../lib/requests.js").Request} Request */
+/** @typedef {import("../lib/values.js").Item} Item */
+/** @typedef {{ items: Item[], next?: Item, scanned: number, units: number, ms: number }} Page */
+
+const PAGE_SIZES = [25, 50, 100, 250];
+const DEFAULT_PAGE_SIZE = 50;
+// A filter can reject millions of items. After this many, the user decides whether the search goes on.
+const SCANNED_MAX = 100_000;
+const SEARCH_MS = 3000;
+
+/** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
+function fromAddress(table, query) {
+  const json = (/** @type {string} */ name, /** @type {(value: any) => boolean} */ isValid) => {
+    if (!query.has(name)) return undefined;
+    try {
+      const value = parseJson(query.get(name) ?? "");
+      if (isValid(value)) return value;
+    } catch { /* reported below */ }
+    throw new Error(`The parameter ${name} of this address is malformed.`);
+  };
+  const areTerms = (/** @type {any[]} */ terms) => terms.every(({ name, test, values }) => typeof name === "string" && TESTS.has(test) && Array.isArray(values));
+  const index = query.get("index") || undefined, where = json("where", areTerms);
+  keysOf(table, index); // fails for an unknown index
+  const request = {
+    verb: /** @type {Request["verb"]} */ (where ? "QUERY" : "SCAN"), table: table.table, index, where, filter: json("filter", areTerms), after: json("after", isObject),
+    limit: PAGE_SIZES.find((size) => String(size) === query.get("size")) ?? DEFAULT_PAGE_SIZE,
+    descending: query.has("descending"), consistent: query.has("consistent"),
+  };
+  return { request, item: json("item", isObject) };
+}
+
+/** @param {Request} request @param {Item} [item] the key of the open item */
+const addressOf = ({ table, index, where, filter, after, limit, descending, consistent }, item) => address(["items", table], {
+  index, where: where?.length ? toJson(where) : "", filter: filter?.length ? toJson(filter) : "", descending: descending ? "1" : "",
+  consistent: consistent ? "1" : "", size: limit === DEFAULT_PAGE_SIZE ? "" : String(limit), after: after && toJson(after), item: item && toJson(item),
+});
+
+/**
+ * The server's LIMIT counts items before the filter, so a full page can take several requests.
+ * @param {Request} request
+ * @param {string[]} position the attributes of a key to continue after
+ * @param {AbortSignal} signal
+ */
+async function readPage(request, position, signal) {
+  const size = request.limit ?? DEFAULT_PAGE_SIZE;
+  /** @type {Page} */
+  const page = { items: [], next: request.after, scanned: 0, units: 0, ms: 0 };
+  do {
+    const limit = request.filter?.length ? Math.min(Math.max(size, 4 * page.scanned), 10_000) : size - page.items.length;
+    const { rows, result, ms } = await line(`${asLine({ ...request, limit, after: page.next })} CAPACITY TOTAL`, { signal });
+    const taken = rows.slice(0, size - page.items.length);
+    page.items.push(...taken);
+    page.next = taken.length < rows.length ? pick(taken[taken.length - 1], position) : result.next;
+    page.scanned += result.scanned;
+    page.units += result.capacity.total;
+    page.ms += ms;
+  } while (page.next && page.items.length < size && page.scanned < SCANNED_MAX && page.ms < SEARCH_MS);
+  return page;
+}
+
+/** @param {Request} request @param {Page} page */
+function noItems({ verb, index, filter, after }, { next, scanned }) {
+  if (next) return empty(`No match in ${plural(scanned, "item")} so far`, h("p", {}, "Next goes on with the search."));
+  if (after) return empty("There are no more items");
+  return empty(verb === "QUERY" || filter?.length ? "No item matches" : `This ${index ? "index" : "table"} has no items`);
+}
+
+/** @param {Description} table @param {import("../lib/route.js").View} view */
+function showItems(table, { query, signal }) {
+  const name = table.table, keys = keysOf(table).all.map((key) => key.name), start = fromAddress(table, query);
+  if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("You cannot read these items", h("p", {}, denial("read", name))))];
+  const results = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
+  let request = start.request;
+  /** Where the pages before this one began. @type {(Item | undefined)[]} */
+  let earlier = [];
+
+  /** @param {Item} [key] without one, the item is new */
+  async function edit(key) {
+    fill(errors);
+    if (key) remember(addressOf(request, key), { replace: true });
+    const hasChanged = await editItem(table, key, signal).catch((error) => void fill(errors, problem(error)));
+    if (signal.aborted) return;
+    remember(addressOf(request), { replace: true });
+    // An eventually consistent read could miss the write that was just made.
+    if (hasChanged) await refresh(!(request.index && table.indexes[request.index].partition_key));
+  }
+
+  /** @param {Item[]} items @param {string[]} first the leading columns */
+  function itemGrid(items, first) {
+    const cell = (/** @type {Item} */ item, /** @type {string} */ column) => {
+      const value = showValue(attribute(item, column));
+      if (column !== first[0]) return value;
+      const key = pick(item, keys);
+      const onclick = (/** @type {MouseEvent} */ event) => event.ctrlKey || event.metaKey || event.shiftKey || (event.preventDefault(), edit(key));
+      return h("a", { href: addressOf(request, key), onclick, "aria-label": `Open ${toJson(Object.values(key)).slice(1, -1)}` }, value);
+    };
+    const onclick = (/** @type {MouseEvent} */ event) => {
+      const target = /** @type {Element} */ (event.target);
+      if (!target.closest("a") && getSelection()?.isCollapsed) target.closest("tr")?.querySelector("a")?.click();
+    };
+    return h("div", { class: "stack opens", onclick }, grid("Items", items, { first, cell }));
+  }
+
+  /** @param {Page} page */
+  function toolbar({ items, next, scanned, units, ms }) {
+    const turn = (/** @type {Partial<Request>} */ change) => {
+      remember(addressOf((request = { ...request, ...change })));
+      return refresh();
+    };
+    const size = select(Object.fromEntries(PAGE_SIZES.map((n) => [n, `${n} a page`])), String(request.limit),
+      { "aria-label": "Items on a page", onchange: () => turn({ limit: Number(size.value) }) });
+    const pager = (/** @type {string} */ label, /** @type {unknown} */ isPossible, /** @type {() => unknown} */ onclick) =>
+      h("button", { type: "button", "aria-disabled": !isPossible && "true", onclick: () => isPossible && !results.hasAttribute("aria-busy") && onclick() }, label);
+    return h("div", { class: "actions" },
+      h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} read`,
+        plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
+      h("div", { class: "actions push" },
+        button("Copy as…", () => showRequest(request), { kind: "quiet" }),
+        button("Download", () => download(request, items, keys), { kind: "quiet" }),
+        size,
+        pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() })),
+        pager("Next", next, () => (earlier.push(request.after), turn({ after: next })))));
+  }
+
+  /** @param {boolean} [consistent] @param {(error: any) => undefined} [onError] */
+  function refresh(consistent = false, onError) {
+    const first = [...new Set([...keysOf(table, request.index).all.map((key) => key.name), ...keys])];
+    return load(results, signal, async () => {
+      const page = await readPage({ ...request, consistent: consistent || request.consistent }, first, signal).catch(onError);
+      if (!page) return null;
+      search.learn(page.items);
+      return [toolbar(page), page.items.length > 0 ? itemGrid(page.items, first) : h("div", { class: "card" }, noItems(request, page))];
+    }, { keep: true });
+  }
+
+  const search = searchFields(table, request, button("Run", "submit", { kind: "primary" }));
+  const searchForm = form(search.element, null, async () => {
+    request = { ...search.read(), limit: request.limit };
+    earlier = [];
+    remember(addressOf(request));
+    let refusal;
+    await refresh(false, (error) => {
+      if (!/^(Validation|Serialization)/.test(error.code)) throw error;
+      refusal = error;
+    });
+    if (refusal) blame(search.suspects())(refusal);
+  });
+  refresh().then(() => start.item && !signal.aborted && edit(start.item));
+  return [
+    heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit(), { denied: denial("write", name) })),
+    h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,
+  ];
+}
+
+/** @param {import("../lib/route.js").View} view */
+export const show = (view) => withTable(view, "items", (table) => showItems(table, view));

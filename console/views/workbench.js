@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: MIT
+// An editor for requests at `#/workbench/LANGUAGE`. The address can bring a `text`, which never runs by itself.
+import { denial, session } from "../lib/api.js";
+import { parseKeys } from "../lib/catalog.js";
+import { codeEditor, vocabulary } from "../lib/code.js";
+import { fill, h } from "../lib/dom.js";
+import { time } from "../lib/format.js";
+import { button, input } from "../lib/forms.js";
+import { address, go, remember } from "../lib/route.js";
+import { empty } from "../lib/states.js";
+import { runLine, runPartiql, showReply } from "./workbench_results.js";
+
+/** @typedef {{ text: string, line: number }} Statement with the line on which it begins, from 0 */
+/** @typedef {{ language: string, text: string, at: number }} Entry */
+
+const HISTORY_MAX = 100;
+const ENTRY_CHARACTERS = 20_000;
+
+/** Each line is a request. One that is indented, or begins with a closing bracket, continues an open one. @param {string} source */
+function splitLines(source) {
+  /** @type {Statement[]} */
+  const statements = [];
+  const isOpen = (/** @type {string} */ text) => {
+    const bare = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "");
+    return bare.split(/[[{]/).length > bare.split(/[\]}]/).length;
+  };
+  source.split("\n").forEach((text, line) => {
+    const last = statements.at(-1);
+    if (/^\s*(#\s.*|#)?$/.test(text)) return;
+    if (last && (/^\s/.test(text) || (/^[\]}]/.test(text) && isOpen(last.text)))) last.text += ` ${text.trim()}`;
+    else statements.push({ text: text.trim(), line });
+  });
+  return statements;
+}
+
+/** Semicolons separate statements. @param {string} source */
+function splitPartiql(source) {
+  const bare = source.replace(/'[^']*'|"[^"]*"|--.*/g, (token) => (token.startsWith("--") ? "" : token));
+  return [...bare.matchAll(/(?=[^\s;])(?:'[^']*'|"[^"]*"|[^;])+/g)].map((match) => ({ text: match[0].trim(), line: bare.slice(0, match.index).split("\n").length - 1 }));
+}
+
+/**
+ * @typedef {object} Language
+ * @property {string} title
+ * @property {string} hint
+ * @property {(source: string) => Statement[]} split
+ * @property {typeof runLine} run
+ * @property {(table: string, key: string) => string} example
+ */
+
+/** @type {Map<string, Language>} */
+const LANGUAGES = new Map([
+  ["line", {
+    title: "Line protocol", hint: "One request on each line. An indented line continues the one before. HELP lists the verbs.",
+    split: splitLines, run: runLine, example: (table) => (table ? `SCAN ${table} LIMIT 10` : "HELP"),
+  }],
+  ["partiql", {
+    title: "PartiQL", hint: "Semicolons separate statements. Strings have single quotes.",
+    split: splitPartiql, run: runPartiql, example: (table) => (table ? `SELECT * FROM "${table}"` : ""),
+  }],
+  ["lua", {
+    title: "Lua", hint: "The code runs on the server as one transaction, with the variable db. What it prints and returns appears below.",
+    split: (source) => (source.trim() ? [{ text: `EVAL ${JSON.stringify(source)}`, line: 0 }] : []), run: runLine,
+    example: (table, key) => (table
+      ? `local keys = perilune.list {}\nfor item in db:scan("${table}", { limit = 10 }) do\n  keys[#keys + 1] = item[${JSON.stringify(key)}]\nend\nreturn keys`
+      : "return 1 + 1"),
+  }],
+]);
+
+/** Each key has its own history and drafts. @param {string} what */
+const storageName = (what) => `perilune.${what}.${session.signer?.id ?? ""}`;
+
+/** @param {Storage} storage @param {string} what @param {string} text */
+function store(storage, what, text) {
+  try {
+    storage.setItem(storageName(what), text);
+  } catch { /* A full storage must not stop a request. */ }
+}
+
+/** @returns {Entry[]} */
+const readHistory = () => JSON.parse(localStorage.getItem(storageName("history")) ?? "[]");
+
+/** @param {(entry: Entry) => void} choose */
+function historyPanel(choose) {
+  const list = h("div"), search = input("", { type: "search", placeholder: "Search", "aria-label": "Search the history", oninput: draw });
+  function draw() {
+    const all = readHistory(), found = all.filter(({ text }) => text.toLowerCase().includes(search.value.toLowerCase()));
+    search.hidden = clear.hidden = all.length === 0;
+    fill(list, found.length === 0 ? h("p", { class: "hint" }, all.length > 0 ? "Nothing matches." : "What you run is kept here, in this browser.") : h("ul", {},
+      found.map((entry) => h("li", {}, h("button", { type: "button", onclick: () => choose(entry) },
+        h("code", {}, entry.text.slice(0, 200)), h("span", { class: "hint" }, `${LANGUAGES.get(entry.language)?.title} · ${time(entry.at)}`))))));
+  }
+  const save = (/** @type {Entry[]} */ entries) => (store(localStorage, "history", JSON.stringify(entries.slice(0, HISTORY_MAX))), draw());
+  const clear = button("Clear", () => save([]), { kind: "quiet", name: "Clear the history" });
+  draw();
+  return {
+    element: h("aside", { class: "history stack", "aria-label": "History" }, h("div", { class: "heading" }, h("h2", {}, "History"), clear), search, list),
+    /** @param {string} language @param {string} text */
+    add(language, text) {
+      if (text.length > ENTRY_CHARACTERS) return;
+      save([{ language, text, at: Date.now() }, ...readHistory().filter((entry) => entry.text !== text || entry.language !== language)]);
+    },
+  };
+}
+
+/** Marks a line, and puts the message below it, until the next edit. @param {any} editor @param {number} line @param {string} [message] */
+function markError(editor, line, message) {
+  const handle = editor.addLineClass(Math.min(line, editor.lastLine()), "wrap", "failed-line");
+  const widget = message && editor.addLineWidget(handle, h("p", { class: "line-error" }, message));
+  const clear = () => {
+    editor.removeLineClass(handle, "wrap", "failed-line");
+    if (widget) widget.clear();
+    editor.off("change", clear);
+  };
+  editor.on("change", clear);
+  editor.scrollIntoView({ line: editor.getLineNumber(handle), ch: 0 }, 40);
+  return clear;
+}
+
+/** @param {import("../lib/route.js").View} view */
+export async function show({ path: [name = "line"], query, signal }) {
+  const language = LANGUAGES.get(name);
+  if (!language) return empty("The workbench has no such language", h("a", { href: address(["workbench"]) }, "Open the workbench"));
+  const known = vocabulary(signal), [first] = await known.tables(), draft = `draft.${name}`, denied = name === "lua" ? denial("admin") : "";
+  const saved = sessionStorage.getItem(storageName(draft)) ?? language.example(first?.table, parseKeys(first?.partition_key)[0]?.name);
+  const { element, editor } = await codeEditor({ language: name, label: language.title, text: saved, known, run, signal });
+  signal.throwIfAborted();
+  const results = h("div", { class: "stack" }), hint = h("p", { class: "hint grammar" }, denied || language.hint);
+  const history = historyPanel((entry) => (entry.language === name ? replaceText(entry.text) : go(address(["workbench", entry.language], { text: entry.text }))));
+  /** @type {AbortController | undefined} */
+  let running;
+  let unmark = () => {};
+  const runButton = button("Run", run, { kind: "primary", denied }), stop = button("Stop", () => running?.abort());
+  stop.hidden = true;
+
+  /** Undo brings the old text back. @param {string} text */
+  function replaceText(text) {
+    editor.replaceRange(text, { line: 0, ch: 0 }, { line: editor.lineCount(), ch: 0 });
+    editor.focus();
+  }
+
+  async function run() {
+    const isPart = editor.somethingSelected(), source = isPart ? editor.getSelection() : editor.getValue(), firstLine = isPart ? editor.getCursor("from").line : 0;
+    const { split, run: send } = /** @type {Language} */ (language), statements = split(source);
+    if (running || denied || statements.length === 0) return;
+    const { signal: stopped } = (running = new AbortController());
+    history.add(name, source.trimEnd());
+    unmark();
+    fill(results);
+    stop.hidden = false;
+    for (const [i, { text, line }] of statements.entries()) {
+      const target = results.appendChild(h("section", { class: "card reply" }));
+      const error = await showReply(target, text, name === "lua" ? "Result" : text, () => send(text, stopped));
+      if (!error) continue;
+      const [, number, message] = (name === "lua" && /\bEVAL:(\d+): (.*)/s.exec(error.message)) || [];
+      if (number || name !== "lua") unmark = markError(editor, firstLine + line + Number(number ?? 1) - 1, message);
+      if (i + 1 < statements.length) results.append(h("p", { class: "muted" }, "The statements after this one were not run."));
+      break;
+    }
+    if (document.activeElement === stop) runButton.focus();
+    stop.hidden = true;
+    running = undefined;
+    known.forget();
+  }
+
+  async function showGrammar() {
+    const verbAtCursor = () => /^\w*/.exec(editor.getLine(editor.getCursor().line))?.[0] ?? "", verb = verbAtCursor(), help = await known.help(verb);
+    if (verb === verbAtCursor()) fill(hint, help ? h("code", {}, help.grammar) : language?.hint);
+  }
+
+  editor.on("change", () => store(sessionStorage, draft, editor.getValue()));
+  editor.on("cursorActivity", () => {
+    if (!denied) fill(runButton, editor.somethingSelected() ? "Run selection" : "Run");
+    if (name === "line") showGrammar();
+  });
+  signal.addEventListener("abort", () => running?.abort());
+  if (query.has("text")) replaceText(query.get("text") ?? "");
+  remember(address(["workbench", name]), { replace: true });
+  editor.setCursor(editor.lineCount(), 0);
+  editor.getInputField().setAttribute("autofocus", "");
+  const tabs = [...LANGUAGES].map(([other, { title }]) => h("a", { href: address(["workbench", other]), "aria-current": other === name && "page" }, title));
+  return h("div", { class: "workbench" },
+    h("div", { class: "stack" },
+      h("h1", { class: "unseen" }, "Workbench"),
+      h("section", { class: "card bench", "aria-label": "Editor" },
+        h("nav", { class: "tabs", "aria-label": "Languages" }, tabs), element,
+        h("div", { class: "bench-foot" }, hint,
+          h("div", { class: "actions" }, h("span", { class: "hint keys" }, h("kbd", {}, "Ctrl+Space"), " completes, ", h("kbd", {}, "Ctrl+Enter"), " runs"), stop, runButton))),
+      results),
+    history.element);
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: MIT
+// Runs one statement of the workbench, and shows its reply.
+import { ApiError, call, line } from "../lib/api.js";
+import { fill, h } from "../lib/dom.js";
+import { count, duration, plural } from "../lib/format.js";
+import { button, confirmByName, segments } from "../lib/forms.js";
+import { grid } from "../lib/grid.js";
+import { problem } from "../lib/states.js";
+import { fromTyped, isObject, mapValues, toJson } from "../lib/values.js";
+
+/**
+ * @typedef {object} Reply
+ * @property {any[]} rows
+ * @property {any} [result] what follows OK or END
+ * @property {number} ms
+ * @property {number} [units]
+ * @property {() => Promise<Reply>} [next] reads the next page
+ */
+
+const ROWS_AT_ONCE = 200;
+const COLOURED_CHARACTERS = 50_000;
+
+/** The forms of the console ask for the name before they destroy something, and so does the workbench. @param {string} text */
+async function confirmed(text) {
+  const [, dropped, purged] = /^(?:#\S+\s+)?(?:DROP\s+(\S+)|DEADLETTERS\s+\S+\/(\S+)\s+PURGE\b)/.exec(text) ?? [];
+  if (!dropped && !purged) return true;
+  const warning = dropped ? "This deletes the table and all its items." : "This deletes dead letters without running them again.";
+  return confirmByName({ title: text, warning, name: dropped ?? purged, action: dropped ? "Drop" : "Purge", submit() {} });
+}
+
+/** @param {string} text @param {AbortSignal} signal @param {string} [after] a clause @returns {Promise<Reply>} */
+export async function runLine(text, signal, after = "") {
+  if (!(await confirmed(text))) throw new Error("This request was not sent.");
+  const reply = await line(text + after, { signal });
+  const hasMore = /^(QUERY|SCAN|DEADLETTERS) /.test(text) && reply.result?.next && !/ AFTER\s*\{/.test(text);
+  return { ...reply, next: hasMore ? () => runLine(text, signal, ` AFTER ${toJson(reply.result.next)}`) : undefined };
+}
+
+/** @param {string} Statement @param {AbortSignal} signal @param {string} [NextToken] @returns {Promise<Reply>} */
+export async function runPartiql(Statement, signal, NextToken) {
+  const begun = performance.now();
+  const output = await call("ExecuteStatement", { Statement, NextToken, ReturnConsumedCapacity: "TOTAL" }, { signal });
+  const rows = (output.Items ?? []).map((/** @type {any} */ item) => mapValues(item, fromTyped));
+  return {
+    rows, ms: performance.now() - begun, units: output.ConsumedCapacity?.CapacityUnits, result: /^select/i.test(Statement) && rows.length === 0 ? { count: 0 } : undefined,
+    next: output.NextToken ? () => runPartiql(Statement, signal, output.NextToken) : undefined,
+  };
+}
+
+/** @param {string} text */
+function colouredJson(text) {
+  const styleOf = (/** @type {string} */ token) =>
+    token.endsWith(":") ? "property" : token[0] === '"' ? "string" : /\d/.test(token) ? "number" : "atom";
+  const parts = text.length > COLOURED_CHARACTERS ? [text] : text.split(/("[^"\\]*(?:\\.[^"\\]*)*":?|-?\d[\d.eE+-]*|true|false|null)/);
+  return h("pre", {}, parts.map((part, i) => (i % 2 === 1 ? h("span", { class: `cm-${styleOf(part)}` }, part) : part)));
+}
+
+/** @param {any[]} rows */
+function showRows(rows) {
+  const fitsGrid = rows.every(isObject), body = h("div", { class: "stack" });
+  const form = segments("Form of the rows", { grid: "Table", json: "JSON" }, fitsGrid ? "grid" : "json", draw);
+  let limit = ROWS_AT_ONCE;
+  function draw() {
+    const shown = rows.slice(0, limit);
+    fill(body, form.value() === "grid" ? grid("Rows", shown) : colouredJson(shown.map((row) => toJson(row)).join("\n")),
+      rows.length > limit && h("div", { class: "actions" }, h("span", { class: "hint" }, `${count(limit)} of ${count(rows.length)} rows are shown.`),
+        button("Show more", () => ((limit *= 2), draw()), { kind: "quiet" })));
+  }
+  draw();
+  return { body, form: fitsGrid && form.element };
+}
+
+/** What `print` wrote. @param {any[]} rows */
+const showPrinted = (rows) => rows.length > 0 && h("pre", { class: "printed" }, rows.map((row) => row.printed).join("\n"));
+
+/** @param {string} text of the statement */
+const isEval = (text) => /^(#\S+\s+)?EVAL\b/.test(text);
+
+/**
+ * Runs a statement, and puts its reply into `target`.
+ * @param {HTMLElement} target
+ * @param {string} text
+ * @param {string} title shown above the reply
+ * @param {() => Promise<Reply>} run
+ * @returns {Promise<Error | undefined>} the error, which is shown too
+ */
+export async function showReply(target, text, title, run) {
+  const head = (/** @type {import("../lib/dom.js").Child[]} */ ...children) => h("div", { class: "actions" }, h("code", { class: "statement" }, title), ...children);
+  if (!target.hasChildNodes()) fill(target, head(h("span", { class: "muted loading" }, "Running…")));
+  try {
+    const { rows, result, ms, units, next } = await run();
+    // A script's list of items reads best as a table.
+    const listed = !isEval(text) ? rows : Array.isArray(result) && result.every(isObject) ? result : [];
+    const table = listed.length > 0 ? showRows(listed) : undefined;
+    const figures = [table ? plural(listed.length, "row") : "OK", units !== undefined && plural(units, "unit"), duration(ms)];
+    const isOnlyCount = !isEval(text) && table && Object.keys(result ?? {}).every((name) => name === "count" || (name === "scanned" && result.scanned === result.count));
+    fill(target,
+      head(h("span", { class: "muted push", role: "status" }, figures.filter(Boolean).join(" · ")), table?.form,
+        next && button("Next page", () => showReply(target, text, title, next))),
+      isEval(text) && showPrinted(rows), table?.body,
+      result !== undefined && listed !== result && !isOnlyCount && colouredJson(toJson(result, "")),
+      result === undefined && /^GET\b/.test(text) && !table && h("p", { class: "muted" }, "No item has this key."));
+  } catch (caught) {
+    const error = /** @type {Error} */ (caught), rows = error instanceof ApiError ? error.rows : [];
+    const shown = error.name === "AbortError" ? "The console stopped waiting. The server may still finish this request." : error;
+    fill(target, head(), isEval(text) ? showPrinted(rows) : rows.length > 0 && showRows(rows).body, problem(shown));
+    return error;
+  }
+}
