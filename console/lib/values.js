@@ -139,6 +139,8 @@ const SYNTAX = {
 export function parseValue(type, text) {
   const [syntax, advice] = SYNTAX[type] ?? [/^/];
   if (!syntax.test(text.trim())) throw new Error(advice);
+  // The server's message would not say which of an item's numbers it means.
+  if (type === "N" && text.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "").length > 38) throw new Error("A number has at most 38 significant digits.");
   if (type === "L" || type === "M") return type === "M" ? mapOf(parseJson(text)) : parseJson(text);
   if (type.length !== 2) return scalarOf(type, text);
   const members = /** @type {Value[]} */ (parseJson(text));

@@ -132,6 +132,22 @@ export const cellsOf = (page, name) => page.locator(`table[aria-label="${name}"]
 /** @param {string} name its whole label */
 export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
 
+/** The message beside a field, once there is one. */
+export async function errorOf(control) {
+  const read = (element) => element.ownerDocument.getElementById(element.getAttribute("aria-errormessage"))?.textContent;
+  let message;
+  await eventually(async () => typeof (message = await control.evaluate(read)), "string");
+  return message;
+}
+
+export const editorText = (page) => page.locator(".CodeMirror").evaluate((element) => element.CodeMirror.getValue());
+
+/** Replaces the text of the workbench, and runs it by keyboard. @param {string} text */
+export async function runInWorkbench(page, text) {
+  await page.locator(".CodeMirror").evaluate(({ CodeMirror: editor }, value) => (editor.setValue(value), editor.focus()), text);
+  await page.keyboard.press("Control+Enter");
+}
+
 async function assertAccessible(page, name) {
   if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(require("axe-core").source);
   const { violations } = await page.evaluate(() => globalThis.axe.run({ resultTypes: ["violations"], preload: false }));

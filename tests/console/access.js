@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: MIT
+// Keys, the pairs of `perilune local`, and pages of other origins.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { it } from "node:test";
+import { makeFolder, secretOf } from "../dynamo/lib/keys.js";
+import { startLocal } from "../dynamo/lib/local.js";
+import { startNode, startSpare } from "../dynamo/lib/server.js";
+import { cellsOf, errorOf, eventually, inspect, open, press, run, runInWorkbench, signIn, suite, visit } from "./browser.js";
+
+/** A server that ends with the test. */
+async function serve(t, starting) {
+  const server = await starting;
+  t.after(() => server.stop());
+  return server;
+}
+
+/** The reason for which a button is disabled. */
+async function denialOf(page, name) {
+  const button = page.getByRole("button", { name, exact: true });
+  assert.ok(await button.isDisabled(), name);
+  await button.focus();
+  return page.getByRole("tooltip").innerText();
+}
+
+const namesOf = async (page) => (await cellsOf(page, "Tables")).map(([name]) => name);
+
+suite("access", () => {
+  for (const [where, start] of Object.entries({ "one server": (flags) => startNode(...flags), "a node of a ring that holds no data": startSpare })) {
+    it(`works with a full key, and disables what a read-only key may not do, at ${where}`, async (t) => {
+      const folder = makeFolder({ reader: "read=Mine*" }), server = await start(folder.flags), sent = [];
+      const page = await open(t, server).finally(() => t.after(() => server.stop().finally(folder.remove)));
+      page.on("request", (request) => sent.push(request.url(), request.headers(), request.postData()));
+      await run(server, 'CREATE Other {"partition_key":"p:S"}', "root");
+      await signIn(page, "root", "wrong");
+      assert.match(await errorOf(page.getByLabel("Secret")), /signature/);
+      if (start !== startSpare) await inspect(page, "sign-in");
+      await signIn(page, "root");
+      await press(page, "Create table");
+      await page.getByLabel("Name", { exact: true }).fill("Mine");
+      await page.getByLabel("Partition key", { exact: true }).fill("p");
+      await press(page, "Create");
+      await press(page, "Browse items");
+      await press(page, "New item");
+      await page.getByLabel("Value of p").fill("one");
+      await press(page, "Save");
+      await page.getByRole("link", { name: 'Open "one"' }).waitFor();
+      await visit(page, "#/workbench/lua");
+      await runInWorkbench(page, 'return db:update("Mine", { p = "one" }, "ADD n 41", { returns = "ALL_NEW" }).n + 1');
+      await page.locator(".reply pre", { hasText: "42" }).waitFor();
+
+      await press(page, "Sign out");
+      await signIn(page, "reader");
+      assert.match(await denialOf(page, "Run"), /reader lacks the permission admin=\*/);
+      assert.equal(await page.getByRole("button", { name: /db:update/ }).count(), 0); // in the other key's history
+      await visit(page, "#/workbench/partiql");
+      await page.getByRole("textbox", { name: "PartiQL" }).press("Control+Enter");
+      await eventually(async () => (await cellsOf(page, "Rows")).map((cells) => cells.at(-1)), ["one"]);
+      await visit(page, "#/tables");
+      await eventually(() => namesOf(page), ["Mine", "MineLua"]);
+      assert.match(await denialOf(page, "Create table"), /admin=\*/);
+      await visit(page, "#/tables/Mine");
+      for (const name of ["Settings", "Drop", "Add index"]) assert.match(await denialOf(page, name), /admin=Mine/);
+      await press(page, "Browse items");
+      assert.match(await denialOf(page, "New item"), /write=Mine/);
+      await page.getByRole("link", { name: 'Open "one"' }).click();
+      assert.ok(!(await page.getByLabel("Value of n").isEditable()));
+      for (const name of ["Delete", "Save"]) assert.match(await denialOf(page, name), /write=Mine/);
+      if (start !== startSpare) await inspect(page, "read-only");
+
+      const kept = await page.evaluate(() => JSON.stringify([globalThis.localStorage, globalThis.sessionStorage, globalThis.document.cookie, globalThis.location.href]));
+      assert.match(JSON.stringify(sent), /Credential=reader/);
+      for (const id of ["root", "reader"]) assert.ok(!(JSON.stringify(sent) + kept).includes(secretOf(id)));
+    });
+  }
+
+  it("lets you choose a pair in perilune local", async (t) => {
+    const server = await startLocal("-inMemory");
+    for (const id of ["ada", "bob"]) await run(server, `CREATE Of-${id} {"partition_key":"p:S"}`, id);
+    const page = await open(t, server).finally(() => t.after(() => server.stop()));
+    await page.getByRole("button", { name: "ada · us-east-1" }).waitFor();
+    await inspect(page, "pairs");
+    await press(page, "bob · us-east-1");
+    await eventually(() => namesOf(page), ["Of-bob"]);
+    await page.reload();
+    await eventually(() => namesOf(page), ["Of-bob"]);
+    await press(page, "Change");
+    await page.getByLabel("Access key ID").fill("bob");
+    await page.getByLabel("Region").fill("eu-west-1");
+    await press(page, "Open");
+    await page.getByText("There are no tables yet").waitFor();
+  });
+
+  it("says why it cannot be used under another name, and is closed to pages of another origin", async (t) => {
+    const server = await serve(t, startNode("--http-origins", "*"));
+    const site = createServer((_, response) => response.writeHead(200, { "content-type": "text/html" }).end("<title>Another site</title>"));
+    await once(site.listen(0, "127.0.0.1"), "listening");
+    t.after(() => (site.close(), site.closeAllConnections()));
+    const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 403|frame-ancestors|chrome-error/ });
+    await page.getByText(/--http-origins http:\/\/foreign\.test/).waitFor();
+
+    // This page is on loopback, so the browser lets its request through, and DynamoDB's API would serve it.
+    await page.goto(`http://127.0.0.1:${site.address().port}/`);
+    const [response] = await Promise.all([page.waitForResponse(/lines$/), page.evaluate(
+      (url) => fetch(url, { method: "POST", mode: "no-cors", body: 'CREATE Planted {"partition_key":"p:S"}' }).then(() => {}, () => {}), `${server.endpoint}/console/lines`)]);
+    assert.equal(response.status(), 403);
+    assert.deepEqual(await run(server, "TABLES"), ['END {"count":0}']);
+    await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.evaluate(
+      (src) => void globalThis.document.body.append(Object.assign(globalThis.document.createElement("iframe"), { src })), `${server.endpoint}/console/`)]);
+  });
+});

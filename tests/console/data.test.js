@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: MIT
+// The views of data, and access to them. These files share one browser. With PL_SPARE=1, all of it runs at a node of a ring.
+import "./tables.js";
+import "./items.js";
+import "./workbench.js";
+import "./access.js";
