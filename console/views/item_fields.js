@@ -32,11 +32,11 @@ function textArea(text, attributes, maxRows = 10) {
  * @param {() => void} remove
  */
 function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) {
-  const key = keys.find((one) => one.name === firstName), firstType = firstValue === undefined ? key?.type ?? "S" : typeOf(firstValue);
+  const key = keys.find((one) => one.name === firstName), firstType = firstValue === undefined ? undefined : typeOf(firstValue);
   // A text area would turn carriage returns into newlines.
-  const isQuoted = firstType === "S" && Boolean(firstValue?.includes("\r"));
+  const isQuoted = firstType === "S" && firstValue.includes("\r");
   const name = input(firstName, { "aria-label": "Attribute", placeholder: "Name", readonly: readonly || Boolean(key), oninput: label });
-  const type = select(TYPE_NAMES, firstType, { disabled: readonly || Boolean(key), onchange: label });
+  const type = select(TYPE_NAMES, key?.type ?? firstType, { disabled: readonly || Boolean(key), onchange: label });
   const value = textArea(firstValue === undefined ? "" : isQuoted ? toJson(firstValue) : editableText(firstValue), { readonly: readonly || (Boolean(key) && !isNew) });
   const shown = { name: name.value, value: value.value };
   const removal = h("button", { type: "button", class: "quiet", onclick: remove }, "✕");
@@ -55,7 +55,7 @@ function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) 
     name, value, isKey: Boolean(key),
     readName: () => (name.value === shown.name ? firstName : name.value),
     readValue() {
-      if (firstValue !== undefined && type.value === firstType && value.value === shown.value) return firstValue;
+      if (type.value === firstType && value.value === shown.value) return firstValue;
       try {
         if (!isQuoted || type.value !== "S") return parseValue(/** @type {Type} */ (type.value), value.value);
         if (value.value.trim().startsWith('"')) return parseJson(value.value);

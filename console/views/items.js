@@ -87,15 +87,18 @@ function showItems(table, { query, signal }) {
   const name = table.table, keys = keysOf(table).all.map((key) => key.name), start = fromAddress(table, query);
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("You cannot read these items", h("p", {}, denial("read", name))))];
   const results = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
-  let request = start.request;
+  let request = start.request, isEditing = false;
   /** Where the pages before this one began. @type {(Item | undefined)[]} */
   let earlier = [];
 
   /** @param {Item} [key] without one, the item is new */
   async function edit(key) {
+    if (isEditing) return; // a double click
+    isEditing = true;
     fill(errors);
     if (key) remember(addressOf(request, key), { replace: true });
     const hasChanged = await editItem(table, key, signal).catch((error) => void fill(errors, problem(error)));
+    isEditing = false;
     if (signal.aborted) return;
     remember(addressOf(request), { replace: true });
     // An eventually consistent read could miss the write that was just made.

@@ -3,18 +3,11 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { it } from "node:test";
+import { after, before, it } from "node:test";
 import { makeFolder, secretOf } from "../dynamo/lib/keys.js";
 import { startLocal } from "../dynamo/lib/local.js";
 import { startNode, startSpare } from "../dynamo/lib/server.js";
-import { cellsOf, errorOf, eventually, inspect, open, press, run, runInWorkbench, signIn, suite, visit } from "./browser.js";
-
-/** A server that ends with the test. */
-async function serve(t, starting) {
-  const server = await starting;
-  t.after(() => server.stop());
-  return server;
-}
+import { cellsOf, errorOf, eventually, inspect, open, press, run, runInWorkbench, serve, signIn, suite, visit } from "./browser.js";
 
 /** The reason for which a button is disabled. */
 async function denialOf(page, name) {
@@ -27,10 +20,13 @@ async function denialOf(page, name) {
 const namesOf = async (page) => (await cellsOf(page, "Tables")).map(([name]) => name);
 
 suite("access", () => {
+  let folder;
+  before(() => (folder = makeFolder({ reader: "read=Mine*" })));
+  after(() => folder.remove());
+
   for (const [where, start] of Object.entries({ "one server": (flags) => startNode(...flags), "a node of a ring that holds no data": startSpare })) {
     it(`works with a full key, and disables what a read-only key may not do, at ${where}`, async (t) => {
-      const folder = makeFolder({ reader: "read=Mine*" }), server = await start(folder.flags), sent = [];
-      const page = await open(t, server).finally(() => t.after(() => server.stop().finally(folder.remove)));
+      const server = await serve(start(folder.flags)), page = await open(t, server), sent = [];
       page.on("request", (request) => sent.push(request.url(), request.headers(), request.postData()));
       await run(server, 'CREATE Other {"partition_key":"p:S"}', "root");
       await signIn(page, "root", "wrong");
@@ -69,16 +65,16 @@ suite("access", () => {
       for (const name of ["Delete", "Save"]) assert.match(await denialOf(page, name), /write=Mine/);
       if (start !== startSpare) await inspect(page, "read-only");
 
-      const kept = await page.evaluate(() => JSON.stringify([globalThis.localStorage, globalThis.sessionStorage, globalThis.document.cookie, globalThis.location.href]));
+      const kept = await page.evaluate(() => JSON.stringify([localStorage, sessionStorage, document.cookie, location.href]));
       assert.match(JSON.stringify(sent), /Credential=reader/);
       for (const id of ["root", "reader"]) assert.ok(!(JSON.stringify(sent) + kept).includes(secretOf(id)));
     });
   }
 
   it("lets you choose a pair in perilune local", async (t) => {
-    const server = await startLocal("-inMemory");
+    const server = await serve(startLocal("-inMemory"));
     for (const id of ["ada", "bob"]) await run(server, `CREATE Of-${id} {"partition_key":"p:S"}`, id);
-    const page = await open(t, server).finally(() => t.after(() => server.stop()));
+    const page = await open(t, server);
     await page.getByRole("button", { name: "ada · us-east-1" }).waitFor();
     await inspect(page, "pairs");
     await press(page, "bob · us-east-1");
@@ -93,9 +89,9 @@ suite("access", () => {
   });
 
   it("says why it cannot be used under another name, and is closed to pages of another origin", async (t) => {
-    const server = await serve(t, startNode("--http-origins", "*"));
+    const server = await serve(startNode("--http-origins", "*"));
     const site = createServer((_, response) => response.writeHead(200, { "content-type": "text/html" }).end("<title>Another site</title>"));
-    await once(site.listen(0, "127.0.0.1"), "listening");
+    await once(site.listen(0, "127.0.0.1").unref(), "listening");
     t.after(() => (site.close(), site.closeAllConnections()));
     const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 403|frame-ancestors|chrome-error/ });
     await page.getByText(/--http-origins http:\/\/foreign\.test/).waitFor();
@@ -107,6 +103,6 @@ suite("access", () => {
     assert.equal(response.status(), 403);
     assert.deepEqual(await run(server, "TABLES"), ['END {"count":0}']);
     await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.evaluate(
-      (src) => void globalThis.document.body.append(Object.assign(globalThis.document.createElement("iframe"), { src })), `${server.endpoint}/console/`)]);
+      (src) => void document.body.append(Object.assign(document.createElement("iframe"), { src })), `${server.endpoint}/console/`)]);
   });
 });

@@ -31,6 +31,7 @@ if (!CHROMIUM) {
 
 let launched;
 let suitesLeft = 0;
+const servers = [];
 
 const launch = () => (launched ??= require("playwright-core").chromium.launch({
   executablePath: CHROMIUM, timeout: PATIENCE_MS, handleSIGINT: false, handleSIGTERM: false,
@@ -47,9 +48,15 @@ export async function closeBrowser() {
 export function suite(name, define) {
   suitesLeft++;
   describe(name, { skip: !CHROMIUM }, () => {
-    after(() => --suitesLeft === 0 && closeBrowser());
+    after(() => Promise.all([--suitesLeft === 0 && closeBrowser(), ...servers.splice(0).map((server) => server.stop())]));
     define();
   });
+}
+
+/** A server that ends with the suite. If it ended with its test, an open page could log the lost connection. @param {Promise<any>} starting */
+export async function serve(starting) {
+  servers.push(await starting);
+  return servers.at(-1);
 }
 
 /** Sends a line from outside the browser, and returns the lines of the reply. ERR fails. @param {string} [id] of the key */
@@ -120,9 +127,9 @@ export async function open(t, server, address = "", { key, host = "127.0.0.1", e
 
 /** Goes to an address without loading the page again, which would sign out. @param {string} address */
 export const visit = (page, address) => page.evaluate((hash) => new Promise((resolve) => {
-  if (globalThis.location.hash === hash) return resolve();
-  globalThis.addEventListener("hashchange", () => resolve(), { once: true });
-  globalThis.location.hash = hash;
+  if (location.hash === hash) return resolve();
+  addEventListener("hashchange", () => resolve(), { once: true });
+  location.hash = hash;
 }), address);
 
 /** The text of each cell in the body of a table. @param {string} name its label */
@@ -150,13 +157,13 @@ export async function runInWorkbench(page, text) {
 
 async function assertAccessible(page, name) {
   if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(require("axe-core").source);
-  const { violations } = await page.evaluate(() => globalThis.axe.run({ resultTypes: ["violations"], preload: false }));
+  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false }));
   const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
   assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${name}: ${id}: ${node.html.slice(0, 200)}: ${node.failureSummary}`)), []);
 }
 
 async function assertFits(page, name) {
-  const overflow = () => page.evaluate(() => globalThis.document.documentElement.scrollWidth - globalThis.innerWidth);
+  const overflow = () => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
   await eventually(async () => (await overflow()) > 0 && `${name} is wider than the screen`, false);
 }
 

@@ -211,7 +211,7 @@ suite("items", () => {
     });
     await press(dialog, "Copy");
     await dialog.getByText("Copied").waitFor();
-    assert.match(await page.evaluate(() => globalThis.navigator.clipboard.readText()), /^aws dynamodb update-item /);
+    assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^aws dynamodb update-item /);
     await inspect(page, "copy");
 
     await visit(page, `#/items/Orders?${new URLSearchParams({ index: "ByState", where: '[{"name":"State","test":"=","values":["open"]}]',

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { startNode, startServer } from "../dynamo/lib/server.js";
-import { HOSTILE, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
+import { HOSTILE, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, serve, suite, visit } from "./browser.js";
 
 const CHAT = fileURLToPath(new URL("../../examples/chat", import.meta.url));
 
@@ -76,8 +76,7 @@ suite("tables", () => {
   });
 
   it("shows a lost connection, comes back by itself, and keeps the theme", async (t) => {
-    const alone = await startNode();
-    t.after(() => alone.stop());
+    const alone = await serve(startNode());
     const page = await open(t, alone, "", { expected: /ERR_INTERNET_DISCONNECTED/ });
     await page.getByText("There are no tables yet").waitFor();
     await page.context().setOffline(true);
@@ -90,7 +89,7 @@ suite("tables", () => {
     await page.getByRole("link", { name: "Later", exact: true }).waitFor();
     assert.equal(await page.getByText("The connection to the server is lost").count(), 0);
 
-    const background = () => page.locator("body").evaluate((body) => globalThis.getComputedStyle(body).backgroundColor), light = await background();
+    const background = () => page.locator("body").evaluate((body) => getComputedStyle(body).backgroundColor), light = await background();
     await page.getByLabel("Theme").selectOption("Dark");
     await page.reload();
     await page.getByRole("link", { name: "Later", exact: true }).waitFor();
