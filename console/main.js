@@ -29,7 +29,7 @@ let hasStarted = false;
 let lastTable = "";
 let signedOutReason = "";
 
-const theme = select({ auto: "System", light: "Light", dark: "Dark" }, localStorage.getItem(THEME) ?? "auto", {
+const theme = select({ auto: "System theme", light: "Light theme", dark: "Dark theme" }, localStorage.getItem(THEME) ?? "auto", {
   "aria-label": "Theme",
   onchange() {
     localStorage.setItem(THEME, (document.documentElement.dataset.theme = theme.value));

@@ -141,13 +141,10 @@ export async function codeEditor({ language, label, text, known, run, signal }) 
   const runNow = () => (editor.closeHint(), run());
   const editor = CodeMirror(element, {
     value: text, mode: language, theme: "perilune", lineNumbers: true, lineWrapping: true, matchBrackets: true, viewportMargin: 50,
-    screenReaderLabel: label, inputStyle: "contenteditable", spellcheck: false,
+    screenReaderLabel: label,
     // Tab leaves the editor, as it does any other field.
     extraKeys: { "Ctrl-Enter": runNow, "Cmd-Enter": runNow, "Ctrl-Space": () => suggest(true), "Tab": false, "Shift-Tab": false },
   });
-  editor.getInputField().setAttribute("role", "textbox");
-  editor.getInputField().setAttribute("aria-multiline", "true");
-  editor.getInputField().tabIndex = 0;
   editor.on("inputRead", (/** @type {unknown} */ _, /** @type {any} */ change) => change.origin !== "paste" && suggest(false));
   // CodeMirror measures its text, which it can do only once it is in the page.
   const observer = new ResizeObserver(() => requestAnimationFrame(() => editor.refresh()));

@@ -83,7 +83,7 @@ export async function editItem(description, key, signal) {
       shown && button("Delete", () => editor.attempt(remove), { kind: "danger", denied }),
       shown && button("Duplicate", () => editor.attempt(() => restart(undefined, fields.read())), { denied }),
       button("Copy as…", () => editor.attempt(() => showRequest(saving(fields.read()) ?? reading(shown ?? {})))),
-      h("span", { class: "push" }), button(denied ? "Close" : "Cancel", () => element.close()), button("Save", "submit", { kind: "primary", denied }));
+      h("div", { class: "actions push" }, button(denied ? "Close" : "Cancel", () => element.close()), button("Save", "submit", { kind: "primary", denied })));
   }
 
   /** @param {Item | undefined} stored @param {Item} item */

@@ -40,10 +40,11 @@ function operandFields(test, label, term) {
 /** @param {import("../lib/catalog.js").Key} key @param {boolean} isPartition @param {Term} [term] */
 function keyRow({ name, type }, isPartition, term) {
   const test = testSelect(isPartition ? ["="] : KEY_TESTS.filter((one) => one !== "begins" || type !== "N"), term?.test, `Comparison of ${name}`);
-  const { elements, first, read } = operandFields(test, name, term);
+  const { elements, first, read } = operandFields(test, isPartition ? name : "Value", term);
+  first.setAttribute("aria-label", name);
   first.placeholder = `${isPartition ? "partition key" : "sort key, optional"} (${TYPE_NAMES[/** @type {Type} */ (type)].toLowerCase()})`;
   return {
-    element: h("div", { class: "fields" }, !isPartition && test, elements),
+    element: h("div", { class: "fields" }, !isPartition && field(name, test), elements),
     control: first,
     /** @returns {Term[]} */
     read() {
@@ -66,7 +67,7 @@ function filterRow(seen, list, remove, term) {
     },
   });
   return {
-    element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Attribute", name), test, elements, type,
+    element: h("div", { class: "fields", role: "group", "aria-label": "Filter" }, field("Filter by attribute", name), test, elements, type,
       button("Remove", remove, { kind: "quiet", name: "Remove the filter" })),
     name, control: first,
     /** @returns {Term[]} */

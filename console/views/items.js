@@ -128,11 +128,11 @@ function showItems(table, { query, signal }) {
       return refresh();
     };
     const size = select(Object.fromEntries(PAGE_SIZES.map((n) => [n, `${n} a page`])), String(request.limit),
-      { "aria-label": "Items on a page", onchange: () => turn({ limit: Number(size.value) }) });
+      { "aria-label": "Items on a page", class: "page-size", onchange: () => turn({ limit: Number(size.value) }) });
     const pager = (/** @type {string} */ label, /** @type {unknown} */ isPossible, /** @type {() => unknown} */ onclick) =>
       h("button", { type: "button", "aria-disabled": !isPossible && "true", onclick: () => isPossible && !results.hasAttribute("aria-busy") && onclick() }, label);
     return h("div", { class: "actions" },
-      h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} read`,
+      h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} scanned`,
         plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
       h("div", { class: "actions push" },
         button("Copy as…", () => showRequest(request), { kind: "quiet" }),

@@ -148,9 +148,12 @@ export async function show({ path: [name = "line"], query, signal }) {
     unmark();
     fill(results);
     stop.hidden = false;
+    const tables = await known.tables();
     for (const [i, { text, line }] of statements.entries()) {
       const target = results.appendChild(h("section", { class: "card reply" }));
-      const error = await showReply(target, text, name === "lua" ? "Result" : text, () => send(text, stopped));
+      const words = text.split(/[^\w.-]+/), table = tables.find((row) => words.includes(row.table));
+      const keys = [table?.partition_key, table?.sort_key].flatMap(parseKeys).map((key) => key.name);
+      const error = await showReply(target, { text, title: name === "lua" ? "Result" : text, keys }, () => send(text, stopped));
       if (!error) continue;
       const [, number, message] = (name === "lua" && /\bEVAL:(\d+): (.*)/s.exec(error.message)) || [];
       if (number || name !== "lua") unmark = markError(editor, firstLine + line + Number(number ?? 1) - 1, message);

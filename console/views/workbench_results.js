@@ -55,14 +55,14 @@ function colouredJson(text) {
   return h("pre", {}, parts.map((part, i) => (i % 2 === 1 ? h("span", { class: `cm-${styleOf(part)}` }, part) : part)));
 }
 
-/** @param {any[]} rows */
-function showRows(rows) {
+/** @param {any[]} rows @param {string[]} keys the columns that come first, if the rows have them */
+function showRows(rows, keys) {
   const fitsGrid = rows.every(isObject), body = h("div", { class: "stack" });
   const form = segments("Form of the rows", { grid: "Table", json: "JSON" }, fitsGrid ? "grid" : "json", draw);
   let limit = ROWS_AT_ONCE;
   function draw() {
     const shown = rows.slice(0, limit);
-    fill(body, form.value() === "grid" ? grid("Rows", shown) : colouredJson(shown.map((row) => toJson(row)).join("\n")),
+    fill(body, form.value() === "grid" ? grid("Rows", shown, { first: keys.filter((key) => Object.hasOwn(rows[0], key)) }) : colouredJson(shown.map((row) => toJson(row)).join("\n")),
       rows.length > limit && h("div", { class: "actions" }, h("span", { class: "hint" }, `${count(limit)} of ${count(rows.length)} rows are shown.`),
         button("Show more", () => ((limit *= 2), draw()), { kind: "quiet" })));
   }
@@ -79,31 +79,32 @@ const isEval = (text) => /^(#\S+\s+)?EVAL\b/.test(text);
 /**
  * Runs a statement, and puts its reply into `target`.
  * @param {HTMLElement} target
- * @param {string} text
- * @param {string} title shown above the reply
+ * @param {{ text: string, title: string, keys: string[] }} statement `keys` are those of the table that it names
  * @param {() => Promise<Reply>} run
  * @returns {Promise<Error | undefined>} the error, which is shown too
  */
-export async function showReply(target, text, title, run) {
+export async function showReply(target, statement, run) {
+  const { text, title, keys } = statement;
   const head = (/** @type {import("../lib/dom.js").Child[]} */ ...children) => h("div", { class: "actions" }, h("code", { class: "statement" }, title), ...children);
   if (!target.hasChildNodes()) fill(target, head(h("span", { class: "muted loading" }, "Running…")));
   try {
     const { rows, result, ms, units, next } = await run();
     // A script's list of items reads best as a table.
     const listed = !isEval(text) ? rows : Array.isArray(result) && result.every(isObject) ? result : [];
-    const table = listed.length > 0 ? showRows(listed) : undefined;
+    const table = listed.length > 0 ? showRows(listed, keys) : undefined;
     const figures = [table ? plural(listed.length, "row") : "OK", units !== undefined && plural(units, "unit"), duration(ms)];
-    const isOnlyCount = !isEval(text) && table && Object.keys(result ?? {}).every((name) => name === "count" || (name === "scanned" && result.scanned === result.count));
+    const isOnlyCount = !isEval(text) && table && Object.keys(result ?? {}).every((name) =>
+      name === "count" || (name === "scanned" && result.scanned === result.count) || (name === "next" && next));
     fill(target,
       head(h("span", { class: "muted push", role: "status" }, figures.filter(Boolean).join(" · ")), table?.form,
-        next && button("Next page", () => showReply(target, text, title, next))),
+        next && button("Next page", () => showReply(target, statement, next))),
       isEval(text) && showPrinted(rows), table?.body,
       result !== undefined && listed !== result && !isOnlyCount && colouredJson(toJson(result, "")),
       result === undefined && /^GET\b/.test(text) && !table && h("p", { class: "muted" }, "No item has this key."));
   } catch (caught) {
     const error = /** @type {Error} */ (caught), rows = error instanceof ApiError ? error.rows : [];
     const shown = error.name === "AbortError" ? "The console stopped waiting. The server may still finish this request." : error;
-    fill(target, head(), isEval(text) ? showPrinted(rows) : rows.length > 0 && showRows(rows).body, problem(shown));
+    fill(target, head(), isEval(text) ? showPrinted(rows) : rows.length > 0 && showRows(rows, keys).body, problem(shown));
     return error;
   }
 }

@@ -99,7 +99,7 @@ export async function signIn(page, id, secret = secretOf(id)) {
 /**
  * Opens the console in a new profile, and returns playwright's page. When the test ends, it fails if the browser has logged an error,
  * has asked another host, or has parsed HOSTILE.
- * @param {{ after: (end: () => Promise<void>) => void }} t the test
+ * @param {{ name?: string, after: (end: () => Promise<void>) => void }} t the test
  * @param {{ endpoint: string }} server
  * @param {string} [address] such as `#/tables`
  * @param {{ key?: string, host?: string, expected?: RegExp }} [options] `key` signs in. `expected` matches the errors that the test causes
@@ -115,6 +115,8 @@ export async function open(t, server, address = "", { key, host = "127.0.0.1", e
   t.after(async () => {
     for (const page of context.pages()) if (await page.locator(".planted").count() > 0) faults.push("stored text became an element");
     const unexpected = faults.filter((fault) => !expected?.test(fault));
+    if (unexpected.length > 0) console.error(unexpected.join("\n")); // a test that has failed already would not report them
+    if (PL_SCREENSHOTS) await context.pages()[0]?.screenshot({ path: join(PL_SCREENSHOTS, `end-${t.name?.slice(0, 20).replace(/\W/g, "-")}.png`) });
     await context.close();
     assert.deepEqual(unexpected, []);
   });

@@ -51,7 +51,7 @@ suite("items", () => {
     assert.match(await errorOf(page.getByLabel("Value", { exact: true })), /Enter a number/);
     await page.getByLabel("Value", { exact: true }).fill("2");
     await press(page, "Run");
-    await eventually(() => status.innerText(), /^50 items · \d+ read ·/);
+    await eventually(() => status.innerText(), /^50 items · \d+ scanned ·/);
     const pages = [await numbers()];
     for (const size of [50, 20]) {
       await press(page, "Next");

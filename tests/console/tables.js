@@ -40,7 +40,7 @@ suite("tables", () => {
   it("creates a table by keyboard, adds an index, and drops it only by name", async (t) => {
     const page = await open(t, server), dialog = page.getByRole("dialog"), name = dialog.getByLabel("Name", { exact: true });
     await page.getByRole("button", { name: "Create table" }).press("Enter");
-    for (const keys of ["a", "Tab", "I", "d", "Tab", "N", "Enter"]) await page.keyboard.press(keys);
+    for (const keys of ["a", "Tab", "I", "d", "Tab", "N", "Tab", "Enter"]) await page.keyboard.press(keys);
     assert.match(await errorOf(name), /3/);
     await inspect(page, "create-table");
     await name.fill("Carts");
@@ -90,7 +90,7 @@ suite("tables", () => {
     assert.equal(await page.getByText("The connection to the server is lost").count(), 0);
 
     const background = () => page.locator("body").evaluate((body) => getComputedStyle(body).backgroundColor), light = await background();
-    await page.getByLabel("Theme").selectOption("Dark");
+    await page.getByLabel("Theme").selectOption("dark");
     await page.reload();
     await page.getByRole("link", { name: "Later", exact: true }).waitFor();
     assert.notEqual(await background(), light);

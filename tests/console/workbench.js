@@ -20,12 +20,12 @@ suite("the workbench", () => {
     const page = await open(t, server, "#/workbench"), hints = page.getByRole("listbox");
     await runInWorkbench(page, '# A comment\nQUERY Books WHERE Shelf = "a"\n  LIMIT 2 CONSISTENT\nGET Books {"Shelf":1}\nDEL Books {"Shelf":"a","No":1}');
     await page.getByText("The statements after this one were not run").waitFor();
-    assert.deepEqual(await cellsOf(page, "Rows"), [["1", "a", HOSTILE, DIGITS], ["2", "a", HOSTILE, DIGITS]]);
+    assert.deepEqual(await cellsOf(page, "Rows"), [["a", "1", HOSTILE, DIGITS], ["a", "2", HOSTILE, DIGITS]]);
     assert.match(await page.locator(".failed-line").innerText(), /GET Books/);
     assert.equal(await page.locator(".CodeMirror .cm-keyword").first().innerText(), "QUERY");
     await inspect(page, "workbench");
     await press(page, "Next page");
-    await eventually(() => cellsOf(page, "Rows"), [["3", "a", HOSTILE, DIGITS]]);
+    await eventually(() => cellsOf(page, "Rows"), [["a", "3", HOSTILE, DIGITS]]);
 
     await runInWorkbench(page, "DROP Books");
     await page.getByLabel("Type Books to confirm").press("Escape");
@@ -69,6 +69,6 @@ suite("the workbench", () => {
     await visit(page, `#/workbench/lua?${new URLSearchParams({ text })}`);
     await eventually(() => editorText(page), text);
     await runInWorkbench(page, 'return db:query_page("Books", { Shelf = "a" }).items');
-    await eventually(async () => (await cellsOf(page, "Rows")).map(([number]) => number), ["1", "2", "3"]);
+    await eventually(async () => (await cellsOf(page, "Rows")).map(([, number]) => number), ["1", "2", "3"]);
   });
 });
