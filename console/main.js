@@ -78,7 +78,7 @@ async function content(signal) {
   signal.throwIfAborted();
   if (!session.permissions) {
     drawFrame();
-    if (session.server.allowed) return gate.show(() => (signedIn(), go()), signedOutReason);
+    if (session.server.allowed) return gate.show(() => (signedIn(), go()), signedOutReason, signal);
     return h("section", { class: "card gate" }, h("h1", {}, "The console cannot be used from here"), h("p", {}, session.server.reason));
   }
   const { path: [name = "tables", ...path], query } = currentRoute(), view = VIEWS.get(name);

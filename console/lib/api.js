@@ -82,7 +82,10 @@ function scheduleHeartbeat() {
   heartbeat = window.setTimeout(beat, session.connected ? HEARTBEAT_MS : RECONNECT_MS);
 }
 
-/** Updates `session.server`. From the first call on, this is repeated, which shows when the connection is lost and when it is back. */
+/**
+ * Updates `session.server`. From the first call on, this is repeated, which shows when the connection is lost and when it is back.
+ * @returns {Promise<Server>}
+ */
 export async function askServer() {
   try {
     const { status, text } = await post(new URL("start", document.baseURI), { signal: AbortSignal.timeout(START_TIMEOUT_MS) });
@@ -98,7 +101,9 @@ export async function askServer() {
 /** @param {string} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
 function postSigned(path, headers, body, signal) {
   const url = new URL(path, document.baseURI);
-  return post(url, { headers: credentials ? sign(credentials, { url, headers, body }, now()) : headers, body, signal });
+  // DynamoDB's API wants a signature even at a server without keys, where any will do.
+  const key = credentials ?? (path === "/" && { id: "console", secret: "", region: session.server.region });
+  return post(url, { headers: key ? sign(key, { url, headers, body }, now()) : headers, body, signal });
 }
 
 /** @param {string} code @param {string} message @param {any[]} [rows] */

@@ -134,10 +134,12 @@ export function form(content, buttons, submit) {
  * Opens a modal dialog. It is removed when it closes, and it closes when the view is left.
  * @param {Child} title
  * @param {...Child} children
+ * @returns {HTMLDialogElement}
  */
 export function dialog(title, ...children) {
   const id = uniqueId();
-  const element = h("dialog", { "aria-labelledby": id, onclose: () => element.remove() }, h("h2", { id }, title), ...children);
+  const element = h("dialog", { "aria-labelledby": id }, h("h2", { id }, title), ...children);
+  element.addEventListener("close", () => element.remove());
   document.body.append(element);
   element.showModal();
   return element;

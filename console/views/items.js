@@ -142,7 +142,7 @@ function showItems(table, { query, signal }) {
         pager("Next", next, () => (earlier.push(request.after), turn({ after: next })))));
   }
 
-  /** @param {boolean} [consistent] @param {(error: any) => undefined} [onError] */
+  /** @param {boolean} [consistent] @param {(error: any) => undefined} [onError] @returns {Promise<void>} */
   function refresh(consistent = false, onError) {
     const first = [...new Set([...keysOf(table, request.index).all.map((key) => key.name), ...keys])];
     return load(results, signal, async () => {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 // Asks for an access key, or in `perilune local` for a pair of key and region.
 import { askServer, session, signIn } from "../lib/api.js";
-import { h } from "../lib/dom.js";
+import { fill, h } from "../lib/dom.js";
 import { FieldError, blame, button, field, form, input } from "../lib/forms.js";
+import { poll } from "../lib/states.js";
 
 const PAIR = "perilune.pair";
 
@@ -43,21 +44,26 @@ function keyForm(done) {
   });
 }
 
-/** @param {() => void} done */
-async function pairForm(done) {
-  const { pairs = [] } = await askServer();
-  const key = input(), region = input(session.server.region);
+/** @param {() => void} done @param {AbortSignal} signal */
+async function pairForm(done, signal) {
+  const key = input(), region = input(session.server.region), used = h("div", { class: "pairs" });
+  let drawn = "";
   const open = (/** @type {{ key: string, region: string }} */ pair) => {
     [key.value, region.value] = [pair.key, pair.region];
     element.requestSubmit();
   };
-  const content = [
-    h("p", { class: "hint" }, "Each pair of access key ID and region has its own tables. ",
-      pairs.length > 0 ? "Programs have used these:" : "No program has used one yet."),
-    h("div", { class: "pairs" }, pairs.map((pair) => button(`${pair.key} · ${pair.region}`, () => open(pair)))),
-    field("Access key ID", key),
-    field("Region", region),
-  ];
+  async function drawPairs() {
+    const { pairs = [] } = await askServer();
+    if (JSON.stringify(pairs) === drawn) return;
+    drawn = JSON.stringify(pairs);
+    fill(used,
+      h("p", { class: "hint" }, "Each pair of access key ID and region has its own tables. ",
+        pairs.length > 0 ? "Programs have used these:" : "A pair appears here as soon as a program uses it."),
+      pairs.map((pair) => button(`${pair.key} · ${pair.region}`, () => open(pair))));
+  }
+  await drawPairs();
+  poll(signal, 1000, drawPairs, () => {});
+  const content = [used, field("Access key ID", key), field("Region", region)];
   const element = form(content, button("Open", "submit", { kind: "primary" }), async () => {
     await usePair({ key: wordOf(key), region: wordOf(region) });
     done();
@@ -65,11 +71,11 @@ async function pairForm(done) {
   return element;
 }
 
-/** @param {() => void} done @param {string} [reason] why the last key stopped working */
-export async function show(done, reason) {
+/** @param {() => void} done @param {string} reason why the last key stopped working, if it did @param {AbortSignal} signal */
+export async function show(done, reason, signal) {
   const { keys } = session.server;
   return h("section", { class: "card gate" },
     h("h1", {}, keys ? "Sign in" : "Choose a key and region"),
     reason && h("p", { class: "notice bad", role: "alert" }, reason),
-    keys ? keyForm(done) : await pairForm(done));
+    keys ? keyForm(done) : await pairForm(done, signal));
 }

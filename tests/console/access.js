@@ -73,8 +73,9 @@ suite("access", () => {
 
   it("lets you choose a pair in perilune local", async (t) => {
     const server = await serve(startLocal("-inMemory"));
-    for (const id of ["ada", "bob"]) await run(server, `CREATE Of-${id} {"partition_key":"p:S"}`, id);
     const page = await open(t, server);
+    await page.getByText("A pair appears here").waitFor();
+    for (const id of ["ada", "bob"]) await run(server, `CREATE Of-${id} {"partition_key":"p:S"}`, id);
     await page.getByRole("button", { name: "ada · us-east-1" }).waitFor();
     await inspect(page, "pairs");
     await press(page, "bob · us-east-1");

@@ -48,7 +48,7 @@ suite("the workbench", () => {
 
   it("runs PartiQL", async (t) => {
     const page = await open(t, server, "#/workbench/partiql", { expected: /status of 400/ });
-    await runInWorkbench(page, `INSERT INTO Books VALUE {'Shelf': 'b;--', 'No': ${DIGITS}}; -- it's a comment\nSELECT No FROM Books WHERE Shelf = 'a' AND No = 2;\n\nSELEC`);
+    await runInWorkbench(page, `INSERT INTO Books VALUE {'Shelf': 'b;--', 'No': ${DIGITS}}; -- it's a comment\nSELECT "No" FROM Books WHERE Shelf = 'a' AND "No" = 2;\n\nSELEC`);
     await page.getByText("ValidationException").waitFor();
     assert.deepEqual(await cellsOf(page, "Rows"), [["2"]]);
     assert.match(await page.locator(".failed-line").innerText(), /SELEC$/);
