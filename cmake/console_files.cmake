@@ -10,7 +10,7 @@ function(pl_write_console_files output)
   list(TRANSFORM paths PREPEND ${page}/ OUTPUT_VARIABLE sources)
   foreach(path codemirror/lib/codemirror.js codemirror/lib/codemirror.css codemirror/mode/lua/lua.js
                codemirror/addon/hint/show-hint.js codemirror/addon/hint/show-hint.css
-               codemirror/addon/edit/matchbrackets.js codemirror/addon/mode/simple.js chart.js/chart.min.js)
+               codemirror/addon/edit/matchbrackets.js chart.js/chart.min.js)
     list(APPEND paths vendor/${path})
     list(APPEND sources ${PL_JAVASCRIPT_DIR}/${path})
   endforeach()

@@ -102,7 +102,8 @@ function backupCard(tables, only, signal) {
   const requests = only || !seesAll ? (only ? [only] : tables.slice(0, TABLES_MAX)).map((table) => `RECOVERY LIST ${table}`) : ["RECOVERY LIST"];
   /** @returns {Promise<Backup[]>} */
   const read = async () => (await Promise.all(requests.map((request) => line(request, { signal })))).flatMap(({ result }) => result.backups);
-  const after = async (/** @type {Promise<boolean>} */ changed) => (await changed) && backups.refresh();
+  /** @type {(changed: Promise<boolean>) => Promise<unknown>} */
+  const after = async (changed) => (await changed) && backups.refresh();
   const backups = refreshing(signal, POLL_MS * Math.ceil(Math.max(requests.length, 1) / 5), read, (all) => all.length === 0 ? empty("There are no backups")
     : dataTable("Backups", ["Name", "Table", "Made", "State", ACTIONS], all.sort((a, b) => b.created_ms - a.created_ms).map((backup) => backupRow(backup, after))));
   const own = tables.filter((table) => may("admin", table)), denied = own.length > 0 ? "" : denial("admin", tables[0]) || "There is no table.";

@@ -65,7 +65,7 @@ async function startCluster(flags, zones, spareZone) {
   rmSync(folder, { recursive: true });
   for (const node of nodes) while (!(await fetch(node.endpoint, { method: "HEAD" })).ok) await setTimeout(50);
   const stop = () => nodes.reduceRight((stopped, node) => stopped.finally(() => node.stop()), Promise.resolve());
-  return { ...nodes.at(-1), stop };
+  return { ...nodes.at(-1), nodes, stop };
 }
 
 /**
