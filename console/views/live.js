@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // What goes on in a table, at `#/live/TABLE`: its triggers, migrations, errors and stream.
 import { denial, line } from "../lib/api.js";
-import { withTable } from "../lib/catalog.js";
+import { describe, withTable } from "../lib/catalog.js";
 import { badge, card, dataTable, h, heading } from "../lib/dom.js";
 import { count, duration, plural, time } from "../lib/format.js";
 import { refreshing } from "../lib/refreshing.js";
@@ -13,41 +13,39 @@ import { showJobs } from "./jobs.js";
 import { showStream } from "./stream.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
-/** @typedef {Record<string, any>} Stats the reply to STATS TABLE */
+/** @typedef {Record<string, any>} State what this view shows of STATS and DESCRIBE */
 
 const POLL_MS = 2000;
 
 /** @param {...string} titles */
 const numbers = (...titles) => titles.map((title) => ({ title, number: true }));
 
-/** @param {Description} table @param {Stats} stats */
-function triggerCard(table, { triggers = {} }) {
+/** @param {string} table @param {State} state */
+function triggerCard(table, { triggers = {}, declared = {} }) {
   const rows = Object.entries(triggers).map(([name, { paused, waiting, lag_records, lag_ms, records = 0, failures = 0, dead_letters }]) => [
     name,
-    attribute(table.triggers ?? {}, name)?.on.join(", "),
+    attribute(declared, name)?.on.join(", "),
     paused ? badge("paused", "warn") : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",
     count(records), count(failures),
-    h("a", { href: address(["live", table.table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}` },
+    h("a", { href: address(["live", table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}` },
       dead_letters > 0 ? badge(`${count(dead_letters)} to read`, "bad") : "0"),
   ]);
   return rows.length > 0 && card("Triggers", null, dataTable("Triggers", ["Name", "On", "State", "Lag", ...numbers("Records", "Failures", "Dead letters")], rows));
 }
 
-/** Unfinished migrations share one pass over the items, and STATS describes only that. @param {Description} table @param {Stats} stats */
-function migrationCard(table, { migration, items }) {
-  const states = Object.entries(table.migration_state ?? {});
-  if (migration && !states.some(([name]) => name === migration.name)) states.push([migration.name, {}]); // it came with a RELOAD
-  const rows = states.map(([name, { state }]) => state === "finished" || !migration ? [name, badge("finished", "good"), null, null] : [
+/** @param {State} state */
+function migrationCard({ migration_state = {}, items }) {
+  const rows = Object.entries(migration_state).map(([name, { state, items_done, error }]) => [
     name,
-    migration.error ? badge("stopped", "bad") : badge("running", "accent"),
-    [h("progress", { value: migration.items_done, max: Math.max(items, 1), "aria-label": "Items migrated" }), ` ${count(migration.items_done)} of ${count(items)}`],
-    migration.error && h("p", { class: "failure" }, migration.error),
+    badge(state, state === "finished" ? "good" : state === "stopped" ? "bad" : "accent"),
+    items_done !== undefined && [h("progress", { value: items_done, max: Math.max(items, 1), "aria-label": "Items migrated" }), ` ${count(items_done)} of ${count(items)}`],
+    error && h("p", { class: "failure" }, error),
   ]);
   return rows.length > 0 && card("Migrations", null, dataTable("Migrations", ["Name", "State", "Progress", "Error"], rows));
 }
 
-/** @param {Stats} stats */
+/** @param {State} state */
 function errorCard({ errors = [] }) {
   const rows = errors.map((/** @type {any} */ error) => [error.function, h("p", { class: "failure" }, error.error), count(error.times), time(error.last_at * 1000)]);
   return rows.length > 0 && card("Errors of Lua functions", null, dataTable("Errors", ["Function", "Error", ...numbers("Times"), "Last"], rows));
@@ -59,12 +57,13 @@ function showTable(table, view) {
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("This key cannot read the table", h("p", {}, denial("read", name))))];
   if (path[1]) return showDeadLetters(name, path[1], view);
   const read = async () => {
-    const { triggers, migration, errors, items, counts_incomplete } = (await line(`STATS ${name}`, { signal })).result;
-    return { triggers, migration, errors, counts_incomplete, items: migration && items };
+    const { module, triggers, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal })).result;
+    const { triggers: declared, migration_state, items } = module ? await describe(name, signal) : table; // a RELOAD can change these
+    return { triggers, errors, counts_incomplete, declared, migration_state, items: migration_state && items };
   };
-  const work = refreshing(signal, POLL_MS, read, (stats) => [
-    stats.counts_incomplete && h("p", { class: "notice warn" }, "Some partitions did not answer, so these figures are incomplete."),
-    triggerCard(table, stats), migrationCard(table, stats), errorCard(stats),
+  const work = refreshing(signal, POLL_MS, read, (state) => [
+    state.counts_incomplete && h("p", { class: "notice warn" }, "Some partitions did not answer, so these figures are incomplete."),
+    triggerCard(name, state), migrationCard(state), errorCard(state),
   ]);
   load(stream, signal, () => showStream(table, query.get("from") === "oldest", signal));
   return [heading(name), work.element, stream];

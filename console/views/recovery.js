@@ -15,7 +15,7 @@ import { empty, load } from "../lib/states.js";
 const POLL_MS = 2000;
 /** Each table takes a request, so only so many are asked about at once. */
 const TABLES_MAX = 50;
-const ACTIONS = { title: h("span", { class: "unseen" }, "Actions") };
+const ACTIONS = { title: h("span", { class: "unseen" }, "Actions"), number: true };
 
 /** A restore needs `admin` on the new table, whose name is not known yet. @param {string} table */
 const restoreDenial = (table) => denial("read", table) || (session.permissions?.admin.length ? "" : denial("admin"));

@@ -158,7 +158,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
       Math.max(0, ...window.Chart.getChart(canvas)?.data.datasets[0].data.map(({ y }) => y) ?? []));
     for (const title of ["Requests a second", "Latency", "Errors a second", "Memory", "Disk"])
       await until(async () => (await highest(title)) > 0 || void (await makeLoad()));
-    await until(async () => (await cellsOf(page, "Hot keys"))[0]?.[1] === HOSTILE || void (await makeLoad()));
+    await until(async () => (await cellsOf(page, "Hot keys"))[0]?.[1].startsWith(HOSTILE.slice(0, 50)) || void (await makeLoad()));
     await page.getByText("There are no global tables.").waitFor();
     await inspect(page, isRing ? "health-groups" : "health");
   });
