@@ -35,12 +35,12 @@ function triggerCard(table, { triggers = {}, declared = {} }) {
 }
 
 /** @param {State} state */
-function migrationCard({ migration_state = {}, items }) {
-  const rows = Object.entries(migration_state).map(([name, { state, items_done, error }]) => [
+function migrationCard({ migration_state = {}, migration, items }) {
+  const rows = Object.entries(migration_state).map(([name, { state, items_done }]) => [
     name,
     badge(state, state === "finished" ? "good" : state === "stopped" ? "bad" : "accent"),
     items_done !== undefined && [h("progress", { value: items_done, max: Math.max(items, 1), "aria-label": "Items migrated" }), ` ${count(items_done)} of ${count(items)}`],
-    error && h("p", { class: "failure" }, error),
+    state === "stopped" && h("p", { class: "failure" }, migration?.error),
   ]);
   return rows.length > 0 && card("Migrations", null, dataTable("Migrations", ["Name", "State", "Progress", "Error"], rows));
 }
@@ -57,9 +57,9 @@ function showTable(table, view) {
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("This key cannot read the table", h("p", {}, denial("read", name))))];
   if (path[1]) return showDeadLetters(name, path[1], view);
   const read = async () => {
-    const { module, triggers, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal })).result;
+    const { module, triggers, migration, errors, counts_incomplete } = (await line(`STATS ${name}`, { signal })).result;
     const { triggers: declared, migration_state, items } = module ? await describe(name, signal) : table; // a RELOAD can change these
-    return { triggers, errors, counts_incomplete, declared, migration_state, items: migration_state && items };
+    return { triggers, migration, errors, counts_incomplete, declared, migration_state, items: migration_state && items };
   };
   const work = refreshing(signal, POLL_MS, read, (state) => [
     state.counts_incomplete && h("p", { class: "notice warn" }, "Some partitions did not answer, so these figures are incomplete."),

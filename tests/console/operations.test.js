@@ -104,7 +104,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     for (const id of ["a", "b", "c", "d"]) await send(`PUT Orders {"Id":"${id}","Fails":${QUOTED}}`);
     const page = await open(t, at.server, "#/live/Orders"), letters = page.locator(".record");
     await eventually(async () => (await rowOf(page, "Triggers", "mail")).at(-1), "4 to read");
-    assert.ok((await cellsOf(page, "Errors"))[0][1].endsWith(HOSTILE));
+    await until(async () => (await cellsOf(page, "Errors"))[0]?.[1].endsWith(HOSTILE));
     await page.getByRole("link", { name: "4 dead letters of mail" }).click();
     await eventually(() => letters.count(), 4);
     assert.ok((await textsOf(page, ".failure"))[0].endsWith(HOSTILE));
@@ -133,7 +133,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     at.write("prices.lua", prices('{ name = "cents", run = function(item) error(item.Fails) end }'));
     await send("RELOAD");
     await eventually(async () => (await rowOf(page, "Migrations", "cents"))[1], "stopped");
-    assert.ok((await rowOf(page, "Migrations", "cents"))[3].includes(HOSTILE));
+    await until(async () => (await rowOf(page, "Migrations", "cents"))[3].includes(HOSTILE));
     await inspectOnce(page, "live-migration");
     await send('DEL Prices {"Id":1}');
     await eventually(async () => (await rowOf(page, "Migrations", "cents"))[1], "finished");
