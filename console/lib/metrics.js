@@ -48,7 +48,7 @@ function thinOut(points) {
 export function startSampling() {
   sampling.abort();
   const { signal } = (sampling = new AbortController()), points = (samples.points = /** @type {Point[]} */ ([]));
-  /** @type {{ at: number, uptimeMs: number, totals: Record<string, number> } | undefined} */
+  /** @type {{ uptimeMs: number, totals: Record<string, number> } | undefined} */
   let last;
 
   /** @param {unknown} [error] */
@@ -59,11 +59,11 @@ export function startSampling() {
   async function sample() {
     if (!may("admin")) return;
     const [{ result: metrics }, { result: stats }] = await Promise.all([line("METRICS", { signal }), line("STATS", { signal })]);
-    const at = now(), totals = totalsOf(metrics), state = { ...stats, ...metrics, requests: undefined };
-    // After a restart, the uptime has grown by less than the time that has passed.
-    const since = last && at - last.at < INTERVAL_MS_MAX && stats.uptime_ms - last.uptimeMs > (at - last.at) / 2 ? last : undefined;
-    points.push({ at, state, measuredMs: since ? stats.uptime_ms - since.uptimeMs : 0, counts: since ? add({ ...totals }, since.totals, -1) : {} });
-    last = { at, uptimeMs: stats.uptime_ms, totals };
+    const totals = totalsOf(metrics), counts = add({ ...totals }, last?.totals ?? {}, -1), measuredMs = stats.uptime_ms - (last?.uptimeMs ?? Infinity);
+    const hasRestarted = measuredMs < 0 || Object.values(counts).some((count) => count < 0);
+    const interval = hasRestarted || measuredMs > INTERVAL_MS_MAX ? { measuredMs: 0, counts: {} } : { measuredMs, counts };
+    points.push({ at: now(), state: { ...stats, ...metrics, requests: undefined }, ...interval });
+    last = { uptimeMs: stats.uptime_ms, totals };
     if (points.length > POINTS_MAX) thinOut(points);
     report();
   }

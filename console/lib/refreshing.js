@@ -12,9 +12,9 @@ function isInUse(element) {
 
 /** @param {Element} target @param {import("./dom.js").Child} content */
 function fillInPlace(target, content) {
-  const offsets = [...target.querySelectorAll(".scroller")].map((scroller) => scroller.scrollLeft);
+  const offsets = [...target.querySelectorAll(".scroller")].map(({ scrollLeft, scrollTop }) => ({ left: scrollLeft, top: scrollTop }));
   fill(target, content);
-  target.querySelectorAll(".scroller").forEach((scroller, i) => (scroller.scrollLeft = offsets[i] ?? 0));
+  target.querySelectorAll(".scroller").forEach((scroller, i) => scroller.scrollTo(offsets[i]));
 }
 
 /**

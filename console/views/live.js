@@ -24,14 +24,13 @@ const numbers = (...titles) => titles.map((title) => ({ title, number: true }));
 function triggerCard(table, { triggers = {}, declared = {} }) {
   const rows = Object.entries(triggers).map(([name, { paused, waiting, lag_records, lag_ms, records = 0, failures = 0, dead_letters }]) => [
     name,
-    attribute(declared, name)?.on.join(", "),
     paused ? badge("paused", "warn") : waiting > 0 ? badge("retrying", "bad") : badge("active", "good"),
     lag_records === undefined ? "unknown" : lag_records > 0 ? `${plural(lag_records, "record")}, ${duration(lag_ms)}` : "none",
-    count(records), count(failures),
     h("a", { href: address(["live", table, name]), "aria-label": `${plural(dead_letters, "dead letter")} of ${name}` },
       dead_letters > 0 ? badge(`${count(dead_letters)} to read`, "bad") : "0"),
+    count(records), count(failures), attribute(declared, name)?.on.join(", "),
   ]);
-  return rows.length > 0 && card("Triggers", null, dataTable("Triggers", ["Name", "On", "State", "Lag", ...numbers("Records", "Failures", "Dead letters")], rows));
+  return rows.length > 0 && card("Triggers", null, dataTable("Triggers", ["Name", "State", "Lag", ...numbers("Dead letters", "Records", "Failures"), "On"], rows));
 }
 
 /** @param {State} state */

@@ -8,33 +8,44 @@ import { bytes, count, duration, plural } from "../lib/format.js";
 /** @typedef {{ partitions: number, groups: Group[], moves: Move[] } & Record<string, any>} Ring the reply to RING */
 /** @typedef {Record<string, any>} Node a row of NODES */
 
-const COLOURS = 8;
+const LABELLED_MAX = 32;
 const [OUTER, INNER, MOVING] = [98, 72, 60]; // radii, in a picture that is 200 wide
 
-/** @param {string} group such as g3 */
-const colourOf = (group) => `series-${Number(group.slice(1)) % COLOURS}`;
+/** Steps of the golden angle keep any number of hues apart. @param {string} group such as g3 @param {HTMLElement | SVGElement} element */
+function inColourOf(group, element) {
+  element.style.setProperty("--hue", String(270 + 137.5 * Number(group.slice(1))));
+  return element;
+}
 
 /** @param {string} group @param {string} [title] @param {boolean} [isLed] */
 const chip = (group, title, isLed = true) =>
-  h("span", { class: `chip ${colourOf(group)}${isLed ? " leads" : ""}`, title }, group, title && h("span", { class: "unseen" }, `: ${title}`));
+  inColourOf(group, h("span", { class: isLed ? "chip leads" : "chip", title }, group, title && h("span", { class: "unseen" }, `: ${title}`)));
 
-/** The outline of a partition's arc. The circle begins at the top. @param {Ring} ring @param {number} partition @param {number} outer @param {number} inner */
+/** The circle begins at the top. @param {number} turn from 0 to 1 @param {number} radius */
+const point = (turn, radius) => [radius * Math.sin(2 * Math.PI * turn), -radius * Math.cos(2 * Math.PI * turn)].map((x) => x.toFixed(2));
+
+/** The outline of a partition's arc. @param {Ring} ring @param {number} partition @param {number} outer @param {number} inner */
 function arc({ partitions }, partition, outer, inner) {
   const from = partition / partitions, to = from + Math.min(1 / partitions, 0.9999); // an arc that ends where it begins is not drawn
-  /** @param {number} turn @param {number} radius */
-  const point = (turn, radius) => [radius * Math.sin(2 * Math.PI * turn), -radius * Math.cos(2 * Math.PI * turn)].map((x) => x.toFixed(2));
   const isLong = Number(partitions === 1);
   return `M${point(from, outer)}A${outer},${outer} 0 ${isLong} 1 ${point(to, outer)}L${point(to, inner)}A${inner},${inner} 0 ${isLong} 0 ${point(from, inner)}Z`;
+}
+
+/** @param {Ring} ring @param {Group} group @param {number} partition */
+function drawPartition(ring, { group, leader }, partition) {
+  const [x, y] = point((partition + 0.5) / ring.partitions, (OUTER + INNER) / 2);
+  return svg("g", { class: !leader && "leaderless" },
+    svg("title", {}, `Partition ${partition}: ${group}, ${leader ? `led by ${leader}` : "no leader"}`),
+    inColourOf(group, svg("path", { d: arc(ring, partition, OUTER, INNER) })),
+    ring.partitions <= LABELLED_MAX && svg("text", { x, y, class: "label" }, group));
 }
 
 /** @param {Ring} ring @param {Move[]} moves */
 function picture(ring, moves) {
   const inGroups = `in ${plural(ring.groups.length, "group")}`;
   return svg("svg", { viewBox: "-100 -100 200 200", class: ring.partitions > 128 ? "ring dense" : "ring", role: "img", "aria-label": `${ring.partitions} partitions ${inGroups}` },
-    ring.groups.map(({ group, leader, partitions }) => partitions.map((p) =>
-      svg("path", { d: arc(ring, p, OUTER, INNER), class: `${colourOf(group)}${leader ? "" : " leaderless"}` },
-        svg("title", {}, `Partition ${p}: ${group}, ${leader ? `led by ${leader}` : "no leader"}`)))),
-    moves.map(({ partition, to }) => svg("path", { d: arc(ring, partition, INNER - 2, MOVING), class: `moving ${colourOf(to)}` })),
+    ring.groups.map((group) => group.partitions.map((partition) => drawPartition(ring, group, partition))),
+    moves.map(({ partition, to }) => inColourOf(to, svg("path", { d: arc(ring, partition, INNER - 2, MOVING), class: "moving" }))),
     svg("text", { y: 0, class: "total" }, ring.partitions), svg("text", { y: 15 }, "partitions"), svg("text", { y: 27 }, inGroups));
 }
 
@@ -63,7 +74,8 @@ function showNode(node, groups) {
   const held = groups.filter(({ leader, followers }) => leader === node.node || followers.includes(node.node));
   const tone = node.state === "up" ? "good" : node.state === "missing" ? "bad" : node.state === "gone" ? "" : "warn";
   const details = [
-    node.role, node.copied_percent !== undefined && `${node.copied_percent} % copied`, node.behind_ms > 0 && `${duration(node.behind_ms)} behind`,
+    groups.length > 1 ? `leads ${node.leads} of its ${plural(node.partitions, "partition")}` : node.role,
+    node.copied_percent !== undefined && `${node.copied_percent} % copied`, node.behind_ms > 0 && `${duration(node.behind_ms)} behind`,
     node.disk_free_bytes > 0 && `${bytes(node.disk_free_bytes)} free`, node.release,
   ];
   return h("li", { class: "node" },
@@ -71,6 +83,7 @@ function showNode(node, groups) {
       node.full && badge("disk full", "bad"), node.damaged && badge("damaged", "bad"), node.lacks_modules && badge("cannot load the Lua modules", "bad")),
     h("p", { class: "hint" }, details.filter(Boolean).join(" · ")),
     held.length > 0 && h("div", { class: "badges" }, held.map(({ group, leader }) => chip(group, leader === node.node ? "leader" : "follower", leader === node.node))),
+    node.holds_all_alone && h("p", { class: "hint" }, "It is alone in its zone, so it holds all data. Add a node there."),
     node.problem && h("p", { class: "failure" }, node.problem));
 }
 

@@ -103,7 +103,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
   it("reads, replays and purges dead letters", async (t) => {
     for (const id of ["a", "b", "c", "d"]) await send(`PUT Orders {"Id":"${id}","Fails":${QUOTED}}`);
     const page = await open(t, at.server, "#/live/Orders"), letters = page.locator(".record");
-    await eventually(async () => (await rowOf(page, "Triggers", "mail")).at(-1), "4 to read");
+    await eventually(async () => (await rowOf(page, "Triggers", "mail"))[3], "4 to read");
     await until(async () => (await cellsOf(page, "Errors"))[0]?.[1].endsWith(HOSTILE));
     await page.getByRole("link", { name: "4 dead letters of mail" }).click();
     await eventually(() => letters.count(), 4);
@@ -197,7 +197,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await send('PUT Stock {"Id":1,"Count":0}');
     const page = await open(t, at.server, "#/recovery/Stock", { timezoneId: "Asia/Tokyo" });
     const time = page.getByLabel("Time, in your time zone"), name = page.getByLabel("Name of the new table");
-    const choose = (ms) => time.evaluate((input, value) => (input.valueAsNumber = value), ms + 9 * 3_600_000);
+    const choose = (ms) => time.evaluate((input, value) => ((input.valueAsNumber = value), input.dispatchEvent(new Event("input"))), ms + 9 * 3_600_000);
     async function restoreAs(table) {
       await name.fill(table);
       await press(page.getByRole("dialog"), "Restore");
@@ -211,6 +211,7 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.match(await errorOf(time), /time/);
     await inspectOnce(page, "recovery-time");
     await choose(wantedMs);
+    await page.getByText(`This is ${new Date(wantedMs).toISOString()}.`).waitFor();
     await name.fill("Orders");
     await press(page.getByRole("dialog"), "Restore");
     assert.match(await errorOf(name), /exists/);

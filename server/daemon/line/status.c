@@ -19,6 +19,8 @@ static void write_health(struct pl_bytes list, bool is_in_cluster, struct pl_buf
     if (all != NULL && is_in_cluster) {
         pl_verdict_sort(all);
         is_safe = pl_verdict_judge(all, writes, sizeof writes);
+        for (cJSON *row = all->child; row != NULL; row = row->next)
+            pl_json_add_if_true(row, "holds_all_alone", pl_verdict_holds_all_alone(all, row));
     }
     pl_json_add_text(json, "writes", writes);
     pl_json_add_bool(json, "safe", is_safe);
