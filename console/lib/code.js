@@ -16,7 +16,7 @@ const CONDITIONS = words("AND OR NOT IN BETWEEN");
 const PARTIQL = [...words("SELECT FROM WHERE INSERT INTO VALUE UPDATE SET REMOVE DELETE RETURNING ALL MODIFIED OLD NEW ORDER BY ASC DESC IS MISSING"), ...CONDITIONS];
 const METHODS = words("get put update delete query query_page scan scan_page count batch_get batch_write transact");
 const LIBRARY = words("base64 begins_with between binary copy decimal ge gt hex hmac_sha256 id json le list lt map now null set sha256 type unbase64");
-const LUA = words("args db perilune function local return ipairs pairs print tostring tonumber");
+const LUA = words("args db perilune ipairs pairs print tostring tonumber and break do else elseif end false for function if in local nil not or return then true while");
 
 /** The first pattern that matches gives the style. @type {Record<string, [RegExp, string | null][]>} */
 const TOKENS = {
@@ -122,8 +122,10 @@ async function complete(editor, language, known, isAsked) {
   if (!isAsked && style === "string" && language !== "lua" && !/[{,]\s*"$/.test(before)) return undefined;
   const candidates = await CANDIDATES[language](known, before, { line: text, text: editor.getValue() });
   const found = [...new Map(candidates.map((one) => [one.text, one])).values()].filter((one) => (one.label ?? one.text).toLowerCase().startsWith(word.toLowerCase()));
-  // After a complete word, Enter must begin a new line.
-  if (!editor.isClean(generation) || (!isAsked && found.some((one) => one.text === word))) return undefined;
+  // After a complete word, such as a variable that the code has elsewhere too, Enter must begin a new line.
+  const isComplete = found.some((one) => one.text === word) ||
+    (language === "lua" && word !== "" && editor.getValue().split(/\W+/).filter((/** @type {string} */ other) => other === word).length > 1);
+  if (!editor.isClean(generation) || (!isAsked && isComplete)) return undefined;
   const list = found.slice(0, COMPLETIONS_MAX).map((one) => ({
     text: one.text, render: (/** @type {Element} */ row) => row.append(h("span", {}, one.label ?? one.text), h("span", { class: "kind" }, one.kind)),
   }));

@@ -91,7 +91,7 @@ export async function editItem(description, key, signal) {
     shown = stored;
     fill(notice);
     draw(item);
-    /** @type {HTMLElement | null} */ (body.querySelector("textarea:not([readonly])") ?? body.querySelector("textarea"))?.focus();
+    /** @type {HTMLElement | null} */ (body.querySelector("textarea:not([readonly], [hidden], :disabled)") ?? body.querySelector("textarea"))?.focus();
   }
 
   /** The request that stores the edits, if there are any. @param {Item} item @returns {Request | undefined} */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The two ways to edit an item: a row for each attribute, and JSON. Both have an `element`, `read()` and `controlOf(message)`.
 import { h } from "../lib/dom.js";
+import { count } from "../lib/format.js";
 import { FieldError, button, input, select } from "../lib/forms.js";
 import { columnsOf } from "../lib/grid.js";
 import { TYPE_NAMES, attribute, editableText, isObject, parseJson, parseValue, toJson, typeOf } from "../lib/values.js";
@@ -9,6 +10,9 @@ import { TYPE_NAMES, attribute, editableText, isObject, parseJson, parseValue, t
 /** @typedef {import("../lib/values.js").Type} Type */
 /** @typedef {{ keys: import("../lib/catalog.js").Key[], isNew: boolean, readonly: boolean }} Options */
 /** @typedef {{ element: HTMLElement, read: (isDraft?: boolean) => Item, controlOf: (message: string) => HTMLElement | undefined }} Fields */
+
+// A browser takes seconds to lay out a very long text area, so such a value appears only on request.
+const SHOWN_CHARACTERS = 20_000;
 
 /** @type {Record<Type, string>} */
 const EXAMPLES = {
@@ -37,7 +41,11 @@ function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) 
   const isQuoted = firstType === "S" && firstValue.includes("\r");
   const name = input(firstName, { "aria-label": "Attribute", placeholder: "Name", readonly: readonly || Boolean(key), oninput: label });
   const type = select(TYPE_NAMES, key?.type ?? firstType, { disabled: readonly || Boolean(key), onchange: label });
-  const value = textArea(firstValue === undefined ? "" : isQuoted ? toJson(firstValue) : editableText(firstValue), { readonly: readonly || (Boolean(key) && !isNew) });
+  const text = firstValue === undefined ? "" : isQuoted ? toJson(firstValue) : editableText(firstValue);
+  const value = textArea(text, { readonly: readonly || (Boolean(key) && !isNew), hidden: text.length > SHOWN_CHARACTERS });
+  const reveal = button(`Show ${count(text.length)} characters`, () => (unhide(), value.focus()));
+  const unhide = () => (reveal.remove(), (value.hidden = false));
+  type.addEventListener("change", unhide);
   const shown = { name: name.value, value: value.value };
   const removal = h("button", { type: "button", class: "quiet", onclick: remove }, "✕");
   function label() {
@@ -50,7 +58,7 @@ function attributeRow(firstName, firstValue, { keys, isNew, readonly }, remove) 
   }
   label();
   return {
-    element: h("div", { class: "fields attribute" }, name, type, value, key ? h("span", { class: "type" }, "key") : !readonly && removal,
+    element: h("div", { class: "fields attribute" }, name, type, value.hidden && reveal, value, key ? h("span", { class: "type" }, "key") : !readonly && removal,
       isQuoted && h("p", { class: "hint" }, "This string has carriage returns, so it is written as JSON.")),
     name, value, isKey: Boolean(key),
     readName: () => (name.value === shown.name ? firstName : name.value),

@@ -122,7 +122,7 @@ async function showTable(first, signal) {
     const state = toJson({ ...table, recovery: null });
     if (state === drawn) return;
     drawn = state;
-    const denied = denial("admin", name) || (module ? `The module ${module} defines this table. Edit it, and send RELOAD.` : "");
+    const denied = denial("admin", name) || (module ? `The module ${module} defines this table. Change it there, and send RELOAD.` : "");
     const protection = table.deletion_protection ? "The table is protected. Turn that off in its settings first." : "";
     fill(content,
       heading([name, module && badge(`module ${module}`, "accent"), table.state !== "active" && badge(table.state, "warn")],
