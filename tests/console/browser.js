@@ -20,6 +20,11 @@ const PATIENCE_MS = Number(process.env.PL_PATIENCE_MS ?? 120_000);
 const WIDE = { width: 1280, height: 800 }, NARROW = { width: 390, height: 800 };
 // The name foreign.test stands for another site. It is on loopback too, and no other name resolves.
 const HOSTS = "MAP foreign.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";
+// The first row saves two processes for each window. The list replaces playwright's, so the second row repeats what matters of that.
+const UNUSED_FEATURES = [
+  "WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton,PreloadTopChromeWebUI,SpareRendererForSitePerProcess",
+  "HttpsUpgrades,LensOverlay,MediaRouter,PaintHolding,Translate,RenderDocument,GlobalMediaControls,DestroyProfileOnBrowserClose",
+];
 
 /** Markup that would leave an element behind, or run, if the page parsed it. `inspect` and the end of each test look for that element. */
 export const HOSTILE = `"'></textarea><img class=planted src=x onerror=alert(1)><script>alert(2)</script>`;
@@ -35,7 +40,7 @@ const servers = [];
 
 const launch = () => (launched ??= require("playwright-core").chromium.launch({
   executablePath: CHROMIUM, timeout: PATIENCE_MS, handleSIGINT: false, handleSIGTERM: false,
-  args: ["--disable-gpu", "--no-proxy-server", `--host-resolver-rules=${HOSTS}`],
+  args: ["--disable-gpu", "--no-proxy-server", `--host-resolver-rules=${HOSTS}`, `--disable-features=${UNUSED_FEATURES}`],
 }));
 
 export async function closeBrowser() {
