@@ -21,9 +21,11 @@ import { searchFields } from "./item_search.js";
 
 const PAGE_SIZES = [25, 50, 100, 250];
 const DEFAULT_PAGE_SIZE = 50;
-// A filter can reject millions of items. After this many, the user decides whether the search goes on.
+// A filter can reject millions of items. After this many, or this time, the user decides whether the search goes on.
 const SCANNED_MAX = 100_000;
 const SEARCH_MS = 3000;
+// A search that has read less than about a megabyte goes on, however slow the network is.
+const SEARCH_UNITS_MIN = 128;
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -71,7 +73,7 @@ async function readPage(request, position, signal) {
     page.scanned += result.scanned;
     page.units += result.capacity.total;
     page.ms += ms;
-  } while (page.next && page.items.length < size && page.scanned < SCANNED_MAX && page.ms < SEARCH_MS);
+  } while (page.next && page.items.length < size && page.scanned < SCANNED_MAX && (page.ms < SEARCH_MS || page.units < SEARCH_UNITS_MIN));
   return page;
 }
 

@@ -14,7 +14,7 @@ async function denialOf(page, name) {
   const button = page.getByRole("button", { name, exact: true });
   assert.ok(await button.isDisabled(), name);
   await button.focus();
-  return page.getByRole("tooltip").innerText();
+  return page.locator(`#${await button.getAttribute("aria-describedby")}:visible`).innerText();
 }
 
 const namesOf = async (page) => (await cellsOf(page, "Tables")).map(([name]) => name);
@@ -46,13 +46,14 @@ suite("access", () => {
       await runInWorkbench(page, 'return db:update("Mine", { p = "one" }, "ADD n 41", { returns = "ALL_NEW" }).n + 1');
       await page.locator(".reply pre", { hasText: "42" }).waitFor();
 
+      await eventually(async () => (await run(server, 'GET Mine {"p":"one"}', "reader")).join(), /41/); // for the eventual reads below
       await press(page, "Sign out");
       await signIn(page, "reader");
       assert.match(await denialOf(page, "Run"), /reader lacks the permission admin=\*/);
       assert.equal(await page.getByRole("button", { name: /db:update/ }).count(), 0); // in the other key's history
       await visit(page, "#/workbench/partiql");
       await page.getByRole("textbox", { name: "PartiQL" }).press("Control+Enter");
-      await eventually(async () => (await cellsOf(page, "Rows")).map((cells) => cells.at(-1)), ["one"]);
+      await eventually(async () => (await cellsOf(page, "Rows")).map((cells) => cells.join()), ["one,41"]);
       await visit(page, "#/tables");
       await eventually(() => namesOf(page), ["Mine", "MineLua"]);
       assert.match(await denialOf(page, "Create table"), /admin=\*/);
