@@ -26,9 +26,14 @@ const ORDERS = `return {
 }`;
 const prices = (migrations) => `return { table = "Prices", partition_key = "Id:N", migrations = { ${migrations} } }`;
 
-/** @param {(flags: string[]) => Promise<any>} start @param {Record<string, string>} [keys] */
+/**
+ * A server and one page for a suite, because opening a page takes longer than most tests. The browser's log is checked at the end.
+ * @param {(flags: string[]) => Promise<any>} start
+ * @param {{ reader: string }} [keys]
+ */
 function serve(start, keys) {
-  const at = { root: keys && "root" };
+  const at = { root: keys && "root", show: async (address) => (await visit(at.page, address), at.page) };
+  let closePage;
   before(async () => {
     at.folder = makeFolder(keys ?? {});
     at.write = (name, text) => writeFileSync(join(at.folder.path, "tables", name), text);
@@ -36,10 +41,16 @@ function serve(start, keys) {
     at.write("prices.lua", prices(""));
     at.server = await start(keys ? at.folder.flags : ["--scripts", join(at.folder.path, "tables")]);
     await until(async () => (await ask(at.server, "TABLES", { id: at.root })).length === 4);
+    at.page = await open({ after: (end) => (closePage = end) }, at.server, "#/tables", { key: keys && "reader", timezoneId: "Asia/Tokyo" });
+    await at.page.getByRole("link", { name: "Orders", exact: true }).waitFor();
   });
   after(async () => {
-    await at.server?.stop();
-    at.folder.remove();
+    try {
+      await closePage?.();
+    } finally {
+      await at.server?.stop();
+      at.folder.remove();
+    }
   });
   return at;
 }
@@ -69,9 +80,9 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
   /** The views look the same on a ring, except for Health. */
   const inspectOnce = (page, name) => isRing || inspect(page, name);
 
-  it("follows a stream, and shows what each write has changed", async (t) => {
+  it("follows a stream, and shows what each write has changed", async () => {
     await send('PUT Orders {"Id":"earlier"}');
-    const page = await open(t, at.server, "#/live/Orders");
+    const page = await at.show("#/live/Orders");
     await page.getByText("Waiting for writes").waitFor();
     await send(`PUT Orders {"Id":${QUOTED},"Same":1,"Total":${DIGITS},"To":{"City":"Bern","Zip":3000},${QUOTED}:"gone"}`);
     await send(`PUT Orders {"Id":${QUOTED},"Same":1,"Total":${DIGITS.replace(/8$/, "9")},"To":{"City":${QUOTED},"Zip":3000}}`);
@@ -88,11 +99,11 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await eventually(() => textsOf(page, ".record-head > .badge"), ["remove", "modify", "insert"]);
   });
 
-  it("reads a stream from its oldest record, and lets none pass unseen", async (t) => {
+  it("reads a stream from its oldest record, and lets none pass unseen", async () => {
     await send('CREATE Many {"partition_key":"n:N","stream":"keys_only"}');
     await send('EVAL "for n = 1, 60 do db:put(\'Many\', { n = n }) end"');
     await send('EVAL "for n = 61, 120 do db:put(\'Many\', { n = n }) end"');
-    const page = await open(t, at.server, "#/live/Many?from=oldest"), keys = () => textsOf(page, ".record-head .value-N");
+    const page = await at.show("#/live/Many?from=oldest"), keys = () => textsOf(page, ".record-head .value-N");
     await page.getByText("paused").waitFor();
     const first = await keys();
     await press(page, "Read on");
@@ -100,9 +111,9 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.deepEqual([first.length, new Set([...first, ...(await keys())]).size], [100, 120]);
   });
 
-  it("reads, replays and purges dead letters", async (t) => {
+  it("reads, replays and purges dead letters", async () => {
     for (const id of ["a", "b", "c", "d"]) await send(`PUT Orders {"Id":"${id}","Fails":${QUOTED}}`);
-    const page = await open(t, at.server, "#/live/Orders"), letters = page.locator(".record");
+    const page = await at.show("#/live/Orders"), letters = page.locator(".record");
     await eventually(async () => (await rowOf(page, "Triggers", "mail"))[3], "4 to read");
     await until(async () => (await cellsOf(page, "Errors"))[0]?.[1].endsWith(HOSTILE));
     await page.getByRole("link", { name: "4 dead letters of mail" }).click();
@@ -126,9 +137,9 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.equal((await resultOf(at.server, "STATS Orders")).triggers.mail.dead_letters, 0);
   });
 
-  it("shows a migration until it has finished, and runs jobs", async (t) => {
+  it("shows a migration until it has finished, and runs jobs", async () => {
     await send(`PUT Prices {"Id":1,"Fails":${QUOTED}}`);
-    const page = await open(t, at.server, "#/live/Prices");
+    const page = await at.show("#/live/Prices");
     await page.getByText("This table has no stream").waitFor();
     at.write("prices.lua", prices('{ name = "cents", run = function(item) error(item.Fails) end }'));
     await send("RELOAD");
@@ -147,8 +158,8 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await inspectOnce(page, "live-jobs");
   });
 
-  it("plots requests and errors from when the page was opened, and finds a hot key", async (t) => {
-    const page = await open(t, at.server, "#/tables");
+  it("plots requests and errors from when the page was opened, and finds a hot key", async () => {
+    const page = await at.show("#/tables");
     let samples = 0;
     page.on("response", (response) => (samples += response.request().postData() === "METRICS"));
     const makeLoad = () => Promise.all([...Array(10).fill(`GET Orders {"Id":${QUOTED}}`), "GET None {}"].map((line) => ask(at.server, line)));
@@ -163,10 +174,10 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await inspect(page, isRing ? "health-groups" : "health");
   });
 
-  it("makes, restores and deletes a backup", async (t) => {
+  it("makes, restores and deletes a backup", async () => {
     await send('CREATE Notes {"partition_key":"Id:N"}');
     await send(`PUT Notes {"Id":${DIGITS}}`);
-    const page = await open(t, at.server, "#/recovery"), name = page.getByLabel("Name of the backup");
+    const page = await at.show("#/recovery"), name = page.getByLabel("Name of the backup");
     await page.getByText("There are no backups").waitFor();
     await press(page, "Make a backup");
     await page.getByRole("dialog").getByLabel("Table").selectOption("Notes");
@@ -189,13 +200,13 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await page.getByText("There are no backups").waitFor();
   });
 
-  it("restores a table, and a dropped one, to a time in the browser's zone", async (t) => {
+  it("restores a table, and a dropped one, to a time in the browser's zone", async () => {
     await send('CREATE Stock {"partition_key":"Id:N","recovery_days":1,"stream":"keys_only"}');
     await send('PUT Stock {"Id":1,"Count":5}');
     const wantedMs = Math.round(jsonOf((await send("TAIL Stock FROM oldest"))[0]).at * 1000) + 5;
     await until(() => Date.now() > wantedMs + 50);
     await send('PUT Stock {"Id":1,"Count":0}');
-    const page = await open(t, at.server, "#/recovery/Stock", { timezoneId: "Asia/Tokyo" });
+    const page = await at.show("#/recovery/Stock");
     const time = page.getByLabel("Time, in your time zone"), name = page.getByLabel("Name of the new table");
     const choose = (ms) => time.evaluate((input, value) => ((input.valueAsNumber = value), input.dispatchEvent(new Event("input"))), ms + 9 * 3_600_000);
     async function restoreAs(table) {
@@ -224,9 +235,9 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await restoreAs("Stock");
   });
 
-  if (isRing) it("draws the groups, and a partition that moves", async (t) => {
+  if (isRing) it("draws the groups, and a partition that moves", async () => {
     await send("RING PAUSE");
-    const page = await open(t, at.server, "#/health"), arcs = () => textsOf(page, ".ring title");
+    const page = await at.show("#/health"), arcs = () => textsOf(page, ".ring title");
     await assertSameVerdict(page, at.server);
     assert.equal((await arcs()).length, 8);
     const from = (await resultOf(at.server, "RING")).groups.find((group) => group.partitions.includes(7)).group, to = from === "g1" ? "g2" : "g1";
@@ -250,10 +261,10 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.match(await page.locator(`#${await button.getAttribute("aria-describedby")}`).textContent(), new RegExp(`reader lacks the permission ${permission}`));
   }
 
-  it("shows all that the key may read, and says why the rest is disabled", async (t) => {
+  it("shows all that the key may read, and says why the rest is disabled", async () => {
     await run(at.server, "RECOVERY BACKUP Orders nightly", "root");
     await run(at.server, "RECOVERY BACKUP Prices hidden", "root");
-    const page = await open(t, at.server, "#/live/Orders", { key: "reader" });
+    const page = await at.show("#/live/Orders");
     await page.getByText("Waiting for writes").waitFor();
     await run(at.server, 'PUT Orders {"Id":"a","Fails":"no address"}', "root");
     await eventually(() => textsOf(page, "ins"), ["no address"]);
@@ -275,8 +286,8 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     assert.doesNotMatch(at.server.said.join(""), /denied a request/);
   });
 
-  if (what === "a ring") it("shows the zones, and a node that has gone, with the verdict of the command", async (t) => {
-    const page = await open(t, at.server, "#/health", { key: "reader" });
+  if (what === "a ring") it("shows the zones, and a node that has gone, with the verdict of the command", async () => {
+    const page = await at.show("#/health");
     await eventually(() => textsOf(page, ".zone h3"), ["Zone a", "Zone b", "Zone c"]);
     assert.deepEqual(await textsOf(page, ".zone:nth-child(2) .node b"), ["n2", "n4"]);
     assert.deepEqual(await textsOf(page, ".node:has(.leads) b"), ["n1"]);
