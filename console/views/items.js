@@ -167,7 +167,7 @@ function showItems(table, { query, signal }) {
     });
     if (refusal) blame(search.suspects())(refusal);
   });
-  refresh().then(() => start.item && !signal.aborted && edit(start.item));
+  refresh().then(() => void (start.item && !signal.aborted && edit(start.item)));
   return [
     heading(name, h("a", { class: "button", href: address(["tables", name]) }, "Structure"), button("New item", () => edit(), { denied: denial("write", name) })),
     h("section", { class: "card search", "aria-label": "Search" }, searchForm), errors, results,

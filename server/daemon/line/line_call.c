@@ -135,6 +135,7 @@ void pl_line_call_run(struct pl_line_call *call, struct pl_bytes text)
     struct pl_line line = { 0 };
     int rc = read_line(text, call->auth.client->loop->options.settings.line_bytes_max, &line, &why);
 
+    PL_ASSERT(rc != 0 || line.verb != NULL);
     if (call->auth.client->gone) /* nothing would notify a TAIL any more */
         rc = PL_ECLOSED;
     if (rc == 0 && pl_request_takes(line.verb))
