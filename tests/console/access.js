@@ -92,19 +92,19 @@ suite("access", () => {
 
   it("says why it cannot be used under another name, and is closed to pages of another origin", async (t) => {
     const server = await serve(startNode("--http-origins", "*"));
-    const site = createServer((_, response) => response.writeHead(200, { "content-type": "text/html" }).end("<title>Another site</title>"));
+    const site = createServer((_, response) => response.writeHead(200, { "content-type": "text/html" }).end(`
+      <iframe src="${server.endpoint}/console/"></iframe>
+      <form method="post" enctype="text/plain" action="${server.endpoint}/console/lines">
+        <input name='CREATE Planted {"partition_key":"a' value='b:S"}'><button>Send</button></form>`));
     await once(site.listen(0, "127.0.0.1").unref(), "listening");
     t.after(() => (site.close(), site.closeAllConnections()));
-    const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 403|frame-ancestors|chrome-error/ });
+    const page = await open(t, server, "", { host: "foreign.test", expected: /^asked http:..(127\.0\.0\.1|foreign\.test):|status of 40[34]|frame-ancestors|chrome-error/ });
     await page.getByText(/--http-origins http:\/\/foreign\.test/).waitFor();
 
-    // This page is on loopback, so the browser lets its request through, and DynamoDB's API would serve it.
-    await page.goto(`http://127.0.0.1:${site.address().port}/`);
-    const [response] = await Promise.all([page.waitForResponse(/lines$/), page.evaluate(
-      (url) => fetch(url, { method: "POST", mode: "no-cors", body: 'CREATE Planted {"partition_key":"p:S"}' }).then(() => {}, () => {}), `${server.endpoint}/console/lines`)]);
-    assert.equal(response.status(), 403);
+    // This page is on loopback, so the browser lets its requests through, and DynamoDB's API would serve it.
+    await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.goto(`http://127.0.0.1:${site.address().port}/`)]);
+    await press(page, "Send");
+    await page.getByText(/^ERR AccessDeniedException Only the console's own page/).waitFor();
     assert.deepEqual(await run(server, "TABLES"), ['END {"count":0}']);
-    await Promise.all([page.waitForEvent("console", (message) => /frame-ancestors/.test(message.text())), page.evaluate(
-      (src) => void document.body.append(Object.assign(document.createElement("iframe"), { src })), `${server.endpoint}/console/`)]);
   });
 });

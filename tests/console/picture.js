@@ -21,6 +21,9 @@ try {
   });
   const page = await open({ after: (end) => ends.push(end) }, server, `#/items/Orders?${search}`, { viewport: { width: 1280, height: 680 } });
   await page.getByRole("table", { name: "Items" }).waitFor();
+  // The first request waits for the browser, which is still starting.
+  await Promise.all([page.waitForResponse((response) => response.request().postData()?.startsWith("QUERY")), page.getByLabel("Customer").press("Enter")]);
+  await page.locator("form:not([aria-busy])").waitFor();
   await page.screenshot({ path: process.argv[2] ?? "docs/console.png" });
   for (const end of ends) await end();
 } finally {
