@@ -13,11 +13,16 @@ const { values, positionals: [directory = "build/bench"] } = parseArgs({
 });
 const BUILD = process.env.PL_BUILD ?? "build/release";
 const ITEMS = Number(values.items ?? (values.quick ? 50_000 : 5_000_000));
-const [ROUNDS, WATCH_MS] = values.quick ? [5, 5000] : [15, 30_000];
+const [ROUNDS, WATCH_MS] = values.quick ? [5, 5000] : [15, 20_000];
 const SMALL_ITEMS = 100;
 
 const { chromium } = createRequire(new URL("../tests/dynamo/", import.meta.url))("playwright-core");
-const browser = await chromium.launch({ executablePath: execFileSync("which", ["chromium"], { encoding: "utf8" }).trim() });
+const browser = await chromium.launch({
+  executablePath: execFileSync("which", ["chromium"], { encoding: "utf8" }).trim(),
+  // Each load has a new window. These would start processes for its address bar, which compete with the page.
+  args: ["--disable-gpu", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,WebUIReloadButton," +
+    "PreloadTopChromeWebUI,SpareRendererForSitePerProcess,RenderDocument"],
+});
 
 /** @param {number} items of the table Bench */
 async function startWith(items) {
@@ -42,7 +47,7 @@ async function timeToShow(url, selector) {
       if (document.querySelector(wanted)) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
     }).observe(document, { childList: true, subtree: true })),
   }), selector);
-  await pause(500); // the browser is still starting the page's process
+  await pause(1500); // until the new window is idle
   await page.goto(url, { waitUntil: "commit" });
   const ms = await page.evaluate("shownMs");
   await page.close();
