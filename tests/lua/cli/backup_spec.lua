@@ -31,7 +31,12 @@ describe("a backup", function()
     for _ in polling() do -- a backup of a ring's directories marks its global indexes for rebuilding
       if at:ask "DESCRIBE Messages":find '"ByUser":{"id"[^}]*"state":"active"' then break end
     end
-    local all = { at:ask "DESCRIBE Messages\nCHECK", at:ask "TAIL Messages FROM oldest":match "END.*" }
+    local report
+    for _ in polling() do -- after a restore, the other replicas of a cluster are still being copied
+      report = at:ask "DESCRIBE Messages\nCHECK"
+      if not report:find "not_compared" then break end
+    end
+    local all = { report, at:ask "TAIL Messages FROM oldest":match "END.*" }
     if at.server.is_in_ring then
       all[1] = all[1]:gsub('"ByUser":{"id":%d+', '"ByUser":{') -- a rebuilt index has a new id
       all[2] = all[2]:match '"count":%d+' -- a restore raises a ring's positions
