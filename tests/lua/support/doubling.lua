@@ -42,17 +42,21 @@ function doubling.new(items, address)
     items = items, newest = items, sure = {}, unsure = {} }, doubling)
 end
 
---- Repeat a request until its reply matches. Returns the pattern's capture.
+--- Repeat a request until its reply matches, for as long as the migration makes progress. Returns the pattern's capture.
 ---@param request string
 ---@param pattern string
 ---@return string
 function doubling:await(request, pattern)
-  local said
-  for _ in polling() do
-    local client <close> = line_client.connect(self.address())
-    said = client:ask("%s", request) or ""
-    if said:find(pattern) then return said:match(pattern) end
-  end
+  local said, most_done = "", 0
+  repeat
+    local done_before = most_done
+    for _ in polling() do
+      local client <close> = line_client.connect(self.address())
+      said = client:ask("%s", request) or ""
+      if said:find(pattern) then return said:match(pattern) end
+      most_done = math.max(most_done, tonumber(said:match '"items_done":(%d+)') or 0)
+    end
+  until most_done == done_before
   error(("%s never matched %s: %s"):format(request, pattern, said), 2)
 end
 
