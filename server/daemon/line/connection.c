@@ -96,14 +96,19 @@ static struct pl_request *last_written(const struct pl_connection *c)
     return written;
 }
 
-/* The reply is known, but an earlier one is not. The flush counts it against the loop's budget. */
-static void hold_reply(struct pl_connection *c, struct pl_request *request)
+static size_t reply_bytes_of(const struct pl_request *request)
 {
     const struct pl_reply *reply = &request->op.reply;
 
+    return request->reply.len + request->answer.len +
+           (!request->written && reply->has_item ? reply->item.bytes.len : 0);
+}
+
+/* The reply is known, but an earlier one is not. The flush counts it against the loop's budget. */
+static void hold_reply(struct pl_connection *c, struct pl_request *request)
+{
     c->client.held_bytes -= request->held_bytes;
-    request->held_bytes = request->reply.len + request->answer.len +
-                          (!request->written && reply->has_item ? reply->item.bytes.len : 0);
+    request->held_bytes = reply_bytes_of(request);
     c->client.held_bytes += request->held_bytes;
     mark_dirty(c);
 }
@@ -190,19 +195,51 @@ static void came_back(struct pl_request *request)
 /* --- forwarding --- */
 
 /*
- * Replies of the leader are always read. So a client that does not read its own is held back beforehand, by what its requests
- * weigh, and by the page that each reply of rows may be.
+ * Replies of the leader are always read, and other clients' replies queue behind them. So a client is held back beforehand, by
+ * what its requests weigh, and by what their replies may: a page for rows, and for an item as much as its recent ones.
  */
 enum { PAGE_BYTES = 1 << 20, FORWARDED_BYTES_MAX = 8 << 20 };
 
-static size_t weight_of(const struct pl_request *request)
+/* A large item is forgotten so slowly that no regular mix of sizes puts more than the limit on its way. */
+enum { ITEM_DECAY = 16 };
+
+/* A write may travel unparsed. Its last clause tells then, as in RETURN ALL_OLD. */
+static bool may_return_item(const struct pl_request *request)
 {
-    bool is_read = request->is_scattered || is_in_cache(request->owner)
+    const struct pl_operation *op = &request->op;
+    struct pl_bytes line = request->line.text;
+    const char *end = line.len < 4 ? "" : line.data + line.len - 4;
+
+    return op->name == PL_OP_GET || op->name == PL_OP_CALL || op->asked.returns != PL_RETURN_NONE ||
+           strncasecmp(end, "_OLD", 4) == 0 || strncasecmp(end, "_NEW", 4) == 0;
+}
+
+static size_t expected_item_bytes(const struct pl_connection *c)
+{
+    return c->item_bytes != 0 ? c->item_bytes : PL_ITEM_SIZE_MAX;
+}
+
+static void add_weight(struct pl_connection *c, struct pl_request *request)
+{
+    bool is_read = request->is_scattered || is_in_cache(c)
                        ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
                        : request->forward.kind == PL_FORWARD_READ;
-    bool has_rows = is_read && request->op.name != PL_OP_GET;
 
-    return request->line.text.len + (has_rows ? PAGE_BYTES : 0);
+    request->weight_bytes = request->line.text.len;
+    if (may_return_item(request))
+        request->weight_bytes += expected_item_bytes(c);
+    else if (is_read)
+        request->weight_bytes += PAGE_BYTES;
+    c->forwarded_bytes += request->weight_bytes;
+}
+
+static void remove_weight(struct pl_connection *c, const struct pl_request *request)
+{
+    size_t expected = expected_item_bytes(c), bytes = reply_bytes_of(request);
+
+    c->forwarded_bytes -= request->weight_bytes;
+    if (may_return_item(request))
+        c->item_bytes = bytes > expected - expected / ITEM_DECAY ? bytes : expected - expected / ITEM_DECAY;
 }
 
 static void fail(struct pl_request *request, int rc, const struct pl_reason *why)
@@ -216,7 +253,7 @@ static void forwarded(struct pl_forward *forward, int rc, const struct pl_reason
     struct pl_request *request = pl_container_of(forward, struct pl_request, forward);
     struct pl_connection *c = request->owner;
 
-    c->forwarded_bytes -= weight_of(request);
+    remove_weight(c, request);
     if (rc == 0)
         rc = pl_request_complete_forward(request);
     request->written = rc == 0;
@@ -229,7 +266,7 @@ static void forward(struct pl_connection *c, struct pl_request *request)
 {
     request->op.reply.rc = 0;
     pl_request_forward(request, request->in_order ? &c->forwarded : NULL, forwarded);
-    c->forwarded_bytes += weight_of(request);
+    add_weight(c, request);
 }
 
 /* A lost lead gives requests back in any order. One without a tag is forwarded only when none is under way here any more. */
@@ -300,13 +337,13 @@ static void done(struct pl_request *request)
         if (request->in_order)
             pl_order_remove(&c->order, request);
         c->scattered--;
-        c->forwarded_bytes -= weight_of(request);
+        remove_weight(c, request);
         came_back(request);
         return;
     }
     c->running -= request->in_order;
     if (is_in_cache(c))
-        c->forwarded_bytes -= weight_of(request);
+        remove_weight(c, request);
     if (request->in_order && loop_of(c)->role != NULL)
         came_back_in_order(c, request);
     else if (pl_request_is_refused(request))
@@ -398,7 +435,8 @@ static void run(struct pl_connection *c, const struct pl_line *line)
         wait_for_reply(c, request);
         c->running += request->in_order && !request->is_scattered;
         c->scattered += request->is_scattered;
-        c->forwarded_bytes += request->is_scattered || is_in_cache(c) ? weight_of(request) : 0;
+        if (request->is_scattered || is_in_cache(c))
+            add_weight(c, request);
     } else if (pl_request_is_refused(request)) {
         wait_for_reply(c, request);
         forward_in_turn(c, request);
@@ -568,8 +606,7 @@ static void refuse_http(struct pl_connection *c)
         "this port does not speak HTTP: the DynamoDB API is at the address of --http"
     };
 
-    pl_log(loop_of(c)->options.logger, PL_LOG_WARN, "closed a connection",
-           "it sent HTTP to the line protocol's port");
+    pl_client_log_closing(&c->client, "it sent HTTP to the line protocol's port");
     pl_line_write_error(out(c), pl_str(""), PL_ESYNTAX, &why);
     pl_client_finish(&c->client);
 }

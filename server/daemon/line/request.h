@@ -41,6 +41,7 @@ struct pl_request {
     uint32_t number;         /* of the frame that has brought it */
     size_t frame_bytes;      /* of the operation in that frame */
     size_t held_bytes;       /* of its reply while that waits for its turn */
+    size_t weight_bytes;     /* its part of the connection's `forwarded_bytes` */
     bool in_order;           /* no tag: its reply waits for the replies before it */
     bool complete;           /* its reply is known and waits for its turn */
     bool written;            /* that reply is the bytes of `reply` */

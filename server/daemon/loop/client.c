@@ -134,6 +134,15 @@ static void notify(struct pl_client *c)
         c->kind->notified(c);
 }
 
+void pl_client_log_closing(struct pl_client *c, const char *text)
+{
+    struct pl_remote remote;
+
+    pl_link_remote(&c->link, &remote);
+    pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection", "client %s: %s",
+           remote.host[0] != '\0' ? remote.host : "that is gone", text);
+}
+
 /* --- the budget of memory --- */
 
 static void count_memory(struct pl_client *c)
@@ -155,10 +164,12 @@ static void evict(struct pl_client *c)
     static const struct pl_reason why = {
         "the server's clients use too much memory together (--client-memory-mb): try again later"
     };
+    char text[128];
 
-    pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection",
-           "it used %zu bytes, the most of all clients, which are over --client-memory-mb",
-           c->share.total_bytes);
+    snprintf(text, sizeof text,
+             "it used %zu bytes, the most of all clients, which are over --client-memory-mb",
+             c->share.total_bytes);
+    pl_client_log_closing(c, text);
     pl_buf_deinit(&c->input);
     if (c->gathered_bytes > 0)
         c->kind->drop_gathered(c);
@@ -519,22 +530,13 @@ static void ended(struct pl_link *link, int rc)
         pl_client_drain(c);
 }
 
-static void log_tls_failure(struct pl_client *c, const char *text)
-{
-    struct pl_remote remote;
-
-    pl_link_remote(&c->link, &remote);
-    pl_log(c->loop->options.logger, PL_LOG_WARN, "closed a connection", "client %s: %s",
-           remote.host[0] != '\0' ? remote.host : "that is gone", text);
-}
-
 /* A client that speaks plain text is told so in its own protocol. Nothing that it sends is read as a request. */
 static void tls_failed(struct pl_link *link, int rc, const struct pl_reason *why)
 {
     static const struct pl_reason advice = { "this port requires TLS: use --tls, or https://" };
     struct pl_client *c = of_link(link);
 
-    log_tls_failure(c, pl_reason_text(why, rc));
+    pl_client_log_closing(c, pl_reason_text(why, rc));
     if (rc != PL_EINVALID) {
         pl_client_cut(c);
         return;
@@ -551,7 +553,7 @@ static void limit_handshake(struct pl_client *c, uint64_t silent_ms)
 
     if (silent_ms <= HANDSHAKE_MS && (stall_ms == 0 || silent_ms <= stall_ms))
         return;
-    log_tls_failure(c, "it did not complete the TLS handshake in time");
+    pl_client_log_closing(c, "it did not complete the TLS handshake in time");
     pl_client_cut(c);
 }
 

@@ -107,6 +107,9 @@ void pl_client_tick(struct pl_client *client, uint64_t now_ms);
 
 enum { PL_CLIENT_UNCOUNTED_BYTES_MAX = 64 * 1024 };
 
+/** Log why the client is about to be closed, with its address. */
+void pl_client_log_closing(struct pl_client *client, const char *text);
+
 /** Read no more, and close when everything is answered and sent. */
 void pl_client_finish(struct pl_client *client);
 

@@ -213,3 +213,42 @@ describe("requests that a follower forwards #direct", function()
     cluster.wait_until("all memory is given back", function() return forwarded() == 0 end)
   end)
 end)
+
+describe("large items that a client asks for and does not read #direct", function()
+  local ITEM, REQUESTS = ('{"Id":0,"Text":"%s"}'):format(("x"):rep(300000)), 150
+
+  -- The other client's request follows the first one's on the only link, so its reply comes after theirs.
+  local function check(node, request)
+    local greedy <close>, other = client.connect(node.address), client.connect(node.address)
+    local function unsent() return admin.sum(admin.scrape(node), "perilune_client_memory_bytes", "unsent") end
+    assert.are.equal("OK", other:ask("PUT Files %s", ITEM))
+    greedy:send("%s", request:rep(REQUESTS, "\n"))
+    cluster.wait_until("its replies wait", function() return unsent() > MB end)
+    assert.are.equal("OK", other:ask 'PUT Files {"Id":1}')
+    assert.is_true(unsent() < 16 * MB)
+    for _ = 1, REQUESTS do assert.is_true(#greedy:reply() > #ITEM) end
+    other:close()
+  end
+
+  it("come to a follower only a few at a time", function()
+    local nodes = trio.open({}, "--io-threads", "1", "--admin", "127.0.0.1:0")
+    finally(cluster.close)
+    trio.must 'CREATE Files {"partition_key":"Id:N"}'
+    check(nodes[trio.followers()], 'GET Files {"Id":0} CONSISTENT')
+    check(nodes[trio.followers()], 'UPDATE Files {"Id":0} REMOVE Other RETURN ALL_NEW')
+  end)
+
+  it("come to a cache only a few at a time", function()
+    local folder = server.new_folder()
+    local origin = assert(server.start(folder .. "/log", "--data", folder .. "/data", "--sync", "never"))
+    local cache = assert(server.start_cache(folder .. "/cache.log", origin, "--io-threads", "1",
+      "--admin", "127.0.0.1:0"))
+    finally(function()
+      cache:stop()
+      origin:stop()
+      server.remove(folder)
+    end)
+    assert.are.equal(0, select(2, origin:shell("-c", 'CREATE Files {"partition_key":"Id:N"}')))
+    check(cache, 'GET Files {"Id":0} CONSISTENT')
+  end)
+end)
