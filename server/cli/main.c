@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include "base/config_file.h"
 #include "base/descriptors.h"
 #include "cli/check.h"
 #include "cli/cluster/nodes.h"
@@ -350,7 +351,7 @@ int main(int count, char **args)
     }
     command = find_command(without_dashes(args[1]));
     if (command == NULL) {
-        fprintf(stderr, "perilune: there is no command '%s'\n\n", args[1]);
+        fprintf(stderr, "perilune: there is no command '%s'\n\n", pl_config_shown(args[1]));
         print_commands(stderr);
         return PL_EXIT_USAGE;
     }

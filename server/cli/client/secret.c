@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/client/secret.h"
 
+#include "base/config_file.h"
 #include "protocol/access/access_key.h"
 
 #include <fcntl.h>
@@ -24,6 +25,12 @@ static bool take_from(const char *list, struct pl_bytes id, struct pl_buf *out)
 
 /* --- the terminal --- */
 
+/* The secret itself may have been given as the ID. */
+static struct pl_bytes shown(struct pl_bytes id)
+{
+    return pl_config_looks_secret(id) ? pl_str("***") : id;
+}
+
 /*
  * Ctrl-C must not leave a terminal behind that shows nothing, so here it is a letter like others. The question comes after
  * the change, which discards what was typed before it: an answer that follows the question at once is read whole.
@@ -35,7 +42,7 @@ static void ask_unseen(int terminal, const struct termios *before, struct pl_byt
 
     unseen.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
     tcsetattr(terminal, TCSAFLUSH, &unseen);
-    dprintf(terminal, "secret of %.*s: ", (int)id.len, id.data);
+    dprintf(terminal, "secret of %.*s: ", (int)shown(id).len, shown(id).data);
     while (read(terminal, &c, 1) == 1 && c != '\n')
         pl_buf_append_byte(out, (uint8_t)c);
     tcsetattr(terminal, TCSAFLUSH, before);
@@ -82,5 +89,5 @@ int pl_shell_secret_find(struct pl_bytes id, pl_shell_secret_fn configured, stru
         why, rc,
         "the secret of %.*s is neither in PERILUNE_ACCESS_KEYS nor in the configuration, and "
         "there is no terminal to ask at%s%s",
-        (int)id.len, id.data, said.text[0] != '\0' ? ": " : "", said.text);
+        (int)shown(id).len, shown(id).data, said.text[0] != '\0' ? ": " : "", said.text);
 }

@@ -90,6 +90,15 @@ bool pl_admin_has_code(const struct pl_reason *reply, int error)
     return strncmp(reply->text, pl_error_code(error), strlen(pl_error_code(error))) == 0;
 }
 
+/* Of several nodes, one may be about to restart with other TLS settings. */
+bool pl_admin_is_refused(const struct pl_admin *admin, int rc, const struct pl_reason *why)
+{
+    if (rc == PL_ECONFIG || strstr(why->text, "this port requires TLS") != NULL)
+        return strchr(admin->options.addresses, ',') == NULL;
+    return rc == PL_EAUTH || rc == PL_EMISMATCH || pl_admin_has_code(why, PL_EAUTH) ||
+           pl_admin_has_code(why, PL_ENEEDAUTH) || pl_admin_has_code(why, PL_EDENIED);
+}
+
 const char *pl_admin_text(const cJSON *object, const char *name)
 {
     return pl_json_get_text(object, name, "");

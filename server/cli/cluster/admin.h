@@ -34,6 +34,9 @@ int pl_admin_ask_text(struct pl_admin *admin, const char *request, struct pl_buf
 /** True if a reply's ERR, as pl_admin_ask() gives it, has the code of `error`. */
 bool pl_admin_has_code(const struct pl_reason *reply, int error);
 
+/** True if pl_admin_ask() has failed for the command's address, key or TLS flags, so that waiting does not help. */
+bool pl_admin_is_refused(const struct pl_admin *admin, int rc, const struct pl_reason *why);
+
 /* Members of a reply, or of NULL. One that is missing is empty, or 0. */
 const char *pl_admin_text(const struct cJSON *object, const char *name);
 double pl_admin_number(const struct cJSON *object, const char *name);

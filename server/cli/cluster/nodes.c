@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/nodes.h"
 
+#include "base/config_file.h"
 #include "base/text.h"
 #include "cli/cluster/admin.h"
 #include "cli/shell/shell.h"
@@ -102,8 +103,7 @@ static int wait_until_safe(struct nodes *nodes, struct pl_reason *why)
         struct pl_reason last = { { 0 } };
         int rc = check_once(nodes, &unsafe_ms, &last);
 
-        if (rc == 0 || rc == PL_ENOTFOUND || rc == PL_EAUTH || rc == PL_EMISMATCH ||
-            pl_admin_has_code(&last, PL_EAUTH) || pl_admin_has_code(&last, PL_EDENIED))
+        if (rc == 0 || rc == PL_ENOTFOUND || pl_admin_is_refused(&nodes->admin, rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);
         if (pl_admin_now_ms() - began_ms >= nodes->timeout_s * 1000)
             return pl_reason_set(why, rc, "timed out after %lu s: %s", nodes->timeout_s,
@@ -263,7 +263,7 @@ static int show(const struct nodes *nodes, cJSON *all)
 
 static int wrong_arguments(const char *sentence, const char *found)
 {
-    fprintf(stderr, "perilune node: %s%s\n", sentence, found);
+    fprintf(stderr, "perilune node: %s%s\n", sentence, pl_config_shown(found));
     return EXIT_USAGE;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/regions.h"
 
+#include "base/config_file.h"
 #include "cli/client/json_member.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/region_list.h"
@@ -83,10 +84,10 @@ static const char *message_of(int rc, const struct pl_reason *why)
 }
 
 /* ServiceUnavailable passes by itself, unless the table is detached: only an operator can end that. */
-static bool is_final(int rc, const struct pl_reason *why)
+static bool is_final(const struct pl_admin *admin, int rc, const struct pl_reason *why)
 {
     if (rc != PL_EINVALID)
-        return rc == 0 || rc == PL_EAUTH || rc == PL_EMISMATCH;
+        return rc == 0 || pl_admin_is_refused(admin, rc, why);
     if (pl_admin_has_code(why, PL_ECLOSED))
         return strstr(why->text, " is detached") != NULL;
     return !pl_admin_has_code(why, PL_ENOTLEADER) && !pl_admin_has_code(why, PL_EUNSURE);
@@ -100,7 +101,7 @@ static int repeat(struct command *command, int (*attempt)(struct command *comman
         struct pl_reason last = { { 0 } };
         int rc = attempt(command, &last);
 
-        if (is_final(rc, &last))
+        if (is_final(&command->admin, rc, &last))
             return pl_reason_set(why, rc, "%s", last.text);
         if (pl_admin_now_ms() >= command->deadline_ms)
             return pl_reason_set(why, PL_ECLOSED, "timed out after %lu s: %s", command->timeout_s,
@@ -363,14 +364,15 @@ static int take_word(struct command *command, const char *word, struct pl_reason
         command->table = word;
         return pl_table_name_is_valid(pl_str(word))
                    ? 0
-                   : pl_reason_set(why, PL_EINVALID, "expected a table's name, found %s", word);
+                   : pl_reason_set(why, PL_EINVALID, "expected a table's name, found %s",
+                                   pl_config_shown(word));
     }
     if ((command->action->takes & REGION) == 0 || command->region[0] != '\0')
         return pl_reason_set(why, PL_EINVALID, "expected: perilune region %s", command->action->usage);
     command->region = word;
     return pl_region_name_is_valid(pl_str(word))
                ? 0
-               : pl_reason_set(why, PL_EINVALID, "expected a region's name, found %s", word);
+               : pl_reason_set(why, PL_EINVALID, "expected a region's name, found %s", pl_config_shown(word));
 }
 
 static int take_flag(struct command *command, int count, char **args, int *at, struct pl_reason *why)
@@ -390,7 +392,7 @@ static int take_flag(struct command *command, int count, char **args, int *at, s
     rc = pl_flag_read(&reader, at, why);
     if (rc == PL_ENOTFOUND)
         return pl_reason_set(why, PL_EINVALID, "%s has no flag %s: see perilune help region", action->name,
-                             args[*at]);
+                             pl_config_shown(args[*at]));
     return rc == 0 && reader.row == TIMEOUT ? pl_admin_read_seconds(reader.value, &command->timeout_s, why)
                                             : rc;
 }

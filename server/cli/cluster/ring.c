@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/cluster/ring.h"
 
+#include "base/config_file.h"
 #include "cli/cluster/admin.h"
 #include "cli/cluster/ring_drawing.h"
 #include "model/json/tree.h"
@@ -167,9 +168,7 @@ static int look(struct command *command, struct wait *wait, struct pl_reason *wh
     cJSON_Delete(wait->ring);
     wait->ring = NULL;
     rc = ask_for_ring(command, &wait->ring, &wait->step);
-    if (rc != 0 &&
-        (rc == PL_EAUTH || rc == PL_EMISMATCH || pl_admin_has_code(&wait->step, PL_EAUTH) ||
-         pl_admin_has_code(&wait->step, PL_ENEEDAUTH) || pl_admin_has_code(&wait->step, PL_EDENIED)))
+    if (rc != 0 && pl_admin_is_refused(&command->admin, rc, &wait->step))
         return pl_reason_set(why, rc, "%s", wait->step.text);
     if (rc == 0 && !cJSON_HasObjectItem(wait->ring, "version"))
         pl_reason_set(&wait->step, 0,
@@ -290,7 +289,8 @@ static int read_action(struct command *command, const char *name, struct pl_reas
     if (command->action != actions)
         return 0;
     return pl_reason_set(why, PL_EINVALID,
-                         "expected wait, where, move, groups, pause, resume or on, found %s", name);
+                         "expected wait, where, move, groups, pause, resume or on, found %s",
+                         pl_config_shown(name));
 }
 
 static int read_node_count(struct command *command, const char *value, struct pl_reason *why)
@@ -307,7 +307,7 @@ static int read_flag(struct command *command, struct pl_flag_reader *reader, int
     if (rc == PL_ENOTFOUND)
         return pl_reason_set(why, PL_EINVALID,
                              "expected --connect, --user, --json, --nodes or --timeout, found %s",
-                             reader->args[*at]);
+                             pl_config_shown(reader->args[*at]));
     command->json = command->json || reader->row == JSON;
     command->has_timeout = command->has_timeout || reader->row == TIMEOUT;
     if (rc == 0 && reader->row == TIMEOUT)
@@ -329,7 +329,7 @@ static int read_arguments(struct command *command, int count, char **args, struc
         else if (command->action == actions)
             rc = read_action(command, args[i], why);
         else if (words == command->action->word_count || strpbrk(args[i], "\r\n") != NULL)
-            rc = pl_reason_set(why, PL_EINVALID, "unexpected argument: %s", args[i]);
+            rc = pl_reason_set(why, PL_EINVALID, "unexpected argument: %s", pl_config_shown(args[i]));
         else
             command->words[words++] = args[i];
     }

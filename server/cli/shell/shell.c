@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "cli/shell/shell.h"
 
+#include "base/config_file.h"
 #include "cli/shell/prompt.h"
 #include "cli/shell/session.h"
 
@@ -149,7 +150,7 @@ static int read_arguments(struct shell *shell, int count, char **args)
         int rc = pl_flag_read(&reader, &i, &why);
 
         if (rc == PL_ENOTFOUND)
-            pl_reason_set(&why, rc, "expected --connect, -c or --file, found %s", args[i]);
+            pl_reason_set(&why, rc, "expected --connect, -c or --file, found %s", pl_config_shown(args[i]));
         if (rc != 0 || take_flag(shell, reader.row, reader.value, &why) != 0) {
             fprintf(stderr, "perilune shell: %s\n", why.text);
             return EXIT_USAGE;

@@ -113,6 +113,15 @@ for request in requests:
     pipe:close()
   end)
 
+  it("does not repeat a secret that was given in the wrong place", function()
+    local secret = ("a1b2"):rep(10)
+    for _, command in ipairs { "", "shell --user ops", "node wait", "ring", "ring wait" } do
+      local said = at:expect(2, ("perilune %s %s"):format(command, secret))
+      assert.is_nil(said:find(secret, 1, true), said)
+    end
+    at:fails("setsid perilune shell $AT -c PING --user " .. secret, "the secret of *** is")
+  end)
+
   it("takes a flag's value after an equals sign", function()
     at:run("perilune shell $AT --file=<(echo TABLES) -c 'SCAN Notes FILTER Id=1'", '"table":"Notes"')
     at:fails("perilune node lead nobody $AT", "ERR ")

@@ -282,6 +282,13 @@ describe("TLS #direct", function()
       says(must("%s node list %s", server.program, flags), "n2")
       must("%s node lead n1 %s", server.program, flags)
       must("%s ring %s", server.program, flags)
+      for _, command in ipairs { "node wait", "ring wait", "region wait Bench" } do
+        for flag, reason in pairs { [""] = "requires TLS", ["--tls"] = "certificate" } do
+          local said = server.execute(("%s %s --connect %s %s"):format(server.program, command, second.address, flag))
+          says(said, reason)
+          assert.does_not.match("timed out", said)
+        end
+      end
     end)
   end)
 
