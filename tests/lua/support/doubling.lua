@@ -42,7 +42,7 @@ function doubling.new(items, address)
     items = items, newest = items, sure = {}, unsure = {} }, doubling)
 end
 
---- Repeat a request until its reply matches, for as long as the migration makes progress. Returns the pattern's capture.
+--- Repeat a request until its reply matches, while the migration makes progress. Returns the pattern's capture.
 ---@param request string
 ---@param pattern string
 ---@return string
