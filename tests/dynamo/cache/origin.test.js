@@ -88,8 +88,7 @@ describe("a cache in front of Perilune", () => {
           assert.equal((await call(cache, "PutItem", { TableName, Item: { p: { S: "a" } } })).status, 200);
         return reads("Things") >= 5;
       });
-      await cache.stop(); // before the origin, because the relay cannot do without it
-      assert.equal(reads("Metered"), 0);
+        assert.equal(reads("Metered"), 0);
     });
 
   it("sends no write to an address that has just changed to another database", async (t) => {

@@ -17,16 +17,17 @@ export async function call(server, name, input) {
 export async function startRelay(target, { tls, port = 0, closes = false } = {}) {
   const faults = [], calls = [];
   const forward = (request, body) => new Promise((resolve, reject) => {
-    http.request(target.endpoint, { method: "POST", headers: request.headers, agent: false }, async (reply) => {
+    http.request(target.endpoint, { method: "POST", headers: request.headers, agent: false }, (reply) => {
       const { connection: _, ...headers } = reply.headers;
-      resolve({ status: reply.statusCode, headers, body: await buffer(reply) });
+      buffer(reply).then((bytes) => resolve({ status: reply.statusCode, headers, body: bytes }), reject);
     }).on("error", reject).end(body);
   });
   const serve = async (request, response) => {
     const name = request.headers["x-amz-target"].replace(/.*\./, ""), body = await buffer(request), input = JSON.parse(body);
     calls.push({ name, headers: request.headers, input });
     const at = faults.findIndex((fault) => fault.name === name && fault.suits(input)), [fault] = at < 0 ? [] : faults.splice(at, 1);
-    const reply = await forward(request, body);
+    const reply = await forward(request, body).catch(() => undefined);
+    if (!reply) return response.destroy(); // the target may stop before the cache does
     if (closes) reply.headers.connection = "close";
     const send = () => response.writeHead(reply.status, reply.headers).end(reply.body);
     return fault ? fault.act({ response, reply, send }) : send();
