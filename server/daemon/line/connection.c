@@ -225,11 +225,9 @@ static void add_weight(struct pl_connection *c, struct pl_request *request)
                        ? pl_operation_kind(request->op.name) == PL_OPERATION_READ
                        : request->forward.kind == PL_FORWARD_READ;
 
-    request->weight_bytes = request->line.text.len;
-    if (may_return_item(request))
-        request->weight_bytes += expected_item_bytes(c);
-    else if (is_read)
-        request->weight_bytes += PAGE_BYTES;
+    request->expects_item = may_return_item(request);
+    request->weight_bytes = request->line.text.len + (is_read && !request->expects_item ? PAGE_BYTES : 0);
+    c->items_expected += request->expects_item;
     c->forwarded_bytes += request->weight_bytes;
 }
 
@@ -238,8 +236,26 @@ static void remove_weight(struct pl_connection *c, const struct pl_request *requ
     size_t expected = expected_item_bytes(c), bytes = reply_bytes_of(request);
 
     c->forwarded_bytes -= request->weight_bytes;
-    if (may_return_item(request))
+    c->items_expected -= request->expects_item;
+    if (request->expects_item)
         c->item_bytes = bytes > expected - expected / ITEM_DECAY ? bytes : expected - expected / ITEM_DECAY;
+}
+
+static bool has_forwarded_enough(const struct pl_connection *c)
+{
+    return c->forwarded_bytes + c->items_expected * expected_item_bytes(c) >= FORWARDED_BYTES_MAX;
+}
+
+enum { FIRST_ITEM_WAIT_MS = 1000 };
+
+/* A silent leader or origin never tells the size. Later requests must not wait for it, because they may be answered here. */
+static void stop_guessing_size(struct pl_connection *c, uint64_t now_ms)
+{
+    if (c->item_bytes != 0 || !c->client.blocked || !has_forwarded_enough(c) ||
+        now_ms < c->client.heard_ms + FIRST_ITEM_WAIT_MS)
+        return;
+    c->item_bytes = 1;
+    pl_client_defer(&c->client);
 }
 
 static void fail(struct pl_request *request, int rc, const struct pl_reason *why)
@@ -633,8 +649,7 @@ static size_t consume_line(struct pl_connection *c, struct pl_bytes rest)
     c->has_spoken = true;
     if (c->tail != NULL && !c->tail->opening)
         pl_tail_end(c->tail);
-    c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) ||
-                        c->forwarded_bytes >= FORWARDED_BYTES_MAX ||
+    c->client.blocked = c->tail != NULL || !pl_client_has_room(&c->client) || has_forwarded_enough(c) ||
                         (len > most ? !refuse_long(c, rest)
                                     : !begin(c, pl_bytes(rest.data, len - (len > 0 && newline[-1] == '\r'))));
     if (c->client.blocked)
@@ -740,6 +755,7 @@ static void tick(struct pl_client *client, uint64_t now_ms)
 
     if (c->auth.due_ms != 0) /* the verdict on a proof may be due */
         pl_client_defer(client);
+    stop_guessing_size(c, now_ms);
     if (c->heartbeat_ms != 0)
         send_heartbeat(c, now_ms);
     if (c->tail != NULL)

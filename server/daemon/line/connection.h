@@ -57,6 +57,7 @@ struct pl_connection {
     bool has_refused;                /* some of them are to be forwarded when none is running */
     struct pl_retry_queue forwarded; /* those that are */
     size_t forwarded_bytes;          /* the weight of all that are forwarded, with or without tags */
+    uint32_t items_expected;         /* how many of them may return an item */
     size_t item_bytes;               /* about the largest of their recent replies with an item; 0: none yet */
     struct pl_backup_sender *backup; /* under way; NULL: none */
     struct pl_auth auth;

@@ -42,6 +42,7 @@ struct pl_request {
     size_t frame_bytes;      /* of the operation in that frame */
     size_t held_bytes;       /* of its reply while that waits for its turn */
     size_t weight_bytes;     /* its part of the connection's `forwarded_bytes` */
+    bool expects_item;       /* it is among the connection's `items_expected` */
     bool in_order;           /* no tag: its reply waits for the replies before it */
     bool complete;           /* its reply is known and waits for its turn */
     bool written;            /* that reply is the bytes of `reply` */
