@@ -185,7 +185,7 @@ for request in requests:
     prepare 'CREATE Pasted {"partition_key":"Id:N"}'
     local text = 'put Pasted {\r\t"Id":\t1,\r\t"Größe": [\r\t\t1]\r}\rHELP\rGET Pasted {"Id":1}\r'
     -- A terminal marks what is pasted. The pager has the keyboard, and must not get the rest.
-    local said = look({ lines = 12, environment = "PAGER='cat; cat /dev/tty & sleep 0.2; kill $!'" },
+    local said = look({ lines = 12, environment = "PAGER='cat; cat /dev/tty & sleep 0.2; kill $!; wait'" },
       { PROMPT, "\27[200~" .. text .. "\27[201~" }, { "Id     1", "", "running" })
     has("Größe  [1]\nId     1\n", said)
   end)
