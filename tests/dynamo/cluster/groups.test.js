@@ -102,6 +102,15 @@ async function transact() {
   while (chance.percent(30));
 }
 
+// The writes of one batch have no order, and a move between two of them can swap them.
+const writtenTogether = new Set();
+function batchKeys() {
+  const all = keys(8);
+  for (const { P } of all) if (all.filter((other) => other.P.S === P.S).length > 1) writtenTogether.add(P.S);
+  return all;
+}
+const orderedWithin = ([, { P, S }]) => (writtenTogether.has(P.S) ? `${P.S} ${S.N}` : P.S);
+
 const calls = [
   () => both("PutItem", { TableName: table(), Item: item(), ...capacity(), ReturnItemCollectionMetrics: "SIZE" }),
   () => both("PutItem", { TableName: table(), Item: { P: number(9) } }),
@@ -111,7 +120,7 @@ const calls = [
   () => both("Query", { TableName: table(), KeyConditionExpression: "P = :p", ExpressionAttributeValues: { ":p": key().P }, ...capacity(),
     ...maybe(50, { IndexName: "ByValue" }) }),
   () => both("BatchGetItem", { RequestItems: { [table()]: { Keys: keys(8), ...maybe(70, { ProjectionExpression: "P, V" }) } }, ...capacity() }),
-  () => both("BatchWriteItem", { ...capacity(), ReturnItemCollectionMetrics: "SIZE", RequestItems: { [table()]: keys(8).map((Key) =>
+  () => both("BatchWriteItem", { ...capacity(), ReturnItemCollectionMetrics: "SIZE", RequestItems: { [table()]: batchKeys().map((Key) =>
     (chance.percent(80) ? { PutRequest: { Item: item(Key) } } : { DeleteRequest: { Key } })) } }),
   () => both("ExecuteStatement", { Statement: `SELECT P, S FROM ${table()} WHERE V = ${chance.below(9)}`, ...capacity() }),
   () => both("ExecuteStatement", { Statement: `SELECT S, V FROM ${table()} WHERE P IN ['${key().P.S}', 'p1', 'p2']`, Limit: 100 }),
@@ -131,8 +140,10 @@ async function recordsOf(server) {
   const all = [];
   for (const { ShardId } of (await callStreams(server, "DescribeStream", { StreamArn })).StreamDescription.Shards) {
     let { ShardIterator } = await callStreams(server, "GetShardIterator", { StreamArn, ShardId, ShardIteratorType: "TRIM_HORIZON" });
+    const shard = [];
     for (let page; (page = await callStreams(server, "GetRecords", { ShardIterator })).Records.length > 0; ShardIterator = page.NextShardIterator)
-      all.push(...page.Records.map(({ eventName, dynamodb }) => [eventName, dynamodb.Keys, dynamodb.NewImage?.V, dynamodb.SizeBytes]));
+      shard.push(...page.Records.map(({ eventName, dynamodb }) => [eventName, dynamodb.Keys, dynamodb.NewImage?.V, dynamodb.SizeBytes]));
+    all.push(...shard.sort((a, b) => orderedWithin(a).localeCompare(orderedWithin(b))));
   }
   return all;
 }
