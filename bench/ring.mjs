@@ -64,7 +64,7 @@ const fill = (target) => load(target, "--load", "--operation", "put", "--pipelin
 /** @param {Nodes} nodes @param {number} size */
 async function grow(nodes, size) {
   for (let i = nodes.running.size; i < size; i++)
-    await nodes.start(`n${i + 1}`, { options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3]] });
+    await nodes.start(`n${i + 1}`, { options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3], ...(i < 3 ? [] : ["--groups", "1"])] });
   await until(`${size} nodes are balanced`, async () => {
     const ring = await nodes.ask("n1", "RING");
     return ring.balanced && ring.nodes.length === size && (size === 3 ? ring.voters.length : ring.groups.length) >= size;

@@ -73,7 +73,7 @@
     CLUSTER(scrub_every_ms, SECONDS, "scrub-every-s", "86400", 0, 31536000, "S",                             \
             "seconds between two reads of all data, which find damage early; 0: never")                      \
     CLUSTER(groups, TEXT, "groups", "", 0, 0, "N",                                                           \
-            "groups that this node leads in a ring, from 0 to 16 (default: one for each 8 cores)")           \
+            "groups that this node leads in a ring, from 0 to 16 (default: a third for each 8 cores)")       \
     CLUSTER(copy_bytes_per_second, NUMBER, "copy-bytes-per-second", "67108864", 65536, UINT64_C(1) << 40,    \
             "N", "rate limit for copying the data when this node joins")                                     \
     ENGINE(election_timeout_ms, NUMBER, "election-timeout-ms", "300", 300, 60000, "MS",                      \

@@ -157,6 +157,7 @@ struct ring_node {
     struct machine *machine;
     char zone[2];
     uint8_t groups;         /* that it should lead */
+    bool has_set_groups;    /* as with --groups */
     bool is_dead;           /* it is not started again while there are faults */
     bool is_excluded;       /* it has found that it was removed */
     uint64_t deaf_until_ms; /* it takes no metadata, so that its routes go stale */

@@ -92,7 +92,7 @@ void ring_node_begin(struct ring_node *node)
     roster->count = 1;
     roster->ring.version = roster->ring.node_count = roster->ring.group_count = roster->board.group_count = 0;
     roster->ring.groups[0].replica_count = 0;
-    roster->own = (struct pl_ring_status){ .groups = node->groups };
+    roster->own = (struct pl_ring_status){ .groups = node->groups, .has_set_groups = node->has_set_groups };
     roster->voters_wanted = 3;
     roster->replace_after_ms = ring_of(machine)->replace_after_ms;
     roster->each[0] = (struct pl_roster_node){

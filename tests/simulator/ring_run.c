@@ -10,7 +10,8 @@ enum {
     CALM_THINK_MS = 300,
     OUTAGE_MS = 3700,
     RECOVERY_MS = 2000,
-    PAIR_CUT_SEEDS = 3, /* one seed of so many has cuts between pairs of nodes */
+    DEFAULT_GROUPS_SEEDS = 4, /* one seed of so many has nodes without --groups */
+    PAIR_CUT_SEEDS = 3,       /* one seed of so many has cuts between pairs of nodes */
 };
 
 #define NEW_YEAR_2026_MS INT64_C(1767225600000)
@@ -538,6 +539,22 @@ static void draw_settings(struct run *run)
     run->zones = (uint32_t)chance(run, 5);
 }
 
+/* With the default, fewer than six nodes get several groups only if they are large machines. */
+static void draw_groups(struct run *run, uint64_t seed, uint16_t i)
+{
+    const char *asked = getenv("PL_GROUPS");
+    uint32_t count = run->ring.machines.count;
+    struct ring_node *node = &run->ring.nodes[i];
+
+    node->has_set_groups = asked != NULL ? strcmp(asked, "default") != 0 : seed % DEFAULT_GROUPS_SEEDS != 0;
+    if (run->has_one_group)
+        node->groups = 0;
+    else if (node->has_set_groups)
+        node->groups = i <= 2 || chance(run, count) < 2;
+    else
+        node->groups = count < 6 ? 2 : 1;
+}
+
 static void begin(struct run *run, uint64_t seed, const char *folder)
 {
     struct ring *ring = &run->ring;
@@ -565,7 +582,7 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
         ring->nodes[i].machine = &machines->at[i];
     machines_open(machines, folder, (uint32_t)chance(run, 20));
     for (uint16_t i = 1; i <= machines->count; i++) {
-        ring->nodes[i].groups = !run->has_one_group && (i <= 2 || chance(run, machines->count) < 2);
+        draw_groups(run, seed, i);
         draw_zone(run, &ring->nodes[i]);
         ring_node_begin(&ring->nodes[i]);
     }

@@ -11,7 +11,8 @@
  *
  *     ring_simulator [COUNT [FIRST_SEED]]
  *
- * PL_RING_SEEDS in the environment is the default of COUNT.
+ * PL_RING_SEEDS in the environment is the default of COUNT. With PL_GROUPS=default no node sets --groups, and with
+ * PL_GROUPS=1 all do. Otherwise the seed decides.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
 

@@ -209,6 +209,17 @@ static void print_hot(const cJSON *ring)
              "key.");
 }
 
+static void print_spares(const cJSON *ring)
+{
+    int spares = count_of(ring, "nodes") - count_of(ring, "holders");
+
+    if (spares > 0 && cJSON_IsTrue(pl_json_get(ring, "balanced")) &&
+        !cJSON_HasObjectItem(ring, "groups_wanted"))
+        printf("%d %s no data. By default, every third node adds a group; perilune ring groups N sets their "
+               "number.\n",
+               spares, spares == 1 ? "node holds" : "nodes hold");
+}
+
 static void print_off(const cJSON *ring)
 {
     char names[NAMES_BYTES];
@@ -253,6 +264,7 @@ void pl_ring_draw(const cJSON *ring)
     print_scale(&layout);
     cJSON_ArrayForEach(group, pl_json_get(ring, "groups")) print_group(ring, group, &layout);
     print_hot(ring);
+    print_spares(ring);
     if (cJSON_HasObjectItem(ring, "problem") && !cJSON_HasObjectItem(ring, "step"))
         printf("It is not safe to stop a node: %s.\n", pl_admin_text(ring, "problem"));
     pl_ring_describe_step(ring, &step);

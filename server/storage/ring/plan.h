@@ -108,6 +108,8 @@ bool pl_plan_explain_nodes(struct pl_plan *plan);
 
 /* ---- planner_groups.c --------------------------------------------------------------------------------- */
 
+/** The groups that are not dissolving. */
+uint32_t pl_plan_count_staying(const struct pl_plan *plan);
 uint32_t pl_plan_groups_max(const struct pl_plan *plan);
 uint32_t pl_plan_groups_wanted(const struct pl_plan *plan);
 bool pl_plan_remove_groups(struct pl_plan *plan);

@@ -9,6 +9,7 @@
 struct homes {
     uint32_t present[PL_RING_SLOTS]; /* groups that are not dissolving */
     uint32_t quota[PL_RING_SLOTS];   /* counts down as groups get their homes */
+    bool is_heir[PL_RING_SLOTS];     /* it votes in a group that has lost its home */
     uint32_t total;
     bool is_settled[PL_RING_GROUPS_MAX]; /* by group */
     uint16_t meta_home;
@@ -44,6 +45,15 @@ static bool counts(const struct pl_plan *plan, const struct pl_plan_node *node)
     return node->now->is_up || !has_lost_its_groups(plan->ring, node->listed->id);
 }
 
+uint32_t pl_plan_count_staying(const struct pl_plan *plan)
+{
+    uint32_t staying = 0;
+
+    for (uint32_t i = 0; i < plan->ring->group_count; i++)
+        staying += !plan->ring->groups[i].is_dissolving;
+    return staying;
+}
+
 /* With more nodes than replicas, a quarter of each node stays free, so that replicas can be placed and moved. */
 uint32_t pl_plan_groups_max(const struct pl_plan *plan)
 {
@@ -53,11 +63,19 @@ uint32_t pl_plan_groups_max(const struct pl_plan *plan)
                  held > PL_RING_HELD_MAX ? held : PL_RING_HELD_MAX);
 }
 
+/* One replica on each node makes the largest log entries. Existing groups are kept, so that an upgrade moves no data. */
+static uint32_t default_groups(const struct pl_plan *plan, uint32_t most)
+{
+    uint32_t kept = least(pl_plan_count_staying(plan), most);
+
+    return kept > most / PL_PLAN_REPLICAS ? kept : most / PL_PLAN_REPLICAS;
+}
+
 /* The first spread needs a fourth node that works: one that joins beside a lost node only takes its place. */
 uint32_t pl_plan_groups_wanted(const struct pl_plan *plan)
 {
     uint32_t nodes = 0, sum = 0;
-    bool is_set = false;
+    bool is_set = false, is_asked_for = false;
 
     if (plan->ring->groups_wanted != 0)
         return least(plan->ring->groups_wanted, pl_plan_groups_max(plan));
@@ -68,8 +86,11 @@ uint32_t pl_plan_groups_wanted(const struct pl_plan *plan)
                  pl_plan_can_take_replica(node, 0);
         sum += node->listed->groups;
         is_set = is_set || node->listed->has_set_groups;
+        is_asked_for = is_asked_for || (node->listed->has_set_groups && node->listed->groups > 0);
     }
-    return sum == 0 || (nodes <= PL_PLAN_REPLICAS && !is_set) ? 1 : least(sum, pl_plan_groups_max(plan));
+    if (sum == 0 || (nodes <= PL_PLAN_REPLICAS && !is_set))
+        return 1;
+    return least(is_asked_for ? sum : default_groups(plan, sum), pl_plan_groups_max(plan));
 }
 
 /* ---- quotas ------------------------------------------------------------------------------------------- */
@@ -81,14 +102,14 @@ static bool is_voter(const struct pl_plan_group *group, const struct pl_plan_nod
     return replica != NULL && replica->is_voter;
 }
 
-/* Of two nodes with equal claims, the one that has the group already keeps it. */
+/* Of two nodes with equal claims, the one that has the group already keeps it. A new group starts on a spare, so no replica must make way. */
 static uint32_t break_tie(const struct pl_plan *plan, const struct homes *homes, uint32_t i)
 {
     const struct pl_plan_node *node = &plan->nodes[i];
 
-    return (homes->present[i] > homes->quota[i]) << 3 |
-           (node->listed->id == homes->meta_home && homes->quota[i] == 0) << 2 | node->now->is_up << 1 |
-           is_voter(&homes->meta, node);
+    return (homes->present[i] > homes->quota[i]) << 4 |
+           (node->listed->id == homes->meta_home && homes->quota[i] == 0) << 3 | node->now->is_up << 2 |
+           homes->is_heir[i] << 1 | (node->held == 0);
 }
 
 /* One at a time, each to the node that has the fewest for its weight. */
@@ -133,6 +154,15 @@ static void set_quotas(const struct pl_plan *plan, struct homes *homes)
     deal(plan, homes, weights, limits);
 }
 
+static void note_heirs(struct pl_plan *plan, struct homes *homes, const struct pl_ring_group *listed)
+{
+    struct pl_plan_group group;
+
+    pl_plan_look(plan, listed, &group);
+    for (const struct pl_plan_replica *at = group.replicas; at < group.replicas + group.count; at++)
+        homes->is_heir[at->node - plan->nodes] |= at->is_voter;
+}
+
 static void survey(struct pl_plan *plan, struct homes *homes)
 {
     const struct pl_ring *ring = plan->ring;
@@ -144,8 +174,12 @@ static void survey(struct pl_plan *plan, struct homes *homes)
         const struct pl_plan_node *home =
             pl_plan_find_node(plan, i == 0 ? homes->meta_home : ring->groups[i].home);
 
-        if (home != NULL && !ring->groups[i].is_dissolving)
+        if (ring->groups[i].is_dissolving)
+            continue;
+        if (home != NULL)
             homes->present[home - plan->nodes]++;
+        if (home == NULL || !counts(plan, home) || home->listed->groups == 0)
+            note_heirs(plan, homes, &ring->groups[i]);
     }
     set_quotas(plan, homes);
 }

@@ -150,6 +150,12 @@ static bool relieve_group(struct pl_plan *plan, const struct survey *survey, enu
 
 /* ---- hot partitions ----------------------------------------------------------------------------------- */
 
+/* How many groups hot partitions may have to themselves. With two, the other one would get all data. */
+static uint32_t hot_max(uint32_t groups)
+{
+    return groups > 2 ? groups / 2 : 0;
+}
+
 static bool mark(struct pl_plan *plan, uint16_t partition, bool is_hot)
 {
     plan->ring->owners[partition].is_hot = is_hot;
@@ -186,7 +192,7 @@ static bool isolate_hot(struct pl_plan *plan, const struct survey *survey)
                 least = at->of[PL_USAGE_WRITES];
             }
     }
-    if (hot == NULL || 2 * (survey->hot_count + 1) > plan->ring->group_count)
+    if (hot == NULL || survey->hot_count >= hot_max(plan->ring->group_count))
         return false;
     if (hot->partition != 0 && plan->ring->owners[hot->partition].group == PL_META_GROUP)
         return leave_meta_group(plan, survey, hot->partition);
@@ -211,15 +217,14 @@ static bool release_cooled(struct pl_plan *plan, const struct survey *survey)
     return false;
 }
 
-/* At most half of the groups are given to hot partitions, also after the ring has shrunk. */
+/* The limit also holds when the ring shrinks. What an older release has marked in two groups stays, so that an upgrade moves no data. */
 bool pl_plan_limit_hot(struct pl_plan *plan)
 {
-    uint32_t staying = 0, hot_count = 0;
+    uint32_t staying = pl_plan_count_staying(plan), hot_count = 0;
+    uint32_t most = staying < plan->ring->group_count ? hot_max(staying) : staying / 2;
 
-    for (uint32_t i = 0; i < plan->ring->group_count; i++)
-        staying += !plan->ring->groups[i].is_dissolving;
     for (uint16_t p = 0; p < (uint16_t)plan->ring->partition_count; p++)
-        if (plan->ring->owners[p].is_hot && 2 * ++hot_count > staying)
+        if (plan->ring->owners[p].is_hot && ++hot_count > most)
             return mark(plan, p, false);
     return false;
 }

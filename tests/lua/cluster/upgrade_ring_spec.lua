@@ -72,6 +72,21 @@ describe("nodes of the release with rings #long #direct", function()
     end)
   end)
 
+  it("upgrade as a ring of six, which keeps its groups and moves no partition", function()
+    folder, nodes = ring.open("--partitions", "16")
+    start_previous(6, "--ring")
+    local function partitions_of(now)
+      local all = {}
+      for _, group in ipairs(now.groups) do all[group.group] = group.partitions end
+      return all
+    end
+    local before = ring.wait_for_balance("n1", 6)
+    assert.are.equal(6, #before.groups)
+    must("n1", 'CREATE Things {"partition_key":"P:S"}')
+    upgrade_all(6, function(name) assert.are.same(partitions_of(before), partitions_of(cluster.ask(name, "RING"))) end)
+    assert.are.same(partitions_of(before), partitions_of(ring.wait_for_balance("n1", 6)))
+  end)
+
   it("upgrade as a ring while partitions move, and keep their histories and backups", function()
     folder, nodes = ring.open("--partitions", "8")
     start_previous(4, "--ring")

@@ -62,8 +62,29 @@ end
 describe("a ring under load #long", function()
   after_each(ring.close)
 
+  it("has one group for every three nodes by default, and says what the other nodes do", function()
+    start_three()
+    ring.keeps_default = { n4 = true, n5 = true, n6 = true }
+    ring.start_in_zones(5)
+    assert.are.equal(1, #ring.wait_for_balance("n2", 5).groups)
+    assert.are.equal(0, ring.wait_for_answer("n5", "ring", "2 nodes hold no data"))
+    ring.start_writers("n1", "n5")
+    ring.start_in_zones(6)
+    local groups, holders = ring.wait_for_balance("n2", 6).groups, {}
+    assert.are.equal(2, #groups)
+    for _, group in ipairs(groups) do
+      assert.are.equal(32, #group.partitions)
+      for _, name in ipairs { group.leader, table.unpack(group.followers) } do holders[#holders + 1] = name end
+    end
+    table.sort(holders)
+    assert.are.same({ "n1", "n2", "n3", "n4", "n5", "n6" }, holders)
+    ring.stop_writers()
+    expect_items "n6"
+  end)
+
   it("grows from three nodes to six and nine, and shrinks to three", function()
     start_three()
+    ring.keeps_default = { n4 = true, n9 = true } -- they stay to the end
     local expect_records = ring.tail "n2"
     ring.start_writers("n1", "n2", "n3")
     grow_to(6)

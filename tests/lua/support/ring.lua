@@ -7,13 +7,16 @@ local surroundings = require "surroundings"
 local trio = require "trio"
 
 local ring = {}
-local folder, nodes, common, words_of, writers, written
+local folder, nodes, common, words_of, sets_groups, writers, written
 
 ---@type table<string, string> another server than this build's, by the node's name
 ring.programs = {}
 
 ---@type table<string, table> a node's own file system (`mount`), by the node's name. ring.close() removes it
 ring.disks = {}
+
+---@type table<string, boolean> the nodes that ring.start() gives no `--groups`, by name. ring.open() resets it
+ring.keeps_default = {}
 
 ---@type string the client that ring.start_writers() starts. ring.open() resets it
 ring.writer = nil
@@ -24,7 +27,7 @@ ring.writer = nil
 ---@return table nodes
 function ring.open(...)
   common, words_of, writers, written, ring.programs = { "--io-threads", "1", ... }, {}, {}, {}, {}
-  ring.writer = "ring_writer"
+  ring.writer, ring.keeps_default, sets_groups = "ring_writer", {}, {}
   folder, nodes = cluster.open(function(name, line)
     local flags = line:sub(#server.quote(server.program) + 1)
     local environment, disk = surroundings.environment(("%s/%s.clock"):format(folder, name)), ring.disks[name]
@@ -44,13 +47,26 @@ function ring.close()
   ring.disks = {}
 end
 
---- Start a node. A new one joins any that is up.
+---@param name string of a node that starts for the first time
+---@param words string[]
+---@return boolean
+local function needs_groups(name, words)
+  local count = 0
+  for _ in pairs(nodes) do count = count + 1 end
+  return count >= 3 and not ring.programs[name] and not ring.keeps_default[name] and
+    not table.concat(words, " "):find "%-%-groups"
+end
+
+--- Start a node. A new one joins any that is up. The fourth and later ones get `--groups 1`, so that a few nodes have
+--- several groups.
 ---@param name string
 ---@param ... string its own words, which later starts repeat
 function ring.start(name, ...)
   words_of[name] = ... and { ... } or words_of[name] or {}
   local words = { "--name", name, table.unpack(common) }
   table.move(words_of[name], 1, #words_of[name], #words + 1, words)
+  if not nodes[name] then sets_groups[name] = needs_groups(name, words) end
+  if sets_groups[name] then table.move({ "--groups", "1" }, 1, 2, #words + 1, words) end
   for _, other in pairs(nodes[name] and {} or nodes) do
     if not other.down then
       table.move({ "--join", other.peer }, 1, 2, #words + 1, words)

@@ -98,10 +98,94 @@ static void a_join_during_the_first_spread_moves_nothing_twice(void)
 static void nine_nodes_become_three_with_all_data_in_the_meta_group(void)
 {
     begin("abcabcabc");
+    unset_groups();
     for (uint16_t id = 1; id <= 6; id++) {
         drain(id);
         check_balanced();
         CHECK(ring.node_count == 9U - id && ring.group_count == (id == 6 ? 1 : ring.node_count));
+    }
+}
+
+static uint32_t count_holders(void)
+{
+    uint32_t holders = 0;
+
+    for (uint16_t id = 1; id <= (uint16_t)view.node_count; id++) {
+        uint32_t held = 0;
+
+        for (uint32_t i = 0; i < ring.group_count; i++)
+            held += pl_ring_replica_on(&ring.groups[i], id) != NULL;
+        holders += held > 0;
+    }
+    return holders;
+}
+
+static void by_default_each_group_has_three_nodes_of_its_own(void)
+{
+    for (int has_zones = 0; has_zones < 2; has_zones++) {
+        begin(has_zones ? "abc" : "---");
+        unset_groups();
+        for (uint32_t count = 4; count <= 12; count++) {
+            uint16_t last_id = ring.last_id;
+
+            add_node(has_zones ? "cab"[count % 3] : '-');
+            settle();
+            check_balanced();
+            CHECK_MSG(ring.group_count == count / 3 && count_holders() == count / 3 * 3, "%u nodes", count);
+            /* No replica of an older group is copied. */
+            CHECK_MSG(ring.last_id - last_id == (count % 3 == 0 ? 3 : 0), "%d copies",
+                      ring.last_id - last_id);
+        }
+    }
+}
+
+static void the_default_dissolves_no_group_but_an_order_does(void)
+{
+    begin("abcabc");
+    forget_moves();
+    unset_groups();
+    CHECK(ring.group_count == 6 && ring.last_group == 5);
+    for (uint16_t id = 0; id <= ring.last_group; id++)
+        CHECK(moved[id] == 0);
+    CHECK(order(PL_PLANNER_GROUPS, 2) == 1);
+    settle();
+    CHECK(order(PL_PLANNER_GROUPS, 0) == 1);
+    settle();
+    check_balanced();
+    CHECK(ring.group_count == 2 && count_holders() == 6);
+}
+
+static void a_node_that_leads_no_group_leaves_the_default_to_the_others(void)
+{
+    begin("abc");
+    unset_groups();
+    for (const char *zone = "abca"; *zone != '\0'; zone++)
+        add_node(*zone);
+    node(7)->identity.groups = 0;
+    node(7)->identity.has_set_groups = true;
+    settle();
+    check_balanced();
+    CHECK(ring.group_count == 2);
+}
+
+static void by_default_a_spare_takes_over_from_a_lost_node(void)
+{
+    for (uint16_t lost = 1; lost <= 6; lost++) {
+        uint16_t last_id;
+
+        begin("abc");
+        unset_groups();
+        for (const char *zone = "abc"; *zone != '\0'; zone++)
+            add_node(*zone);
+        settle();
+        add_node(node(lost)->identity.zone[0]);
+        settle();
+        forget_moves();
+        last_id = ring.last_id;
+        lose(lost, REPLACE_AFTER_MS);
+        check_balanced();
+        CHECK(ring.group_count == 2 && count_holders() == 6 && moved[0] + moved[1] == 0);
+        CHECK_MSG(ring.last_id - last_id == 1, "%d copies", ring.last_id - last_id);
     }
 }
 
@@ -284,6 +368,8 @@ static void the_ring_is_safe_and_comes_to_rest_whatever_happens(void)
         const char *zones = (const char *[]){ "abc", "---", "aab" }[seed % 3];
 
         begin_with(zones, seed % 5 == 0 ? 2 : 1, seed % 7 == 0 ? 1 : 3);
+        if (seed % 4 == 1 && default_groups == 1)
+            unset_groups();
         chance = seed * UINT64_C(0x9E3779B97F4A7C15);
         for (int event = 0; event < 60; event++) {
             disturb(zones);
@@ -305,6 +391,10 @@ int main(void)
     RUN(nodes_that_join_one_by_one_end_up_equally_full);
     RUN(a_join_during_the_first_spread_moves_nothing_twice);
     RUN(nine_nodes_become_three_with_all_data_in_the_meta_group);
+    RUN(by_default_each_group_has_three_nodes_of_its_own);
+    RUN(the_default_dissolves_no_group_but_an_order_does);
+    RUN(a_node_that_leads_no_group_leaves_the_default_to_the_others);
+    RUN(by_default_a_spare_takes_over_from_a_lost_node);
     RUN(a_lost_node_loses_its_group_and_gets_another_when_it_returns);
     RUN(a_replacement_takes_over_the_group_and_no_partition_moves);
     RUN(a_group_whose_founder_is_lost_is_removed);

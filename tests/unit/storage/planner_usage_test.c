@@ -200,6 +200,18 @@ static void hot_partitions_get_at_most_half_of_the_groups(void)
         CHECK(!ring.owners[p].is_hot);
 }
 
+static void with_two_groups_a_hot_partition_does_not_push_all_data_into_one(void)
+{
+    begin("abcabc");
+    usage_of[nth_of(4, 0)][PL_USAGE_WRITES] = 50000;
+    rest_after(0);
+    CHECK(obey((struct pl_planner_order){ .kind = PL_PLANNER_GROUPS, .count = 2 }, NULL) == 1);
+    rest_after(HOUR_MS);
+    rest_after(HOUR_MS);
+    check_balanced();
+    CHECK(ring.group_count == 2);
+}
+
 static void a_pause_stops_balancing(void)
 {
     begin("abcabc");
@@ -353,6 +365,7 @@ int main(void)
     RUN(an_operator_can_give_a_group_more_than_its_share);
     RUN(a_hot_partition_is_alone_until_it_has_cooled);
     RUN(hot_partitions_get_at_most_half_of_the_groups);
+    RUN(with_two_groups_a_hot_partition_does_not_push_all_data_into_one);
     RUN(a_pause_stops_balancing);
     RUN(the_first_nodes_get_their_disk_space_back);
     RUN(a_copy_for_disk_space_never_costs_a_zone);

@@ -38,6 +38,7 @@ static uint32_t usage_of[PARTITIONS][PL_USAGE_KINDS];
 static uint64_t file_bytes[UINT16_MAX + 1]; /* by replica: the most that it has held */
 static uint64_t chance, seed;
 static uint8_t default_groups;
+static bool sets_groups; /* from the fourth node on, so that three nodes have one group */
 
 #define REQUIRE(condition) CHECK_MSG(condition, "seed %llu: %s", (unsigned long long)seed, step.text.text)
 
@@ -57,7 +58,8 @@ static inline uint16_t add_node(char zone)
 
     *node(id) = (struct pl_planner_node){ .identity = { .id = id,
                                                         .groups = default_groups,
-                                                        .has_set_groups = default_groups != 1,
+                                                        .has_set_groups =
+                                                            default_groups != 1 || (sets_groups && id > 3),
                                                         .zone = { zone == '-' ? '\0' : zone } },
                                           .is_up = true,
                                           .up_ms = REPLACE_AFTER_MS,
@@ -389,11 +391,21 @@ static inline void begin_with(const char *zones, uint8_t count, uint32_t voters)
     is_copying = are_moves_slow = false;
     chance = 0;
     default_groups = count;
+    sets_groups = true;
     memset(lacks_modules, 0, sizeof lacks_modules);
     forget_moves();
     while (*zones != '\0')
         add_node(*zones++);
     found((struct pl_members){ .voters = { 1 }, .voter_count = 1 });
+    settle();
+}
+
+/* As if all nodes were restarted without --groups. Later ones lack it too. */
+static inline void unset_groups(void)
+{
+    sets_groups = false;
+    for (uint16_t id = 1; id <= (uint16_t)view.node_count; id++)
+        node(id)->identity.has_set_groups = false;
     settle();
 }
 
