@@ -676,6 +676,11 @@ static void synchronized(struct pl_flow *flow)
     else if (change.patch.len > 0)
         pl_flow_change(flow, PL_REGION_SET, &global, change.patch,
                        change.replaces_own ? log_replaced : pl_flow_end);
+    else if (change.clash.text[0] != '\0' && pl_region_is_same(flow->table->global, &global))
+        pl_flow_fail(flow, PL_EINVALID,
+                     "a setting of %.*s in %.*s clashes with those here, and is held back until you change "
+                     "it or them: %s",
+                     PL_SHOWN(flow->name), PL_SHOWN(flow->region), change.clash.text);
     else
         pl_flow_store(flow, &global, pl_flow_end);
 }

@@ -106,6 +106,7 @@ struct stamp {
     const char *name;
     struct pl_timestamp at;
     uint64_t hash; /* 0: the setting was removed */
+    enum { UNCHANGED, ON_TRIAL, TAKEN, HELD } fate; /* of another region's value, during a merge */
 };
 
 /* One region's settings. The names of the stamps are in the flow's arena, or in a message or table that it has. */
@@ -415,55 +416,156 @@ static bool has_later_change(const struct settings *s, const struct settings *ot
     return pl_timestamp_compare(s->floor, other->floor) > 0;
 }
 
-/* True if a value has changed. */
-static bool merge(struct settings *s, const struct settings *theirs, struct pl_region_settings_change *change)
+static void add_their_stamps(struct settings *s, const struct settings *theirs)
 {
-    bool has_changed = false;
-
     for (uint32_t i = 0; i < theirs->count; i++) {
         const struct stamp *stamp = &theirs->stamps[i];
 
         if (find_stamp(s, stamp) == NULL)
             add_stamp(s, (struct stamp){ stamp->group, stamp->name, time_in(s, theirs, stamp) });
     }
+}
+
+static bool is_same_value(const cJSON *a, const cJSON *b)
+{
+    return a == b || cJSON_Compare(a, b, true);
+}
+
+/* The flow's table with the settings of `s`, whose JSON this takes. The caller frees `*text` with cJSON_free(). */
+static int patch_table(struct settings *s, char **text, struct pl_table **patched, struct pl_reason *why)
+{
+    cJSON *from = part_of(s->flow->table, SHARED);
+    bool is_made = from != NULL && s->json != NULL && !s->lacks_memory && add_removals(s->json, from);
+    int rc;
+
+    *text = print(s->json);
+    rc = is_made && *text != NULL ? pl_schema_patch(s->flow->table, pl_str(*text), patched, why) : PL_ENOMEM;
+    s->json = rc == 0 ? part_of(*patched, SHARED) : NULL;
+    cJSON_Delete(from);
+    return rc == 0 && s->json == NULL ? PL_ENOMEM : rc;
+}
+
+/*
+ * Take the settings that are on trial, if the table is valid with them and with those taken so far. Otherwise hold them back. A
+ * note in "dynamodb" about an index that is held back would be dropped, so with `keeps_notes` it is held back too.
+ */
+static bool end_trial(struct settings *s, const struct settings *theirs, bool keeps_notes,
+                      struct pl_reason *why)
+{
+    struct settings trial = { s->flow, cJSON_Duplicate(s->json, true) };
+    struct pl_table *patched = NULL;
+    char *text;
+    int rc;
+
+    for (uint32_t i = 0; i < s->count; i++)
+        if (s->stamps[i].fate == TAKEN || s->stamps[i].fate == ON_TRIAL)
+            set_value(&trial, &s->stamps[i], value_of(theirs, &s->stamps[i]));
+    rc = patch_table(&trial, &text, &patched, why);
+    s->lacks_memory |= rc == PL_ENOMEM;
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct stamp *stamp = &s->stamps[i];
+        bool is_dropped = keeps_notes && stamp->group == DYNAMODB &&
+                          !is_same_value(value_of(&trial, stamp), value_of(theirs, stamp));
+
+        if (stamp->fate == ON_TRIAL)
+            stamp->fate = rc == 0 && !is_dropped ? TAKEN : HELD;
+    }
+    cJSON_free(text);
+    cJSON_Delete(trial.json);
+    pl_table_unref(patched);
+    return rc == 0;
+}
+
+static void try_each(struct settings *s, const struct settings *theirs, struct pl_reason *clash)
+{
+    clash->text[0] = '\0';
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct pl_reason why = { "" };
+
+        if (s->stamps[i].fate != HELD)
+            continue;
+        s->stamps[i].fate = ON_TRIAL;
+        if (!end_trial(s, theirs, true, &why) && clash->text[0] == '\0')
+            pl_reason_set(clash, 0, "%s (%s)", s->stamps[i].name, pl_reason_text(&why, PL_EINVALID));
+    }
+}
+
+/* The throughputs of a table and of its indexes are switched on and off together. So are the types of a shared key. */
+static void try_together(struct settings *s, const struct settings *theirs)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct stamp *stamp = &s->stamps[i];
+
+        if (stamp->fate == HELD &&
+            (stamp->group == INDEXES ? value_of(s, stamp) != NULL : stamp->group == TABLE))
+            stamp->fate = ON_TRIAL;
+    }
+    (void)end_trial(s, theirs, false, NULL);
+}
+
+/* Decide which of the later values are taken. `clash` names the first that is not. */
+static void choose(struct settings *s, const struct settings *theirs, struct pl_reason *clash)
+{
+    bool differs = false;
+
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct stamp *stamp = &s->stamps[i];
+
+        if (pl_timestamp_compare(time_in(theirs, s, stamp), stamp->at) <= 0 ||
+            is_same_value(value_of(s, stamp), value_of(theirs, stamp)))
+            continue;
+        stamp->fate = ON_TRIAL;
+        differs = true;
+    }
+    if (!differs || end_trial(s, theirs, false, NULL))
+        return;
+    try_each(s, theirs, clash);
+    try_together(s, theirs);
+    try_each(s, theirs, clash);
+}
+
+struct merger {
+    bool has_new_value, has_new_stamp, holds_back;
+};
+
+/* A setting that is held back keeps its stamp, so it is tried again at each exchange. */
+static struct merger merge(struct settings *s, const struct settings *theirs,
+                           struct pl_region_settings_change *change)
+{
+    struct merger merger = { .has_new_stamp = pl_timestamp_compare(theirs->floor, s->floor) > 0 };
+
     for (uint32_t i = 0; i < s->count; i++) {
         struct stamp *stamp = &s->stamps[i];
         struct pl_timestamp at = time_in(theirs, s, stamp);
-        const cJSON *old = value_of(s, stamp), *new = value_of(theirs, stamp);
 
-        if (pl_timestamp_compare(at, stamp->at) <= 0)
+        merger.holds_back |= stamp->fate == HELD;
+        if (stamp->fate == HELD || pl_timestamp_compare(at, stamp->at) <= 0)
             continue;
-        if (old != new && !cJSON_Compare(old, new, true)) {
+        if (stamp->fate == TAKEN) {
             change->replaces_own |= stamp->at.incarnation == s->flow->table->global->own &&
                                     pl_timestamp_compare(stamp->at, s->floor) > 0;
-            set_value(s, stamp, new);
-            has_changed = true;
+            set_value(s, stamp, value_of(theirs, stamp));
+            merger.has_new_value = true;
         }
         stamp->at = at;
+        merger.has_new_stamp = true;
     }
     if (pl_timestamp_compare(theirs->floor, s->floor) > 0)
         s->floor = theirs->floor;
-    return has_changed;
+    return merger;
 }
 
-/* Takes `s->json`, and replaces it by that of the result. So a setting that arrives in another form counts as no change. */
+/* Replaces `s->json` by that of the result. So a setting that arrives in another form counts as no change. */
 static int make_patch(struct settings *s, struct pl_bytes *patch, struct pl_table **patched,
                       struct pl_reason *why)
 {
-    cJSON *from = part_of(s->flow->table, SHARED);
-    bool is_made = from != NULL && !s->lacks_memory && add_removals(s->json, from);
-    char *text = print(s->json);
-    int rc = PL_ENOMEM;
+    char *text;
+    int rc = patch_table(s, &text, patched, why);
 
-    if (is_made && text != NULL)
+    if (rc == 0)
         *patch = pl_arena_copy(&s->flow->arena, pl_str(text));
-    if (patch->len > 0 && patch->data != NULL)
-        rc = pl_schema_patch(s->flow->table, *patch, patched, why);
-    s->json = rc == 0 ? part_of(*patched, SHARED) : NULL;
-    s->lacks_memory |= s->json == NULL;
     cJSON_free(text);
-    cJSON_Delete(from);
-    return rc;
+    return rc == 0 && patch->data == NULL ? PL_ENOMEM : rc;
 }
 
 /* A result that neither region had gets a new `settings_at`, so that the other takes it too. */
@@ -472,15 +574,23 @@ static int take(struct settings *s, const struct settings *theirs, const struct 
 {
     bool is_theirs_later = pl_timestamp_compare(view->global.settings_at, global->settings_at) > 0;
     bool gives = has_later_change(s, theirs), takes = has_later_change(theirs, s);
+    struct merger merger = { 0 };
     struct pl_table *patched = NULL;
     int rc = 0;
 
-    if (takes && merge(s, theirs, change))
+    if (takes) {
+        add_their_stamps(s, theirs);
+        choose(s, theirs, &change->clash);
+        merger = merge(s, theirs, change);
+    }
+    if (merger.has_new_value)
         rc = make_patch(s, &change->patch, &patched, why);
-    change->is_complete = rc == 0 && patched == NULL;
+    change->is_complete = rc == 0 && patched == NULL && !merger.holds_back;
+    if (merger.holds_back && !merger.has_new_stamp)
+        return s->lacks_memory ? PL_ENOMEM : 0;
     if (is_theirs_later)
         global->settings_at = view->global.settings_at;
-    if (is_theirs_later ? gives : takes)
+    if (merger.holds_back || (is_theirs_later ? gives : takes))
         global->settings_at = next_timestamp(global, 0);
     update_hashes(s);
     if (rc == 0)

@@ -12,6 +12,9 @@
  * A setting's *stamp* in the table's notes has the time of its last change, and a hash of its value. So another hash shows that
  * it was changed here. Two regions with the same `settings_at` have the same stamps, and exchange nothing.
  *
+ * Two changes can *clash*: each is valid, but no table can have both. A region then holds back the other's change, and takes all
+ * the rest. The regions differ in that setting until somebody changes one of the two.
+ *
  * Older releases have no stamps. All their settings count as changed at `settings_at`, and they do not share local indexes.
  */
 
@@ -25,6 +28,7 @@ struct pl_region_settings_change {
     struct pl_bytes patch; /* of the definition; empty: it stays */
     bool replaces_own;     /* a setting that was last changed here */
     bool is_complete;      /* the table already has all that it will take from this view */
+    struct pl_reason clash; /* the name of a setting that is held back, and why; empty: there is none */
 };
 
 /** Merge the settings of `view` into `global` and `*change`, which the caller stores together. */

@@ -61,4 +61,25 @@ describe("the settings of a global table", function()
     wait_for_both({ "Second" }, { "First" })
     cluster.wait_for("us", "a table's settings were replaced")
   end)
+
+  it("hold back only a change that clashes, and name it until it fits", function()
+    alter("us", '{"indexes":{"Words":{"sort_key":"X:S"}}}')
+    alter("eu", '{"indexes":{"Numbers":{"sort_key":"X:N"},"ByC":{"partition_key":"C:S"}}}')
+    regions.set_links("up", "us")
+    wait_for("us", "REGION LIST Things", "is held back until you change it or them: Numbers")
+    wait_for("eu", "REGION LIST Things", "is held back until you change it or them: Words")
+    wait_for_both({ "ByC", "Second" }, {})
+    alter("us", '{"ttl":null}')
+    wait_for_both({}, { "Second" })
+    local rate = '"throughput":{"read":4321,"write":4321}' -- valid only for the table and its indexes together
+    alter("eu", ('{%s,"indexes":{"ByB":{%s},"ByC":{%s}}}'):format(rate, rate, rate))
+    wait_for_both({ rate }, {})
+    alter("eu", '{"indexes":{"Numbers":null}}')
+    wait_for_both({ "Words" }, { "Numbers" })
+    for _, name in ipairs { "us", "eu" } do
+      cluster.wait_until("the clash is over", function()
+        return not regions.ask(name, "REGION LIST Things"):find "held back"
+      end)
+    end
+  end)
 end)
