@@ -261,9 +261,10 @@ static const char *find_unrest_in(const struct region *region, const struct regi
         return "the lists of incarnations differ";
     for (uint32_t key = 0; key < REGION_KEYS; key++) {
         const struct region_key *has = &region->keys[key];
+        /* A tombstone may be written and purged while its partition does not answer. `has` then still names the item. */
+        uint64_t hash = has->is_stored ? has->hash : 0;
 
-        if (has->hash != greatest[key].hash ||
-            (has->hash != 0 && (!has->is_stored || pl_timestamp_compare(has->at, greatest[key].at) != 0)))
+        if (hash != greatest[key].hash || (hash != 0 && pl_timestamp_compare(has->at, greatest[key].at) != 0))
             return "a region lacks the greatest version";
         if (has->hash == 0 && has->is_stored)
             return "a tombstone is left";
