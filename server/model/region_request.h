@@ -83,6 +83,7 @@ struct pl_region_request {
     union {                /* They share a field of the wire form. */
         bool is_old_copy;  /* ACKNOWLEDGE, with `after` 0, so that older nodes do nothing */
         bool is_caught_up; /* APPLY: the page was, so `complete` of the channel is stored too */
+        bool finds_kept;   /* STATUS: set `has_kept` of the result */
     };
 
     /* APPLY */
@@ -128,9 +129,13 @@ struct pl_region_result {
 
     /* APPLY. Each row is either received or a duplicate. */
     uint32_t received, duplicates, conflicts;
-    uint32_t left_out; /* entries that an index could not take */
+    union {                /* as in a request */
+        uint32_t left_out; /* entries that an index could not take */
+        uint32_t
+            has_kept; /* STATUS: 1 if items that another region has expired early may not be listed again yet */
+    };
 
-    /* STATUS, which is read in this order. */
+    /* STATUS, which is read in this order. The channels and `has_kept` come before `last_sequence`. */
     uint32_t table_id;
     uint64_t table_version; /* that the partition acts on */
     struct pl_bytes

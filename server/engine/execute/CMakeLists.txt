@@ -7,6 +7,7 @@ add_library(pl_engine_execute STATIC
   index.c
   invalidations.c
   item_mistakes.c
+  kept.c
   lock.c
   lock_table.c
   migrate.c

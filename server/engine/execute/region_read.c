@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "engine/execute/region_read.h"
 
+#include "engine/execute/kept.h"
 #include "engine/execute/lock.h"
-#include "engine/records/early_expiry.h"
 #include "engine/records/region_record.h"
 #include "engine/records/version.h"
 #include "model/record.h"
@@ -12,6 +12,7 @@ enum {
     LOCK_ID_BYTES = PL_LOCK_RECORD_KEY_BYTES - ORDER_AT,
     SCAN_ROWS_MAX = 1024,
     ATTEMPTS_MAX = 64,
+    KEPT_MAX = 4096,
     SAMPLE_ROWS = 8,
     LIST_LEAVES = 64,                       /* these have the entries of a full page, unless keys are long */
     GROUP_KEYS = PL_STORE_PREFETCH_MAX / 2, /* each has an item and a version */
@@ -518,6 +519,28 @@ static int count_items(struct reader *r)
     return rc == PL_ENOTFOUND ? 0 : rc;
 }
 
+/* With more records than this looks at, the answer is yes until the next round of the purge has deleted the outdated ones. */
+static int find_kept(struct reader *r)
+{
+    struct pl_kept_walk walk = { 0 };
+    struct pl_stored_version stored;
+    struct pl_timestamp at;
+    int fate = PL_KEPT_REPLACED;
+
+    for (int i = 0; i < KEPT_MAX && fate >= 0 && fate != PL_KEPT_MISSED; i++) {
+        int rc;
+
+        pl_arena_reset(r->work.arena);
+        rc = pl_kept_next(&walk, r->list.partition, &r->work, &at);
+        if (rc != 0)
+            return rc == PL_ENOTFOUND ? 0 : rc;
+        fate = pl_kept_find_fate(&r->work, at, r->source->now_ms, &stored);
+    }
+    r->result.has_kept = 1;
+    return fate < 0 ? fate : 0;
+}
+
+/* An item is kept before its channel advances, and is listed again when it is no longer kept. So this order misses none. */
 static int status(struct reader *r)
 {
     const struct pl_table *table = r->work.table;
@@ -530,10 +553,12 @@ static int status(struct reader *r)
     if (rc != 0 || table->global == NULL)
         return rc;
     r->result.tombstones = count_of(r, table->versions_id);
-    rc = pl_changed_last(&r->list, &r->result.last_sequence);
+    rc = pl_region_each_channel(r->work.view, table, r->list.partition, r->work.partition_count, add_channel,
+                                r);
+    if (rc == 0 && r->request->finds_kept)
+        rc = find_kept(r);
     if (rc == 0)
-        rc = pl_region_each_channel(r->work.view, table, r->list.partition, r->work.partition_count,
-                                    add_channel, r);
+        rc = pl_changed_last(&r->list, &r->result.last_sequence);
     if (rc == 0)
         rc = add_marks(r);
     return rc != 0 ? rc : read_head(r);

@@ -13,6 +13,7 @@ struct pl_region_source {
     const struct pl_tables *tables;
     const struct pl_sequences *sequences;
     struct pl_counters *counters;
+    int64_t now_ms;
 };
 
 /** Run a prepared REGION_READ, on any thread, and set the reply's text. Returns the reply's `rc`. */

@@ -2,7 +2,7 @@
 #include "engine/maintenance/purge.h"
 
 #include "engine/catalog/catalog.h"
-#include "engine/execute/expiry.h"
+#include "engine/execute/kept.h"
 #include "engine/records/counters.h"
 #include "engine/records/region_record.h"
 #include "engine/records/version.h"
@@ -142,20 +142,14 @@ static int revive(struct sweep *s, const struct pl_stored_version *kept)
 
 static int settle_kept(struct sweep *s, struct pl_timestamp at)
 {
-    int64_t now_ms = (int64_t)(s->now_us / 1000);
     struct pl_stored_version stored;
-    struct pl_item item;
-    int rc = pl_place_get(&s->work.item_place, s->work.view, &item);
+    int rc, fate = pl_kept_find_fate(&s->work, at, (int64_t)(s->now_us / 1000), &stored);
 
     pl_buf_clear(&s->change);
-    if (rc == 0)
-        rc = pl_version_get(&s->work, true, &stored);
-    if (rc == 0 && pl_timestamp_compare(stored.version.at, at) == 0) {
-        if (pl_expiry_is_due(s->work.table, item, now_ms + PL_CLOCK_STEP_MS))
-            return 0;
-        rc = revive(s, &stored);
-    }
-    if (rc != 0 && rc != PL_ENOTFOUND)
+    if (fate == PL_KEPT_EXPIRING)
+        return 0;
+    rc = fate == PL_KEPT_MISSED ? revive(s, &stored) : fate < 0 ? fate : 0;
+    if (rc != 0)
         return rc;
     pl_kept_delete(&s->purge->kept, &s->change);
     rc = pl_buf_status(&s->change);
@@ -190,7 +184,7 @@ static int visit(struct sweep *s)
     if (!pl_writer_owns(s->writer, partition))
         return 0;
     rc = s->purge->has_horizon ? 0 : sweep_kept(s);
-    if (rc != 0 ||
+    if (rc != 0 || s->work.table->global->state == PL_GLOBAL_LEAVING ||
         pl_counters_sum(s->writer->counters, s->work.table->versions_id, partition, partition).items == 0)
         return rc;
     s->cost += PARTITION_COST;
@@ -204,7 +198,7 @@ static int visit(struct sweep *s)
     return rc != 0 ? rc : more;
 }
 
-/* The active global table with the lowest versions id from the round's on. NULL: the round is over. */
+/* The active or leaving global table with the lowest versions id from the round's on. NULL: the round is over. */
 static const struct pl_table *find_table(struct pl_purge *purge, const struct pl_tables *tables)
 {
     const struct pl_table *found = NULL;
@@ -212,7 +206,8 @@ static const struct pl_table *find_table(struct pl_purge *purge, const struct pl
     for (uint32_t i = 0; i < tables->count; i++) {
         const struct pl_table *table = tables->tables[i];
 
-        if (table->global != NULL && table->global->state == PL_GLOBAL_ACTIVE &&
+        if (table->global != NULL &&
+            (table->global->state == PL_GLOBAL_ACTIVE || table->global->state == PL_GLOBAL_LEAVING) &&
             table->versions_id >= purge->versions_id &&
             (found == NULL || table->versions_id < found->versions_id))
             found = table;

@@ -14,7 +14,8 @@
  * still duplicates.
  *
  * A round also revives the items that were kept after an early expiry elsewhere, unless they are about to expire here. So the
- * regions converge even if the time to live is switched off. Starts as zeroes with `period_ms`.
+ * regions converge even if the time to live is switched off. In a table that is leaving, a round does only that.
+ * Starts as zeroes with `period_ms`.
  */
 struct pl_purge {
     uint32_t period_ms;

@@ -323,7 +323,8 @@ static void ask_partitions(struct pl_flow *flow)
 {
     for (uint32_t p = 0; p < flow->regions->options.partition_count; p++) {
         struct pl_region_call *last = flow->partitions[p];
-        struct pl_region_request request = { PL_REGION_STATUS, .partition = (uint16_t)p };
+        struct pl_region_request request = { PL_REGION_STATUS, .partition = (uint16_t)p,
+                                             .finds_kept = flow->awaits_locks };
 
         if (!must_ask(flow, last))
             continue;

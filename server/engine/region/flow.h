@@ -37,6 +37,7 @@ struct pl_flow {
     struct pl_region_call *calls;       /* newest first */
     struct pl_region_call **partitions; /* their STATUS, after pl_flow_survey() */
     pl_flow_step *after_positions;      /* see wait.h */
+    struct pl_region_ends *ends;        /* wait.c's */
 
     /* flow.c's */
     struct pl_flow *next, **link;
@@ -91,7 +92,8 @@ void pl_flow_retry(struct pl_flow *flow);
 void pl_flow_then(struct pl_flow *flow, pl_flow_step *step);
 /** After a tenth of `hello_ms`. */
 void pl_flow_sleep(struct pl_flow *flow, pl_flow_step *step);
-/** Fill `partitions`, from leaders that have `table` or a newer version. They may first wait for the locks that exist now. */
+/** Fill `partitions`, from leaders that have `table` or a newer version. With `awaits_locks` they first wait for the locks
+ * that exist now, and also look for kept items. */
 void pl_flow_survey(struct pl_flow *flow, bool awaits_locks, pl_flow_step *step);
 /** Change the catalog. `step` follows when this node can see the change, and `table` is then the newest version. */
 void pl_flow_change(struct pl_flow *flow, enum pl_region_kind kind, const struct pl_global *global,

@@ -411,14 +411,21 @@ static void ask_for_handover(struct pl_flow *flow);
  * The next run of the duty would take new marks. Those move on with each write that is received, so while clients write in
  * another region, that region would never reach them in time.
  */
-static void keep_asking(struct pl_flow *flow)
+static void keep_asking(struct pl_flow *flow, pl_flow_step *step, const struct pl_reason *why)
 {
     const struct pl_table *newest = flow->watch->table;
 
     if (newest != NULL && newest->version == flow->table->version && !pl_flow_is_late(flow))
-        pl_flow_sleep(flow, ask_for_handover);
+        pl_flow_sleep(flow, step);
+    else if (why->text[0] != '\0' && pl_flow_is_late(flow))
+        pl_flow_refuse(flow, PL_EREGION, why);
     else
         pl_flow_end(flow);
+}
+
+static void begin_handover(struct pl_flow *flow)
+{
+    pl_flow_survey(flow, true, ask_for_handover);
 }
 
 /*
@@ -429,11 +436,12 @@ static void check_handover(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
     bool all_have_it = true, is_safe = false;
-    struct pl_reason why = { "" };
+    struct pl_reason why = { "" }, lack = { "" };
 
     for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
         bool is_active = false, has_all = pl_region_has_all(flow, other, &is_active, &why);
 
+        has_all = has_all && !pl_region_may_lack_expired(flow, other, &lack);
         all_have_it = all_have_it && has_all && other->state == PL_GLOBAL_LEAVING;
         is_safe = is_safe || (has_all && is_active);
     }
@@ -442,7 +450,7 @@ static void check_handover(struct pl_flow *flow)
     else if (why.text[0] != '\0')
         pl_flow_refuse(flow, PL_EREGION, &why);
     else
-        keep_asking(flow);
+        keep_asking(flow, lack.text[0] != '\0' ? begin_handover : ask_for_handover, &lack);
 }
 
 static void ask_for_handover(struct pl_flow *flow)
@@ -587,7 +595,7 @@ static void advance(struct pl_flow *flow)
     else if (global.state == PL_GLOBAL_COPYING)
         pl_flow_survey(flow, false, check_copy);
     else
-        pl_flow_survey(flow, true, ask_for_handover);
+        begin_handover(flow);
 }
 
 /* ---- the others --------------------------------------------------------------------------------------- */

@@ -33,7 +33,7 @@ static const struct word {
     { "JOIN", pl_region_serve_join, 1, 1 },
     { "LEAVE", pl_region_serve_leave, 1, 1 },
     { "POSITIONS", pl_region_serve_positions, 1, 1 },
-    { "FLUSH", pl_region_serve_wait, 1, 1 },
+    { "FLUSH", pl_region_serve_flush, 1, 1 },
     { "DIGESTS", pl_region_serve_digests, 1, 1 },
     { "ADD", pl_region_serve_add, 2, 3, "table region [STREAM]" },
     { "REMOVE", pl_region_serve_remove, 2, 4, "table region [FORCE] [DROP]" },

@@ -105,7 +105,7 @@ struct stamp {
     enum group group;
     const char *name;
     struct pl_timestamp at;
-    uint64_t hash; /* 0: the setting was removed */
+    uint64_t hash;                                  /* 0: the setting was removed */
     enum { UNCHANGED, ON_TRIAL, TAKEN, HELD } fate; /* of another region's value, during a merge */
 };
 
@@ -243,6 +243,15 @@ static struct settings own_settings(struct pl_flow *flow, const struct pl_global
 
     (void)read_stamps(&s, pl_region_notes_of(global).stamps, global->settings_at);
     return s;
+}
+
+bool pl_region_settings_had_ttl(struct pl_flow *flow)
+{
+    struct settings s = own_settings(flow, flow->table->global);
+
+    cJSON_Delete(s.json);
+    return flow->table->ttl_attribute.len > 0 || s.lacks_memory ||
+           find_stamp(&s, &(struct stamp){ TABLE, "ttl" }) != NULL;
 }
 
 static void put_timestamp(struct pl_buf *out, struct pl_timestamp at)

@@ -25,15 +25,18 @@ int pl_region_settings_stamp(struct pl_flow *flow, struct pl_global *global);
 void pl_region_settings_offer(struct pl_flow *flow, const struct pl_region_view *view);
 
 struct pl_region_settings_change {
-    struct pl_bytes patch; /* of the definition; empty: it stays */
-    bool replaces_own;     /* a setting that was last changed here */
-    bool is_complete;      /* the table already has all that it will take from this view */
+    struct pl_bytes patch;  /* of the definition; empty: it stays */
+    bool replaces_own;      /* a setting that was last changed here */
+    bool is_complete;       /* the table already has all that it will take from this view */
     struct pl_reason clash; /* the name of a setting that is held back, and why; empty: there is none */
 };
 
 /** Merge the settings of `view` into `global` and `*change`, which the caller stores together. */
 int pl_region_settings_take(struct pl_flow *flow, const struct pl_region_view *view, struct pl_global *global,
                             struct pl_region_settings_change *change, struct pl_reason *why);
+
+/** Whether the table has a time to live, or has had one since it became global. */
+bool pl_region_settings_had_ttl(struct pl_flow *flow);
 
 /** Append the member "definition", from which another region can create the table. */
 void pl_region_put_definition(struct pl_buf *out, const struct pl_table *table);

@@ -2,15 +2,30 @@
 #include "engine/region/wait.h"
 
 #include "engine/region/lifecycle.h"
+#include "engine/region/settings.h"
 
 /*
  *     POSITIONS table {"incarnation":..,"source":..}
- *     {"active":true,"complete":[..],"runs":[..],"sequences":[..]}
+ *     {"active":true,"complete":[..],"runs":[..],"sequences":[..],"ends":[..]}
  *
  * For each arc of the channels from the region that asks, these are `complete`, and the mark that it refers to (0: unknown).
+ * "ends" has the `complete` at which the region that asks has all expiries from here (0: there are none). It may be absent.
  */
 
 enum { SECONDS_MAX = 15 };
+
+/* The "ends" of an incarnation's first reply. Later ones move on with its clients' writes, and might never be reached. */
+struct pl_region_ends {
+    struct pl_region_ends *next;
+    uint64_t other;
+    struct pl_bytes list;
+};
+
+/* The state of a WAIT or a FLUSH. */
+struct waiter {
+    uint64_t until_ms; /* when the client wants an answer */
+    bool is_flush;
+};
 
 /* ---- the region that is asked ------------------------------------------------------------------------- */
 
@@ -20,6 +35,18 @@ static void put_numbers(struct pl_buf *out, const char *name, const uint64_t *nu
     for (uint32_t i = 0; i < count; i++)
         pl_message_put_number(out, NULL, numbers[i]);
     pl_buf_append_byte(out, ']');
+}
+
+static void put_ends(struct pl_flow *flow, uint32_t arc_count)
+{
+    pl_message_open(&flow->out, "ends", '[');
+    for (struct pl_arc arc = { 0, arc_count }; arc.index < arc.count; arc.index++) {
+        const struct pl_region_result *own =
+            &flow->partitions[pl_arc_partition(arc, flow->regions->options.partition_count)]->result;
+
+        pl_message_put_number(&flow->out, NULL, own->tombstones > 0 ? own->last_sequence + 1 : 0);
+    }
+    pl_buf_append_byte(&flow->out, ']');
 }
 
 /* A region that leaves relies on "active", so that must be as new as the positions. */
@@ -57,6 +84,8 @@ static void answer_positions(struct pl_flow *flow)
         put_numbers(out, "runs", complete + count, count);
         put_numbers(out, "sequences", complete + 2 * (size_t)count, count);
     }
+    if (global->state >= PL_GLOBAL_ACTIVE && pl_region_settings_had_ttl(flow))
+        put_ends(flow, count);
     pl_flow_reply(flow);
 }
 
@@ -96,12 +125,41 @@ static void check_marks_of(struct pl_flow *flow, const struct pl_incarnation *ot
     }
 }
 
+static const struct pl_region_ends *find_ends(const struct pl_flow *flow, const struct pl_incarnation *other)
+{
+    const struct pl_region_ends *ends = flow->ends;
+
+    while (ends != NULL && ends->other != other->id)
+        ends = ends->next;
+    return ends;
+}
+
+/* A lack of memory ends the flow at its next step. */
+static void note_ends(struct pl_flow *flow, const struct pl_incarnation *other)
+{
+    struct pl_bytes list = pl_message_list(&pl_flow_call_to(flow, other->region)->reply, "ends");
+    struct pl_region_ends *ends;
+
+    if (list.len == 0 || find_ends(flow, other) != NULL)
+        return;
+    ends = pl_arena_alloc(&flow->arena, sizeof *ends);
+    list = pl_arena_copy(&flow->arena, list);
+    if (ends == NULL || list.data == NULL) {
+        flow->lacks_memory = true;
+        return;
+    }
+    *ends = (struct pl_region_ends){ flow->ends, other->id, list };
+    flow->ends = ends;
+}
+
 static void check_marks(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
 
-    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;)
+    for (const struct pl_incarnation *other = NULL; (other = pl_region_next_other(global, other)) != NULL;) {
+        note_ends(flow, other);
         check_marks_of(flow, other);
+    }
     pl_flow_then(flow, flow->after_positions);
 }
 
@@ -162,19 +220,54 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
            are_marks_reached(flow, why);
 }
 
+static uint64_t complete_of(const struct pl_flow *flow, const struct pl_incarnation *other, struct pl_arc arc)
+{
+    uint16_t partition = pl_arc_partition(arc, flow->regions->options.partition_count);
+    struct pl_fields in = { .rest = flow->partitions[partition]->result.rows };
+
+    for (struct pl_region_channel channel; pl_region_channel_take(&in, &channel);)
+        if (channel.other == other->id && channel.arc_index == arc.index)
+            return channel.complete;
+    return 0;
+}
+
+bool pl_region_may_lack_expired(struct pl_flow *flow, const struct pl_incarnation *other,
+                                struct pl_reason *why)
+{
+    const struct pl_region_ends *ends = find_ends(flow, other);
+    struct pl_bytes list = ends != NULL ? ends->list : pl_str("");
+    struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
+
+    for (uint64_t end; arc.index < arc.count && pl_message_take_number(&list, &end); arc.index++)
+        if (complete_of(flow, other, arc) < end) {
+            pl_reason_set(why, 0, "%.*s has deleted or expired items, and not all of that has reached %.*s",
+                          PL_SHOWN(other->region), PL_SHOWN(flow->regions->options.name));
+            return true;
+        }
+    for (uint32_t p = 0; p < flow->regions->options.partition_count; p++)
+        if (flow->partitions[p]->result.has_kept != 0) {
+            pl_reason_set(why, 0,
+                          "a region has expired items early. They are sent again from %.*s within about a "
+                          "minute, once the clocks agree",
+                          PL_SHOWN(flow->regions->options.name));
+            return true;
+        }
+    return false;
+}
+
 static bool is_late(const struct pl_flow *flow)
 {
-    return pl_regions_now_ms(flow->regions) >= *(const uint64_t *)flow->state ||
+    return pl_regions_now_ms(flow->regions) >= ((const struct waiter *)flow->state)->until_ms ||
            pl_regions_after(flow->regions, 10) >= flow->deadline_ms;
 }
 
-/* The flow's state is the time at which the client wants an answer. False: the flow has failed. */
+/* False: the flow has failed. */
 static bool read_seconds(struct pl_flow *flow)
 {
-    uint64_t *until_ms = pl_flow_state(flow, sizeof *until_ms),
-             seconds = flow->words[0].len > 0 ? 0 : SECONDS_MAX;
+    uint64_t seconds = flow->words[0].len > 0 ? 0 : SECONDS_MAX;
+    struct waiter *waiter = pl_flow_state(flow, sizeof *waiter);
 
-    if (until_ms == NULL)
+    if (waiter == NULL)
         return false;
     for (size_t i = 0; i < flow->words[0].len; i++) {
         char digit = flow->words[0].data[i];
@@ -185,8 +278,8 @@ static bool read_seconds(struct pl_flow *flow)
         }
         seconds = seconds < SECONDS_MAX ? seconds * 10 + (uint64_t)(digit - '0') : seconds;
     }
-    if (*until_ms == 0)
-        *until_ms = pl_regions_now_ms(flow->regions) + seconds * 1000;
+    if (waiter->until_ms == 0)
+        waiter->until_ms = pl_regions_now_ms(flow->regions) + seconds * 1000;
     return true;
 }
 
@@ -235,7 +328,7 @@ static void answer_wait(struct pl_flow *flow)
 {
     const struct pl_global *global = flow->table->global;
     struct pl_buf *out = pl_flow_begin_reply(flow);
-    bool is_done = true, is_list_unsure;
+    bool is_flush = ((const struct waiter *)flow->state)->is_flush, is_done = true, is_list_unsure;
 
     pl_message_open(out, "regions", '[');
     is_list_unsure = put_absent(flow);
@@ -244,6 +337,8 @@ static void answer_wait(struct pl_flow *flow)
         bool is_active, has_all = pl_region_has_all(flow, other, &is_active, &why);
         bool is_ready = is_active || other->state == PL_GLOBAL_LEAVING;
 
+        if (has_all && !is_flush)
+            has_all = !pl_region_may_lack_expired(flow, other, &why);
         is_list_unsure = is_list_unsure || why.text[0] != '\0';
         if (!is_ready && why.text[0] == '\0')
             pl_reason_set(&why, 0, "%.*s is not active", PL_SHOWN(other->region));
@@ -296,4 +391,14 @@ void pl_region_serve_wait(struct pl_flow *flow)
         answer_not_ready(flow);
     else
         pl_flow_sleep(flow, pl_flow_begin);
+}
+
+void pl_region_serve_flush(struct pl_flow *flow)
+{
+    struct waiter *waiter = pl_flow_state(flow, sizeof *waiter);
+
+    if (waiter == NULL)
+        return;
+    waiter->is_flush = true;
+    pl_region_serve_wait(flow);
 }

@@ -16,8 +16,16 @@ void pl_region_ask_positions(struct pl_flow *flow, pl_flow_step *step);
 bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other, bool *is_active,
                        struct pl_reason *why);
 
-/** The first steps of POSITIONS, and of WAIT and FLUSH. */
+/**
+ * In that step: whether `other` may lack items that it has expired early. They are kept here once its tombstones have been pulled,
+ * and then listed again (engine/maintenance/purge.h). True, with a message: survey the partitions again, and ask again.
+ */
+bool pl_region_may_lack_expired(struct pl_flow *flow, const struct pl_incarnation *other,
+                                struct pl_reason *why);
+
+/** The first steps of POSITIONS, WAIT and FLUSH. FLUSH leaves early expiries to its VERIFY, which lists them. */
 void pl_region_serve_positions(struct pl_flow *flow);
+void pl_region_serve_flush(struct pl_flow *flow);
 void pl_region_serve_wait(struct pl_flow *flow);
 
 #endif

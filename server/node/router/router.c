@@ -195,7 +195,8 @@ static int read_for_region(struct pl_router *router, struct pl_operation *op)
 {
     const struct pl_router_callbacks *callbacks = &router->options.callbacks;
     struct pl_region_source source = { router->read_context.snapshot, pl_router_tables(router),
-                                       router->replica.sequences, router->replica.counters };
+                                       router->replica.sequences, router->replica.counters,
+                                       pl_clock_wall_ms(&router->options.clock) };
     int rc = pl_region_read(&source, op), table_rc;
     struct pl_tables *newest = callbacks->tables(callbacks->state);
     const struct pl_table *table;

@@ -75,4 +75,44 @@ describe("a region whose clock is ahead", function()
     regions.set_clock("us", 7200)
     cluster.wait_until("it expires in its time", function() return not has("us", 1) end)
   end)
+
+  --- Let eu expire the item behind a cut link, and correct its clock.
+  local function expire_early()
+    regions.set_links("cut", "eu")
+    restart("eu", 7200)
+    assert.are.equal("OK", (regions.ask("eu", "NODE CONFIRM CLOCK")))
+    cluster.wait_until("the item expires", function() return not has("eu", 1) end)
+    restart("eu", 0)
+    assert.are.equal("OK", (regions.ask("eu", "NODE CONFIRM CLOCK")))
+  end
+
+  ---@param round_ms integer  between two times that us sends its kept items again
+  local function restart_us(round_ms)
+    cluster.stop "us"
+    assert(regions.start_node("us", "--tombstone-round-ms", tostring(round_ms)))
+  end
+
+  it("makes a wait fail until it has the items again", function()
+    restart_us(3600000)
+    expire_early()
+    regions.set_links("up", "eu")
+    cluster.wait_until("the wait says why it fails", function()
+      local said = regions.ask("us", "REGION WAIT Things 0")
+      assert.is_true(not said:find('],"done":true', 1, true) or has("eu", 1), said)
+      return said:find("has expired items early", 1, true) or has("eu", 1), said
+    end)
+    restart_us(100)
+    local said, code = regions.command("us", "wait", "Things")
+    assert.are.equal(0, code, said)
+    assert.is_true(has("eu", 1))
+  end)
+
+  it("gets the items back from a region that leaves", function()
+    expire_early()
+    restart_us(3000)
+    regions.ask("us", "DROP Things")
+    regions.set_links("up", "eu")
+    regions.wait_for("us", "DESCRIBE Things", "ResourceNotFoundException")
+    assert.is_true(has("eu", 1))
+  end)
 end)
