@@ -132,6 +132,14 @@ static int test_condition(struct write *w)
     return condition_failed(w);
 }
 
+/* Equal items have equal bytes. The parts of a transaction from another node have not been through prepare.c. */
+static bool is_expected_item(const struct write *w)
+{
+    const struct pl_value *expected = w->op->asked.condition_args;
+
+    return w->has_old && expected != NULL && pl_bytes_equal(expected->payload, w->old.bytes);
+}
+
 static int test_named_condition(struct write *w)
 {
     struct pl_operation *op = w->op;
@@ -140,6 +148,8 @@ static int test_named_condition(struct write *w)
 
     if (op->asked.condition_name.len == 0)
         return 0;
+    if (pl_prepare_expects_item(op))
+        return is_expected_item(w) ? 0 : condition_failed(w);
     if (w->script == NULL) {
         pl_reason_set(&w->evaluator->why, PL_ESCRIPT, "the module with the condition @%.*s is not loaded",
                       (int)op->asked.condition_name.len, op->asked.condition_name.data);

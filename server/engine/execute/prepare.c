@@ -351,10 +351,24 @@ static int prepare_get(struct pl_operation *op)
                : pl_prepare_check_key_paths(op, pl_projection_paths(op->plan.projection));
 }
 
+bool pl_prepare_expects_item(const struct pl_operation *op)
+{
+    return pl_bytes_equal(op->asked.condition_name, pl_str("="));
+}
+
+static int check_expected_item(struct pl_operation *op)
+{
+    if (op->asked.condition_args != NULL && op->asked.condition_args->type == PL_TYPE_M)
+        return 0;
+    return pl_prepare_refuse(op, "the condition @= takes the item that is expected");
+}
+
 static int check_condition_name(struct pl_operation *op)
 {
     if (op->asked.condition_name.len == 0)
         return 0;
+    if (pl_prepare_expects_item(op))
+        return check_expected_item(op);
     for (uint32_t i = 0; i < op->plan.table->condition_count; i++)
         if (pl_bytes_equal(op->plan.table->conditions[i], op->asked.condition_name))
             return 0;

@@ -53,6 +53,9 @@ int pl_prepare_index_key_failure(enum pl_key_found found, const struct pl_index 
                                  const struct pl_key_attribute *bad, struct pl_item item,
                                  struct pl_reason *why);
 
+/** True for the condition `@= {item}`, which every table has: the stored item is exactly that one. */
+bool pl_prepare_expects_item(const struct pl_operation *op);
+
 /** True for a request from Lua or the line protocol. Its errors end with their cause, while DynamoDB's API keeps its own words. */
 bool pl_prepare_names_causes(const struct pl_operation *op);
 

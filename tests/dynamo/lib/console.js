@@ -80,6 +80,22 @@ export function itRunsLines(start) {
       assert.deepEqual(await as("root", line), await port.askAll(line), line);
   });
 
+  it("writes on the condition that the stored item is exactly a given one", async () => {
+    const key = '{"p":500}', first = '{"a":{"$set":[1,2]},"p":500}', failed = /^ERR ConditionalCheckFailedException /;
+    assert.match((await as("mixed", `PUT Mine ${first} IF @= ${key}`))[0], failed);
+    assert.deepEqual(await as("mixed", `PUT Mine ${first}`), ["OK"]);
+    for (const other of [key, "{}", '{"a":{"$set":[1]},"p":500}', '{"a":{"$set":[1,2]},"b":null,"p":500}']) {
+      const [row, error] = await as("root", `DEL Mine ${key} IF @= ${other} ELSE ALL_OLD`);
+      assert.deepEqual([row, failed.test(error)], [`ROW ${first}`, true]);
+    }
+    for (const wrong of ["", " 1", " []"]) assert.match((await as("mixed", `DEL Mine ${key} IF @=${wrong}`))[0], /^ERR ValidationException .*takes the item/);
+    assert.deepEqual(await as("mixed", `UPDATE Mine ${key} REMOVE a IF @= {"p":5e2,"a":{"$set":[2.0,1]}}`), ["OK"]);
+    const transaction = (item) => `TRANSACT [{"delete":"Mine","key":${key},"if":"@=","args":${item}},{"delete":"Mine","key":{"p":501}}]`;
+    assert.match((await as("root", transaction(first))).at(-1), /^ERR TransactionCanceledException /);
+    assert.deepEqual(await as("root", transaction(key)), ["OK"]);
+    assert.deepEqual(await as("root", `GET Mine ${key} CONSISTENT`), ["OK"]);
+  });
+
   it("checks the key's permissions, and tells them", async () => {
     for (const line of ['PUT Mine {"p":99}', "SCAN Other", "TAIL Other", "DROP Mine", 'EVAL "return 1"', "STATS", "METRICS"])
       assert.match((await as("reader", line))[0], /^ERR AccessDeniedException /, line);
