@@ -2,7 +2,7 @@
 // The frame of the console. It signs in, and shows the view that the address names.
 import { askServer, events, session, signOut } from "./lib/api.js";
 import { fill, h } from "./lib/dom.js";
-import { button, select } from "./lib/forms.js";
+import { button, editedDialog, select } from "./lib/forms.js";
 import { startSampling } from "./lib/metrics.js";
 import { address, currentRoute, go } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";
@@ -101,8 +101,18 @@ async function show() {
 events.addEventListener("lost", () => fill(part("connection"), h("p", {}, "The connection to the server is lost. Trying again…")));
 events.addEventListener("signedin", startSampling);
 events.addEventListener("back", () => fill(part("connection")));
-events.addEventListener("signedout", (event) => leave(/** @type {CustomEvent} */ (event).detail));
+events.addEventListener("signedout", (event) => {
+  // The dialog stays until the user closes it, so that its edits can still be copied.
+  const edited = editedDialog(), toGate = () => session.permissions || leave(/** @type {CustomEvent} */ (event).detail);
+  if (edited) edited.addEventListener("close", toGate);
+  else toGate();
+});
 part("skip").addEventListener("click", () => part("view").focus());
-addEventListener("hashchange", show);
+addEventListener("hashchange", ({ oldURL }) => {
+  // The address has changed already, and no browser lets a page prevent that for its back button.
+  if (editedDialog() && !confirm("There are unsaved edits. Discard them?")) history.pushState(null, "", oldURL);
+  else show();
+});
+addEventListener("beforeunload", (event) => editedDialog() && event.preventDefault());
 document.documentElement.dataset.theme = theme.value;
 show();

@@ -145,6 +145,32 @@ export function dialog(title, ...children) {
   return element;
 }
 
+/** Whether each guarded dialog has unsaved edits. @type {WeakMap<HTMLDialogElement, () => boolean>} */
+const editChecks = new WeakMap();
+
+/** The open dialog that has unsaved edits, if one has. main.js asks before it leaves the view. */
+export const editedDialog = () => [...document.querySelectorAll("dialog")].find((element) => element.open && editChecks.get(element)?.());
+
+/**
+ * While a dialog has unsaved edits, Escape does not close it.
+ * @param {HTMLDialogElement} element with a form
+ * @param {() => boolean} isEdited
+ */
+export function guardEdits(element, isEdited) {
+  editChecks.set(element, isEdited);
+  /** @param {Event} event */
+  function stay(event) {
+    if (!isEdited()) return;
+    event.preventDefault();
+    fill(/** @type {Element} */ (element.querySelector("form > .errors")), problem("There are unsaved edits. Cancel discards them."));
+  }
+  element.addEventListener("cancel", stay);
+  // A browser closes the dialog at the second `cancel` in a row, so the key must not cause one. The focus may be outside the dialog.
+  const onKey = (/** @type {KeyboardEvent} */ event) => event.key === "Escape" && [...document.querySelectorAll("dialog[open]")].at(-1) === element && stay(event);
+  addEventListener("keydown", onKey);
+  element.addEventListener("close", () => removeEventListener("keydown", onKey));
+}
+
 /**
  * A dialog with a form, which stays open until `submit` succeeds.
  * @param {{ title: string, content: Child, action: string, kind?: "primary" | "danger", submit: () => unknown }} options
@@ -159,6 +185,8 @@ export function formDialog({ title, content, action, kind = "primary", submit })
       element.close();
     }));
     element.addEventListener("close", () => resolve(false));
+    // The name that confirms a deletion is not worth keeping.
+    if (kind !== "danger") guardEdits(element, () => [...element.querySelectorAll("input")].some(({ type, value, defaultValue }) => type === "text" && value !== defaultValue));
   });
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // A request as data, and written as a line, as Lua, or as a command of the AWS CLI. The console sends the line.
 import { session } from "./api.js";
-import { mapValues, membersOf, textOf, toJson, toTyped, typeOf } from "./values.js";
+import { mapOf, mapValues, membersOf, textOf, toJson, toTyped, typeOf } from "./values.js";
 
 /** @typedef {import("./values.js").Value} Value */
 /** @typedef {import("./values.js").Item} Item */
@@ -26,6 +26,7 @@ import { mapValues, membersOf, textOf, toJson, toTyped, typeOf } from "./values.
  * @property {Term[]} [where]
  * @property {Term[]} [filter]
  * @property {Term[]} [condition]
+ * @property {Item} [expected] instead of a condition: the stored item must be exactly this one
  * @property {number} [limit]
  * @property {Item} [after]
  * @property {boolean} [descending]
@@ -50,6 +51,8 @@ const SYNTAX = new RegExp("^(and|or|not|in|between|set|remove|add|delete|true|fa
   "asc|desc|after|consistent|segment|names|values|capacity|raw|fill)$", "i");
 const LUA_KEYWORD = /^(and|break|do|else|elseif|end|false|for|function|goto|if|in|local|nil|not|or|repeat|return|then|true|until|while)$/;
 const LITERAL_CHARACTERS = 200;
+// An expression has at most 300 operators and 4,096 bytes.
+export const TERMS_MAX = 100;
 
 /** Whether an expression of the line protocol can have this name without a placeholder. @param {string} name */
 export const isPlainName = (name) => /^[A-Za-z]\w{0,23}$/.test(name) && !SYNTAX.test(name);
@@ -97,9 +100,10 @@ const sourceOf = ({ table, index }) => (index ? `${table}/${index}` : table);
 /** @param {Request} request */
 export function asLine(request) {
   const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true, values: true });
-  const { verb, subject, limit, after, descending, consistent } = request;
+  const { verb, subject, expected, limit, after, descending, consistent } = request;
   return [
     verb, sourceOf(request), subject && toJson(subject), update, where && `WHERE ${where}`, filter && `FILTER ${filter}`, condition && `IF ${condition}`,
+    expected && `IF @= ${toJson(mapOf(expected))}`,
     limit && `LIMIT ${limit}`, descending && "DESC", after && `AFTER ${toJson(after)}`, consistent && "CONSISTENT",
     names && `NAMES ${toJson(names)}`, values && `VALUES ${toJson(values)}`,
   ].filter(Boolean).join(" ");
@@ -139,10 +143,10 @@ function luaValue(value) {
 /** @param {Request} request */
 export function asLua(request) {
   const { update, where, filter, condition, names, values } = expressionsOf(request, { names: true });
-  const { verb, subject, limit, after, descending, consistent } = request;
+  const { verb, subject, expected, limit, after, descending, consistent } = request;
   const unmarked = (/** @type {Item} */ placeholders) => Object.fromEntries(Object.entries(placeholders).map(([name, value]) => [name.slice(1), value]));
   const options = luaTable({
-    filter: filter && luaString(filter), condition: condition && luaString(condition),
+    filter: filter && luaString(filter), condition: expected ? '"@="' : condition && luaString(condition), args: expected && luaItem(expected),
     names: names && luaItem(unmarked(names)), values: values && luaItem(unmarked(values)),
     limit: limit ? String(limit) : "", descending: descending && "true", after: after && luaItem(after), consistent: consistent && "true",
   });
@@ -154,9 +158,20 @@ export function asLua(request) {
 /** @param {string} text */
 const shellWord = (text) => (/^[\w./:-]+$/.test(text) ? text : `'${text.replace(/'/g, "'\\''")}'`);
 
+/**
+ * The nearest that DynamoDB's API has to `expected`. It compares as many attributes as fit, those that are written first.
+ * @param {Request} request
+ * @returns {Term[] | undefined}
+ */
+function comparisons({ expected, condition, set = [], remove = [] }) {
+  if (!expected) return condition;
+  return [...new Set([...set.map(([name]) => name), ...remove, ...Object.keys(expected)])].slice(0, TERMS_MAX)
+    .map((name) => (Object.hasOwn(expected, name) ? { name, test: "=", values: [expected[name]] } : { name, test: "missing", values: [] }));
+}
+
 /** @param {Request} request */
 export function asCommand(request) {
-  const { update, where, filter, condition, names, values } = expressionsOf(request, {});
+  const { update, where, filter, condition, names, values } = expressionsOf({ ...request, condition: comparisons(request) }, {});
   const { verb, table, index, subject, limit, after, descending, consistent } = request, { server, signer } = session;
   const typed = (/** @type {Item | undefined} */ item) => item && JSON.stringify(mapValues(item, toTyped));
   const flags = Object.entries({

@@ -1,39 +1,27 @@
 // SPDX-License-Identifier: MIT
 // The dialog that shows, changes, creates and deletes an item.
 //
-// A save is an UPDATE of the attributes that the user changed, on the condition that the attributes shown still have their values.
-// No condition can say "and there is no other attribute", so a PUT could remove one that somebody has just added.
+// A save or a delete has the condition `@=`: the stored item is exactly the one that was shown.
 import { ApiError, denial, line } from "../lib/api.js";
 import { keysOf } from "../lib/catalog.js";
 import { dataTable, fill, h, toast } from "../lib/dom.js";
-import { FieldError, button, dialog, form, formDialog, segments } from "../lib/forms.js";
+import { FieldError, button, dialog, form, formDialog, guardEdits, segments } from "../lib/forms.js";
 import { columnsOf, showValue } from "../lib/grid.js";
 import { asLine } from "../lib/requests.js";
-import { problem } from "../lib/states.js";
 import { attribute, pick, same, toJson } from "../lib/values.js";
 import { showRequest } from "./item_export.js";
 import { attributeFields, jsonFields } from "./item_fields.js";
 
 /** @typedef {import("../lib/requests.js").Request} Request */
-/** @typedef {import("../lib/requests.js").Term} Term */
 /** @typedef {import("../lib/values.js").Item} Item */
 
-// An expression has at most 300 operators and 4,096 bytes.
-const TERMS_MAX = 100;
+// An expression has at most 4,096 bytes, so a save of more changes replaces the item.
+const CHANGES_MAX = 100;
+// As the argument of a condition, an item has one more level.
+const TOO_DEEP = "Nothing was written. An item with 32 levels of nesting cannot be compared with the stored one, so change it in the workbench.";
 
 /** The names of the attributes that differ. @param {Item} a @param {Item} b */
 const differences = (a, b) => columnsOf([a, b]).filter((name) => !same(attribute(a, name), attribute(b, name)));
-
-/**
- * The condition that an item is as it was shown. It covers all of `changed`, and as many other attributes as fit.
- * @param {Item} shown @param {string[]} keys @param {string[]} changed
- * @returns {Term[]}
- */
-function unchanged(shown, keys, changed) {
-  const others = Object.keys(shown).filter((name) => !keys.includes(name) && !changed.includes(name));
-  const term = (/** @type {string} */ name) => (Object.hasOwn(shown, name) ? { name, test: "=", values: [shown[name]] } : { name, test: "missing", values: [] });
-  return [{ name: keys[0], test: "exists", values: [] }, ...[...changed, ...others.slice(0, Math.max(TERMS_MAX - changed.length, 0))].map(term)];
-}
 
 /** @param {Item} shown @param {Item} stored @param {Item} edited */
 function conflictTable(shown, stored, edited) {
@@ -99,8 +87,9 @@ export async function editItem(description, key, signal) {
     if (!shown) return { verb: "PUT", table, subject: item, condition: [{ name: keys[0], test: "missing", values: [] }] };
     const changed = differences(shown, item);
     if (changed.some((name) => keys.includes(name))) throw new Error("The key of an item cannot change. Duplicate makes an item with another key.");
+    if (changed.length > CHANGES_MAX) return { verb: "PUT", table, subject: item, expected: shown };
     return changed.length === 0 ? undefined : {
-      verb: "UPDATE", table, subject: pick(shown, keys), condition: unchanged(shown, keys, changed),
+      verb: "UPDATE", table, subject: pick(shown, keys), expected: shown,
       set: changed.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]]), remove: changed.filter((name) => !Object.hasOwn(item, name)),
     };
   }
@@ -129,6 +118,7 @@ export async function editItem(description, key, signal) {
       if (!(error instanceof ApiError)) throw error;
       const isConflict = error.code === "ConditionalCheckFailedException";
       if (isConflict && shown) return showConflict(shown, error.rows[0]);
+      if (shown && /^condition's arguments: Nesting/.test(error.message)) throw new Error(TOO_DEEP, { cause: error });
       const control = /^(Validation|Serialization|WriteRejected|Conditional)/.test(error.code) && fields.controlOf(isConflict ? keys[keys.length - 1] : error.message);
       const message = isConflict ? "An item with this key exists already." : error.message;
       throw control ? new FieldError(control, message) : new ApiError(error.code, message);
@@ -140,12 +130,13 @@ export async function editItem(description, key, signal) {
 
   async function remove() {
     const before = /** @type {Item} */ (shown), subject = pick(before, keys);
-    const content = h("p", {}, "The item ", h("code", {}, toJson(subject)), " will be deleted.");
-    if (!(await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} }))) return;
-    // The condition would not notice a new attribute.
-    const stored = await readStored(before);
-    if (!stored || differences(before, stored).length > 0) showConflict(before, stored);
-    else await write({ verb: "DEL", table, subject, condition: unchanged(before, keys, []) }, "Deleted the item");
+    /** @type {Request} */
+    const request = { verb: "DEL", table, subject, expected: before };
+    const content = [
+      h("p", {}, "The item ", h("code", {}, toJson(subject)), " will be deleted."),
+      h("div", {}, button("Copy as…", () => showRequest(request))),
+    ];
+    if (await formDialog({ title: "Delete this item?", action: "Delete", kind: "danger", content, submit() {} })) await write(request, "Deleted the item");
   }
 
   /** The edited item, unless it has a mistake. */
@@ -165,11 +156,10 @@ export async function editItem(description, key, signal) {
   const element = dialog(title, h("div", { class: "editor-mode" }, mode.element), editor);
   element.classList.add("wide");
   element.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && editor.requestSubmit());
-  element.addEventListener("cancel", (event) => {
+  guardEdits(element, () => {
     const item = draft();
-    if (item && differences(shown ?? {}, item).length === 0) return;
-    event.preventDefault();
-    fill(/** @type {Element} */ (editor.querySelector(":scope > .errors")), problem("There are unsaved edits. Cancel discards them."));
+    // The JSON of a new item begins with empty keys.
+    return !item || differences(shown ?? {}, item).some((name) => shown || !keys.includes(name) || item[name] !== "");
   });
   restart(shown, shown ?? {});
   return new Promise((resolve) => element.addEventListener("close", () => resolve(hasChanged)));

@@ -5,7 +5,7 @@ import { toCsv } from "../lib/csv.js";
 import { fill, h, toast } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { button, dialog, field, formDialog, segments, select } from "../lib/forms.js";
-import { asCommand, asLine, asLua } from "../lib/requests.js";
+import { TERMS_MAX, asCommand, asLine, asLua } from "../lib/requests.js";
 import { address } from "../lib/route.js";
 import { toJson } from "../lib/values.js";
 
@@ -29,6 +29,8 @@ async function copyText(element) {
 export function showRequest(request) {
   const text = h("pre", { class: "request", tabindex: 0, role: "group", "aria-label": "Request" }), status = h("span", { class: "muted", role: "status" });
   const workbench = h("a", { class: "button" }, "Open in the workbench");
+  const warning = h("p", { class: "notice warn" },
+    `DynamoDB's API cannot compare a whole item. This command compares up to ${TERMS_MAX} attributes, and does not notice a new one.`);
   const language = segments("Language", { line: "Line", lua: "Lua", aws: "AWS CLI" }, lastLanguage, draw);
   function draw() {
     const written = WRITERS[(lastLanguage = language.value())](request);
@@ -36,10 +38,11 @@ export function showRequest(request) {
     fill(status);
     workbench.href = address(["workbench", lastLanguage], { text: written });
     workbench.hidden = lastLanguage === "aws";
+    warning.hidden = lastLanguage !== "aws" || !request.expected;
   }
   draw();
   const copy = async () => fill(status, (await copyText(text)) ? "Copied" : "Press Ctrl+C to copy");
-  const element = dialog("Copy the request", h("div", {}, language.element), text,
+  const element = dialog("Copy the request", h("div", {}, language.element), text, warning,
     h("div", { class: "actions" }, status, workbench, button("Close", () => element.close()), button("Copy", copy, { kind: "primary" })));
   element.classList.add("wide");
 }

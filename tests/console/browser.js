@@ -115,7 +115,7 @@ export async function open(t, server, address = "", { key, host = "127.0.0.1", e
   context.setDefaultTimeout(PATIENCE_MS);
   context.on("console", (message) => message.type() === "error" && faults.push(`${message.text()} (${message.location().url})`));
   context.on("weberror", (error) => faults.push(error.error().stack));
-  context.on("dialog", (dialog) => (faults.push(`a script opened the dialog ${dialog.message()}`), dialog.dismiss()));
+  context.on("dialog", (dialog) => dialog.page()?.listenerCount("dialog") || (faults.push(`a script opened the dialog ${dialog.message()}`), dialog.dismiss()));
   context.on("request", (request) => new URL(request.url()).origin !== origin && !request.url().startsWith("data:") && faults.push(`asked ${request.url()}`));
   t.after(async () => {
     for (const page of context.pages()) if (await page.locator(".planted").count() > 0) faults.push("stored text became an element");
@@ -138,6 +138,22 @@ export const visit = (page, address) => page.evaluate((hash) => new Promise((res
   addEventListener("hashchange", () => resolve(), { once: true });
   location.hash = hash;
 }), address);
+
+/**
+ * Does something that makes the browser ask whether to leave, and answers.
+ * @param {"accept" | "dismiss"} answer
+ * @param {() => Promise<unknown>} leave
+ * @returns {Promise<string>} the kind of question: `confirm` or `beforeunload`
+ */
+export async function answerOnLeaving(page, answer, leave) {
+  let kind;
+  const onDialog = (dialog) => dialog[answer]().then(() => (kind = dialog.type()));
+  page.on("dialog", onDialog);
+  await leave();
+  await eventually(() => typeof kind, "string");
+  page.off("dialog", onDialog);
+  return kind;
+}
 
 /** The text of each cell in the body of a table. @param {string} name its label */
 export const cellsOf = (page, name) => page.locator(`table[aria-label="${name}"] tbody tr`)

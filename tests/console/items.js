@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { after, before, it } from "node:test";
-import { send } from "../dynamo/lib/console.js";
+import { jsonOf, send } from "../dynamo/lib/console.js";
 import { BINARY, startServer } from "../dynamo/lib/server.js";
-import { HOSTILE, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
+import { HOSTILE, answerOnLeaving, cellsOf, errorOf, eventually, inspect, open, press, resultOf, run, suite, visit } from "./browser.js";
 
 const DIGITS = "12345678901234567890123456789012345678";
 const ALL_TYPES = `"Big":${DIGITS},"Tiny":-0.${DIGITS},"Bytes":{"$binary":"AP8iXA=="},"Strings":{"$set":["a","b'c"]},"Numbers":{"$set":[1,${DIGITS}]},` +
@@ -153,6 +153,9 @@ suite("items", () => {
     await press(second, "Keep my edits on top of theirs");
     await run(server, 'UPDATE Things {"Id":"shared"} SET D = 1');
     await press(second, "Save");
+    await eventually(() => cellsOf(second, "Changes by somebody else"), [["D", "absent", "1", "unchanged"]]);
+    await press(second, "Keep my edits on top of theirs");
+    await press(second, "Save");
     await closed(second);
     assert.deepEqual(await resultOf(server, 'GET Things {"Id":"shared"} CONSISTENT'), { Id: "shared", A: HOSTILE, B: "second", D: 1 });
 
@@ -173,6 +176,86 @@ suite("items", () => {
     await press(second, "Save");
     await second.getByText("Somebody else has deleted this item").waitFor();
     assert.equal(await stored("shared"), "OK");
+  });
+
+  it("keeps an attribute that is added while a delete is on its way", async (t) => {
+    await put("raced", '"A":1');
+    const page = await open(t, server, addressOf("Things", { Id: "raced" }));
+    await page.route("**/lines", async (route) => {
+      if (route.request().postData().startsWith("DEL ")) await run(server, 'UPDATE Things {"Id":"raced"} SET Late = 2');
+      await route.fallback();
+    });
+    await press(page, "Delete");
+    await press(page.getByRole("dialog", { name: "Delete this item?" }), "Delete");
+    await eventually(() => cellsOf(page, "Changes by somebody else"), [["Late", "absent", "2", "unchanged"]]);
+    assert.equal(await stored("raced"), 'OK {"A":1,"Id":"raced","Late":2}');
+  });
+
+  it("compares and saves an item of any size, or writes nothing", async (t) => {
+    const wide = (value) => ({ Id: "wide", ...Object.fromEntries(Array.from({ length: 400 }, (_, i) => [`a${1000 + i}`, value])), Long: "\u0001".repeat(390_000) });
+    await run(server, `PUT Things ${JSON.stringify(wide(1))}`);
+    const page = await open(t, server, addressOf("Things", { Id: "wide" })), json = page.getByLabel("The item as JSON");
+    await valueOf(page, "a1000").fill("2");
+    await run(server, 'UPDATE Things {"Id":"wide"} SET a1399 = 3');
+    await page.keyboard.press("Control+Enter");
+    await eventually(() => cellsOf(page, "Changes by somebody else"), [["a1399", "1", "3", "unchanged"]]);
+    await run(server, 'UPDATE Things {"Id":"wide"} REMOVE Long');
+    await page.keyboard.press("Control+Enter");
+    await eventually(async () => (await cellsOf(page, "Changes by somebody else")).length, 2);
+    await page.getByText("Discard my edits").click();
+    await page.getByLabel("JSON", { exact: true }).check();
+    await json.fill(JSON.stringify({ ...wide(4), Long: undefined }));
+    await json.press("Control+Enter");
+    await closed(page);
+    assert.deepEqual({ ...jsonOf(await stored("wide")), Long: "" }, { ...wide(4), Long: "" });
+
+    const deep = `"Deep":${"[".repeat(31)}1${"]".repeat(31)}`;
+    await put("deep", `"A":1,${deep}`);
+    await visit(page, addressOf("Things", { Id: "deep" }));
+    await valueOf(page, "A").fill("2");
+    await page.keyboard.press("Control+Enter");
+    await page.getByText("Nothing was written. An item with 32 levels").waitFor();
+    await page.getByText("Cancel", { exact: true }).click();
+    for (const Id of ["wide", "deep"]) await run(server, `DEL Things {"Id":"${Id}"}`);
+
+    // As a value, an object whose only name begins with $ would be a tag.
+    await run(server, 'CREATE Tagged {"partition_key":"$set:S"}');
+    await run(server, 'PUT Tagged {"$set":"a"}');
+    await visit(page, "#/items/Tagged?consistent=1");
+    await page.getByRole("link", { name: 'Open "a"' }).click();
+    await press(page, "Delete");
+    await press(page.getByRole("dialog", { name: "Delete this item?" }), "Delete");
+    await page.getByText("This table has no items").waitFor();
+  });
+
+  it("asks before any way of leaving discards edits", async (t) => {
+    await put("edited", '"A":"a"');
+    const page = await open(t, server, "#/tables"), address = addressOf("Things", { Id: "edited" });
+    const back = () => page.evaluate(() => history.back());
+    await visit(page, address);
+    await valueOf(page, "A").click(); // a browser asks only after the user has done something
+    await valueOf(page, "A").fill("unsaved");
+    for (let times = 0; times < 3; times++) await page.keyboard.press("Escape");
+    assert.equal(await answerOnLeaving(page, "dismiss", back), "confirm");
+    await eventually(() => page.evaluate(() => location.hash), address);
+    assert.equal(await answerOnLeaving(page, "dismiss", () => page.evaluate(() => void setTimeout(() => location.reload()))), "beforeunload");
+    await press(page, "Copy as…");
+    await answerOnLeaving(page, "dismiss", () => page.getByRole("link", { name: "Open in the workbench" }).click());
+    await page.keyboard.press("Escape");
+    await page.getByRole("dialog", { name: "Copy the request" }).waitFor({ state: "detached" });
+    assert.equal(await valueOf(page, "A").inputValue(), "unsaved");
+    await answerOnLeaving(page, "accept", back);
+    await page.getByRole("heading", { name: "Things" }).waitFor({ state: "detached" });
+    assert.equal(await stored("edited"), 'OK {"A":"a","Id":"edited"}');
+
+    // Without edits nothing asks, or the test would fail at its end.
+    await visit(page, address);
+    await valueOf(page, "A").waitFor();
+    await visit(page, "#/tables");
+    await press(page, "Create table");
+    await page.getByLabel("Name", { exact: true }).fill("Half");
+    await answerOnLeaving(page, "dismiss", back);
+    assert.equal(await page.getByLabel("Name", { exact: true }).inputValue(), "Half");
   });
 
   it("copies requests that work as a line, as Lua and as a command", async (t) => {
@@ -213,6 +296,9 @@ suite("items", () => {
     await dialog.getByText("Copied").waitFor();
     assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^aws dynamodb update-item /);
     await inspect(page, "copy");
+    await dialog.getByText("does not notice a new one").waitFor();
+    await press(dialog, "Close");
+    await press(page, "Cancel");
 
     await visit(page, `#/items/Orders?${new URLSearchParams({ index: "ByState", where: '[{"name":"State","test":"=","values":["open"]}]',
       filter: '[{"name":"User","test":"begins","values":["u2"]}]' })}`);
