@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: MIT
 // The frame of the console. It signs in, and shows the view that the address names.
-import { askServer, events, session, signOut } from "./lib/api.js";
-import { fill, h } from "./lib/dom.js";
+import { askServer, events, importLater, session, signInWithoutKey, signOut } from "./lib/api.js";
+import { afterPaint, fill, h, loadFile } from "./lib/dom.js";
 import { button, editedDialog, select } from "./lib/forms.js";
-import { startSampling } from "./lib/metrics.js";
 import { address, currentRoute, go } from "./lib/route.js";
 import { empty, load } from "./lib/states.js";
-import * as gate from "./views/sign_in.js";
 
 /**
  * Each view is the module `views/NAME.js`, whose `show(view)` returns its content. With `ofTable`, its link keeps the present table.
- * @type {Map<string, { title: string, ofTable?: boolean }>}
+ * A `style` is a further stylesheet that it needs.
+ * @type {Map<string, { title: string, ofTable?: boolean, style?: string }>}
  */
 const VIEWS = new Map([
   ["tables", { title: "Tables" }],
   ["items", { title: "Items", ofTable: true }],
   ["workbench", { title: "Workbench" }],
-  ["live", { title: "Live", ofTable: true }],
-  ["health", { title: "Health" }],
-  ["recovery", { title: "Recovery" }],
+  ["live", { title: "Live", ofTable: true, style: "operations.css" }],
+  ["health", { title: "Health", style: "operations.css" }],
+  ["recovery", { title: "Recovery", style: "operations.css" }],
 ]);
 const THEME = "perilune.theme";
 
@@ -28,6 +27,8 @@ let leaving = new AbortController();
 let hasStarted = false;
 let lastTable = "";
 let signedOutReason = "";
+/** The permissions of the sign-in that the plots belong to. @type {unknown} */
+let sampledWith;
 
 const theme = select({ auto: "System theme", light: "Light theme", dark: "Dark theme" }, localStorage.getItem(THEME) ?? "auto", {
   "aria-label": "Theme",
@@ -58,30 +59,41 @@ function leave(reason) {
   go();
 }
 
-function signedIn() {
-  events.dispatchEvent(new Event("signedin"));
+/** @returns {Promise<typeof import("./views/sign_in.js")>} */
+const importGate = () => importLater("views/sign_in.js");
+
+/** @param {string} name of a view in VIEWS @returns {Promise<{ show: (view: import("./lib/route.js").View) => any }>} */
+async function importView(name) {
+  const style = VIEWS.get(name)?.style;
+  return (await Promise.all([importLater(`views/${name}.js`), style && loadFile(style)]))[0];
 }
 
-/** A browser remembers that a module failed to load, so another attempt needs another URL. @param {string} name */
-const importView = (name) => import(`./views/${name}.js`).catch(async () => {
-  await askServer();
-  return import(`./views/${name}.js?${Date.now()}`);
-});
+/** The plots begin with the sign-in, but the first view does not wait for them. */
+async function sampleMetrics() {
+  await afterPaint();
+  /** @type {typeof import("./lib/metrics.js")} */
+  const { startSampling } = await importLater("lib/metrics.js");
+  if (!session.permissions || session.permissions === sampledWith) return;
+  sampledWith = session.permissions;
+  startSampling();
+}
 
 /** @param {AbortSignal} signal */
 async function content(signal) {
+  const { path: [name = "tables", ...path], query } = currentRoute(), view = VIEWS.get(name);
   if (!hasStarted) {
-    if ((await askServer()).allowed) await gate.signInUnasked();
-    hasStarted = session.server.allowed;
-    if (session.permissions) signedIn();
+    if (view) importView(name).catch(() => {}); // while the server is asked. A failure is reported below
+    const { allowed, keys, pairs } = await askServer();
+    if (allowed && !keys && !pairs) signInWithoutKey();
+    else if (allowed) await (await importGate()).signInUnasked();
+    hasStarted = allowed;
   }
   signal.throwIfAborted();
   if (!session.permissions) {
     drawFrame();
-    if (session.server.allowed) return gate.show(() => (signedIn(), go()), signedOutReason, signal);
+    if (session.server.allowed) return (await importGate()).show(go, signedOutReason, signal);
     return h("section", { class: "card gate" }, h("h1", {}, "The console cannot be used from here"), h("p", {}, session.server.reason));
   }
-  const { path: [name = "tables", ...path], query } = currentRoute(), view = VIEWS.get(name);
   if (name === "tables" || view?.ofTable) lastTable = path[0] ?? "";
   document.title = [path[0], view?.title, "Perilune"].filter(Boolean).join(" · ");
   drawFrame(name);
@@ -96,10 +108,10 @@ async function show() {
   await load(main, signal, () => content(signal));
   const wanted = main.querySelector("[autofocus]") ?? (hadFocus && main);
   if (!signal.aborted && wanted instanceof HTMLElement) wanted.focus({ preventScroll: true });
+  if (session.permissions) sampleMetrics().catch(() => {}); // the next view tries again
 }
 
 events.addEventListener("lost", () => fill(part("connection"), h("p", {}, "The connection to the server is lost. Trying again…")));
-events.addEventListener("signedin", startSampling);
 events.addEventListener("back", () => fill(part("connection")));
 events.addEventListener("signedout", (event) => {
   // The dialog stays until the user closes it, so that its edits can still be copied.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MIT
 // All requests to the server, the key that signs them, and the state of the connection.
-import { sign } from "./sign.js";
 import { parseJson } from "./values.js";
 
 const HEARTBEAT_MS = 5000;
@@ -98,12 +97,32 @@ export async function askServer() {
   }
 }
 
+/** @type {Map<string, unknown>} */
+const modules = new Map();
+
+/**
+ * Imports a module that the first view does not need.
+ * @param {string} path such as `views/items.js`
+ * @returns {Promise<any>}
+ */
+export async function importLater(path) {
+  if (modules.has(path)) return modules.get(path);
+  // A browser remembers that a module failed to load. So none is asked for without a connection, and a second attempt has another URL.
+  if (!session.connected) await askServer();
+  const module = await import(`../${path}`).catch(async () => (await askServer(), import(`../${path}?${Date.now()}`)));
+  modules.set(path, module);
+  return module;
+}
+
 /** @param {string} path @param {Record<string, string>} headers @param {string} body @param {AbortSignal} [signal] */
-function postSigned(path, headers, body, signal) {
+async function postSigned(path, headers, body, signal) {
   const url = new URL(path, document.baseURI);
   // DynamoDB's API wants a signature even at a server without keys, where any will do.
   const key = credentials ?? (path === "/" && { id: "console", secret: "", region: session.server.region });
-  return post(url, { headers: key ? sign(key, { url, headers, body }, now()) : headers, body, signal });
+  if (!key) return post(url, { headers, body, signal });
+  /** @type {typeof import("./sign.js")} */
+  const { sign } = await importLater("lib/sign.js");
+  return post(url, { headers: sign(key, { url, headers, body }, now()), body, signal });
 }
 
 /** @param {string} code @param {string} message @param {any[]} [rows] */
@@ -152,18 +171,23 @@ export async function call(operation, input, { signal } = {}) {
 
 /**
  * Signs all further requests with a key, if the server accepts it.
- * @param {import("./sign.js").Credentials} [key] without one, requests are not signed
+ * @param {import("./sign.js").Credentials} key
  */
 export async function signIn(key) {
   signOut();
   credentials = key;
   try {
     session.permissions = (await line("WHOAMI")).result.permissions;
-    session.signer = key && { id: key.id, region: key.region };
+    session.signer = { id: key.id, region: key.region };
   } catch (error) {
     signOut();
     throw error;
   }
+}
+
+/** A server without keys allows everything, and needs no signature unless it has pairs. */
+export function signInWithoutKey() {
+  session.permissions = { read: ["*"], write: ["*"], call: ["*"], replicate: ["*"], admin: ["*"] };
 }
 
 export function signOut() {

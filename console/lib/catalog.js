@@ -11,10 +11,11 @@ import { attribute } from "./values.js";
 /** @typedef {{ name: string, type: string }} Key */
 
 const LISTED_MAX = 200;
+const NAME_ORDER = new Intl.Collator("en", { numeric: true });
 
 /** @param {AbortSignal} [signal] @returns {Promise<Description[]>} the rows of TABLES, by name */
 export const listTables = async (signal) =>
-  (await line("TABLES", { signal })).rows.sort((a, b) => a.table.localeCompare(b.table, "en", { numeric: true }));
+  (await line("TABLES", { signal })).rows.sort((a, b) => NAME_ORDER.compare(a.table, b.table));
 
 /** A name from an address must not become several words of a request. @param {string} name */
 export function checkedName(name) {
@@ -28,6 +29,10 @@ export const describe = async (table, signal) => (await line(`DESCRIBE ${checked
 /** The file of the Lua module that defines a table, if one does and the key may know. @param {string} table @param {AbortSignal} [signal] */
 export const moduleOf = async (table, signal) =>
   may("read", table) ? line(`STATS ${checkedName(table)}`, { signal }).then(({ result }) => result.module, () => undefined) : undefined;
+
+/** Whether the table, an index or the expiry is still being built. @param {Description} table */
+export const isBusy = (table) => table.state !== "active" || table.ttl_state?.state === "filling" ||
+  Object.values(table.index_state ?? {}).some(({ state }) => state !== "active");
 
 /** @param {string | string[] | undefined} written as in a definition: `"Name:S"`, or a list of those @returns {Key[]} */
 export const parseKeys = (written) => [written ?? []].flat().map((key) => ({ name: key.slice(0, -2), type: key.slice(-1) }));
@@ -65,10 +70,17 @@ function tableChooser(section, names, current) {
  * @param {(table: Description) => import("./dom.js").Child | Promise<import("./dom.js").Child>} produce
  */
 export async function withTable({ path, signal }, section, produce) {
+  // The two requests run together. A failure of the first is shown as the content.
+  let early = path.length > 0 ? describe(path[0], signal) : undefined;
+  early?.catch(() => {});
   const names = (await listTables(signal)).map((row) => row.table), name = path[0] ?? names[0];
   if (name === undefined) return empty("There are no tables yet", h("a", { href: address(["tables"]) }, "Create one under Tables"));
   if (path.length === 0) remember(address([section, name]), { replace: true });
   const content = h("div", { class: "stack" });
-  load(content, signal, async () => produce(await describe(name, signal)));
+  load(content, signal, async () => {
+    const description = early ?? describe(name, signal);
+    early = undefined; // another attempt asks again
+    return produce(await description);
+  });
   return h("div", { class: "with-chooser" }, tableChooser(section, names, name), content);
 }

@@ -55,6 +55,9 @@ export function fill(target, ...children) {
   if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
 }
 
+/** Resolves when the browser has drawn what the page has now. A hidden tab draws nothing, so it waits until it is shown. */
+export const afterPaint = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
+
 let lastId = 0;
 export const uniqueId = () => `id${++lastId}`;
 
@@ -74,7 +77,7 @@ export function loadFile(path) {
       element.remove();
       reject(new Error(`The file ${path} could not be loaded.`));
     };
-    document.head.prepend(element); // so the console's own styles win
+    document.head[path.startsWith("vendor/") ? "prepend" : "append"](element); // so the console's own styles win
   });
   loads.set(path, load);
   return load;

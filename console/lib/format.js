@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: MIT
 // Figures as people read them.
 
+/** Making one takes much longer than using it. @type {Intl.NumberFormat | undefined} */
+let numbers;
+
 /** @param {number} n */
-export const count = (n) => Number(n).toLocaleString("en-US", { maximumFractionDigits: 1 });
+export const count = (n) => (numbers ??= new Intl.NumberFormat("en-US", { maximumFractionDigits: 1 })).format(Number(n));
 
 /** @param {number} n @param {string} one @param {string} [many] */
 export const plural = (n, one, many = `${one}s`) => `${count(n)} ${Number(n) === 1 ? one : many}`;

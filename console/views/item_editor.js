@@ -18,7 +18,7 @@ import { attributeFields, jsonFields } from "./item_fields.js";
 // An expression has at most 4,096 bytes, so a save of more changes replaces the item.
 const CHANGES_MAX = 100;
 // As the argument of a condition, an item has one more level.
-const TOO_DEEP = "Nothing was written. An item with 32 levels of nesting cannot be compared with the stored one, so change it in the workbench.";
+const TOO_DEEP = "Nothing was written. The editor handles up to 31 levels of nesting. The workbench handles 32, which is the limit.";
 
 /** The names of the attributes that differ. @param {Item} a @param {Item} b */
 const differences = (a, b) => columnsOf([a, b]).filter((name) => !same(attribute(a, name), attribute(b, name)));
@@ -44,6 +44,7 @@ export async function editItem(description, key, signal) {
   const readStored = async (/** @type {Item} */ item) => (await line(asLine(reading(item)), { signal })).result;
   /** The stored item that the user has seen, or undefined for a new one. @type {Item | undefined} */
   let shown = key && await readStored(key);
+  signal.throwIfAborted();
   if (key && !shown) throw new Error(`The item ${toJson(key)} does not exist any more.`);
   let hasChanged = false;
   /** @type {import("./item_fields.js").Fields} */
@@ -118,7 +119,7 @@ export async function editItem(description, key, signal) {
       if (!(error instanceof ApiError)) throw error;
       const isConflict = error.code === "ConditionalCheckFailedException";
       if (isConflict && shown) return showConflict(shown, error.rows[0]);
-      if (shown && /^condition's arguments: Nesting/.test(error.message)) throw new Error(TOO_DEEP, { cause: error });
+      if (shown && /^Nesting Levels/.test(error.message)) throw new Error(TOO_DEEP, { cause: error });
       const control = /^(Validation|Serialization|WriteRejected|Conditional)/.test(error.code) && fields.controlOf(isConflict ? keys[keys.length - 1] : error.message);
       const message = isConflict ? "An item with this key exists already." : error.message;
       throw control ? new FieldError(control, message) : new ApiError(error.code, message);

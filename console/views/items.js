@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 // The items of a table, a page at a time, at `#/items/TABLE`. The address also has the search, the page and the open item.
-import { denial, line } from "../lib/api.js";
+import { denial, importLater, line } from "../lib/api.js";
 import { keysOf, withTable } from "../lib/catalog.js";
 import { fill, h, heading } from "../lib/dom.js";
 import { count, duration, plural } from "../lib/format.js";
@@ -10,8 +10,6 @@ import { TESTS, asLine } from "../lib/requests.js";
 import { address, remember } from "../lib/route.js";
 import { empty, load, problem } from "../lib/states.js";
 import { attribute, isObject, parseJson, pick, toJson } from "../lib/values.js";
-import { editItem } from "./item_editor.js";
-import { download, showRequest } from "./item_export.js";
 import { searchFields } from "./item_search.js";
 
 /** @typedef {import("../lib/catalog.js").Description} Description */
@@ -26,6 +24,11 @@ const SCANNED_MAX = 100_000;
 const SEARCH_MS = 3000;
 // A search that has read less than about a megabyte goes on, however slow the network is.
 const SEARCH_UNITS_MIN = 128;
+
+/** @returns {Promise<typeof import("./item_editor.js")>} */
+const importEditor = () => importLater("views/item_editor.js");
+/** @returns {Promise<typeof import("./item_export.js")>} */
+const importExport = () => importLater("views/item_export.js");
 
 /** @param {Description} table @param {URLSearchParams} query @returns {{ request: Request, item?: Item }} */
 function fromAddress(table, query) {
@@ -89,6 +92,7 @@ function showItems(table, { query, signal }) {
   const name = table.table, keys = keysOf(table).all.map((key) => key.name), start = fromAddress(table, query);
   if (denial("read", name)) return [heading(name), h("div", { class: "card" }, empty("You cannot read these items", h("p", {}, denial("read", name))))];
   const results = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
+  const showError = (/** @type {unknown} */ error) => void fill(errors, problem(error));
   let request = start.request, isEditing = false;
   /** Where the pages before this one began. @type {(Item | undefined)[]} */
   let earlier = [];
@@ -99,7 +103,7 @@ function showItems(table, { query, signal }) {
     isEditing = true;
     fill(errors);
     if (key) remember(addressOf(request, key), { replace: true });
-    const hasChanged = await editItem(table, key, signal).catch((error) => void fill(errors, problem(error)));
+    const hasChanged = await importEditor().then(({ editItem }) => editItem(table, key, signal)).catch(showError);
     isEditing = false;
     if (signal.aborted) return;
     remember(addressOf(request), { replace: true });
@@ -137,8 +141,8 @@ function showItems(table, { query, signal }) {
       h("p", { class: "muted", role: "status" }, [plural(items.length, "item"), scanned > items.length && `${count(scanned)} scanned`,
         plural(units, "read unit"), duration(ms)].filter(Boolean).join(" · ")),
       h("div", { class: "actions push" },
-        button("Copy as…", () => showRequest(request), { kind: "quiet" }),
-        button("Download", () => download(request, items, keys), { kind: "quiet" }),
+        button("Copy as…", () => importExport().then(({ showRequest }) => showRequest(request), showError), { kind: "quiet" }),
+        button("Download", () => importExport().then(({ download }) => download(request, items, keys), showError), { kind: "quiet" }),
         size,
         pager(request.after && earlier.length === 0 ? "First" : "Previous", request.after, () => turn({ after: earlier.pop() })),
         pager("Next", next, () => (earlier.push(request.after), turn({ after: next })))));

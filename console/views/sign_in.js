@@ -13,11 +13,10 @@ async function usePair(pair) {
   sessionStorage.setItem(PAIR, JSON.stringify(pair));
 }
 
-/** Signs in if there is nothing to ask: the server has no keys, and at most one pair, or this tab has chosen one before. */
+/** Signs in if there is nothing to ask: the server has no keys, and has one pair, or this tab has chosen one before. */
 export async function signInUnasked() {
   const { keys, pairs } = session.server;
-  if (keys) return;
-  if (!pairs) return signIn();
+  if (keys || !pairs) return;
   const chosen = pairs.find((pair) => JSON.stringify({ key: pair.key, region: pair.region }) === sessionStorage.getItem(PAIR));
   if (chosen || pairs.length === 1) await usePair(chosen ?? pairs[0]);
 }

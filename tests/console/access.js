@@ -72,6 +72,18 @@ suite("access", () => {
     });
   }
 
+  it("keeps unsaved edits on the screen when the server stops accepting the key", async (t) => {
+    const server = await serve(startNode(...folder.flags)), page = await open(t, server, "#/items/MineLua", { key: "root" });
+    await press(page, "New item");
+    await page.getByLabel("Value of p").fill("unsaved");
+    await page.route("**/lines", (route) => route.fulfill({ body: "ERR UnrecognizedClientException The key is unknown.\n" }));
+    await press(page, "Save");
+    await page.getByRole("dialog").getByText("The key is unknown.").waitFor();
+    assert.equal(await page.getByLabel("Value of p").inputValue(), "unsaved");
+    await press(page, "Cancel");
+    await page.getByRole("heading", { name: "Sign in" }).waitFor();
+  });
+
   it("lets you choose a pair in perilune local", async (t) => {
     const server = await serve(startLocal("-inMemory"));
     const page = await open(t, server);

@@ -197,10 +197,10 @@ suite("items", () => {
     const page = await open(t, server, addressOf("Things", { Id: "wide" })), json = page.getByLabel("The item as JSON");
     await valueOf(page, "a1000").fill("2");
     await run(server, 'UPDATE Things {"Id":"wide"} SET a1399 = 3');
-    await page.keyboard.press("Control+Enter");
+    await valueOf(page, "a1000").press("Control+Enter");
     await eventually(() => cellsOf(page, "Changes by somebody else"), [["a1399", "1", "3", "unchanged"]]);
     await run(server, 'UPDATE Things {"Id":"wide"} REMOVE Long');
-    await page.keyboard.press("Control+Enter");
+    await valueOf(page, "a1000").press("Control+Enter");
     await eventually(async () => (await cellsOf(page, "Changes by somebody else")).length, 2);
     await page.getByText("Discard my edits").click();
     await page.getByLabel("JSON", { exact: true }).check();
@@ -214,7 +214,7 @@ suite("items", () => {
     await visit(page, addressOf("Things", { Id: "deep" }));
     await valueOf(page, "A").fill("2");
     await page.keyboard.press("Control+Enter");
-    await page.getByText("Nothing was written. An item with 32 levels").waitFor();
+    await page.getByText("Nothing was written. The editor handles up to 31 levels").waitFor();
     await page.getByText("Cancel", { exact: true }).click();
     for (const Id of ["wide", "deep"]) await run(server, `DEL Things {"Id":"${Id}"}`);
 
@@ -239,7 +239,7 @@ suite("items", () => {
     assert.equal(await answerOnLeaving(page, "dismiss", back), "confirm");
     await eventually(() => page.evaluate(() => location.hash), address);
     assert.equal(await answerOnLeaving(page, "dismiss", () => page.evaluate(() => void setTimeout(() => location.reload()))), "beforeunload");
-    await press(page, "Copy as…");
+    await press(page.getByRole("dialog"), "Copy as…");
     await answerOnLeaving(page, "dismiss", () => page.getByRole("link", { name: "Open in the workbench" }).click());
     await page.keyboard.press("Escape");
     await page.getByRole("dialog", { name: "Copy the request" }).waitFor({ state: "detached" });

@@ -37,9 +37,29 @@ suite("tables", () => {
     await page.getByText("ResourceNotFoundException").waitFor();
   });
 
+  it("loads only what the first view needs, and finds no file through another", async (t) => {
+    const page = await open(t, server, "#/nothing");
+    await page.addInitScript(() => {
+      const { fetch } = window, sent = [];
+      window.fetch = (url, options) => (sent.push(options.body ?? "start"), fetch(url, options));
+      new MutationObserver((_, observer) => {
+        if (!document.querySelector("main tbody tr")) return;
+        observer.disconnect();
+        const files = performance.getEntriesByType("resource").map(({ name }) => name).filter((name) => /\.(js|css)$/.test(name));
+        const named = [...document.head.querySelectorAll("link, script")].map((element) => element.href ?? element.src);
+        window.firstView = { sent: [...sent], files: files.length, unnamed: files.filter((file) => !named.includes(file)) };
+      }).observe(document, { childList: true, subtree: true });
+    });
+    await page.goto(page.url().replace(/#.*/, ""));
+    const { sent, files, unnamed } = await (await page.waitForFunction(() => window.firstView)).jsonValue();
+    assert.deepEqual({ sent: [...new Set(sent)], unnamed }, { sent: ["start", "TABLES"], unnamed: [] });
+    assert.ok(files <= 11, `${files} files`);
+  });
+
   it("creates a table by keyboard, adds an index, and drops it only by name", async (t) => {
     const page = await open(t, server), dialog = page.getByRole("dialog"), name = dialog.getByLabel("Name", { exact: true });
     await page.getByRole("button", { name: "Create table" }).press("Enter");
+    await dialog.waitFor();
     for (const keys of ["a", "Tab", "I", "d", "Tab", "N", "Tab", "Enter"]) await page.keyboard.press(keys);
     assert.match(await errorOf(name), /3/);
     await inspect(page, "create-table");

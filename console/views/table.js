@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: MIT
+// The structure of one table, at `#/tables/NAME`.
+import { denial } from "../lib/api.js";
+import { describe, isBusy, keyLabel, moduleOf, withTable } from "../lib/catalog.js";
+import { badge, card, dataTable, facts, fill, h, heading } from "../lib/dom.js";
+import { bytes, count, plural, time } from "../lib/format.js";
+import { button } from "../lib/forms.js";
+import { address, go } from "../lib/route.js";
+import { poll, problem } from "../lib/states.js";
+import { toJson } from "../lib/values.js";
+import { STREAMS, addIndex, changeSettings, dropTable, removeIndex } from "./table_forms.js";
+
+/** @typedef {import("../lib/catalog.js").Description} Description */
+
+const BUSY_POLL_MS = 500;
+const IDLE_POLL_MS = 5000;
+
+const none = (text = "none") => h("span", { class: "muted" }, text);
+
+/** @param {Description} table @param {Description} state of an index, or of the expiry */
+const progress = (table, { items_done = 0 }) => [
+  h("progress", { value: items_done, max: Math.max(table.items, 1), "aria-label": "Items read" }), ` ${count(items_done)} of ${count(table.items)}`,
+];
+
+/** @param {Description} table */
+function overview(table) {
+  const { ttl_state, recovery, restored_from, throughput } = table, triggers = Object.keys(table.triggers ?? {});
+  return facts([
+    ["Partition key", keyLabel(table.partition_key)],
+    ["Sort key", table.sort_key ? keyLabel(table.sort_key) : none()],
+    ["Items", [table.counts_incomplete && "at least ", count(table.items)]],
+    ["Size", bytes(table.size_bytes)],
+    ["Created", time(table.created_ms)],
+    ["Expiry", table.ttl ? [h("code", {}, table.ttl), ttl_state?.state === "filling" && h("div", {}, progress(table, ttl_state))] : none("off")],
+    ["Stream", table.stream ? STREAMS[/** @type {keyof STREAMS} */ (table.stream)] : none("off")],
+    ["Recovery", recovery ? h("a", { href: address(["recovery", table.table]) }, plural(table.recovery_days, "day")) : none("off")],
+    ["Regions", table.regions ? [table.regions.join(", "), " ", table.global && badge(table.global.state)] : none("only this one")],
+    ["Throughput", throughput ? `${count(throughput.read)} read and ${count(throughput.write)} write units` : none("unlimited")],
+    triggers.length > 0 && ["Triggers", h("a", { href: address(["live", table.table]) }, triggers.join(", "))],
+    restored_from && ["Restored from", `${restored_from.table} at ${time(restored_from.at_ms)}`],
+  ]);
+}
+
+/** @param {Description} table @param {string} denied @param {(changed: Promise<boolean>) => unknown} after */
+function indexTable(table, denied, after) {
+  const projection = (/** @type {any} */ project) =>
+    Array.isArray(project) ? h("code", {}, project.join(", ")) : project.$function ? "a Lua function's result" : project.replace("_", " ");
+  const rows = Object.entries(table.indexes ?? {}).map(([name, index]) => {
+    const state = table.index_state[name];
+    return [
+      h("a", { href: address(["items", table.table], { index: name }) }, name),
+      index.partition_key ? "global" : "local",
+      keyLabel(index.partition_key ?? table.partition_key), keyLabel(index.sort_key), projection(index.project),
+      count(state.items), bytes(state.size_bytes),
+      state.state === "active" ? badge("active", "good") : [badge(state.state, "warn"), " ", progress(table, state)],
+      button("Remove", () => after(removeIndex(table, name)), { kind: "quiet", denied, name: `Remove ${name}` }),
+    ];
+  });
+  if (rows.length === 0) return h("p", { class: "muted" }, "This table has no indexes. An index finds items by other attributes than their key.");
+  const numbers = ["Items", "Size"].map((title) => ({ title, number: true }));
+  return dataTable("Indexes", ["Name", "Kind", "Partition key", "Sort key", "Stores", ...numbers, "State", { title: h("span", { class: "unseen" }, "Actions") }], rows);
+}
+
+/** @param {Description} first @param {AbortSignal} signal */
+async function showTable(first, signal) {
+  const module = await moduleOf(first.table, signal);
+  const name = first.table, content = h("div", { class: "stack" }), errors = h("div", { class: "errors" });
+  const showError = (/** @type {unknown} */ error) => fill(errors, problem(error));
+  let table = first, drawn = "", pauses = 0;
+
+  function draw() {
+    // The end of the recovery window moves all the time, and is not shown.
+    const state = toJson({ ...table, recovery: null });
+    if (state === drawn) return;
+    drawn = state;
+    const denied = denial("admin", name) || (module ? `The module ${module} defines this table. Change it there, and send RELOAD.` : "");
+    const protection = table.deletion_protection ? "The table is protected. Turn that off in its settings first." : "";
+    fill(content,
+      heading([name, module && badge(`module ${module}`, "accent"), table.state !== "active" && badge(table.state, "warn")],
+        button("Settings", () => after(changeSettings(table)), { denied }),
+        button("Drop", () => dropTable(table), { kind: "danger", denied: denied || protection }),
+        button("Browse items", () => go(address(["items", name])), { kind: "primary", denied: denial("read", name) })),
+      table.waits_for && h("p", { class: "notice warn" }, `Work on this table waits for ${table.waits_for}.`),
+      h("section", { class: "card", "aria-label": "Overview" }, overview(table)),
+      card("Indexes", button("Add index", () => after(addIndex(table)), { denied }), indexTable(table, denied, after)));
+  }
+  async function refresh() {
+    table = await describe(name, signal);
+    fill(errors);
+    draw();
+  }
+  /** @param {Promise<boolean>} changed */
+  async function after(changed) {
+    if (await changed) await refresh().catch(showError);
+  }
+
+  draw();
+  poll(signal, BUSY_POLL_MS, () => (isBusy(table) || ++pauses % (IDLE_POLL_MS / BUSY_POLL_MS) === 0) && refresh(), showError);
+  return [errors, content];
+}
+
+/** @param {import("../lib/route.js").View} view */
+export const show = (view) => withTable(view, "tables", (table) => showTable(table, view.signal));
