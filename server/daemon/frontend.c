@@ -103,7 +103,7 @@ static const struct pl_http_options *http_options(struct pl_frontend *f, bool is
         .body_rate_min = HTTP_BODY_RATE_MIN,
         .settings = config->http,
         .region = config->engine.region,
-        .clock = pl_clock_system(),
+        .clock = f->clock != NULL ? *f->clock : pl_clock_system(),
         .random = pl_random_system(),
     };
     if (speaks_http(config) && is_server)

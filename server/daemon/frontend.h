@@ -19,6 +19,7 @@ struct pl_frontend {
     struct pl_client_tls *tls;
     struct pl_keyring *keyring; /* NULL: there is no keys file */
     bool has_admin;
+    const struct pl_clock *clock; /* for the times of signatures; NULL: the machine's */
 
     uv_loop_t *uv;
     struct pl_request_metrics *requests;

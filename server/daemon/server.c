@@ -177,6 +177,7 @@ static int open_node(struct server *server)
 
     if (server->cluster != NULL) {
         options.cluster = pl_cluster_node(server->cluster);
+        server->front.clock = &options.cluster->clock;
         if (pl_cluster_partitions(server->cluster) != 0)
             options.settings.partitions = pl_cluster_partitions(server->cluster);
     }
