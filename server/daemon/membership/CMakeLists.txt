@@ -5,10 +5,12 @@ add_library(pl_daemon_membership STATIC
   compare.c
   digest_service.c
   discovery.c
+  disk_watch.c
   gossip.c
   groups.c
   health.c
   neighbours.c
+  reach.c
   rebuild.c
   report.c
   ring_view.c

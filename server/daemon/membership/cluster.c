@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/membership/discovery.h"
 #include "daemon/membership/neighbours.h"
+#include "daemon/membership/reach.h"
 #include "daemon/membership/waiting.h"
 
 #include <stdlib.h>
@@ -196,11 +197,25 @@ static void posted(void *state, uint16_t from, const struct pl_frame *frame)
     }
 }
 
+static void note_reach(struct pl_neighbours *neighbours, uint16_t node,
+                       void (*note)(struct pl_roster_node *node, uint64_t now_ms))
+{
+    pthread_mutex_lock(&neighbours->lock);
+    note((struct pl_roster_node *)pl_roster_find(&neighbours->roster, node),
+         pl_clocks_now_ms(&neighbours->clocks));
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
 static void linked(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket)
 {
     struct pl_cluster *cluster = state;
 
-    cluster->options.linked(cluster->options.state, node, origin, socket);
+    if (origin != 0)
+        note_reach(&cluster->neighbours, node, pl_reach_note_link);
+    if (origin == PL_REACH_ORIGIN || cluster->options.linked == NULL)
+        pl_peer_socket_close(socket);
+    else
+        cluster->options.linked(cluster->options.state, node, origin, socket);
 }
 
 /* ---- who this node is ------------------------------------------------------------------------------- */
@@ -548,8 +563,10 @@ void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uin
 {
     struct pl_peers *peers = peers_of(cluster);
 
-    if (peers != NULL)
-        pl_peers_dial_for_requests(peers, node, origin);
+    if (peers == NULL)
+        return;
+    note_reach(&cluster->neighbours, node, pl_reach_note_dial);
+    pl_peers_dial_for_requests(peers, node, origin);
 }
 
 int pl_cluster_tick(struct pl_cluster *cluster, struct pl_reason *why)

@@ -36,7 +36,7 @@ struct pl_cluster_options {
     bool has_access_keys; /* clients must prove who they are */
     const struct pl_logger *logger;
     FILE *out; /* for start lines */
-    /** Takes a link for forwarded requests (daemon/peers/peers.h). Called on the peers thread, until pl_cluster_close_inbox(). */
+    /** Takes a link for forwarded requests (daemon/peers/peers.h). Called on the peers thread, until pl_cluster_close_inbox(). May be NULL. */
     void (*linked)(void *state, uint16_t node, uint32_t origin, struct pl_peer_socket socket);
     /** Called often once pl_cluster_connect() has waited some seconds for three voters. May be NULL. */
     void (*waiting)(void *state);

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
 #include "node/probe.h"
@@ -28,6 +29,7 @@ struct command {
     struct pl_roster roster; /* as of the last step */
     uint64_t began_ms;
     uint64_t ask_ms; /* when the next question is due */
+    bool asks_links; /* with each question */
     struct pl_reason *why;
 };
 
@@ -80,11 +82,23 @@ static bool have_all_answered(const struct command *command)
     return true;
 }
 
+static void ask_links(struct command *command)
+{
+    struct pl_neighbours *neighbours = command->neighbours;
+
+    pthread_mutex_lock(&neighbours->lock);
+    pl_reach_want_tests(&neighbours->roster, command->began_ms);
+    pthread_mutex_unlock(&neighbours->lock);
+    pl_roll_call_ask_links(&command->roster, neighbours->peers, command->began_ms);
+}
+
 static void ask_unanswered(struct command *command)
 {
     if (now_ms(command) < command->ask_ms)
         return;
     command->ask_ms = now_ms(command) + ASK_MS;
+    if (command->asks_links)
+        ask_links(command);
     pl_roll_call_ask(&command->roster, command->neighbours->peers, PL_ROLL_CALL_QUESTION, command->began_ms);
 }
 
@@ -453,10 +467,18 @@ static int await_positions(struct command *command)
     return rc;
 }
 
-/* A disk that hangs goes unnoticed in an idle group, so every voter of every group must store a new log entry. */
+static int check_evidence(const struct command *command, const struct pl_roster *before, uint64_t since_ms,
+                          struct pl_reason *why)
+{
+    int rc = pl_groups_check(&command->roster, before, since_ms, why);
+
+    return rc != 0 ? rc : pl_reach_check_proofs(&command->roster, command->began_ms, why);
+}
+
+/* A disk or link may have failed a moment ago. So every voter must store a new log entry, and every node must test its links. */
 static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
-    struct command command = { .neighbours = neighbours, .why = why };
+    struct command command = { .neighbours = neighbours, .why = why, .asks_links = true };
     const struct pl_roster *roster = &command.roster;
     struct pl_roster before;
     struct pl_health_demand demand;
@@ -472,11 +494,12 @@ static int run_check(struct pl_neighbours *neighbours, struct pl_reason *why)
                                         .entry = roster->standing.last_entry + 1 };
     for (; rc == 0 && (rc = check_now(&command)) == 0; rc = step(&command)) {
         if (probed && pl_health_check(roster, demand, NULL) == 0) {
-            if (pl_groups_check(roster, &before, demand.since_ms, NULL) == 0)
+            if (check_evidence(&command, &before, demand.since_ms, NULL) == 0)
                 return 0;
             if (now_ms(&command) - command.began_ms >= EVIDENCE_MS)
-                return pl_groups_check(roster, &before, demand.since_ms, why);
+                return check_evidence(&command, &before, demand.since_ms, why);
         }
+        ask_unanswered(&command);
         probed = probed || pl_node_probe_members(neighbours->node);
         if (pl_groups_are_several(roster))
             probe_groups(&command, &due_ms);

@@ -2,11 +2,11 @@
 #include "daemon/membership/groups.h"
 
 #include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 
 enum {
     VOTERS_MIN = 3,
     REPORT_MS = 1500,    /* an older report is of a replica that has been closed since */
-    CUT_MS = 750,        /* a node that misses another says so with each status */
     LAG_ENTRIES = 10000, /* reports are taken at different times, so a follower always seems to be behind */
 };
 
@@ -107,7 +107,7 @@ const char *pl_groups_find_problem(const struct pl_roster *roster, const struct 
         return "has not copied all data yet";
     if (replica->health.lacks_modules)
         return "cannot load the Lua modules";
-    return replica->health.is_fit ? NULL : "has a full or failing disk";
+    return replica->health.is_fit ? pl_health_find_hang(roster, replica->node) : "has a full or failing disk";
 }
 
 static int check_voter(const struct pl_roster *roster, const struct pl_group_view *group,
@@ -145,18 +145,6 @@ static int refuse_cut_link(const struct pl_roster_node *node, struct pl_reason *
     return pl_reason_set(why, PL_EINVALID, "%s cannot reach another voter of its groups", node->name);
 }
 
-/* Requests and transactions go from any node to any leader, so they need every link. */
-static int check_link(const struct pl_roster *roster, const struct pl_roster_node *node,
-                      struct pl_reason *why)
-{
-    const struct pl_roster_node *other = pl_roster_find(roster, node->cut_from);
-
-    if (other == NULL || node->cut_ms + CUT_MS < roster->now_ms || !pl_health_is_heard(roster, node) ||
-        !pl_health_is_heard(roster, other))
-        return 0;
-    return pl_reason_set(why, PL_EINVALID, "%s cannot reach %s", node->name, other->name);
-}
-
 int pl_groups_check_node(const struct pl_roster *roster, const struct pl_roster_node *node,
                          struct pl_reason *why)
 {
@@ -172,9 +160,11 @@ int pl_groups_check_node(const struct pl_roster *roster, const struct pl_roster_
         if (replica != NULL && (replica->is_voter || group.voters == 0))
             rc = check_voter(roster, &group, replica, why);
     }
+    if (rc == 0)
+        rc = pl_reach_check(roster, node, why);
     if (rc == 0 && node->status.ring.misses_partner && are_all_heard(roster))
         return refuse_cut_link(node, why);
-    return rc != 0 ? rc : check_link(roster, node, why);
+    return rc;
 }
 
 static int check_group(const struct pl_roster *roster, const struct pl_group_view *group,
@@ -216,10 +206,10 @@ static int check_evidence(const struct pl_group_view *group, const struct pl_ros
 static int check_links(const struct pl_roster *roster, struct pl_reason *why)
 {
     for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++)
-        if (pl_health_is_heard(roster, node) && node->status.ring.misses_partner)
-            return refuse_cut_link(node, why);
-        else if (check_link(roster, node, why) != 0)
+        if (pl_reach_check(roster, node, why) != 0)
             return PL_EINVALID;
+        else if (pl_health_is_heard(roster, node) && node->status.ring.misses_partner)
+            return refuse_cut_link(node, why);
     return 0;
 }
 
@@ -230,7 +220,7 @@ int pl_groups_check(const struct pl_roster *roster, const struct pl_roster *befo
     int rc = 0;
 
     if (!pl_groups_are_several(roster))
-        return 0;
+        return check_links(roster, why);
     for (uint32_t i = 0; i < roster->ring.group_count && rc == 0; i++) {
         if (!look_at(roster, i, &group))
             continue;

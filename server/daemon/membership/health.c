@@ -44,6 +44,11 @@ bool pl_health_is_heard(const struct pl_roster *roster, const struct pl_roster_n
     return node->connected && node->status_ms != 0 && !pl_health_is_silent(roster, node);
 }
 
+const char *pl_health_find_hang(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return node->hang_ms != 0 && age_ms(roster, node->hang_ms) <= SILENT_MS ? "has a disk that hangs" : NULL;
+}
+
 static bool is_heard_voter(const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     return pl_roster_votes(roster, node) && pl_health_is_heard(roster, node);
@@ -82,11 +87,12 @@ static const char *find_problem(const struct pl_roster *roster, const struct pl_
                                 struct pl_health_demand demand)
 {
     const char *why_not_leader = pl_roster_why_not_leader(roster, voter);
+    const char *hang = pl_health_find_hang(roster, voter);
 
     if (!is_heard_voter(roster, voter) || voter->status_ms < demand.since_ms)
         return "is missing";
-    if (why_not_leader != NULL)
-        return why_not_leader;
+    if (why_not_leader != NULL || hang != NULL)
+        return why_not_leader != NULL ? why_not_leader : hang;
     if (roster->standing.leader == 0)
         return "is waiting for an election";
     if (voter->status.has_view && voter->status.leader != roster->standing.leader)

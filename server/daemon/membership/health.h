@@ -27,6 +27,9 @@ bool pl_health_is_silent(const struct pl_roster *roster, const struct pl_roster_
 /** True if it is connected, and its status is recent. */
 bool pl_health_is_heard(const struct pl_roster *roster, const struct pl_roster_node *node);
 
+/** The problem of a node whose disk hangs, as in "n2 ..."; NULL: it does not. */
+const char *pl_health_find_hang(const struct pl_roster *roster, const struct pl_roster_node *node);
+
 /** 0 if the cluster can rely on this voter. Otherwise PL_EINVALID, and `why` names it and its problem. */
 int pl_health_check_voter(const struct pl_roster *roster, const struct pl_roster_node *voter,
                           struct pl_health_demand demand, struct pl_reason *why);

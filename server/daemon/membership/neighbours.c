@@ -6,6 +6,7 @@
 #include "daemon/membership/compare.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/ring_view.h"
 
@@ -169,6 +170,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     neighbours->said_verdict = PL_CLOCK_RIGHT;
     pthread_mutex_init(&neighbours->lock, NULL);
     pl_digest_service_init(&neighbours->digests);
+    pl_disk_watch_init(&neighbours->disk_watch);
     pl_gossip_init(&neighbours->gossip, options->logger);
     pl_clocks_init(&neighbours->clocks, pl_clock_system());
     member->clock = pl_clocks_corrected(&neighbours->clocks);
@@ -186,6 +188,7 @@ void pl_neighbours_deinit(struct pl_neighbours *neighbours)
 {
     pthread_mutex_destroy(&neighbours->lock);
     pl_digest_service_deinit(&neighbours->digests);
+    pl_disk_watch_deinit(&neighbours->disk_watch);
     pl_gossip_deinit(&neighbours->gossip);
     pl_buf_deinit(&neighbours->kept);
 }
@@ -254,6 +257,7 @@ void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers
     struct pl_roster roster;
 
     neighbours->peers = peers;
+    pl_disk_watch_start(&neighbours->disk_watch, neighbours->options->engine.path);
     neighbours->said_ms = now_ms(neighbours); /* at first nobody is connected, and that is no news */
     pthread_mutex_lock(&neighbours->lock);
     if (neighbours->roster.each[0].address[0] == '\0')
@@ -520,8 +524,10 @@ static void note_link(struct pl_neighbours *neighbours, const struct pl_peer_sta
 
     if (node == NULL)
         return;
-    if (node->run != link->hello.run)
+    if (node->run != link->hello.run) {
         neighbours->must_keep = true;
+        node->links = (struct pl_link_test){ 0 }; /* it may have another clock and another release now */
+    }
     note_hello(node, &link->hello);
     format_if_given(&link->address, node->address);
     pl_peer_client_address(link, node->clients);
@@ -849,6 +855,9 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     note_links(neighbours, links, count);
     pl_roster_set_standing(&neighbours->roster, &standing);
     pl_health_track(&neighbours->roster, now_ms(neighbours));
+    pl_reach_track(&neighbours->roster);
+    if (pl_disk_watch_hangs(&neighbours->disk_watch))
+        neighbours->roster.each[0].hang_ms = neighbours->roster.now_ms;
     verdict = pl_clocks_report(&neighbours->clocks, &neighbours->roster, pl_node_trust(neighbours->node));
     roster = neighbours->roster;
     pl_roll_call_clear(&neighbours->roster);
@@ -859,6 +868,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (!atomic_load(&neighbours->may_vote) &&
         pl_roll_call_admit(&neighbours->admission, &roster, report_count, neighbours->peers, links, count))
         atomic_store(&neighbours->may_vote, true);
+    pl_reach_dial(&roster, neighbours->peers);
     send_charges(neighbours, &roster);
     if (pl_roster_is_ring(&roster))
         run_ring(neighbours, &roster);

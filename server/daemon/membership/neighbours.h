@@ -5,6 +5,7 @@
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/cluster.h"
 #include "daemon/membership/digest_service.h"
+#include "daemon/membership/disk_watch.h"
 #include "daemon/membership/gossip.h"
 #include "daemon/membership/roll_call.h"
 
@@ -33,6 +34,7 @@ struct pl_neighbours {
     atomic_bool may_vote; /* that has ended. Any thread */
 
     struct pl_digest_service digests;
+    struct pl_disk_watch disk_watch;
     struct pl_gossip gossip;
     bool told_ring_off; /* in the log */
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 #include "daemon/membership/ring_view.h"
 #include "model/json/tree.h"
 
@@ -290,15 +291,27 @@ static void add_status(cJSON *row, const struct pl_roster *roster, const struct 
     pl_json_add_if_true(row, "damaged", status->damaged);
 }
 
-static void add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
+static bool add_problem(cJSON *row, const struct pl_roster *roster, const struct pl_roster_node *node)
 {
     struct pl_reason problem;
     int rc = pl_groups_are_several(roster) ? pl_groups_check_node(roster, node, &problem) : 0;
 
     if (rc == 0 && pl_roster_votes(roster, node))
         rc = pl_health_check_voter(roster, node, (struct pl_health_demand){ 0 }, &problem);
+    if (rc == 0)
+        rc = pl_reach_check(roster, node, &problem);
     if (rc != 0)
         pl_json_add_text(row, "problem", problem.text);
+    return rc != 0;
+}
+
+/* That a cluster has fewer than three voters is plain from its list, and may be intended. */
+static void add_verdict(cJSON *to, const struct pl_roster *roster)
+{
+    struct pl_reason problem;
+
+    if (roster->standing.members.voter_count >= 3 && pl_groups_check_all(roster, &problem) != 0)
+        pl_json_add_text(to, "problem", problem.text);
 }
 
 static void add_group_name(cJSON *to, const char *name, uint16_t group)
@@ -364,16 +377,26 @@ static void add_node(cJSON *row, const struct pl_roster *roster, const struct pl
     pl_json_add_if_true(row, "self", node == roster->each);
     if (node->connected && node->status_ms != 0)
         add_status(row, roster, node, &held);
-    add_problem(row, roster, node);
 }
 
+/* A problem of no particular node goes into this node's row, so that the list never looks better than the verdict. */
 void pl_report_nodes(const struct pl_roster *roster, struct pl_buf *out)
 {
-    cJSON *all = cJSON_CreateArray();
+    cJSON *all = cJSON_CreateArray(), *own = NULL;
+    bool has_problem = false;
 
-    for (uint32_t i = 0; i < roster->count; i++)
-        if (!is_removed(roster, &roster->each[i]))
-            add_node(pl_json_add_object(all, NULL), roster, &roster->each[i]);
+    for (const struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
+        cJSON *row;
+
+        if (is_removed(roster, node))
+            continue;
+        row = pl_json_add_object(all, NULL);
+        own = node == roster->each ? row : own;
+        add_node(row, roster, node);
+        has_problem = add_problem(row, roster, node) || has_problem;
+    }
+    if (!has_problem)
+        add_verdict(own, roster);
     pl_json_print_and_delete(all, out);
 }
 
@@ -528,7 +551,9 @@ static void add_plan(cJSON *ring, const struct pl_roster *roster, const struct p
     if (step.action != PL_PLAN_NOTHING)
         pl_json_add_text(ring, "step", step.text.text);
     pl_json_add_if_true(ring, "stuck", step.is_stuck);
-    if (pl_groups_are_several(roster) && pl_groups_check_all(roster, &problem) != 0)
+    if (!pl_groups_are_several(roster))
+        add_verdict(ring, roster);
+    else if (pl_groups_check_all(roster, &problem) != 0)
         pl_json_add_text(ring, "problem", problem.text);
 }
 

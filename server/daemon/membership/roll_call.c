@@ -2,11 +2,12 @@
 #include "daemon/membership/roll_call.h"
 
 #include "daemon/membership/groups.h"
+#include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 #include "node/probe.h"
 
 enum {
     TIME_BYTES = 1 + 8,
-    UNHEARD_MS = 3000, /* longer than a node that has started needs for its links */
     DIAL_MS = 3000,    /* for a machine that neither accepts nor refuses a connection */
     ANSWER_MS = 10000, /* for a node that is connected */
 };
@@ -34,21 +35,49 @@ void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, en
             post_time(peers, to, kind, roster->now_ms);
 }
 
+void pl_roll_call_ask_links(const struct pl_roster *roster, struct pl_peers *peers, uint64_t since_ms)
+{
+    for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
+        if (to->links.proven_ms < since_ms)
+            post_time(peers, to, PL_ROLL_CALL_LINK_QUESTION, since_ms);
+}
+
 /* ---- the other node ----------------------------------------------------------------------------------- */
 
-/* A node that is missing here too is down. If it is heard here, only the link between the two is. */
 static void hear_unheard(const struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes numbers,
                          uint64_t now_ms)
 {
+    for (size_t at = 0; at + 2 <= numbers.len; at += 2)
+        if (pl_reach_note_lost(from, pl_roster_find(roster, pl_get_le16(numbers.data + at)), now_ms))
+            return;
+}
+
+static void hear_link_question(struct pl_roster *roster, struct pl_link_test *test, uint64_t asked_ms,
+                               uint64_t now_ms)
+{
+    if (asked_ms > test->question_ms) {
+        test->question_ms = asked_ms;
+        test->received_ms = now_ms;
+    }
+    test->is_answer_due = true;
+    pl_reach_want_tests(roster, test->received_ms);
+}
+
+/* A node that is missing here too is down, which other checks judge. */
+static void hear_link_answer(const struct pl_roster *roster, struct pl_link_test *test, uint64_t asked_ms,
+                             struct pl_bytes numbers)
+{
+    test->is_tested = true;
     for (size_t at = 0; at + 2 <= numbers.len; at += 2) {
         const struct pl_roster_node *other = pl_roster_find(roster, pl_get_le16(numbers.data + at));
 
-        if (other != NULL && other->up_ms != 0 && other->up_ms + UNHEARD_MS <= now_ms) {
-            from->cut_from = other->node;
-            from->cut_ms = now_ms;
+        if (other != NULL && pl_health_is_heard(roster, other)) {
+            test->unproven = other->node;
             return;
         }
     }
+    if (asked_ms > test->proven_ms)
+        test->proven_ms = asked_ms;
 }
 
 bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
@@ -59,18 +88,31 @@ bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, st
 
     if (kind == PL_ROLL_CALL_UNHEARD)
         hear_unheard(roster, from, pl_bytes(payload.data + 1, payload.len - 1), now_ms);
+    if (kind == PL_ROLL_CALL_DISK_HANGS)
+        from->hang_ms = now_ms;
     if (payload.len < TIME_BYTES)
         return false;
     asked_ms = pl_get_le64(payload.data + 1);
     /* A time in the future is that of a question from before this machine was restarted. */
     if (kind == PL_ROLL_CALL_ANSWER && asked_ms > from->answered_ms && asked_ms <= now_ms)
         from->answered_ms = asked_ms;
+    if (kind == PL_ROLL_CALL_LINK_ANSWER && asked_ms <= now_ms)
+        hear_link_answer(roster, &from->links, asked_ms,
+                         pl_bytes(payload.data + TIME_BYTES, payload.len - TIME_BYTES));
+    if (kind == PL_ROLL_CALL_LINK_QUESTION)
+        hear_link_question(roster, &from->links, asked_ms, now_ms);
     if (kind != PL_ROLL_CALL_QUESTION && kind != PL_ROLL_CALL_PROBE)
-        return false;
+        return kind == PL_ROLL_CALL_LINK_QUESTION;
     if (asked_ms > from->question_ms)
         from->question_ms = asked_ms;
     from->wants_probe = from->wants_probe || kind == PL_ROLL_CALL_PROBE;
     return true;
+}
+
+static void post_to_all(const struct pl_roster *roster, struct pl_peers *peers, struct pl_bytes payload)
+{
+    for (uint32_t i = 1; i < roster->count; i++)
+        post(peers, &roster->each[i], payload);
 }
 
 static void send_unheard(const struct pl_roster *roster, struct pl_peers *peers)
@@ -79,22 +121,42 @@ static void send_unheard(const struct pl_roster *roster, struct pl_peers *peers)
     size_t len = 1;
 
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
-        if (!pl_roster_is_member(roster, node) || node->heard_ms + UNHEARD_MS > roster->now_ms)
+        if (!pl_reach_is_lost(roster, node))
             continue;
         pl_put_le16(payload + len, node->node);
         len += 2;
     }
-    for (uint32_t i = 1; i < roster->count && len > 1; i++)
-        post(peers, &roster->each[i], pl_bytes(payload, len));
+    if (len > 1)
+        post_to_all(roster, peers, pl_bytes(payload, len));
+}
+
+static void answer_links(const struct pl_roster *roster, struct pl_peers *peers,
+                         const struct pl_roster_node *to)
+{
+    char payload[TIME_BYTES + 2 * PL_PEERS_MAX] = { PL_ROLL_CALL_LINK_ANSWER };
+    size_t len = TIME_BYTES;
+
+    pl_put_le64(payload + 1, to->links.question_ms);
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++) {
+        if (pl_reach_is_proven(roster, node, to->links.received_ms))
+            continue;
+        pl_put_le16(payload + len, node->node);
+        len += 2;
+    }
+    post(peers, to, pl_bytes(payload, len));
 }
 
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node)
 {
+    static const char hangs = PL_ROLL_CALL_DISK_HANGS;
     bool probes = false;
 
-    if (pl_groups_are_several(roster))
-        send_unheard(roster, peers);
+    send_unheard(roster, peers);
+    if (roster->each[0].hang_ms == roster->now_ms)
+        post_to_all(roster, peers, pl_bytes(&hangs, 1));
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
+        if (to->links.is_answer_due)
+            answer_links(roster, peers, to);
         if (to->question_ms == 0 || to->is_forgetful)
             continue;
         post_time(peers, to, PL_ROLL_CALL_ANSWER, to->question_ms);
@@ -108,7 +170,7 @@ void pl_roll_call_clear(struct pl_roster *roster)
 {
     for (struct pl_roster_node *node = roster->each; node < roster->each + roster->count; node++) {
         node->question_ms = 0;
-        node->wants_probe = false;
+        node->wants_probe = node->links.is_answer_due = false;
     }
 }
 

@@ -17,25 +17,33 @@
  *
  *     QUESTION, PROBE, ANSWER   the monotonic time of the question at the asking node, u64
  *     UNHEARD                   numbers of nodes, u16 each
+ *     LINK_QUESTION             such a time, which stays the same when the question is repeated
+ *     LINK_ANSWER               that time, and the numbers of the nodes that the sender has not reached since it first came
  */
 enum pl_roll_call_kind {
     PL_ROLL_CALL_QUESTION,
     PL_ROLL_CALL_PROBE, /* a question that also asks for pl_node_probe_groups() */
     PL_ROLL_CALL_ANSWER,
-    PL_ROLL_CALL_UNHEARD, /* follows each status, while the sender has not heard these members for some seconds */
+    PL_ROLL_CALL_UNHEARD, /* follows each status, while the sender has not reached these members for some seconds */
     PL_ROLL_CALL_DIGEST_REQUEST, /* this and the next: see digest_service.h */
     PL_ROLL_CALL_DIGEST,
+    PL_ROLL_CALL_LINK_QUESTION, /* this and the next: see reach.h */
+    PL_ROLL_CALL_LINK_ANSWER,
+    PL_ROLL_CALL_DISK_HANGS, /* follows each status while that is so: see disk_watch.h */
 };
 
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */
 void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, enum pl_roll_call_kind kind,
                       uint64_t since_ms);
 
+/** Ask the nodes whose links are not proven since `since_ms`. Repeat it until they are. Any thread. */
+void pl_roll_call_ask_links(const struct pl_roster *roster, struct pl_peers *peers, uint64_t since_ms);
+
 /** Note a frame of `from`. What is malformed or unknown is ignored. True if the next tick should answer it soon. */
 bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
                        uint64_t now_ms);
 
-/** After each status: send the answers that are due, and the unheard nodes. Then clear the questions in the original roster. */
+/** After each status: send the answers that are due, and what is wrong here. Then clear the questions in the original roster. */
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node);
 void pl_roll_call_clear(struct pl_roster *roster);
 

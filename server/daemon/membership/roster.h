@@ -48,9 +48,25 @@ struct pl_roster_node {
     uint64_t question_ms; /* of its question that is not answered yet, by its own clock; 0: none */
     bool wants_probe;
     uint64_t
-        answered_ms;   /* when the newest question that it has answered was asked; 0: it has answered none */
-    uint16_t cut_from; /* a node that is heard here, and that it did not hear at `cut_ms` */
+        answered_ms;  /* when the newest question that it has answered was asked; 0: it has answered none */
+    uint64_t hang_ms; /* when it last said that its disk hangs; 0: never */
+    struct pl_link_test {
+        uint64_t question_ms, received_ms; /* of its newest LINK_QUESTION: by its clock, and by this one */
+        bool is_answer_due;
+        bool is_tested;     /* it has answered such a question of this node */
+        uint64_t proven_ms; /* the newest question since which all its links have worked */
+        uint16_t unproven;  /* otherwise a node that is heard here, and that it has not reached yet */
+    } links;
+
+    /* Kept by reach.c. */
+    uint16_t cut_from; /* a node that is heard here, and that it could not reach at `cut_ms` */
     uint64_t cut_ms;
+    struct pl_reach {
+        uint64_t linked_ms;  /* when this node last made a connection for requests to it; 0: not yet */
+        uint64_t wanted_ms;  /* since then another one has been wanted; 0: none is */
+        uint64_t dialled_ms; /* the last attempt at that */
+        bool is_due;         /* this tick makes one */
+    } reach;
 };
 
 /** The nodes of a cluster as this one knows them: the members, and whoever else is connected. Plain data, which may be copied. */

@@ -23,6 +23,12 @@ function surroundings.delay_syncs(path, ms) write(path, 8, ("I4"):pack(ms * 1000
 ---@param hangs boolean whether writes and syncs wait until this is undone
 function surroundings.hang_disk(path, hangs) write(path, 16, ("I4"):pack(hangs and 1 or 0)) end
 
+--- Lead the server's new connections to another port.
+---@param path string
+---@param from integer
+---@param to integer
+function surroundings.set_detour(path, from, to) write(path, 20, ("I2I2"):pack(from, to)) end
+
 --- The arguments of `env` for a server. They are empty if the file does not exist.
 ---@param path string
 ---@return string

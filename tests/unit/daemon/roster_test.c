@@ -3,6 +3,7 @@
 #include "daemon/membership/compare.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
+#include "daemon/membership/reach.h"
 #include "daemon/membership/report.h"
 #include "daemon/membership/roll_call.h"
 
@@ -209,6 +210,8 @@ static void every_problem_of_a_voter_makes_the_cluster_unsafe(void)
     roster.standing.leader = 2;
     CHECK(shows(&roster, "n2 has not confirmed that it is the leader"));
     roster.standing.leader = 1;
+    pl_roll_call_hear(&roster, &roster.each[1], pl_bytes(&(char){ PL_ROLL_CALL_DISK_HANGS }, 1), 1);
+    CHECK(has_problem(&roster, "n2 has a disk that hangs"));
     n2->full = true;
     CHECK(has_problem(&roster, "n2 has no room on its disk"));
     n2->whole = false;
@@ -536,6 +539,53 @@ static void a_cut_link_between_two_nodes_that_are_up_is_named(void)
     CHECK(pl_groups_check(roster, NULL, 0, &why) == 0);
 }
 
+static void hear_links(struct pl_roster *roster, struct pl_roster_node *from, uint64_t asked_ms,
+                       uint16_t unproven)
+{
+    char payload[11] = { PL_ROLL_CALL_LINK_ANSWER };
+
+    pl_put_le64(payload + 1, asked_ms);
+    pl_put_le16(payload + 9, unproven);
+    pl_roll_call_hear(roster, from, pl_bytes(payload, sizeof payload), roster->now_ms);
+}
+
+static bool lacks_proof(const struct pl_roster *roster, const char *sentence)
+{
+    struct pl_reason why;
+
+    return pl_reach_check_proofs(roster, BEGAN_MS, &why) != 0 && strcmp(why.text, sentence) == 0;
+}
+
+/* n3 runs a release that does not test its links. */
+static void links_count_only_if_they_have_worked_since_the_question(void)
+{
+    struct pl_roster roster = healthy();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(&roster, 2), *n3 = pl_roster_find_or_add(&roster, 3);
+
+    roster.now_ms = n2->status_ms = BEGAN_MS;
+    n3->status_ms = BEGAN_MS - 1;
+    pl_reach_note_link(n2, BEGAN_MS - 1);
+    CHECK(lacks_proof(&roster, "n1 cannot reach n2"));
+    pl_reach_note_link(n2, BEGAN_MS);
+    pl_reach_note_link(n3, BEGAN_MS);
+    CHECK(lacks_proof(&roster, "n1 cannot reach n3"));
+    n3->status_ms = BEGAN_MS;
+    hear_links(&roster, n2, BEGAN_MS - 1, 0);
+    CHECK(lacks_proof(&roster, "n2 cannot reach all other nodes"));
+    hear_links(&roster, n2, BEGAN_MS, 3);
+    CHECK(lacks_proof(&roster, "n2 cannot reach n3"));
+    hear_links(&roster, n2, BEGAN_MS, 9); /* that node is not heard here either */
+    CHECK(pl_reach_check_proofs(&roster, BEGAN_MS, NULL) == 0);
+}
+
+static void the_list_has_a_problem_whenever_the_verdict_has_one(void)
+{
+    struct pl_roster roster = healthy();
+
+    roster.standing.members.old_voters[roster.standing.members.old_voter_count++] = 1;
+    CHECK(has_problem(&roster, "the voters are being changed"));
+}
+
 /* One letter for each replica: its digest. */
 static int outlier_of(const char *digests)
 {
@@ -581,6 +631,8 @@ int main(void)
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
+    RUN(links_count_only_if_they_have_worked_since_the_question);
+    RUN(the_list_has_a_problem_whenever_the_verdict_has_one);
     RUN(only_a_replica_that_stands_alone_against_one_opinion_is_an_outlier);
     return test_summary();
 }
