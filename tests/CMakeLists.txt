@@ -18,6 +18,7 @@ add_subdirectory(protocol)
 add_subdirectory(fault)
 add_subdirectory(consistency)
 add_subdirectory(cluster)
+add_subdirectory(everything)
 add_subdirectory(simulator)
 set_property(DIRECTORY simulator PROPERTY LABELS simulator)
 

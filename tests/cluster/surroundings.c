@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -21,10 +22,14 @@ EXPORTED ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at);
 EXPORTED ssize_t writev(int fd, const struct iovec *parts, int count);
 EXPORTED int fdatasync(int fd);
 EXPORTED int fsync(int fd);
+EXPORTED int statvfs(const char *path, struct statvfs *out);
+EXPORTED int fstatvfs(int fd, struct statvfs *out);
 
 /* Before main(): nothing needs them earlier. */
 static const struct surroundings *around;
 static int (*read_clock)(clockid_t clock, struct timespec *out);
+static int (*ask_by_path)(const char *path, struct statvfs *out);
+static int (*ask_by_file)(int fd, struct statvfs *out);
 
 __attribute__((constructor)) static void look_around(void)
 {
@@ -37,6 +42,8 @@ __attribute__((constructor)) static void look_around(void)
     close(fd);
     around = mapped;
     *(void **)&read_clock = dlsym(RTLD_NEXT, "clock_gettime");
+    *(void **)&ask_by_path = dlsym(RTLD_NEXT, "statvfs");
+    *(void **)&ask_by_file = dlsym(RTLD_NEXT, "fstatvfs");
 }
 
 int clock_gettime(clockid_t clock, struct timespec *out)
@@ -110,4 +117,21 @@ int fdatasync(int fd)
 int fsync(int fd)
 {
     return sync_slowly(SYS_fsync, fd);
+}
+
+static int hide_free_space(int rc, struct statvfs *disk)
+{
+    if (rc == 0 && atomic_load(&around->disk_full))
+        disk->f_bavail = disk->f_bfree = 0;
+    return rc;
+}
+
+int statvfs(const char *path, struct statvfs *out)
+{
+    return hide_free_space(ask_by_path(path, out), out);
+}
+
+int fstatvfs(int fd, struct statvfs *out)
+{
+    return hide_free_space(ask_by_file(fd, out), out);
 }

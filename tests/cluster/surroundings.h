@@ -21,6 +21,7 @@ struct surroundings {
     struct detour {
         uint16_t from, to;
     } detours[SURROUNDINGS_DETOURS];
+    _Atomic uint32_t disk_full; /* it reports no free space. Writes still succeed */
 };
 
 #endif

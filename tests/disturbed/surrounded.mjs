@@ -3,9 +3,22 @@ import { closeSync, existsSync, openSync, writeFileSync, writeSync } from "node:
 import { Nodes } from "../../bench/nodes.mjs";
 
 /** Where the members of `struct surroundings` are. */
-const OFFSETS = { syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20 };
+const OFFSETS = { clockAheadMs: 0, syncUs: 8, diskMbPerSecond: 12, diskHangs: 16, detour: 20, diskFull: 36 };
 const BYTES = 40;
 const SYNC_US = 2000; // as of a disk in a data centre's network
+
+/**
+ * Change a file of surroundings, which is created if necessary.
+ * @param {string} path
+ * @param {keyof OFFSETS} member
+ * @param {number | Uint16Array | BigInt64Array} value of detours: for each the port that is dialled, and the one that is reached
+ */
+export function surround(path, member, value) {
+  if (!existsSync(path)) writeFileSync(path, Buffer.alloc(BYTES));
+  const file = openSync(path, "r+"), bytes = typeof value === "number" ? Uint32Array.of(value) : value;
+  writeSync(file, bytes, 0, bytes.byteLength, OFFSETS[member]);
+  closeSync(file);
+}
 
 export class Surrounded extends Nodes {
   /**
@@ -21,10 +34,7 @@ export class Surrounded extends Nodes {
   /** @param {string} name */
   #file(name) {
     const path = `${this.directory}/${name}.surroundings`;
-    if (!existsSync(path)) {
-      writeFileSync(path, Buffer.alloc(BYTES));
-      this.set(name, "syncUs", SYNC_US);
-    }
+    if (!existsSync(path)) surround(path, "syncUs", SYNC_US);
     return path;
   }
 
@@ -32,12 +42,10 @@ export class Surrounded extends Nodes {
    * Before the node's start, or while it runs.
    * @param {string} name
    * @param {keyof OFFSETS} member
-   * @param {number | Uint16Array} value of a detour: the port that is dialled, and the one that is reached
+   * @param {number | Uint16Array} value
    */
   set(name, member, value) {
-    const file = openSync(this.#file(name), "r+");
-    writeSync(file, typeof value === "number" ? Uint32Array.of(value) : value, 0, 4, OFFSETS[member]);
-    closeSync(file);
+    surround(this.#file(name), member, value);
   }
 
   /** @param {string} name @param {import("../../bench/nodes.mjs").Start} [how] */

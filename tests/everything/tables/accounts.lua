@@ -1,0 +1,10 @@
+return {
+  table = "Accounts", partition_key = "P:S", recovery_days = 1,
+  procedures = {
+    transfer = function(db, args)
+      local from, to = db:get("Accounts", { P = args.from }), db:get("Accounts", { P = args.to })
+      db:put("Accounts", { P = args.from, Balance = from.Balance - args.amount })
+      db:put("Accounts", { P = args.to, Balance = to.Balance + args.amount })
+    end,
+  },
+}

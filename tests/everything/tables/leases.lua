@@ -1,0 +1,1 @@
+return { table = "Leases", partition_key = "P:S", ttl = "ExpiresAt" }

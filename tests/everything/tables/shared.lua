@@ -1,0 +1,1 @@
+return require("lib.registers")("Shared", { "us-east-1", "eu-west-1" })

@@ -1,0 +1,1 @@
+return { table = "Tallies", partition_key = "P:S" }
