@@ -177,6 +177,21 @@ struct pl_node_standing pl_node_standing(struct pl_node *node)
     return standing;
 }
 
+uint32_t pl_node_testimonies(struct pl_node *node, struct pl_testimony out[PL_RING_HELD_MAX])
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_shard_stats stats = pl_driver_stats(hosts[i]->replica->driver);
+
+        out[i] = (struct pl_testimony){ .group = hosts[i]->group, .forgetful = stats.forgetful };
+        memcpy(out[i].receipts, stats.receipts, sizeof stats.receipts);
+        pl_host_release(hosts[i]);
+    }
+    return count;
+}
+
 void pl_node_show_missing(struct pl_node *node, struct pl_buf *missing)
 {
     struct pl_buf fresh = *missing;

@@ -184,6 +184,8 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .feature_check = node->cluster.feature_check,
                                         .copy_bytes_per_second = node->cluster.copy_bytes_per_second,
                                         .routing = &node->routing,
+                                        .run = node->cluster.run,
+                                        .is_admitted = node->cluster.is_admitted,
                                         .member_id = member_id,
                                         .joins = facts->joined || member_id != facts->node };
 

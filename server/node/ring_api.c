@@ -200,7 +200,7 @@ static struct pl_replica_report report_of(struct pl_host *host)
     /* NODE CHECK compares the followers with this, so it must not be old. */
     if (report.lead.term != 0 && pl_role_applied(host->replica->role) > report.health.applied_entry)
         report.health.applied_entry = pl_role_applied(host->replica->role);
-    report.health.run = host->replica->opened_ns;
+    report.health.run = host->node->cluster.run;
     report.health.start_entry = host->replica->opened_entry;
     if (pl_store_room(host->replica->store, &room) == 0) {
         report.health.store_bytes = room.used_bytes;

@@ -6,6 +6,7 @@ add_library(pl_daemon_membership STATIC
   digest_service.c
   discovery.c
   disk_watch.c
+  gate.c
   gossip.c
   groups.c
   health.c

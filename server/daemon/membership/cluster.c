@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "daemon/membership/discovery.h"
-#include "daemon/membership/neighbours.h"
+#include "daemon/membership/gate.h"
 #include "daemon/membership/reach.h"
 #include "daemon/membership/waiting.h"
 
@@ -53,27 +53,16 @@ static struct pl_peers *peers_of(void *state)
     return atomic_load(&((struct pl_cluster *)state)->peers);
 }
 
-/* An election that the leader has asked for is safe: the candidate has the leader's whole log. */
-static bool is_held_back(const struct pl_cluster *cluster, const struct pl_group_message *message)
-{
-    return message->consensus.kind == PL_CONSENSUS_VOTE && !message->consensus.transfer &&
-           !atomic_load(&cluster->neighbours.may_vote);
-}
-
 static void send_messages(void *state, struct pl_group_message *first)
 {
     struct pl_peers *peers = peers_of(state);
 
-    for (struct pl_group_message **at = &first, *message; (message = *at) != NULL;) {
-        if (peers != NULL && !is_held_back(state, message)) {
-            at = &message->next;
-        } else {
-            *at = message->next;
-            pl_group_message_free(message);
-        }
-    }
-    if (first != NULL)
+    if (peers != NULL)
         pl_peers_send(peers, first);
+    for (struct pl_group_message *next; peers == NULL && first != NULL; first = next) {
+        next = first->next;
+        pl_group_message_free(first);
+    }
 }
 
 static void take_back(void *state, struct pl_group_message *message)
@@ -146,30 +135,27 @@ static int check_features(void *state, const struct pl_members *members, uint32_
 
 static int admit(void *state, const struct pl_hello *hello, struct pl_reason *why)
 {
-    return pl_neighbours_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
+    return pl_gate_admit(&((struct pl_cluster *)state)->neighbours, hello, why);
 }
 
 static bool may_share_name(void *state, uint16_t node, uint16_t other)
 {
-    return pl_neighbours_may_share_name(&((struct pl_cluster *)state)->neighbours, node, other);
+    return pl_gate_may_share_name(&((struct pl_cluster *)state)->neighbours, node, other);
 }
 
 static void calling(void *state, const struct pl_address *to, struct pl_hello *hello)
 {
-    pl_neighbours_calling(&((struct pl_cluster *)state)->neighbours, to, hello);
+    pl_gate_calling(&((struct pl_cluster *)state)->neighbours, to, hello);
 }
 
 static void met_foreign(void *state, const struct pl_hello *hello)
 {
-    pl_neighbours_met_foreign(&((struct pl_cluster *)state)->neighbours, hello);
+    pl_gate_met_foreign(&((struct pl_cluster *)state)->neighbours, hello);
 }
 
 static void received(void *state, struct pl_group_message *message)
 {
-    if (is_held_back(state, message))
-        take_back(state, message);
-    else
-        pl_node_receive(((struct pl_cluster *)state)->node, message);
+    pl_node_receive(((struct pl_cluster *)state)->node, message);
 }
 
 static void posted(void *state, uint16_t from, const struct pl_frame *frame)

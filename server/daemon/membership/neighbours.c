@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/membership/command.h"
 #include "daemon/membership/compare.h"
+#include "daemon/membership/gate.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/reach.h"
@@ -15,9 +16,7 @@
 enum {
     PROGRESS_MS = 2000,   /* between two lines of the log */
     KEEP_MS = 60000,      /* between two writes of the roster, when only marks have changed */
-    REMOVAL_MS = 2000,    /* for the replies that are on their way to a node that was removed */
     CONNECTING_MS = 3000, /* a node that has just started may not have its links yet */
-    ABSENT_MS = 5000,     /* then a node that the ring does not list is dialled no more */
     NAMES_SHOWN_MAX = 8,
 };
 
@@ -124,12 +123,6 @@ static uint16_t find_reload_target(void *state)
 
 /* ---- features --------------------------------------------------------------------------------------- */
 
-/* The word for one of `features` that the node lacks; NULL: it supports them all. */
-static const char *find_unsupported(const struct pl_hello *hello, uint32_t features)
-{
-    return pl_feature_word(features & ~hello->features);
-}
-
 /* A member that is down blocks the feature too, because it may come back with an older release. */
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
                                  const struct pl_members *members, uint32_t features, struct pl_reason *why)
@@ -139,7 +132,7 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
     struct pl_roster roster;
 
     for (const struct pl_peer_status *link = links; link < links + count; link++) {
-        const char *word = find_unsupported(&link->hello, features);
+        const char *word = pl_gate_find_unsupported(&link->hello, features);
 
         if (link->connected && word != NULL)
             return pl_reason_set(why, PL_EINVALID,
@@ -166,6 +159,8 @@ int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_pee
 void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluster_options *options,
                         struct pl_node_cluster *member)
 {
+    struct pl_random random = pl_random_system();
+
     neighbours->options = options;
     neighbours->said_verdict = PL_CLOCK_RIGHT;
     pthread_mutex_init(&neighbours->lock, NULL);
@@ -174,6 +169,8 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     pl_gossip_init(&neighbours->gossip, options->logger);
     pl_clocks_init(&neighbours->clocks, pl_clock_system());
     member->clock = pl_clocks_corrected(&neighbours->clocks);
+    member->run = neighbours->roster.each[0].run = pl_random_next(&random);
+    member->is_admitted = &neighbours->is_admitted;
     member->any_node_may_stop = &neighbours->any_node_may_stop;
     member->roster = (struct pl_node_roster){ .nodes = show_nodes,
                                               .ring = show_ring,
@@ -219,7 +216,6 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
 {
     const struct pl_cluster_settings *settings = &neighbours->options->settings;
     struct pl_roster *roster = &neighbours->roster;
-    struct pl_random random = pl_random_system();
     struct pl_ring ring;
     int rc = pl_node_neighbours(node, &neighbours->kept, why);
 
@@ -231,7 +227,7 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
         pl_role_hear(pl_node_role(node), &(struct pl_role_news){ 0 });
     self->ring_version = ring.version;
     roster->standing = pl_node_standing(node);
-    self->run = pl_random_next(&random);
+    self->run = roster->each[0].run;
     self->start_entry = roster->standing.last_entry;
     format_if_given(&settings->advertise, self->address);
     note_hello(&roster->each[roster->count++], self);
@@ -244,8 +240,9 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     roster->each[0].replica = self->node;
     pl_board_follow(&roster->board, &ring, now_ms(neighbours));
     pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
-    atomic_store(&neighbours->may_vote, roster->count == 1); /* it has met nobody who could know it */
     pl_roster_set_ring(roster, &ring);
+    /* It has met nobody who could know it. */
+    atomic_store(&neighbours->is_admitted, roster->count == 1 && roster->exclusion == PL_NOT_EXCLUDED);
     roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
     roster->own.has_set_groups = settings->groups != NULL;
     return pl_roster_explain_exclusion(roster, why);
@@ -321,12 +318,24 @@ static void note_missing_addresses(struct pl_roster *roster, const struct pl_pee
                 format_if_given(&link->address, node->address);
 }
 
+static void take_testimonies(struct pl_neighbours *neighbours)
+{
+    struct pl_testimony testimonies[PL_RING_HELD_MAX];
+    uint32_t count = pl_node_testimonies(neighbours->node, testimonies);
+
+    pthread_mutex_lock(&neighbours->lock);
+    for (uint32_t i = 0; i < count; i++)
+        pl_roster_take_testimony(&neighbours->roster, &testimonies[i]);
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
 void pl_neighbours_close(struct pl_neighbours *neighbours)
 {
     struct pl_peer_status links[PL_PEERS_MAX];
     struct pl_roster roster;
 
     pl_digest_service_stop(&neighbours->digests);
+    take_testimonies(neighbours);
     pl_neighbours_look(neighbours, &roster);
     if (neighbours->peers != NULL)
         note_missing_addresses(&roster, links, pl_peers_list(neighbours->peers, links));
@@ -334,100 +343,6 @@ void pl_neighbours_close(struct pl_neighbours *neighbours)
 }
 
 /* ---- what others say -------------------------------------------------------------------------------- */
-
-/* As of the last tick. The peers thread outlives the engine, so it must not ask the engine itself. */
-static struct pl_node_standing last_standing(struct pl_neighbours *neighbours)
-{
-    struct pl_node_standing standing;
-
-    pthread_mutex_lock(&neighbours->lock);
-    standing = neighbours->roster.standing;
-    pthread_mutex_unlock(&neighbours->lock);
-    return standing;
-}
-
-/* A node that started with newer metadata may have retired the replica whose mark is kept here. */
-static enum pl_exclusion judge(const struct pl_roster *roster, const struct pl_hello *hello)
-{
-    if (hello->ring_version > roster->ring.version)
-        return PL_NOT_EXCLUDED;
-    return pl_roster_judge(roster, hello->node, hello->run, hello->start_entry);
-}
-
-/* This comes before any vote: so a forgetful node gives none, and a new leader knows the clocks of those that have elected it. */
-int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why)
-{
-    const char *unsupported = find_unsupported(hello, last_standing(neighbours).features);
-    struct pl_roster_node *node;
-    enum pl_exclusion exclusion;
-
-    if (unsupported != NULL)
-        return pl_reason_set(
-            why, PL_EFORMAT,
-            "the cluster uses the feature %s, which node %s does not have: upgrade that node", unsupported,
-            hello->name);
-    pthread_mutex_lock(&neighbours->lock);
-    exclusion = judge(&neighbours->roster, hello);
-    node = exclusion == PL_NOT_EXCLUDED ? pl_roster_find_or_add(&neighbours->roster, hello->node) : NULL;
-    if (node != NULL) {
-        pl_text_fill(node->name, sizeof node->name, hello->name);
-        pl_clocks_note(&neighbours->clocks, node, hello->wall_ms);
-        pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
-    }
-    pthread_mutex_unlock(&neighbours->lock);
-    return pl_exclusion_explain(exclusion, hello->name, why);
-}
-
-/*
- * A member shares its name with its replacement. A node that a ring has replaced must connect too, because only the
- * metadata tells it so. A new node has no number yet, and is refused.
- */
-bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other)
-{
-    const struct pl_roster *roster = &neighbours->roster;
-    bool may_share;
-
-    pthread_mutex_lock(&neighbours->lock);
-    may_share = pl_roster_is_member(roster, &(struct pl_roster_node){ .node = node }) ||
-                (node != 0 && pl_ring_find_node(&roster->ring, other) != NULL);
-    pthread_mutex_unlock(&neighbours->lock);
-    return may_share;
-}
-
-void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_address *address,
-                           struct pl_hello *hello)
-{
-    const struct pl_roster *roster = &neighbours->roster;
-    char text[PL_ADDRESS_TEXT_MAX];
-
-    pl_address_format(address, text);
-    pthread_mutex_lock(&neighbours->lock);
-    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
-        if (strcmp(node->address, text) == 0 && pl_roster_is_member(roster, node))
-            pl_text_fill(hello->callee, sizeof hello->callee, node->name);
-    pthread_mutex_unlock(&neighbours->lock);
-}
-
-static bool is_only_member(const struct pl_roster *roster)
-{
-    return roster->standing.members.voter_count + roster->standing.members.learner_count == 1 &&
-           pl_roster_votes(roster, roster->each) && roster->ring.node_count <= 1;
-}
-
-/*
- * A wiped founder that started while the others were unreachable learns of its cluster only now. A restored one is called
- * in the same way, by what is left of the cluster that it replaces.
- */
-void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello)
-{
-    struct pl_roster *roster = &neighbours->roster;
-
-    pthread_mutex_lock(&neighbours->lock);
-    if (is_only_member(roster) && !roster->has_adopted_data &&
-        strcmp(hello->callee, roster->each[0].name) == 0)
-        roster->exclusion = PL_EXCLUDED_DUPLICATE;
-    pthread_mutex_unlock(&neighbours->lock);
-}
 
 /* Under the lock. True if the news should not wait for the next regular tick. */
 static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node *from,
@@ -445,12 +360,8 @@ static bool hear_reports(struct pl_neighbours *neighbours, struct pl_roster_node
         pl_replica_report_decode(&in, &report);
         if (in.failed)
             break;
-        /* Its HELLO speaks only of group 0. The next tick excludes this run of the node. */
-        if (report.group != PL_META_GROUP && pl_board_is_forgetful(&roster->board, &report)) {
-            from->forgetful_run = from->run;
-            from->is_forgetful = true;
+        if (!pl_roster_accept_report(roster, from, &report))
             return true;
-        }
         if (pl_board_hear(&roster->board, from->node, &report, now_ms(neighbours)) >= urgent)
             has_news = true;
     }
@@ -475,7 +386,7 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
     if (node != NULL) {
         has_news =
             hear_reports(neighbours, node, reports) || status.ring.lead_term != node->status.ring.lead_term;
-        has_news = has_news || (node->status_ms == 0 && !atomic_load(&neighbours->may_vote));
+        has_news = has_news || (node->status_ms == 0 && !atomic_load(&neighbours->is_admitted));
         node->status = status;
         node->status_ms = now_ms(neighbours);
         pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
@@ -498,25 +409,13 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
         uint64_t answered_ms = node->answered_ms;
 
         has_news = pl_roll_call_hear(&neighbours->roster, node, payload, now_ms(neighbours)) ||
-                   (node->answered_ms != answered_ms && !atomic_load(&neighbours->may_vote));
+                   (node->answered_ms != answered_ms && !atomic_load(&neighbours->is_admitted));
     }
     pthread_mutex_unlock(&neighbours->lock);
     return has_news;
 }
 
 /* ---- the tick: what has changed, under the lock ----------------------------------------------------- */
-
-static void note_refusal(struct pl_roster *roster, const struct pl_reason *trouble)
-{
-    struct pl_reason sentence;
-
-    for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++) {
-        pl_exclusion_explain(i, roster->each[0].name, &sentence);
-        /* Without words before it, it is this node's own, to one that had its name. */
-        if (strstr(trouble->text, sentence.text) != NULL && strcmp(trouble->text, sentence.text) != 0)
-            roster->exclusion = i;
-    }
-}
 
 static void note_link(struct pl_neighbours *neighbours, const struct pl_peer_status *link)
 {
@@ -543,7 +442,7 @@ static void note_links(struct pl_neighbours *neighbours, const struct pl_peer_st
         if (links[i].connected)
             note_link(neighbours, &links[i]);
         else
-            note_refusal(roster, &links[i].trouble);
+            pl_gate_note_refusal(roster, &links[i].trouble);
     note_missing_addresses(roster, links, count);
     for (struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
         if (!node->connected && node->status_ms != 0) {
@@ -626,34 +525,6 @@ static void let_members_grow(struct pl_neighbours *neighbours, const struct pl_r
             connected[count++] = (struct pl_connected_node){ .node = node->node, .in_place_of = namesake };
     }
     pl_node_heed_others(neighbours->node, connected, count, pl_roster_voters_agreed(roster));
-}
-
-static bool has_left_ring(const struct pl_roster *roster, const struct pl_peer_status *link)
-{
-    return pl_roster_is_ring(roster) && link->hello.node != 0 && !link->connected &&
-           link->silent_ms >= ABSENT_MS && pl_ring_find_node(&roster->ring, link->hello.node) == NULL;
-}
-
-/* They are dialled no more. One that is running comes again by itself, and the answer to its HELLO tells it why. */
-static void drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
-                          const struct pl_peer_status *links, uint32_t count)
-{
-    uint64_t now = now_ms(neighbours), since = neighbours->removal_ms == 0 ? now : neighbours->removal_ms;
-
-    neighbours->removal_ms = 0;
-    for (const struct pl_peer_status *link = links; link < links + count; link++) {
-        enum pl_exclusion exclusion = judge(roster, &link->hello);
-        /* It may have connected just before a feature was enabled. */
-        bool too_old = find_unsupported(&link->hello, roster->standing.features) != NULL;
-
-        if (has_left_ring(roster, link))
-            exclusion = PL_EXCLUDED_REMOVED;
-        if (exclusion == PL_EXCLUDED_REMOVED && now - since < REMOVAL_MS)
-            neighbours->removal_ms = since;
-        else if (exclusion == PL_EXCLUDED_REMOVED ||
-                 ((exclusion == PL_EXCLUDED_FORGETFUL || too_old) && link->connected))
-            (void)pl_peers_forget(neighbours->peers, link->hello.node);
-    }
 }
 
 static void show_missing(struct pl_neighbours *neighbours, const struct pl_roster *roster)
@@ -817,26 +688,6 @@ static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_r
            "--ring counts only on the node that creates the cluster: run perilune ring on");
 }
 
-/* This is not stored as an exclusion, because the node may serve its own cluster again without the flag. */
-static int check_join(const struct pl_neighbours *neighbours, const struct pl_roster *roster,
-                      const struct pl_peer_status *links, uint32_t count, struct pl_reason *why)
-{
-    char address[PL_ADDRESS_TEXT_MAX];
-
-    if (neighbours->options->settings.join.count == 0 || !is_only_member(roster))
-        return 0;
-    for (const struct pl_peer_status *link = links; link < links + count; link++) {
-        if (link->connected || strstr(link->trouble.text, PL_PEERS_FOREIGN) == NULL)
-            continue;
-        pl_address_format(&link->address, address);
-        return pl_reason_set(why, PL_ECONFIG,
-                             "--join leads to %s, but this directory has a cluster of its own: start with an "
-                             "empty directory to join, or without --join to serve this data",
-                             address);
-    }
-    return 0;
-}
-
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct pl_peer_status links[PL_PEERS_MAX];
@@ -848,6 +699,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     struct pl_roster roster;
 
     take_ring(neighbours);
+    take_testimonies(neighbours);
     standing = pl_node_standing(neighbours->node);
     report_count = pl_roster_is_ring(&neighbours->roster) ? pl_node_reports(neighbours->node, reports) : 0;
     pthread_mutex_lock(&neighbours->lock);
@@ -865,9 +717,13 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
 
     send_status(neighbours, &roster, reports, report_count);
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);
-    if (!atomic_load(&neighbours->may_vote) &&
-        pl_roll_call_admit(&neighbours->admission, &roster, report_count, neighbours->peers, links, count))
-        atomic_store(&neighbours->may_vote, true);
+    if (!atomic_load(&neighbours->is_admitted)) {
+        if (pl_roll_call_admit(&neighbours->admission, &roster, reports, report_count, links, count))
+            atomic_store(&neighbours->is_admitted, true);
+        else
+            pl_roll_call_ask(&roster, neighbours->peers, PL_ROLL_CALL_QUESTION,
+                             neighbours->admission.reported_ms);
+    }
     pl_reach_dial(&roster, neighbours->peers);
     send_charges(neighbours, &roster);
     if (pl_roster_is_ring(&roster))
@@ -876,7 +732,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
         run_without_ring(neighbours, &roster);
     if (neighbours->gossip.lacks_ring && roster.standing.leads)
         leave_lead_to_informed(neighbours, &roster);
-    drop_excluded(neighbours, &roster, links, count);
+    pl_gate_drop_excluded(neighbours, &roster, links, count);
     atomic_store(&neighbours->any_node_may_stop, pl_groups_check_all(&roster, NULL) == 0);
     show_missing(neighbours, &roster);
     log_part(neighbours, &roster);
@@ -884,5 +740,5 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
         keep(neighbours, &roster);
     return roster.exclusion != PL_NOT_EXCLUDED ? pl_roster_explain_exclusion(&roster, why)
-                                               : check_join(neighbours, &roster, links, count, why);
+                                               : pl_gate_check_join(neighbours, &roster, links, count, why);
 }

@@ -12,7 +12,7 @@
 /**
  * Keeps the roster current, and acts on it:
  *
- *                                         ┌▸ who may connect, who is taken in, DIR/neighbours
+ *                                         ┌▸ gate.h      who may connect; who is taken in, DIR/neighbours
  *     HELLO, STATUS of others ─┐          ├▸ clocks.h    the engine's time
  *                              ├▸ roster ─┼▸ report.h    NODES, RING, the log
  *     the engine's standing, ──┘          ├▸ command.h   NODE LEAD, REMOVE, CHECK, RING ON
@@ -31,7 +31,7 @@ struct pl_neighbours {
     struct pl_roster roster;
 
     struct pl_roll_call_admission admission;
-    atomic_bool may_vote; /* that has ended. Any thread */
+    atomic_bool is_admitted; /* that has ended. Any thread */
 
     struct pl_digest_service digests;
     struct pl_disk_watch disk_watch;
@@ -63,20 +63,11 @@ void pl_neighbours_dial(struct pl_neighbours *neighbours, struct pl_peers *peers
 /** End comparisons and keep the newest marks, before the engine is closed. */
 void pl_neighbours_close(struct pl_neighbours *neighbours);
 
-/** On the peers thread: see `admit` in peers.h; and the payload of a PL_FRAME_STATUS. */
-int pl_neighbours_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello,
-                        struct pl_reason *why);
-/** True: it has news that should not wait for the next regular tick. */
+/** On the peers thread: the payload of a PL_FRAME_STATUS. True: it has news that should not wait for the next regular tick. */
 bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
 
 /** The same for the payload of a PL_FRAME_ROLL_CALL. */
 bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
-
-/** On the peers thread: see the events of these names in peers.h. */
-bool pl_neighbours_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other);
-void pl_neighbours_calling(struct pl_neighbours *neighbours, const struct pl_address *address,
-                           struct pl_hello *hello);
-void pl_neighbours_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello);
 
 /** On the shard's thread: see struct pl_feature_check. The error is PL_EINVALID. */
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,

@@ -146,6 +146,12 @@ static void answer_links(const struct pl_roster *roster, struct pl_peers *peers,
     post(peers, to, pl_bytes(payload, len));
 }
 
+bool pl_roll_call_is_due(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return node->question_ms != 0 && !node->is_forgetful &&
+           pl_roster_judge(roster, node->node, node->run, node->start_entry) != PL_EXCLUDED_FORGETFUL;
+}
+
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node)
 {
     static const char hangs = PL_ROLL_CALL_DISK_HANGS;
@@ -157,7 +163,7 @@ void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers,
     for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++) {
         if (to->links.is_answer_due)
             answer_links(roster, peers, to);
-        if (to->question_ms == 0 || to->is_forgetful)
+        if (!pl_roll_call_is_due(roster, to))
             continue;
         post_time(peers, to, PL_ROLL_CALL_ANSWER, to->question_ms);
         probes = probes || to->wants_probe;
@@ -183,22 +189,29 @@ bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since
 
 /* ---- admission ---------------------------------------------------------------------------------------- */
 
-/* An old copy also has old metadata, and creates the replicas that it has got since then as empty ones. */
-static bool has_reported_all(const struct pl_roster *roster, uint32_t report_count)
+/*
+ * An old copy also has old metadata. It creates the replicas that it has got since then as empty ones, and must first close those
+ * that were retired, because nobody has their marks any more.
+ */
+static bool has_reported_all(const struct pl_roster *roster, const struct pl_replica_report *reports,
+                             uint32_t report_count)
 {
+    for (uint32_t i = 0; i < report_count; i++)
+        if (pl_board_find_replica(pl_board_find(&roster->board, reports[i].group), reports[i].id) == NULL)
+            return false;
     for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
         if (node->status.ring.version > roster->ring.version)
             return false;
     return report_count >= pl_ring_count_held(&roster->ring, roster->each[0].node);
 }
 
-/* A node sends its status only after it has accepted the HELLO, which covers group 0. */
+/* A release that takes no roll calls sends its status after it has accepted the HELLO, which covers group 0. */
 static bool has_accepted(const struct pl_roster *roster, uint16_t number, uint64_t reported_ms)
 {
     const struct pl_roster_node *node = pl_roster_find(roster, number);
 
     return node != NULL && node->status_ms != 0 && reported_ms != 0 &&
-           (!pl_groups_are_several(roster) || pl_roll_call_has_answered(node, reported_ms));
+           pl_roll_call_has_answered(node, reported_ms);
 }
 
 /* A node that finds this one forgetful closes the link without a word. It gives the reason only when it is dialled again. */
@@ -227,17 +240,15 @@ static bool is_dialled(const struct pl_roster_node *node, const struct pl_peer_s
 }
 
 bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct pl_roster *roster,
-                        uint32_t report_count, struct pl_peers *peers, const struct pl_peer_status *links,
-                        uint32_t link_count)
+                        const struct pl_replica_report *reports, uint32_t report_count,
+                        const struct pl_peer_status *links, uint32_t link_count)
 {
     if (admission->began_ms == 0)
         admission->began_ms = roster->now_ms;
-    if (!has_reported_all(roster, report_count))
+    if (!has_reported_all(roster, reports, report_count))
         admission->reported_ms = 0;
     else if (admission->reported_ms == 0)
         admission->reported_ms = roster->now_ms;
-    if (pl_groups_are_several(roster))
-        pl_roll_call_ask(roster, peers, PL_ROLL_CALL_QUESTION, admission->reported_ms);
     for (const struct pl_peer_status *link = links; link < links + link_count; link++)
         if (is_awaited(admission, roster, link))
             return false;

@@ -43,6 +43,9 @@ void pl_roll_call_ask_links(const struct pl_roster *roster, struct pl_peers *pee
 bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
                        uint64_t now_ms);
 
+/** True if the node has asked, and may have an answer. */
+bool pl_roll_call_is_due(const struct pl_roster *roster, const struct pl_roster_node *node);
+
 /** After each status: send the answers that are due, and what is wrong here. Then clear the questions in the original roster. */
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node);
 void pl_roll_call_clear(struct pl_roster *roster);
@@ -52,7 +55,7 @@ bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since
 
 /**
  * After a start, this node may be an old copy of its directory. Its vote could then elect a leader that lacks acknowledged
- * writes, and any running node may be the only one that can tell. So it takes no part in elections until it is admitted.
+ * writes, and any running node may be the only one that can tell. So it takes no part in consensus until it is admitted.
  * Zeroes are the state at the start. Times are monotonic.
  */
 struct pl_roll_call_admission {
@@ -61,11 +64,11 @@ struct pl_roll_call_admission {
 };
 
 /**
- * Call this after each status, which had `report_count` reports. True once every other node has accepted this one or cannot
- * be reached. Nodes that do not respond are given up after some seconds.
+ * Call this after each status, with its reports. True once every other node has accepted this one or cannot be reached. Nodes
+ * that do not respond are given up after some seconds. After false, ask those that have not answered since `reported_ms`.
  */
 bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct pl_roster *roster,
-                        uint32_t report_count, struct pl_peers *peers, const struct pl_peer_status *links,
-                        uint32_t link_count);
+                        const struct pl_replica_report *reports, uint32_t report_count,
+                        const struct pl_peer_status *links, uint32_t link_count);
 
 #endif

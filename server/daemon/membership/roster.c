@@ -279,9 +279,63 @@ void pl_roster_raise_marks(struct pl_roster *roster, const struct pl_marks *mark
 
         if (node != NULL && !has_name(node))
             pl_text_fill(node->name, sizeof node->name, told->name);
-        if (node != NULL && told->mark.entry > node->mark.entry)
-            node->mark = told->mark;
+        if (node != NULL)
+            pl_mark_raise(&node->mark, told->mark);
     }
+}
+
+static void exclude_run(struct pl_roster_node *node)
+{
+    node->forgetful_run = node->run;
+    node->is_forgetful = true;
+}
+
+/* NULL: the replica is retired or not known yet. */
+static struct pl_roster_node *find_member(struct pl_roster *roster, uint16_t group, uint16_t id)
+{
+    const struct pl_ring_group *listed = pl_ring_find_group(&roster->ring, group);
+    const struct pl_ring_replica *replica = listed == NULL ? NULL : pl_ring_find_replica(listed, id);
+
+    if (pl_roster_is_ring(roster))
+        id = replica == NULL ? 0 : replica->node;
+    return (struct pl_roster_node *)pl_roster_find(roster, id);
+}
+
+/* The first report of a new run may have come before the receipt. */
+static void take_receipt(struct pl_roster *roster, uint16_t group, const struct pl_receipt *receipt)
+{
+    struct pl_roster_node *node = find_member(roster, group, receipt->member);
+    struct pl_board_replica *replica = (struct pl_board_replica *)pl_board_find_replica(
+        pl_board_find(&roster->board, group), receipt->member);
+
+    if (node != NULL && group == PL_META_GROUP)
+        pl_mark_raise(&node->mark, receipt->mark);
+    if (node == NULL || group == PL_META_GROUP || replica == NULL)
+        return;
+    pl_mark_raise(&replica->mark, receipt->mark);
+    if (node->connected && replica->health.run == node->run &&
+        pl_mark_rejects(receipt->mark, node->run, replica->health.start_entry))
+        exclude_run(node);
+}
+
+void pl_roster_take_testimony(struct pl_roster *roster, const struct pl_testimony *testimony)
+{
+    struct pl_roster_node *forgetful = find_member(roster, testimony->group, testimony->forgetful);
+
+    for (uint32_t i = 0; i < PL_CONSENSUS_PEERS_MAX; i++)
+        if (testimony->receipts[i].member != 0)
+            take_receipt(roster, testimony->group, &testimony->receipts[i]);
+    if (forgetful != NULL && forgetful->connected && testimony->group != PL_META_GROUP)
+        exclude_run(forgetful); /* note_forgetful() does more for group 0 */
+}
+
+bool pl_roster_accept_report(const struct pl_roster *roster, struct pl_roster_node *from,
+                             const struct pl_replica_report *report)
+{
+    if (report->group == PL_META_GROUP || !pl_board_is_forgetful(&roster->board, report))
+        return true;
+    exclude_run(from);
+    return false;
 }
 
 enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node, uint64_t run,
@@ -293,7 +347,7 @@ enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node,
         return PL_EXCLUDED_REMOVED;
     if (known != NULL && run != 0 && known->forgetful_run == run)
         return PL_EXCLUDED_FORGETFUL;
-    if (known != NULL && known->mark.run != run && start_entry < known->mark.entry)
+    if (known != NULL && pl_mark_rejects(known->mark, run, start_entry))
         return PL_EXCLUDED_FORGETFUL;
     return PL_NOT_EXCLUDED;
 }
@@ -347,9 +401,9 @@ static void print_marks(const struct pl_roster *roster, struct pl_buf *out)
 
         for (const struct pl_board_replica *at = group->replicas; at < group->replicas + group->replica_count;
              at++)
-            if (at->health.safe_entry != 0 && out->len < TEXT_BYTES_MAX)
+            if (at->mark.entry != 0 && out->len < TEXT_BYTES_MAX)
                 pl_buf_append_format(out, "mark %u %u %" PRIx64 " %" PRIu64 "\n", group->id, at->id,
-                                     at->health.run, at->health.safe_entry);
+                                     at->mark.run, at->mark.entry);
     }
 }
 
@@ -372,16 +426,16 @@ void pl_roster_print(const struct pl_roster *roster, struct pl_buf *out)
 
 static void parse_mark(struct pl_board *board, const char *line)
 {
-    struct pl_replica_health health = { 0 };
+    struct pl_mark mark;
     struct pl_board_replica *replica;
     uint16_t group, id;
 
-    if (sscanf(line, "mark %5" SCNu16 " %5" SCNu16 " %16" SCNx64 " %19" SCNu64, &group, &id, &health.run,
-               &health.safe_entry) != 4)
+    if (sscanf(line, "mark %5" SCNu16 " %5" SCNu16 " %16" SCNx64 " %19" SCNu64, &group, &id, &mark.run,
+               &mark.entry) != 4)
         return;
     replica = (struct pl_board_replica *)pl_board_find_replica(pl_board_find(board, group), id);
     if (replica != NULL)
-        replica->health = health;
+        replica->mark = mark;
 }
 
 static void parse_line(struct pl_roster *roster, const char *line)

@@ -28,7 +28,7 @@ struct pl_roster_node {
     bool named; /* it may replace a member that has its name */
     uint64_t run, start_entry;
     uint64_t forgetful_run; /* in which a replica of another group lacked entries; 0: none */
-    bool is_forgetful;      /* its last status has shown that */
+    bool is_forgetful;      /* that was shown since its last status began */
     uint8_t directory[PL_HELLO_ID_BYTES];
     char zone[PL_HELLO_TEXT_MAX], release[PL_HELLO_TEXT_MAX];
     char clients[PL_HELLO_ADDRESS_MAX]; /* where they reach it */
@@ -125,6 +125,16 @@ uint32_t pl_roster_voters_agreed(const struct pl_roster *roster);
 /** The marks to tell others, and those that another has told. */
 void pl_roster_marks(const struct pl_roster *roster, struct pl_marks *out);
 void pl_roster_raise_marks(struct pl_roster *roster, const struct pl_marks *marks);
+
+/** Raise the marks by what a replica here has seen as a leader. Marks from a status are a moment old, and these are exact. */
+void pl_roster_take_testimony(struct pl_roster *roster, const struct pl_testimony *testimony);
+
+/**
+ * Ask this before the board hears a report of `from`, whose HELLO speaks only of group 0. False: the replica lacks entries, and
+ * this run of the node is excluded from now on.
+ */
+bool pl_roster_accept_report(const struct pl_roster *roster, struct pl_roster_node *from,
+                             const struct pl_replica_report *report);
 
 /** May this run of a node take part, which began with the log up to `start_entry`? */
 enum pl_exclusion pl_roster_judge(const struct pl_roster *roster, uint16_t node, uint64_t run,

@@ -48,11 +48,6 @@ struct pl_status {
     } ring;
 };
 
-/** A member's high-water mark: in this run it had the log up to `entry`, committed and on disk. No later run may begin with less. */
-struct pl_mark {
-    uint64_t run, entry;
-};
-
 /** All that the sender knows, its own too. So a node learns the marks and names of members that it has never met. */
 struct pl_marks {
     struct pl_named_mark {

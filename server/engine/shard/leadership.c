@@ -24,6 +24,7 @@ struct pl_leadership {
     uint64_t declined_term; /* the last term in which it was elected but lacked the modules */
     uint64_t decline_ns;    /* when it starts to hand over in that term */
     uint32_t heir;          /* counts the voters to which pl_shard_leave() has offered the lead */
+    struct pl_receipts receipts;
 
     /* How far a follower is behind its leader. */
     struct pl_leader_clock leader_clock;
@@ -55,6 +56,11 @@ bool pl_shard_leads(const struct pl_shard *shard)
 uint64_t pl_shard_lead_term(const struct pl_shard *shard)
 {
     return shard->leadership->lead_term;
+}
+
+bool pl_shard_is_admitted(const struct pl_shard *shard)
+{
+    return shard->options.is_admitted == NULL || atomic_load(shard->options.is_admitted);
 }
 
 /* ---- gaining and losing the lead ---------------------------------------------------------------------- */
@@ -166,6 +172,9 @@ void pl_shard_heed_group(struct pl_shard *shard)
     struct pl_leadership *leadership = shard->leadership;
     uint64_t term = pl_group_lead_term(shard->group);
 
+    if (term != 0)
+        pl_receipts_commit(&leadership->receipts, term,
+                           pl_consensus_commit(pl_group_consensus(shard->group)));
     if (leadership->leads && term != leadership->lead_term)
         lose_lead(shard);
     if (!leadership->leads)
@@ -206,12 +215,27 @@ static void note_commit(struct pl_shard *shard, const struct pl_consensus_messag
     leadership->told_ns = sent_ns;
 }
 
+/* It learns who leads, so that it can forward requests. More entries would hide from the next start what it lacked. */
+static int listen_only(struct pl_shard *shard, const struct pl_consensus_message *message)
+{
+    struct pl_group_message heartbeat = { .consensus = *message };
+
+    if (message->kind != PL_CONSENSUS_APPEND)
+        return 0;
+    heartbeat.consensus.last = message->index;
+    heartbeat.consensus.entry_term = message->index_term;
+    heartbeat.consensus.has_members = false;
+    return pl_group_receive(shard->group, pl_shard_now_ns(shard), &heartbeat);
+}
+
 int pl_shard_receive(struct pl_shard *shard, const struct pl_group_message *message)
 {
     int rc = 0;
 
+    pl_receipts_hear(&shard->leadership->receipts, pl_group_lead_term(shard->group), &message->consensus);
     if (!pl_shard_has_failed(shard))
-        rc = pl_group_receive(shard->group, pl_shard_now_ns(shard), message);
+        rc = pl_shard_is_admitted(shard) ? pl_group_receive(shard->group, pl_shard_now_ns(shard), message)
+                                         : listen_only(shard, &message->consensus);
     if (rc == 0)
         note_commit(shard, &message->consensus);
     if (shard->member)
@@ -221,7 +245,18 @@ int pl_shard_receive(struct pl_shard *shard, const struct pl_group_message *mess
 
 struct pl_group_message *pl_shard_take_messages(struct pl_shard *shard)
 {
-    return pl_shard_has_failed(shard) ? NULL : pl_group_take_messages(shard->group);
+    struct pl_group_message *first = pl_shard_has_failed(shard) ? NULL : pl_group_take_messages(shard->group);
+
+    while (first != NULL && !pl_shard_is_admitted(shard)) {
+        struct pl_group_message *next = first->next;
+
+        pl_group_message_free(first);
+        first = next;
+    }
+    for (struct pl_group_message *message = first; message != NULL; message = message->next)
+        if (message->consensus.kind == PL_CONSENSUS_APPEND_REPLY && message->consensus.granted)
+            message->consensus.index_term = shard->options.run;
+    return first;
 }
 
 bool pl_shard_is_whole(const struct pl_shard *shard, uint16_t node)
@@ -352,6 +387,7 @@ void pl_shard_add_leadership_stats(const struct pl_shard *shard, struct pl_shard
     stats->safe_entry = pl_consensus_promised(consensus) != UINT64_MAX ? 0 : pl_shard_applied(shard)->entry;
     stats->lease_ns = pl_consensus_lease_ns(consensus);
     stats->forgetful = pl_consensus_forgetful(consensus);
+    memcpy(stats->receipts, shard->leadership->receipts.each, sizeof stats->receipts);
     stats->members = pl_shard_members(shard);
     stats->current_ns = shard->leadership->current_ns;
 }

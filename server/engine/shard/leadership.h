@@ -34,6 +34,9 @@ bool pl_shard_will_lead(const struct pl_shard *shard);
 /** True if it holds a lease, so that a reply about the present state may go out without a log entry of its own. */
 bool pl_shard_may_answer(const struct pl_shard *shard);
 
+/** False while this node may be an old copy of its directory, and must stay out of consensus. */
+bool pl_shard_is_admitted(const struct pl_shard *shard);
+
 /** Call this whenever the group may have given or taken the lead. */
 void pl_shard_heed_group(struct pl_shard *shard);
 

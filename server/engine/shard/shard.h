@@ -14,6 +14,7 @@
 #include "model/tables.h"
 #include "storage/raft/group.h"
 #include "storage/raft/lease.h"
+#include "storage/raft/receipts.h"
 #include "storage/raft/state_transfer.h"
 #include "storage/store/recovery.h"
 
@@ -80,6 +81,9 @@ struct pl_shard_options {
     uint64_t copy_bytes_per_second;         /* that this node takes; 0: 64 MiB */
     uint32_t copy_page_bytes;               /* 0: 1 MiB, and half of that in a move */
     const struct pl_routing_table *routing; /* of a ring; outlives the shard */
+    uint64_t run;                           /* differs with each start of the node: see receipts.h */
+    /* Until it is set, the shard only listens: it neither stands, votes nor stores entries. NULL: it is set. */
+    const atomic_bool *is_admitted;
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
 };
@@ -354,6 +358,7 @@ struct pl_shard_stats {
     uint64_t applied_entry, last_entry; /* of a cluster's log */
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */
     uint16_t forgetful;                 /* a leader's: see pl_consensus_forgetful() */
+    struct pl_receipt receipts[PL_CONSENSUS_PEERS_MAX];
     uint64_t term;
     uint64_t safe_entry;       /* the log here reaches this entry after any restart */
     uint64_t lease_ns;         /* see pl_group_lease_ns() */

@@ -154,7 +154,8 @@ uint16_t pl_shard_ask_copy(struct pl_shard *shard, struct pl_buf *request)
     uint64_t now = pl_shard_now_ns(shard);
     uint16_t from;
 
-    if (!shard->member || pl_shard_has_failed(shard) || now < receiver->due_ns || awaits_answer(shard, now))
+    if (!shard->member || !pl_shard_is_admitted(shard) || pl_shard_has_failed(shard) ||
+        now < receiver->due_ns || awaits_answer(shard, now))
         return 0;
     from = pl_group_copy_from(shard->group);
     if (from == 0 && receiver->transfer.has_heads && pl_shard_lacks_records(shard) && has_room(shard)) {

@@ -159,7 +159,8 @@ void pl_shard_tick(struct pl_shard *shard)
         pl_shard_drop_view(shard); /* under load it would pin the store for a whole checkpoint */
         pl_group_set_applied(shard->group, pl_shard_applied(shard)->entry);
         pl_shard_watch_disk(shard, now_ns);
-        pl_group_tick(shard->group, now_ns);
+        if (pl_shard_is_admitted(shard))
+            pl_group_tick(shard->group, now_ns);
         pl_shard_heed_group(shard);
         pl_shard_leave_without_modules(shard);
     }

@@ -182,8 +182,7 @@ bool pl_board_is_forgetful(const struct pl_board *board, const struct pl_replica
     const struct pl_board_replica *known =
         pl_board_find_replica(pl_board_find(board, report->group), report->id);
 
-    return known != NULL && known->health.run != report->health.run &&
-           report->health.start_entry < known->health.safe_entry;
+    return known != NULL && pl_mark_rejects(known->mark, report->health.run, report->health.start_entry);
 }
 
 enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,
@@ -196,6 +195,7 @@ enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,
         return PL_BOARD_NOTHING;
     replica->health = report->health;
     replica->heard_ms = now_ms;
+    pl_mark_raise(&replica->mark, (struct pl_mark){ report->health.run, report->health.safe_entry });
     if (report->lead.term != 0 && report->lead.term >= group->report.term)
         return hear_leader(group, node, report, now_ms);
     if (node != group->leader || group->has_resigned)

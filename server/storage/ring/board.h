@@ -2,6 +2,7 @@
 #ifndef PL_STORAGE_RING_BOARD_H
 #define PL_STORAGE_RING_BOARD_H
 
+#include "storage/raft/receipts.h"
 #include "storage/ring/usage.h"
 
 /** What replicas report about themselves in their node's status, and the newest such reports that a node has heard. */
@@ -42,9 +43,9 @@ struct pl_replica_health {
     uint64_t applied_entry;
     uint64_t store_bytes, live_bytes; /* the store's file, and the part of it that has records */
     /* These show a directory that was put back: no later run may start with less than what was safe. */
-    uint64_t run,
-        start_entry; /* any number that differs each time the replica is opened, and where its log ended then */
-    uint64_t safe_entry; /* its log reaches this entry after any restart */
+    uint64_t run;         /* of its node. Older releases send another number that differs with each start */
+    uint64_t start_entry; /* where its log ended when it was opened */
+    uint64_t safe_entry;  /* its log reaches this entry after any restart */
 };
 
 struct pl_replica_report {
@@ -79,6 +80,7 @@ struct pl_board_group {
         uint16_t id;
         struct pl_replica_health health;
         uint64_t heard_ms;
+        struct pl_mark mark; /* the highest from its reports and from receipts */
     } replicas[PL_RING_REPLICAS_MAX];
 };
 
@@ -98,7 +100,7 @@ enum pl_board_news { PL_BOARD_NOTHING, PL_BOARD_FOR_PLANNER, PL_BOARD_FOR_ALL };
 enum pl_board_news pl_board_hear(struct pl_board *board, uint16_t node,
                                  const struct pl_replica_report *report, uint64_t now_ms);
 
-/** Ask this before pl_board_hear(). True if the replica lacks entries that it has reported before. */
+/** Ask this before pl_board_hear(). True if the replica lacks entries of its mark. */
 bool pl_board_is_forgetful(const struct pl_board *board, const struct pl_replica_report *report);
 
 /* Each returns NULL if it is not listed. The second accepts NULL. */

@@ -1,6 +1,7 @@
 --- Who and what a cluster keeps out. Each refusal says on both sides what is wrong and what to do, and the cluster goes
 -- on.
 local cluster = require "cluster"
+local line_client = require "line_client"
 local perilune = require "perilune"
 local server = require "server"
 
@@ -138,6 +139,27 @@ describe("a cluster keeps out", function()
       cluster.wait_for_items("n2", puts)
     end)
   end
+
+  it("a copy that lacks only the last write, before it helps to elect a leader without it", function()
+    cluster.start_three()
+    cluster.lead "n1"
+    for _, name in ipairs { "n2", "n3" } do stop(name) end
+    start("n2", { "--election-timeout-ms", "60000" }) -- only n1 can lead
+    must 'PUT Things {"P":"first"}'
+    -- The copy is made while n2 runs, so that no status of n2 says more than the copy has.
+    server.pause(nodes.n2.pid)
+    server.execute(("cd %s && cp -r n2 old; kill -CONT %d"):format(folder, nodes.n2.pid))
+    local client <close> = line_client.connect(nodes.n1.address)
+    cluster.wait_until("the write is done", function() return client:ask 'PUT Things {"P":"last"}' == "OK" end)
+    cluster.kill "n2"
+    cluster.wait_until("n1 has lost the lead", function() return cluster.row("n1", "n1").role ~= "leader" end)
+    server.execute(("cd %s && rm -r n2 && mv old n2"):format(folder))
+    start "n2"
+    assert.are.equal(78, cluster.wait_for_end "n2")
+    wait_for("n1", "n2 lacks what it has answered for")
+    start "n3"
+    says(select(2, must 'GET Things {"P":"last"} CONSISTENT'), "last")
+  end)
 
   it("nobody, when all disks are put back and the nodes' neighbours are deleted", function()
     cluster.start_three()

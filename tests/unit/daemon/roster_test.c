@@ -413,6 +413,8 @@ static struct pl_roster *ring_roster(void)
     return &roster;
 }
 
+static const struct pl_replica_report own_report = { .id = 11, .group = 1 };
+
 static void hear_answer(struct pl_roster *roster, uint16_t from, uint64_t asked_ms)
 {
     char payload[9] = { PL_ROLL_CALL_ANSWER };
@@ -431,28 +433,30 @@ static void a_node_votes_when_all_that_run_have_accepted_it(void)
     struct pl_peer_status links[] = { { .connected = true, .hello.node = 2 }, { .trouble = { "refused" } } };
     struct pl_roll_call_admission admission = { 0 };
 
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     n2->status_ms = BEGAN_MS;
     n2->status = (struct pl_status){ .takes_roll_calls = true, .ring.version = 5 };
     hear_answer(roster, 2, BEGAN_MS - 1);
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     hear_answer(roster, 2, BEGAN_MS);
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
 
     links[1].was_refused = true;
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     links[1] = (struct pl_peer_status){ 0 };
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
 
     /* An answer does not cover the replicas that are opened after the question. */
     roster->now_ms++;
     n2->status.ring.version = 6;
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
     roster->ring.version = 6;
-    CHECK(!pl_roll_call_admit(&admission, roster, 0, NULL, links, 1));
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 0, links, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
     n2->status.takes_roll_calls = false;
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &(struct pl_replica_report){ .id = 10, .group = 1 }, 1,
+                              links, 1));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
 }
 
 static void silent_nodes_delay_a_vote_only_for_a_while(void)
@@ -462,14 +466,14 @@ static void silent_nodes_delay_a_vote_only_for_a_while(void)
     struct pl_roll_call_admission admission = { 0 };
 
     strcpy(pl_roster_find_or_add(roster, 3)->address, "127.0.0.1:3");
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 0));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 0));
     roster->now_ms += 3000;
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links + 1, 1));
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links + 1, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     roster->now_ms += 7000;
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     roster->exclusion = PL_EXCLUDED_FORGETFUL;
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, links, 2));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
 }
 
 static void a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again(void)
@@ -478,14 +482,14 @@ static void a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again
     struct pl_peer_status link = { .hello.node = 2, .trouble = { "closed" }, .was_cut = true };
     struct pl_roll_call_admission admission = { 0 };
 
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, &link, 1));
     link.was_cut = false;
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, &link, 1));
     link.was_cut = true;
     roster->now_ms += 3000;
-    CHECK(!pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, &link, 1));
     roster->now_ms += 7000;
-    CHECK(pl_roll_call_admit(&admission, roster, 1, NULL, &link, 1));
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, &link, 1));
 }
 
 static void an_answer_from_before_a_restart_of_the_machine_does_not_count(void)
@@ -498,6 +502,55 @@ static void an_answer_from_before_a_restart_of_the_machine_does_not_count(void)
     CHECK(!pl_roll_call_has_answered(n2, BEGAN_MS));
     hear_answer(roster, 2, BEGAN_MS);
     CHECK(pl_roll_call_has_answered(n2, BEGAN_MS));
+}
+
+/* In its run 8. It has asked, and reported its replica of group 1. */
+static struct pl_roster_node *meet(struct pl_roster *roster, uint16_t number, uint64_t start_entry)
+{
+    struct pl_roster_node *node = pl_roster_find_or_add(roster, number);
+    struct pl_replica_report report = { .id = 10 + number,
+                                        .group = 1,
+                                        .health = { .run = 8, .start_entry = start_entry } };
+
+    node->connected = true;
+    node->run = 8;
+    node->start_entry = start_entry;
+    node->question_ms = BEGAN_MS;
+    if (pl_roster_accept_report(roster, node, &report))
+        pl_board_hear(&roster->board, number, &report, BEGAN_MS);
+    return node;
+}
+
+static void a_copy_that_is_younger_than_the_last_status_gets_no_answer(void)
+{
+    const struct pl_testimony of_g0 = { .receipts = { { 3, { 7, 50 } } } },
+                              of_g1 = { .group = 1, .receipts = { { 12, { 7, 50 } } } };
+
+    for (int i = 0; i < 8; i++) {
+        const struct pl_testimony *testimony = i & 1 ? &of_g0 : &of_g1;
+        bool comes_first = i & 2, is_sound = i & 4;
+        struct pl_roster *roster = ring_roster();
+        struct pl_roster_node *node;
+
+        if (comes_first)
+            pl_roster_take_testimony(roster, testimony);
+        node = meet(roster, testimony == &of_g0 ? 3 : 2, is_sound ? 50 : 49);
+        if (!comes_first)
+            pl_roster_take_testimony(roster, testimony);
+        CHECK(pl_roll_call_is_due(roster, node) == is_sound);
+        CHECK((pl_roster_judge(roster, node->node, 8, node->start_entry) == PL_NOT_EXCLUDED) == is_sound);
+    }
+}
+
+static void a_follower_that_has_lost_entries_of_a_further_group_is_excluded(void)
+{
+    struct pl_roster *roster = ring_roster();
+
+    meet(roster, 2, 50);
+    pl_roster_take_testimony(roster, &(struct pl_testimony){ .group = 1 });
+    CHECK(pl_roster_judge(roster, 2, 8, 50) == PL_NOT_EXCLUDED);
+    pl_roster_take_testimony(roster, &(struct pl_testimony){ .group = 1, .forgetful = 12 });
+    CHECK(pl_roster_judge(roster, 2, 8, 50) == PL_EXCLUDED_FORGETFUL);
 }
 
 static void the_marks_of_further_groups_outlive_a_restart(void)
@@ -629,6 +682,8 @@ int main(void)
     RUN(silent_nodes_delay_a_vote_only_for_a_while);
     RUN(a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again);
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
+    RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
+    RUN(a_follower_that_has_lost_entries_of_a_further_group_is_excluded);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     RUN(links_count_only_if_they_have_worked_since_the_question);

@@ -2,7 +2,7 @@
 #include "member_rig.h"
 
 #include "daemon/membership/discovery.h"
-#include "daemon/membership/neighbours.h"
+#include "daemon/membership/gate.h"
 #include "daemon/membership/rebuild.h"
 #include "fault_disk.h"
 #include "storage/disk/quarantine.h"
@@ -262,9 +262,8 @@ static void a_peer_may_call_after_the_engine_is_closed(void)
 
     pl_neighbours_init(&neighbours, &options, &member);
     make_roster(&neighbours.roster, 1);
-    CHECK(pl_neighbours_admit(&neighbours, &(struct pl_hello){ .node = 3, .name = "n3" }, NULL) == 0);
-    CHECK(pl_neighbours_may_share_name(&neighbours, 3, 2) &&
-          !pl_neighbours_may_share_name(&neighbours, 4, 2));
+    CHECK(pl_gate_admit(&neighbours, &(struct pl_hello){ .node = 3, .name = "n3" }, NULL) == 0);
+    CHECK(pl_gate_may_share_name(&neighbours, 3, 2) && !pl_gate_may_share_name(&neighbours, 4, 2));
     pl_neighbours_deinit(&neighbours);
 }
 

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_DAEMON_MEMBERSHIP_GATE_H
+#define PL_DAEMON_MEMBERSHIP_GATE_H
+
+#include "daemon/membership/neighbours.h"
+
+/** Which nodes may connect, and what follows when others refuse this one. */
+
+/** The word for one of `features` that the node lacks; NULL: it supports them all. */
+const char *pl_gate_find_unsupported(const struct pl_hello *hello, uint32_t features);
+
+/** On the peers thread: see the events of these names in peers.h. */
+int pl_gate_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why);
+bool pl_gate_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other);
+void pl_gate_calling(struct pl_neighbours *neighbours, const struct pl_address *address,
+                     struct pl_hello *hello);
+void pl_gate_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello);
+
+/* The rest is for each tick. */
+
+/** Exclude this node if a link's trouble is a refusal that says so. */
+void pl_gate_note_refusal(struct pl_roster *roster, const struct pl_reason *trouble);
+
+/** Close the links to nodes that are excluded. */
+void pl_gate_drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                           const struct pl_peer_status *links, uint32_t count);
+
+/** PL_ECONFIG, with a sentence: --join leads to another cluster. */
+int pl_gate_check_join(const struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                       const struct pl_peer_status *links, uint32_t count, struct pl_reason *why);
+
+#endif
