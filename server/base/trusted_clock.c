@@ -5,6 +5,32 @@
 
 #define ADVICE "Correct the clock that is wrong, or send NODE CONFIRM CLOCK if this one is right"
 
+enum {
+    READING_NS = 200000, /* a reading that takes longer was interrupted */
+    READINGS_MAX = 8,
+    NOISE_MS = 5,         /* two readings of two clocks, each in whole milliseconds */
+    MEMBER_NOISE_MS = 10, /* the agreed time of a cluster is measured over the network too */
+};
+
+struct pl_clock_reading pl_clock_read(const struct pl_clock *clock)
+{
+    struct pl_clock_reading reading = { .monotonic_ns = pl_clock_monotonic_ns(clock) };
+    uint64_t before_ns;
+    int count = 0;
+
+    do {
+        before_ns = reading.monotonic_ns;
+        reading.wall_ms = pl_clock_wall_ms(clock);
+        reading.monotonic_ns = pl_clock_monotonic_ns(clock);
+    } while (reading.monotonic_ns - before_ns > READING_NS && ++count < READINGS_MAX);
+    return reading;
+}
+
+static int64_t offset_of(struct pl_clock_reading reading)
+{
+    return reading.wall_ms - (int64_t)(reading.monotonic_ns / 1000000);
+}
+
 static bool are_near(int64_t a_ms, int64_t b_ms)
 {
     return llabs(a_ms - b_ms) <= PL_CLOCK_STEP_MS;
@@ -102,24 +128,27 @@ static void believe_source(struct pl_trusted_clock *trust)
             trust->comparisons[PL_WITNESS_REGIONS] = PL_COMPARISON_AWAITED;
     }
     atomic_store(&trust->trusted_offset_ms, trust->offset_ms);
+    trust->continues_step = false;
 }
 
 /* Take the lock, and look at the source. */
 static void enter(struct pl_trusted_clock *trust)
 {
-    int64_t before_ms, wall_ms;
+    struct pl_clock_reading reading;
+    int64_t before_ms;
 
     pthread_mutex_lock(&trust->lock);
     before_ms = trust->offset_ms;
-    wall_ms = pl_clock_wall_ms(&trust->options.source);
-    trust->boot_ms = boot_ms(trust);
-    trust->offset_ms = wall_ms - trust->boot_ms;
+    reading = pl_clock_read(&trust->options.source);
+    trust->offset_ms = offset_of(reading);
+    trust->boot_ms = reading.wall_ms - trust->offset_ms;
     if (!are_near(trust->offset_ms, before_ms)) {
         trust->steady_since_ms = trust->boot_ms;
         trust->has_lead = false;
     }
     /* Until a member has heard the others, a step of its source is their correction. */
-    if (are_near(step_ms(trust), 0) || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED)
+    if (are_near(step_ms(trust), 0) ||
+        (trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED && !trust->continues_step))
         believe_source(trust);
     if (trust->options.settle_ms == 0 || (ms_until_steady(trust) == 0 && !is_disputed(trust))) {
         believe_source(trust);
@@ -161,8 +190,8 @@ void pl_trusted_clock_init(struct pl_trusted_clock *trust, const struct pl_trust
     for (int witness = 0; witness < PL_WITNESSES; witness++)
         if (options->has_witness[witness])
             trust->comparisons[witness] = PL_COMPARISON_AWAITED;
-    trust->steady_since_ms = boot_ms(trust);
-    trust->offset_ms = pl_clock_wall_ms(&options->source) - trust->steady_since_ms;
+    trust->started_ms = trust->steady_since_ms = boot_ms(trust);
+    trust->offset_ms = offset_of(pl_clock_read(&options->source));
     atomic_init(&trust->trusted_offset_ms, trust->offset_ms);
     atomic_init(&trust->is_in_doubt, options->has_witness[PL_WITNESS_NODES]);
 }
@@ -172,6 +201,26 @@ void pl_trusted_clock_deinit(struct pl_trusted_clock *trust)
     pthread_mutex_destroy(&trust->lock);
 }
 
+/* A member's source hides a step of its machine's clock, but begins with that clock after a restart. */
+static void note_step(struct pl_trusted_clock *trust)
+{
+    const struct pl_clock *machine = &trust->options.machine;
+    int64_t trusted_ms = atomic_load(&trust->trusted_offset_ms);
+    int64_t size_ms =
+        machine->wall_ms != NULL ? offset_of(pl_clock_read(machine)) - trusted_ms : step_ms(trust);
+    int64_t since_ms = trust->has_settled ? trust->steady_since_ms : trust->started_ms;
+
+    if (!has_cause_for_doubt(trust) || are_near(size_ms, 0))
+        trust->step = (struct pl_clock_step){ 0 };
+    else if (!are_near(size_ms, trust->step.size_ms) || !are_near(trusted_ms, trust->step.offset_ms))
+        trust->step = (struct pl_clock_step){
+            .size_ms = size_ms,
+            .offset_ms = trusted_ms,
+            .at_ms = trust->boot_ms + trusted_ms,
+            .since_ms = trust->step.size_ms != 0 ? trust->step.since_ms : since_ms + trusted_ms,
+        };
+}
+
 struct pl_clock_suspicion pl_trusted_clock_suspicion(struct pl_trusted_clock *trust)
 {
     struct pl_clock_suspicion suspicion;
@@ -179,11 +228,34 @@ struct pl_clock_suspicion pl_trusted_clock_suspicion(struct pl_trusted_clock *tr
     enter(trust);
     leave(trust);
     pthread_mutex_lock(&trust->lock);
+    note_step(trust);
+    suspicion.step = trust->step;
     suspicion.stepped_to_ms = trust->stepped_to_ms;
     for (int witness = 0; witness < PL_WITNESSES; witness++)
         suspicion.differs[witness] = differs(trust, witness);
     pthread_mutex_unlock(&trust->lock);
     return suspicion;
+}
+
+/*
+ * While the machine keeps running, its boot clock shows whether the step is still there. After a reboot a step forward is taken to
+ * be, if the time allows that. A step back is if the clock shows a time before it, and the earliest possible time goes on then.
+ */
+static void continue_step(struct pl_trusted_clock *trust, struct pl_clock_step step)
+{
+    int64_t offset_ms = trust->offset_ms - step.size_ms, earliest_ms = step.at_ms - trust->boot_ms;
+
+    if (are_near(trust->offset_ms, step.offset_ms))
+        return;
+    if (are_near(offset_ms, step.offset_ms))
+        offset_ms = step.offset_ms;
+    else if (step.size_ms > 0 ? offset_ms < earliest_ms : trust->offset_ms >= earliest_ms)
+        return;
+    else if (step.size_ms < 0)
+        offset_ms = earliest_ms;
+    atomic_store(&trust->trusted_offset_ms, offset_ms);
+    trust->step = step;
+    trust->continues_step = true;
 }
 
 void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_suspicion suspicion)
@@ -192,13 +264,25 @@ void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_su
     for (int witness = 0; witness < PL_WITNESSES; witness++)
         if (suspicion.differs[witness] && trust->options.has_witness[witness])
             trust->comparisons[witness] = PL_COMPARISON_DIFFERS;
-    /* A clock that shows an earlier time now was corrected while the node was stopped. */
-    if (suspicion.stepped_to_ms != 0 && trust->options.settle_ms != 0 &&
-        trust->boot_ms + trust->offset_ms >= suspicion.stepped_to_ms) {
+    if (suspicion.step.size_ms != 0 && trust->options.settle_ms != 0) {
+        continue_step(trust, suspicion.step);
+    } else if (suspicion.stepped_to_ms != 0 && trust->options.settle_ms != 0 &&
+               trust->boot_ms + trust->offset_ms >= suspicion.stepped_to_ms) {
+        /* The size of the step is not known. A clock that shows an earlier time now was corrected while the node was stopped. */
         trust->inherits_step = true;
         trust->stepped_to_ms = suspicion.stepped_to_ms;
     }
     leave(trust);
+}
+
+int64_t pl_trusted_clock_inherited_since_ms(struct pl_trusted_clock *trust)
+{
+    int64_t since_ms;
+
+    pthread_mutex_lock(&trust->lock);
+    since_ms = trust->continues_step ? trust->step.since_ms : 0;
+    pthread_mutex_unlock(&trust->lock);
+    return since_ms;
 }
 
 /* ---- reading ------------------------------------------------------------------------------------------ */
@@ -282,24 +366,36 @@ bool pl_trusted_clock_believes_steps(const struct pl_trusted_clock *trust)
     return trust == NULL || trust->options.settle_ms == 0;
 }
 
+int64_t pl_trusted_clock_noise_ms(const struct pl_trusted_clock *trust)
+{
+    if (pl_trusted_clock_believes_steps(trust))
+        return PL_CLOCK_STEP_MS;
+    return trust->options.has_witness[PL_WITNESS_NODES] ? MEMBER_NOISE_MS : NOISE_MS;
+}
+
 bool pl_trusted_clock_has_short_runs(const struct pl_trusted_clock *trust)
 {
     return trust != NULL && trust->options.has_short_runs;
 }
 
-bool pl_trusted_clock_explain(struct pl_trusted_clock *trust, char out[PL_CLOCK_EXPLANATION_BYTES])
+enum pl_clock_pause pl_trusted_clock_explain(struct pl_trusted_clock *trust,
+                                             char out[PL_CLOCK_EXPLANATION_BYTES])
 {
+    enum pl_clock_pause pause = PL_PAUSES_EXPIRY;
+
     out[0] = '\0';
     if (trust == NULL)
-        return false;
+        return PL_PAUSES_NOTHING;
     enter(trust);
     if (has_cause_for_doubt(trust) || trust->comparisons[PL_WITNESS_NODES] == PL_COMPARISON_AWAITED)
         explain_doubt(trust, out);
     for (int work = PL_GUARDED_WORKS; work-- > 0 && out[0] == '\0';)
-        if (trust->is_waiting[work] && !allows(trust, work))
+        if (trust->is_waiting[work] && !allows(trust, work)) {
             explain_wait(trust, work, out);
+            pause = work == PL_GUARDED_RECOVERY ? PL_PAUSES_RECOVERY : PL_PAUSES_EXPIRY;
+        }
     leave(trust);
-    return out[0] != '\0';
+    return out[0] != '\0' ? pause : PL_PAUSES_NOTHING;
 }
 
 /* ---- what others say ---------------------------------------------------------------------------------- */

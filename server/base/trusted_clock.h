@@ -41,10 +41,19 @@ enum pl_guarded_work {
     PL_GUARDED_WORKS,
 };
 
+/** A step of the machine's clock that is in doubt. Zeroes: there is none. */
+struct pl_clock_step {
+    int64_t size_ms;
+    int64_t offset_ms; /* the trusted time minus the boot clock */
+    int64_t at_ms;     /* the trusted time when it was noted */
+    int64_t since_ms; /* the trusted time of the step, or of the start if the clock had not held since then */
+};
+
 /** What a restart must not forget. Zeroes: nothing. */
 struct pl_clock_suspicion {
     bool differs[PL_WITNESSES];
     int64_t stepped_to_ms; /* the source after a step forward that is in doubt; 0: there is none */
+    struct pl_clock_step step;
 };
 
 struct pl_trusted_clock_options {
@@ -53,6 +62,7 @@ struct pl_trusted_clock_options {
     bool has_short_runs; /* the node may never stay open for `settle_ms` */
     bool has_witness[PL_WITNESSES];
     const struct pl_logger *logger;
+    struct pl_clock machine; /* if `source` corrects the machine's clock; zeroes: it does not */
 };
 
 /** The fields are private. Offsets are wall times minus the boot clock. */
@@ -64,6 +74,9 @@ struct pl_trusted_clock {
 
     pthread_mutex_t lock;       /* of the rest, and of changes to the above */
     int64_t boot_ms, offset_ms; /* of the source, when it was last looked at */
+    int64_t started_ms;         /* by the boot clock */
+    struct pl_clock_step step;  /* as pl_trusted_clock_suspicion() gave it last, or as it was inherited */
+    bool continues_step;        /* the trusted time goes on from the previous run's */
     int64_t steady_since_ms;    /* by the boot clock: the start or the last step */
     int64_t stepped_to_ms;      /* as in struct pl_clock_suspicion */
     bool inherits_step;         /* that step was before the start */
@@ -76,6 +89,13 @@ struct pl_trusted_clock {
     bool is_waiting[PL_GUARDED_WORKS];
     enum pl_comparison comparisons[PL_WITNESSES];
 };
+
+/** Both times of a clock at one moment, even if the thread is interrupted between the two. */
+struct pl_clock_reading {
+    int64_t wall_ms;
+    uint64_t monotonic_ns;
+};
+struct pl_clock_reading pl_clock_read(const struct pl_clock *clock);
 
 /** `trust` must not move afterwards. */
 void pl_trusted_clock_init(struct pl_trusted_clock *trust, const struct pl_trusted_clock_options *options);
@@ -95,6 +115,9 @@ bool pl_trusted_clock_is_in_doubt(struct pl_trusted_clock *trust);
 
 /** Ask this only when the work is due: a refusal is logged, and appears in pl_trusted_clock_explain(). */
 bool pl_trusted_clock_allows(struct pl_trusted_clock *trust, enum pl_guarded_work work);
+
+/** A step of the view that is no larger cannot be told from rounding and errors of measurement, or is believed. */
+int64_t pl_trusted_clock_noise_ms(const struct pl_trusted_clock *trust);
 
 /** True if `settle_ms` is 0. */
 bool pl_trusted_clock_believes_steps(const struct pl_trusted_clock *trust);
@@ -128,12 +151,18 @@ unsigned pl_trusted_clock_confirmations(struct pl_trusted_clock *trust);
 
 struct pl_clock_suspicion pl_trusted_clock_suspicion(struct pl_trusted_clock *trust);
 
-/** Take over the suspicion of the previous run. */
+/** Take over the suspicion of the previous run. If the clock still shows its step, the time from before that step goes on. */
 void pl_trusted_clock_inherit(struct pl_trusted_clock *trust, struct pl_clock_suspicion suspicion);
+
+/** While that time goes on, the step's `since_ms`. Otherwise 0. */
+int64_t pl_trusted_clock_inherited_since_ms(struct pl_trusted_clock *trust);
 
 enum { PL_CLOCK_EXPLANATION_BYTES = 320 };
 
-/** What is paused, why, and what ends that. False, and an empty text: nothing is paused. */
-bool pl_trusted_clock_explain(struct pl_trusted_clock *trust, char out[PL_CLOCK_EXPLANATION_BYTES]);
+enum pl_clock_pause { PL_PAUSES_NOTHING, PL_PAUSES_RECOVERY, PL_PAUSES_EXPIRY };
+
+/** What is paused, why, and what ends that. The text is empty if nothing is. */
+enum pl_clock_pause pl_trusted_clock_explain(struct pl_trusted_clock *trust,
+                                             char out[PL_CLOCK_EXPLANATION_BYTES]);
 
 #endif

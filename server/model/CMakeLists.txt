@@ -17,6 +17,7 @@ add_library(pl_model STATIC
   number.c
   numeral.c
   operation.c
+  pending_gaps.c
   record.c
   recovery.c
   region_request.c

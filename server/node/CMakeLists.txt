@@ -20,6 +20,7 @@ add_library(pl_node STATIC
   metrics.c
   missing_modules.c
   node.c
+  node_clock.c
   placement.c
   probe.c
   reload.c

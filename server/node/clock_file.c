@@ -5,70 +5,101 @@
 
 #include <stdlib.h>
 
-enum { FILE_BYTES = PL_WITNESSES + 8 };
+enum { STEP_AT = PL_WITNESSES + 8, GAPS_AT = STEP_AT + 4 * 8, FILE_BYTES = GAPS_AT + PL_GAP_LIST_BYTES_MAX };
 
-static bool is_same(const struct pl_clock_suspicion *a, const struct pl_clock_suspicion *b)
+struct encoded {
+    uint8_t bytes[FILE_BYTES];
+};
+
+static struct encoded encode(const struct pl_clock_file *content)
 {
-    return a->stepped_to_ms == b->stepped_to_ms && memcmp(a->differs, b->differs, sizeof a->differs) == 0;
+    const struct pl_clock_suspicion *suspicion = &content->suspicion;
+    struct encoded out = { 0 };
+
+    for (int witness = 0; witness < PL_WITNESSES; witness++)
+        out.bytes[witness] = suspicion->differs[witness];
+    pl_put_le64(out.bytes + PL_WITNESSES, (uint64_t)suspicion->stepped_to_ms);
+    pl_put_le64(out.bytes + STEP_AT, (uint64_t)suspicion->step.size_ms);
+    pl_put_le64(out.bytes + STEP_AT + 8, (uint64_t)suspicion->step.offset_ms);
+    pl_put_le64(out.bytes + STEP_AT + 16, (uint64_t)suspicion->step.at_ms);
+    pl_put_le64(out.bytes + STEP_AT + 24, (uint64_t)suspicion->step.since_ms);
+    pl_gap_list_encode(&content->gaps, out.bytes + GAPS_AT);
+    return out;
 }
 
-struct pl_clock_suspicion pl_clock_file_read(const struct pl_disk *disk, const char *dir)
+static struct pl_clock_file decode(const uint8_t bytes[FILE_BYTES])
+{
+    struct pl_clock_file content = {
+        .suspicion = { .stepped_to_ms = (int64_t)pl_get_le64(bytes + PL_WITNESSES),
+                       .step = { .size_ms = (int64_t)pl_get_le64(bytes + STEP_AT),
+                                 .offset_ms = (int64_t)pl_get_le64(bytes + STEP_AT + 8),
+                                 .at_ms = (int64_t)pl_get_le64(bytes + STEP_AT + 16),
+                                 .since_ms = (int64_t)pl_get_le64(bytes + STEP_AT + 24) } },
+        .gaps = pl_gap_list_decode(pl_bytes(bytes + GAPS_AT, PL_GAP_LIST_BYTES_MAX)),
+    };
+
+    for (int witness = 0; witness < PL_WITNESSES; witness++)
+        content.suspicion.differs[witness] = bytes[witness] != 0;
+    return content;
+}
+
+static bool is_same(const struct pl_clock_file *a, const struct pl_clock_file *b)
+{
+    struct encoded of_a = encode(a), of_b = encode(b);
+
+    return memcmp(of_a.bytes, of_b.bytes, FILE_BYTES) == 0;
+}
+
+struct pl_clock_file pl_clock_file_read(const struct pl_disk *disk, const char *dir)
 {
     char *path = pl_disk_join(dir, PL_DATADIR_CLOCK);
-    struct pl_clock_suspicion suspicion = { 0 };
     struct pl_file *file = NULL;
-    uint8_t bytes[FILE_BYTES];
+    uint8_t bytes[FILE_BYTES] = { 0 };
+    size_t len = 0;
     int rc = path == NULL ? PL_ENOMEM : pl_disk_open(disk, path, 0, &file, NULL);
 
     if (rc == 0)
-        rc = pl_disk_read(disk, file, bytes, sizeof bytes, 0, NULL, NULL);
+        rc = pl_disk_read(disk, file, bytes, sizeof bytes, 0, &len, NULL);
     pl_disk_close(disk, file);
     free(path);
-    if (rc != 0)
-        return (struct pl_clock_suspicion){ .stepped_to_ms = rc != PL_ENOTFOUND };
-    for (int witness = 0; witness < PL_WITNESSES; witness++)
-        suspicion.differs[witness] = bytes[witness] != 0;
-    suspicion.stepped_to_ms = (int64_t)pl_get_le64(bytes + PL_WITNESSES);
-    return suspicion;
+    if (rc != 0 || len < STEP_AT)
+        return (struct pl_clock_file){ .suspicion.stepped_to_ms = rc != PL_ENOTFOUND };
+    return decode(bytes);
 }
 
 /* In place: it is less than a sector, and an empty file means doubt too. */
-static int write_file(const struct pl_disk *disk, const char *path,
-                      const struct pl_clock_suspicion *suspicion)
+static int write_file(const struct pl_disk *disk, const char *path, const struct pl_clock_file *content)
 {
-    uint8_t bytes[FILE_BYTES];
+    struct encoded encoded = encode(content);
     struct pl_file *file;
     int rc = pl_disk_open(disk, path, PL_DISK_WRITE | PL_DISK_CREATE, &file, NULL);
 
     if (rc != 0)
         return rc;
-    for (int witness = 0; witness < PL_WITNESSES; witness++)
-        bytes[witness] = suspicion->differs[witness];
-    pl_put_le64(bytes + PL_WITNESSES, (uint64_t)suspicion->stepped_to_ms);
-    rc = pl_disk_write(disk, file, bytes, sizeof bytes, 0, NULL);
+    rc = pl_disk_write(disk, file, encoded.bytes, FILE_BYTES, 0, NULL);
     if (rc == 0)
         rc = pl_disk_sync(disk, file, NULL);
     pl_disk_close(disk, file);
     return rc;
 }
 
-int pl_clock_file_update(const struct pl_disk *disk, const char *dir, struct pl_clock_suspicion suspicion,
-                         struct pl_clock_suspicion *stored)
+int pl_clock_file_update(const struct pl_disk *disk, const char *dir, const struct pl_clock_file *next,
+                         struct pl_clock_file *stored)
 {
     char *path;
     int rc;
 
-    if (is_same(&suspicion, stored))
+    if (is_same(next, stored))
         return 0;
     path = pl_disk_join(dir, PL_DATADIR_CLOCK);
     if (path == NULL)
         return PL_ENOMEM;
-    rc = is_same(&suspicion, &(struct pl_clock_suspicion){ 0 }) ? pl_disk_remove(disk, path, NULL)
-                                                                : write_file(disk, path, &suspicion);
+    rc = is_same(next, &(struct pl_clock_file){ 0 }) ? pl_disk_remove(disk, path, NULL)
+                                                     : write_file(disk, path, next);
     free(path);
     if (rc == 0 || rc == PL_ENOTFOUND)
         rc = pl_disk_sync_dir(disk, dir, NULL);
     /* A failure may leave an empty file, which must be removed even if the doubt ends before it can be written. */
-    *stored = rc == 0 ? suspicion : (struct pl_clock_suspicion){ .stepped_to_ms = -1 };
+    *stored = rc == 0 ? *next : (struct pl_clock_file){ .suspicion.stepped_to_ms = -1 };
     return rc;
 }

@@ -3,19 +3,26 @@
 #define PL_NODE_CLOCK_FILE_H
 
 #include "base/trusted_clock.h"
+#include "model/pending_gaps.h"
 #include "storage/disk/disk.h"
 
 /**
- * DIR/clock carries doubt about the clock over a restart. It exists only while there is such doubt, and older releases ignore it.
+ * DIR/clock carries doubt about the clock, and pending gaps, over a restart. It exists only while there are any, and older releases
+ * ignore it. Numbers are little-endian. A file may end after `stepped_to_ms`.
  *
- *     nodes differ u8 ▸ regions differ u8 ▸ stepped_to_ms u64        (little-endian)
+ *     nodes differ u8 ▸ regions differ u8 ▸ stepped_to_ms u64 ▸
+ *     the step: size_ms u64 ▸ offset_ms u64 ▸ at_ms u64 ▸ since_ms u64 ▸ gaps (model/pending_gaps.h)
  */
+struct pl_clock_file {
+    struct pl_clock_suspicion suspicion;
+    struct pl_gap_list gaps;
+};
 
 /** A file that exists but cannot be read counts as a step, which ends like any other. */
-struct pl_clock_suspicion pl_clock_file_read(const struct pl_disk *disk, const char *dir);
+struct pl_clock_file pl_clock_file_read(const struct pl_disk *disk, const char *dir);
 
-/** Write or remove the file, unless `*stored` equals `suspicion`. Waits for the disk. After a failure `*stored` equals none. */
-int pl_clock_file_update(const struct pl_disk *disk, const char *dir, struct pl_clock_suspicion suspicion,
-                         struct pl_clock_suspicion *stored);
+/** Write or remove the file, unless `*stored` equals `*next`. Waits for the disk. After a failure `*stored` equals none. */
+int pl_clock_file_update(const struct pl_disk *disk, const char *dir, const struct pl_clock_file *next,
+                         struct pl_clock_file *stored);
 
 #endif

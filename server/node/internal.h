@@ -5,6 +5,7 @@
 #include "node/node.h"
 
 #include "base/trusted_clock.h"
+#include "node/clock_file.h"
 #include "node/host.h"
 #include "node/placement.h"
 #include "node/replica/replica_set.h"
@@ -20,6 +21,7 @@ struct pl_group_role {
  * What the files of the node share. No other file includes this.
  *
  *     node.c              opening and closing
+ *     node_clock.c        the trusted clock, and pending gaps
  *     host.c              a replica with its workers
  *     placement.c         opens and retires replicas as the ring metadata says
  *     ring_api.c          what the ring asks of the shards, and what they report
@@ -36,9 +38,10 @@ struct pl_group_role {
  */
 struct pl_node {
     struct pl_node_options options;
-    struct pl_node_cluster cluster;             /* when it is a member's */
-    struct pl_trusted_clock trust;              /* `options.clock` is its view */
-    struct pl_clock_suspicion stored_suspicion; /* in the data directory */
+    struct pl_node_cluster cluster; /* when it is a member's */
+    struct pl_trusted_clock trust;  /* `options.clock` is its view */
+    struct pl_pending_gaps pending_gaps;
+    struct pl_clock_file clock_file; /* as it is in the data directory */
     struct pl_disk disk;
     struct pl_datadir *dir;
     struct pl_script_log *script_log;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "node/internal.h"
+#include "node/node_clock.h"
 
 #include "base/machine.h"
-#include "node/clock_file.h"
 #include "node/stats.h"
 
 #include <stdlib.h>
@@ -80,33 +80,6 @@ static int open_dir(struct pl_node *node, struct pl_reason *why)
                    : pl_datadir_open(&node->disk, node->options.settings.path, &options, &node->dir, why);
 }
 
-static void init_clock(struct pl_node *node)
-{
-    bool is_compared = node->cluster.clock.wall_ms != NULL;
-    struct pl_trusted_clock_options options = {
-        .source = is_compared ? node->cluster.clock : node->options.clock,
-        .settle_ms = node->options.clock_settle_ms,
-        .has_short_runs = !node->options.threads,
-        .has_witness = { [PL_WITNESS_NODES] = is_compared,
-                         [PL_WITNESS_REGIONS] = node->options.settings.regions != NULL },
-        .logger = node->options.logger,
-    };
-
-    pl_trusted_clock_init(&node->trust, &options);
-    node->options.clock = pl_trusted_clock_view(&node->trust);
-}
-
-/* Only a server stores doubt, and a program that embeds the engine could never clear the file. */
-static void inherit_doubt(struct pl_node *node)
-{
-    bool is_compared = node->cluster.clock.wall_ms != NULL || node->options.settings.regions != NULL;
-
-    if (!node->options.threads || (node->options.clock_settle_ms == 0 && !is_compared))
-        return;
-    node->stored_suspicion = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
-    pl_trusted_clock_inherit(&node->trust, node->stored_suspicion);
-}
-
 static int open_script_settings(struct pl_node *node, struct pl_reason *why)
 {
     int rc;
@@ -135,7 +108,7 @@ static int open_parts(struct pl_node *node, struct pl_reason *why)
     if (rc != 0)
         return rc;
     node->partition_count = pl_datadir_facts(node->dir)->partition_count;
-    inherit_doubt(node);
+    pl_node_read_clock_file(node);
     prepare_attachments(node);
     if (options->cluster != NULL)
         return pl_placement_open(node, why);
@@ -164,7 +137,7 @@ int pl_node_open(const struct pl_node_options *options, struct pl_node **out, st
         node->options.settings.memory_bytes = default_memory_bytes(options);
     if (options->cluster != NULL)
         node->cluster = *options->cluster;
-    init_clock(node);
+    pl_node_init_clock(node);
     node->disk = options->disk != NULL ? *options->disk : pl_disk_system();
     node->opened_ns = pl_clock_monotonic_ns(&options->clock);
     pthread_mutex_init(&node->lock, NULL);
@@ -202,7 +175,7 @@ void pl_node_close(struct pl_node *node)
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
     if (node->options.threads && node->dir != NULL)
-        pl_node_tick_clock(node);
+        pl_node_write_clock_file(node);
     pl_placement_free(node->placement);
     pl_script_log_free(node->script_log);
     pl_script_settings_free(node->script_settings);
@@ -219,6 +192,7 @@ void pl_node_close(struct pl_node *node)
     pl_role_deinit(&node->role);
     pl_relay_deinit(&node->relay);
     pl_trusted_clock_deinit(&node->trust);
+    pl_pending_gaps_deinit(&node->pending_gaps);
     for (struct pl_group_role *role = node->roles, *next; role != NULL; role = next) {
         next = role->next;
         pl_role_deinit(&role->role);
@@ -232,23 +206,6 @@ void pl_node_close(struct pl_node *node)
 void pl_node_tick_log(struct pl_node *node)
 {
     pl_script_log_tick(node->script_log);
-}
-
-int64_t pl_node_wall_ms(const struct pl_node *node)
-{
-    return pl_clock_wall_ms(&node->options.clock);
-}
-
-struct pl_trusted_clock *pl_node_trust(struct pl_node *node)
-{
-    return &node->trust;
-}
-
-/* After a failure the next tick tries again. */
-void pl_node_tick_clock(struct pl_node *node)
-{
-    (void)pl_clock_file_update(&node->disk, pl_datadir_path(node->dir),
-                               pl_trusted_clock_suspicion(&node->trust), &node->stored_suspicion);
 }
 
 uint32_t pl_node_partition_count(const struct pl_node *node)

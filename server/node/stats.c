@@ -4,6 +4,7 @@
 #include "model/json/tree.h"
 #include "node/internal.h"
 #include "node/metrics.h"
+#include "node/node_clock.h"
 #include "node/router/metrics_sum.h"
 #include "node/router/table_stats.h"
 #include "node/stream/feed.h"
@@ -64,7 +65,7 @@ static int add_node_stats(cJSON *json, struct pl_node *node, struct pl_replica *
     int rc;
 
     add_metrics(json, node);
-    if (pl_trusted_clock_explain(&node->trust, paused))
+    if (pl_node_explain_clock(node, paused) != PL_PAUSES_NOTHING)
         cJSON_AddStringToObject(json, "clock_problem", paused);
     rc = host == NULL ? 0 : pl_tasks_stats(host->tasks, json);
     return rc != 0 ? rc : pl_procedures_stats(&node->procedure_counts, json);

@@ -878,6 +878,31 @@ return {
     end,
   },
   {
+    name = "pending_gap", format = 4, -- the same, while the feature for gaps could not be enabled
+    make = function(stage)
+      stage:serve(BEGIN_MS, "--partitions", "2")
+      tell(stage, [[
+        CREATE Kept {"partition_key":"Id:N","recovery_days":7}
+        PUT Kept {"Id":1}
+      ]])
+      stage:serve(BEGIN_MS + HOUR_MS)
+      tell(stage, 'PUT Kept {"Id":2}')
+      server.execute(("mkdir %s/data/format.new"):format(stage.folder))
+      stage:serve(BEGIN_MS + MINUTE_MS)
+      server.execute(("timeout 60 sh -c 'until test -s %s/data/clock; do sleep 0.1; done'"):format(stage.folder))
+      tell(stage, 'PUT Kept {"Id":3}')
+      stage:kill()
+      server.execute(("rmdir %s/data/format.new"):format(stage.folder))
+    end,
+    ask = function(say)
+      say.at(BEGIN_MS + 2 * HOUR_MS)
+      say("RECOVERY RESTORE Kept AS Within AT " .. BEGIN_MS + 2 * MINUTE_MS)
+      say("RECOVERY RESTORE Kept AS After AT " .. BEGIN_MS + HOUR_MS)
+      say.await("SCAN After", "^END")
+      say "check"
+    end,
+  },
+  {
     name = "migration", format = 4, scripts = "migration", -- a stopped one, with its cursor, marks and stream records
     make = function(stage)
       server.execute(("cd %s && mv scripts/prices.lua ."):format(stage.folder))

@@ -536,7 +536,7 @@ static int check_gaps(const struct recovery *r, const struct pl_table *source)
 {
     const struct pl_history_gap *stored = pl_recovery_find_gap(&source->history, r->request->at_ms);
     int64_t slack_ms =
-        r->writer->shares_catalog ? PL_HISTORY_AHEAD_MS_MAX : pl_history_slack_ms(r->writer->trust);
+        r->writer->shares_catalog ? PL_HISTORY_AHEAD_MS_MAX : pl_trusted_clock_noise_ms(r->writer->trust);
     struct pl_history_gap found;
     int rc;
 

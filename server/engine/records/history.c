@@ -188,6 +188,8 @@ int64_t pl_history_clock_draw(struct pl_history_clock *clock, const struct pl_cl
         if (now_ms < clock->last_ms && (clock->late_since_ms == 0 || now_ms < clock->late_since_ms))
             clock->late_since_ms = now_ms;
         clock->shared_ms = now_ms > clock->last_ms ? now_ms : clock->last_ms;
+        if (clock->first_ms == 0)
+            clock->first_ms = clock->shared_ms;
     }
     pl_history_clock_raise(clock, clock->shared_ms);
     return clock->shared_ms;

@@ -15,6 +15,7 @@ struct pl_history_clock {
     uint64_t loaded_ns;     /* by the monotonic clock; 0: it was not */
     int64_t
         late_since_ms; /* the earliest wall time at which a write got a later one; the watch for gaps resets it to 0 */
+    int64_t first_ms;  /* the first time that a write got since that watch has reset it to 0 */
     bool was_raised;   /* by stored records, since that watch has last looked */
     bool is_shared;    /* a transaction is evaluated, whose writes get one time */
     int64_t shared_ms; /* that time; 0: its first write chooses it */
@@ -22,12 +23,6 @@ struct pl_history_clock {
 
 /** A stored time that is further ahead of the wall clock shows that a clock was wrong. Members may differ by a little less. */
 enum { PL_HISTORY_AHEAD_MS_MAX = 15000 };
-
-/** A step back that is no larger leaves no gap in a history. */
-static inline int64_t pl_history_slack_ms(const struct pl_trusted_clock *trust)
-{
-    return pl_trusted_clock_believes_steps(trust) ? PL_CLOCK_STEP_MS : 500;
-}
 
 static inline void pl_history_clock_raise(struct pl_history_clock *clock, int64_t at_ms)
 {

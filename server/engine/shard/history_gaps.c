@@ -16,6 +16,7 @@
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "engine/shard/rebalance.h"
+#include "model/pending_gaps.h"
 
 #include <stdlib.h>
 
@@ -71,12 +72,11 @@ static void log_gap(struct pl_shard *shard, const struct pl_table *table, struct
            "a clock was wrong, or this data directory is an old copy, so the table %.*s cannot be restored "
            "to times between %s and %s%s%s",
            (int)table->name.len, table->name.data, after, before,
-           delay[0] != '\0' ? ". Restart no server until that can be stored: " : "", delay);
+           delay[0] != '\0' ? ". The nodes remember this until that can be stored: " : "", delay);
 }
 
-/* If the leader that has found a gap stops before it is stored, only the log keeps it. */
-static void store_gap(struct pl_shard *shard, const struct pl_table *table,
-                      const struct pl_table_history *history, struct pl_history_gap gap)
+static int store_gap(struct pl_shard *shard, const struct pl_table *table,
+                     const struct pl_table_history *history, struct pl_history_gap gap)
 {
     uint64_t now_ns = pl_shard_now_ns(shard), *warned_ns = &shard->gap_watch.warned_ns;
     struct pl_reason why = { 0 };
@@ -89,24 +89,43 @@ static void store_gap(struct pl_shard *shard, const struct pl_table *table,
         *warned_ns = now_ns;
         log_gap(shard, table, gap, pl_reason_text(&why, rc));
     }
+    return rc;
 }
 
 /* The caller holds a reference to `table`. */
 static void add_gap(struct pl_shard *shard, const struct pl_table *table, struct pl_history_gap gap)
 {
     struct pl_table_history history = table->history;
+    bool is_set_back;
+    int rc = 0;
 
     if (!pl_recovery_add_gap(&history, gap))
         return;
     shard->gap_watch.is_unstored = true;
-    if (pl_trusted_clock_step_ms(shard->options.trust) < 0) {
+    is_set_back = pl_trusted_clock_step_ms(shard->options.trust) < 0;
+    if (is_set_back) {
         gap.before_ms += RESERVE_MS;
         pl_recovery_add_gap(&history, gap);
     }
     if (shard->is_meta)
-        store_gap(shard, table, &history, gap);
+        rc = store_gap(shard, table, &history, gap);
     else
         send_gap(shard, history.id, gap);
+    /* A member's change may never be committed. A step back that is in doubt may be undone, and a restart finds its gap again. */
+    if ((rc != 0 || shard->member) && !is_set_back)
+        pl_pending_gaps_add(shard->options.pending_gaps, (struct pl_pending_gap){ history.id, gap });
+}
+
+static void add_to_histories(struct pl_shard *shard, struct pl_pending_gap pending)
+{
+    struct pl_tables *tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
+    const struct pl_table *table;
+    struct pl_history_gap gap;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (pl_pending_gap_of(&pending, table, &gap))
+            add_gap(shard, table, gap);
+    pl_tables_unref(tables);
 }
 
 void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
@@ -114,18 +133,11 @@ void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body)
     struct pl_fields in = { .rest = body };
     uint32_t history_id = pl_fields_take_u32(&in);
     struct pl_history_gap gap;
-    struct pl_tables *tables;
-    const struct pl_table *table;
 
     gap.after_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
     gap.before_ms = (int64_t)pl_fields_take(&in, 8, PL_HISTORY_TIME_MS_MAX);
-    if (in.failed || !shard->is_meta)
-        return;
-    tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
-    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
-        if (table->history.id == history_id && table->recovery_days != 0)
-            add_gap(shard, table, gap);
-    pl_tables_unref(tables);
+    if (!in.failed && shard->is_meta && history_id != 0)
+        add_to_histories(shard, (struct pl_pending_gap){ history_id, gap });
 }
 
 /* Several channels may report it. Each knows a time that was before the copy, so the latest one is right. */
@@ -137,16 +149,6 @@ void pl_shard_report_lost_history(struct pl_shard *shard, struct pl_history_gap 
         gap.after_ms = lost->after_ms;
     *lost = gap;
     shard->gap_watch.looked_ns = 0;
-}
-
-static void add_lost_history(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms)
-{
-    struct pl_history_gap gap = shard->gap_watch.lost;
-
-    if (gap.after_ms < table->history.since_ms)
-        gap.after_ms = table->history.since_ms;
-    if (table->recovery_days != 0 && now_ms < gap.before_ms + LOST_REPEAT_MS)
-        add_gap(shard, table, gap);
 }
 
 static bool find_gap(struct pl_shard *shard, const struct pl_table *table, int64_t now_ms,
@@ -186,13 +188,30 @@ static bool look_for_gap(struct pl_shard *shard, const struct pl_table *table, i
     return true;
 }
 
+/* The gap ends at the true time of the table's last write with a time that is too early. */
+static bool look_for_lag(struct pl_shard *shard, const struct pl_table *table, struct pl_history_gap *out)
+{
+    const struct pl_lag_watch *lag = &shard->gap_watch.lag;
+    struct pl_history_gap found;
+    int64_t newest_ms;
+
+    if (lag->ms == 0 || table->recovery_days == 0 || !find_gap(shard, table, lag->after_ms, &found))
+        return false;
+    newest_ms = found.before_ms;
+    if (find_gap(shard, table, lag->until_ms, &found))
+        newest_ms = found.after_ms;
+    out->after_ms = lag->after_ms > table->history.since_ms ? lag->after_ms : table->history.since_ms;
+    out->before_ms = newest_ms + lag->ms < lag->corrected_ms ? newest_ms + lag->ms : lag->corrected_ms;
+    return newest_ms > out->after_ms;
+}
+
 /* While a step is in doubt, the earlier of the two times may be the right one. */
-static int64_t earlier_ms(const struct pl_shard *shard, int64_t step_ms)
+static struct pl_clock_reading read_earlier(const struct pl_shard *shard, int64_t step_ms)
 {
     struct pl_clock clock =
         step_ms < 0 ? pl_trusted_clock_source(shard->options.trust) : shard->options.clock;
 
-    return pl_clock_wall_ms(&clock);
+    return pl_clock_read(&clock);
 }
 
 static void unsettle(struct pl_gap_watch *watch, uint64_t since_ns)
@@ -224,28 +243,73 @@ static int64_t track_error_ms(struct pl_shard *shard, int64_t step_ms, int64_t s
     if (step_ms >= -slack_ms)
         return 0;
     if (watch->rise_ms != 0 && (is_large || watch->settles_ns != 0) &&
-        llabs(watch->rise_ms + step_ms) <= (is_large ? PL_CLOCK_STEP_MS : slack_ms)) {
+        llabs(watch->rise_ms + step_ms) <= (is_large ? PL_CLOCK_STEP_MS : 2 * slack_ms)) {
         watch->rise_ms = 0;
         return (int64_t)((now_ns - watch->rose_ns) / PL_MS_NS);
     }
     return watch->settles_ns != 0 ? (int64_t)((now_ns - watch->unsettled_ns) / PL_MS_NS) : 0;
 }
 
-/* True if more is suspect now. */
-static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns)
+/* Call this with each tick, before the watch notes it. True if the step has corrected a clock that was behind. */
+static bool notice_lag(struct pl_shard *shard, int64_t step_ms, bool doubts_rise, struct pl_clock_reading now)
 {
     struct pl_gap_watch *watch = &shard->gap_watch;
+    struct pl_lag_watch *lag = &watch->lag;
     struct pl_history_clock *clock = &shard->evaluator.history;
-    int64_t slack_ms = pl_history_slack_ms(shard->options.trust);
+    int64_t slack_ms = pl_trusted_clock_noise_ms(shard->options.trust), before_ms = now.wall_ms - step_ms;
+    int64_t newest_ms = clock->last_ms >= now.wall_ms ? clock->last_ms : now.wall_ms - 1;
+    bool is_first = watch->ticked_ns == 0, is_behind = clock->last_ms > now.wall_ms + slack_ms;
+    bool was_unverified = watch->ticked_ns < lag->verified_ns;
+    bool has_risen = step_ms > slack_ms && !watch->is_set_back && was_unverified;
+    /* The steps of a follower, such as its first comparison, say nothing about the times that its leader has given. */
+    bool has_led = clock->first_ms != 0 || (pl_shard_leads(shard) && clock->loaded_ns <= watch->ticked_ns);
+
+    if (is_first) {
+        int64_t since_ms = pl_trusted_clock_inherited_since_ms(shard->options.trust);
+
+        lag->since_ms = since_ms == 0 ? newest_ms : (is_behind ? clock->last_ms : since_ms) - 1;
+    }
+    if (is_first || step_ms < -slack_ms || doubts_rise || is_behind)
+        lag->verified_ns = now.monotonic_ns + PL_CLOCK_SETTLE_MS * PL_MS_NS;
+    if (clock->first_ms != 0 && clock->first_ms <= lag->since_ms && now.monotonic_ns < lag->verified_ns)
+        lag->since_ms = clock->first_ms - 1;
+    if (has_risen && has_led) {
+        lag->after_ms = lag->since_ms;
+        lag->until_ms = before_ms > lag->last_ms ? before_ms : lag->last_ms;
+        lag->risen_ms += step_ms;
+        lag->ms = lag->risen_ms;
+        lag->corrected_ms = now.wall_ms;
+    } else if (now.wall_ms > lag->corrected_ms + REPEAT_MS && !watch->is_unstored) {
+        lag->ms = 0;
+    }
+    if (now.monotonic_ns >= lag->verified_ns || (has_risen && !has_led)) {
+        lag->since_ms = newest_ms;
+        lag->risen_ms = clock->first_ms = 0;
+    } else if (newest_ms < lag->since_ms) {
+        lag->since_ms = newest_ms;
+    }
+    lag->last_ms = clock->last_ms;
+    return has_risen && has_led;
+}
+
+/* True if more is suspect now. */
+static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_clock_reading now)
+{
+    int64_t now_ms = now.wall_ms;
+    uint64_t now_ns = now.monotonic_ns;
+    struct pl_gap_watch *watch = &shard->gap_watch;
+    struct pl_history_clock *clock = &shard->evaluator.history;
+    int64_t slack_ms = pl_trusted_clock_noise_ms(shard->options.trust);
     int64_t after_ms =
         clock->late_since_ms != 0 && clock->late_since_ms < now_ms ? clock->late_since_ms - 1 : now_ms;
     int64_t step_ms = watch->ticked_ns == 0
                           ? 0
                           : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
-    int64_t error_ms = pl_trusted_clock_believes_steps(shard->options.trust)
-                           ? 0
-                           : track_error_ms(shard, step_ms, slack_ms, now_ns);
-    bool is_behind = clock->was_raised && clock->last_ms > now_ms + slack_ms;
+    bool believes_steps = pl_trusted_clock_believes_steps(shard->options.trust);
+    int64_t error_ms = believes_steps ? 0 : track_error_ms(shard, step_ms, slack_ms, now_ns);
+    bool has_lagged = !believes_steps && notice_lag(shard, step_ms, doubted_ms > 0, now);
+    /* A jump ends what was suspect, but the history may be ahead of the new time too. */
+    bool is_behind = (clock->was_raised || step_ms > PL_CLOCK_STEP_MS) && clock->last_ms > now_ms + slack_ms;
     bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
 
     if ((now_ms > watch->suspect.before_ms + REPEAT_MS && !watch->is_unstored) || step_ms > PL_CLOCK_STEP_MS)
@@ -255,13 +319,13 @@ static bool notice_steps(struct pl_shard *shard, int64_t now_ms, uint64_t now_ns
     clock->was_raised = false;
     clock->late_since_ms = 0;
     if (step_ms >= -slack_ms && !is_behind)
-        return false;
+        return has_lagged;
     if (now_ms - error_ms < after_ms)
         after_ms = now_ms - error_ms;
     if (watch->suspect.before_ms != 0 && watch->suspect.after_ms < after_ms)
         after_ms = watch->suspect.after_ms;
     if (clock->last_ms <= after_ms)
-        return false;
+        return has_lagged;
     watch->is_inherited = is_inherited || (watch->is_inherited && watch->suspect.before_ms != 0);
     watch->suspect = (struct pl_history_gap){ after_ms, clock->last_ms };
     return true;
@@ -308,9 +372,28 @@ static void remember_gaps(struct pl_shard *shard, int64_t now_ms)
     }
 }
 
+/* Each of these needs the tables with the gaps that the one before it has stored. */
+static void add_other_gaps(struct pl_shard *shard, int64_t now_ms)
+{
+    struct pl_gap_list pending = pl_pending_gaps_list(shard->is_meta ? shard->options.pending_gaps : NULL);
+    struct pl_tables *tables = pl_tables_ref(pl_shard_catalog(shard)->tables);
+    const struct pl_table *table;
+    struct pl_history_gap gap;
+
+    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
+        if (look_for_lag(shard, table, &gap))
+            add_gap(shard, table, gap);
+    pl_tables_unref(tables);
+    if (now_ms < shard->gap_watch.lost.before_ms + LOST_REPEAT_MS)
+        add_to_histories(shard, (struct pl_pending_gap){ .gap = shard->gap_watch.lost });
+    for (uint32_t i = 0; i < pending.count; i++)
+        add_to_histories(shard, pending.each[i]);
+}
+
 void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
 {
-    struct pl_gap_watch last = shard->gap_watch;
+    struct pl_gap_watch last;
+    struct pl_clock_reading now;
     struct pl_tables *tables;
     const struct pl_table *table;
     struct pl_history_gap gap;
@@ -319,10 +402,12 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
 
     if ((pl_shard_catalog(shard)->features & PL_FEATURE_RECOVERY) == 0)
         return;
+    last = shard->gap_watch;
     step_ms = pl_trusted_clock_step_ms(shard->options.trust);
-    now_ms = earlier_ms(shard, step_ms);
-    if (!notice_steps(shard, now_ms, pl_shard_now_ns(shard)) && last.looked_ns != 0 &&
-        last.is_set_back == (step_ms < 0) && !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
+    now = read_earlier(shard, step_ms);
+    now_ms = now.wall_ms;
+    if (!notice_steps(shard, step_ms, now) && last.looked_ns != 0 && last.is_set_back == (step_ms < 0) &&
+        !pl_deadline_passed(now_ns, last.looked_ns, LOOK_MS))
         return;
     has_jumped = shard->is_meta && last.looked_ns != 0 &&
                  now_ms - last.looked_ms - (int64_t)((now_ns - last.looked_ns) / PL_MS_NS) > PL_CLOCK_STEP_MS;
@@ -342,10 +427,7 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns)
             look_for_gap(shard, table, now_ms, step_ms, &gap))
             add_gap(shard, table, gap);
     pl_tables_unref(tables);
-    tables = pl_tables_ref(pl_shard_catalog(shard)->tables); /* with the gaps that were just stored */
-    for (uint32_t i = 0; (table = pl_tables_stored_at(tables, i)) != NULL; i++)
-        add_lost_history(shard, table, now_ms);
-    pl_tables_unref(tables);
+    add_other_gaps(shard, now_ms);
 }
 
 /* ---- asking all groups before a restore --------------------------------------------------------------- */
@@ -367,6 +449,34 @@ static bool contains(struct pl_history_gap gap, int64_t at_ms)
     return gap.after_ms < at_ms && at_ms < gap.before_ms;
 }
 
+static bool is_in_pending_gap(struct pl_shard *shard, const struct pl_table *table, int64_t at_ms,
+                              struct pl_history_gap *out)
+{
+    struct pl_gap_list pending = pl_pending_gaps_list(shard->options.pending_gaps);
+
+    for (uint32_t i = 0; i < pending.count; i++)
+        if (pl_pending_gap_of(&pending.each[i], table, out) && contains(*out, at_ms))
+            return true;
+    return false;
+}
+
+/*
+ * A client that asks for a time beyond a step forward that is in doubt believes in that step, and gets the latest state. That is
+ * wrong if a write was later by the client's clock.
+ */
+static bool is_before_doubted_write(struct pl_shard *shard, const struct pl_table *table, int64_t at_ms,
+                                    int64_t now_ms, int64_t step_ms, struct pl_history_gap *out)
+{
+    int64_t since_ms = shard->gap_watch.lag.since_ms;
+    int64_t written_ms = at_ms - step_ms > since_ms ? at_ms - step_ms : since_ms;
+
+    if (step_ms <= 0 || at_ms <= now_ms ||
+        !find_gap(shard, table, written_ms < at_ms ? written_ms : at_ms, out))
+        return false;
+    *out = (struct pl_history_gap){ now_ms, out->before_ms + step_ms };
+    return true;
+}
+
 /*
  * The times that a doubted clock has given are never stored as a gap, because the clock may yet be confirmed. A client that asks for
  * a time which only that clock has reached agrees with it.
@@ -376,12 +486,17 @@ static bool is_in_unstored_gap(struct pl_shard *shard, const struct pl_table *ta
 {
     struct pl_clock_lead lead = pl_trusted_clock_suspected_lead(shard->options.trust);
 
+    if (step_ms < 0 && at_ms > now_ms + PL_CLOCK_STEP_MS) /* the client does not believe in that step */
+        return is_in_pending_gap(shard, table, at_ms, out);
     return (look_for_gap(shard, table, now_ms, step_ms, out) && contains(*out, at_ms)) ||
+           (look_for_lag(shard, table, out) && contains(*out, at_ms)) ||
+           is_in_pending_gap(shard, table, at_ms, out) ||
+           is_before_doubted_write(shard, table, at_ms, now_ms, step_ms, out) ||
            (lead.since_ms != 0 && at_ms < lead.until_ms + PL_CLOCK_STEP_MS / 2 &&
             find_gap(shard, table, lead.since_ms, out) && contains(*out, at_ms));
 }
 
-/* Zeroes: the time is in none. A time beyond a step back that is in doubt shows that the client does not believe in that step. */
+/* Zeroes: the time is in none. */
 static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t history_id, int64_t at_ms)
 {
     int64_t step_ms = pl_trusted_clock_step_ms(shard->options.trust), now_ms;
@@ -390,9 +505,7 @@ static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t 
 
     pl_shard_drop_view(shard);
     pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
-    now_ms = earlier_ms(shard, step_ms);
-    if (step_ms < 0 && at_ms > now_ms + PL_CLOCK_STEP_MS)
-        return (struct pl_history_gap){ 0 };
+    now_ms = read_earlier(shard, step_ms).wall_ms;
     for (uint32_t i = 0; (table = pl_tables_stored_at(pl_shard_catalog(shard)->tables, i)) != NULL; i++)
         if (table->history.id == history_id && pl_recovery_find_gap(&table->history, at_ms) == NULL &&
             is_in_unstored_gap(shard, table, at_ms, now_ms, step_ms, &gap))
@@ -411,7 +524,8 @@ static int refuse_gap(const struct pl_shard *shard, struct pl_operation *op, str
         "a clock was wrong, so the table's history has a gap up to %s: restore a later "
         "time, or a time up to %s%s",
         before, after,
-        pl_trusted_clock_suspected_lead(shard->options.trust).since_ms != 0
+        pl_trusted_clock_suspected_lead(shard->options.trust).since_ms != 0 ||
+                pl_trusted_clock_step_ms(shard->options.trust) > 0
             ? ". If this clock is right, send NODE CONFIRM CLOCK"
             : "");
 }

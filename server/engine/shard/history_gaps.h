@@ -11,12 +11,15 @@
  *
  *     PL_GROUP_RPC_HISTORY_GAP   history id u32 ▸ after_ms u64 ▸ before_ms u64
  *
+ * Until then a gap is also pending (model/pending_gaps.h), so that a later leader of the meta group can store it.
+ *
  * The clocks of members may differ by some seconds, so times that are only that far ahead show no gap. Instead the leader notices
  * when its own clock steps back, or is behind the records that it takes over, and suspects the times in between. If the step back
  * undoes a step forward, or soon follows one or the start, the clock has been ahead since then, and the gap begins there.
  *
  * A clock that is behind makes a history look the same. When it is corrected it jumps over the gap, which is then removed. The gaps
- * from before it fell behind stay.
+ * from before it fell behind stay. But the writes that were made meanwhile have times that are too early, so a restore would
+ * include them too soon. If a step forward is believed while the clock is unverified (struct pl_lag_watch), those times become a gap.
  *
  * Storing a gap takes a moment, and is impossible while its feature cannot be enabled. So before a restore to a time, the meta group
  * asks itself and each other group whether that time is in a gap that is not stored yet:
@@ -24,6 +27,22 @@
  *     PL_GROUP_RPC_ASK_GAP       question u64 ▸ history id u32 ▸ at_ms u64
  *     PL_GROUP_RPC_TELL_GAP      question u64 ▸ after_ms u64 ▸ before_ms u64        zeroes: it is in none
  */
+
+/**
+ * A clock is unverified until it has held for some minutes after a start, a step back, a step forward that is in doubt, or being
+ * behind the history. A clock that has held is not suspected, because a step forward may then end a pause of the whole machine.
+ */
+struct pl_lag_watch {
+    uint64_t verified_ns; /* when it will have held */
+    int64_t since_ms;     /* writes that were made while it was unverified have later times */
+    int64_t risen_ms;     /* by all steps forward since then */
+    int64_t last_ms;      /* of the history's clock, at the last tick */
+    /* The last correction: the times after `after_ms` and up to `until_ms` were too early by `ms`. */
+    int64_t after_ms, until_ms;
+    int64_t ms; /* 0: there was none, or its gaps are stored */
+    int64_t corrected_ms;
+};
+
 struct pl_gap_watch {
     uint64_t looked_ns; /* 0: never */
     int64_t looked_ms;  /* the wall time then */
@@ -40,6 +59,7 @@ struct pl_gap_watch {
     bool is_inherited;  /* that was found in an earlier leader's records, so it may have begun earlier */
     bool is_unstored;   /* the last look found a gap that the catalog lacks */
     uint64_t warned_ns; /* that a gap cannot be stored yet; 0: never */
+    struct pl_lag_watch lag;
     struct pl_gap_question *questions; /* the restores that wait for answers */
     struct pl_history_gap lost;        /* see pl_shard_report_lost_history(); zeroes: none */
 };

@@ -41,6 +41,7 @@
  *
  *     queue ─▸ evaluate ─▸ append ┄▸ synced ─▸ apply ─▸ finished
  */
+struct pl_pending_gaps;
 struct pl_shard;
 struct pl_shard_stats;
 struct pl_trusted_clock;
@@ -70,7 +71,8 @@ struct pl_shard_options {
     uint32_t purge_period_ms; /* between two rounds of purging tombstones; 0: 60000 */
     bool shrinks_journal;     /* when it is closed cleanly; not for a member */
     struct pl_clock clock;
-    struct pl_trusted_clock *trust; /* of which `clock` is the view; NULL: that is always believed */
+    struct pl_trusted_clock *trust;       /* of which `clock` is the view; NULL: that is always believed */
+    struct pl_pending_gaps *pending_gaps; /* of the node; NULL: it keeps none */
     const struct pl_logger *logger;
     /* Only for a directory that is a member's of a cluster. */
     struct pl_limiters *limiters; /* the node's, which outlive the shard; NULL: it has its own allowances */

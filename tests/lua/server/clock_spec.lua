@@ -99,9 +99,13 @@ describe("a server with a wrong clock", function()
     db:wait_for('GET Things {"Id":7}', "Id")
   end)
 
-  it("restores to a time that only the stepped clock has reached", function()
+  it("restores to a time that only the stepped clock has reached, unless a write was later by that clock", function()
+    local after = db:moment "Things" + 7200 * 1000
     set_clock(7200)
-    db:restore("Things", "Then", "AT " .. (os.time() + 7000) * 1000)
+    local request = recovery.restore_request("Things", "Early", "AT " .. after - 200 * 1000)
+    assert.matches("InvalidRestoreTime.*NODE CONFIRM CLOCK", db:ask("%s", request))
+    repeat until db:moment "Things" + 7200 * 1000 > after + 20 -- The size of the step is rounded.
+    db:restore("Things", "Then", "AT " .. after + 10)
     set_clock(0)
     db:must 'PUT Things {"Id":2}'
     db:restore("Things", "Now", "AT " .. db:moment "Things")
@@ -112,7 +116,7 @@ describe("a server with a wrong clock", function()
     set_clock(7200)
     db:wait_for("STATS", '"clock_in_doubt":true')
     serve()
-    assert.matches("had stepped forward before the start", db:must "STATS")
+    assert.matches("the clock has stepped by %+7200 s", db:must "STATS")
     assert.are.equal(1, #db:rows "Things")
     assert.matches("expected CLOCK", db:ask "NODE CONFIRM")
     db:must "NODE CONFIRM CLOCK"
@@ -121,19 +125,44 @@ describe("a server with a wrong clock", function()
     assert.matches('"clock_in_doubt":false', db:must "STATS")
   end)
 
-  it("refuses a restore that would lack the writes since it started with a stepped clock", function()
-    local before = db:moment "Things"
-    set_clock(7200)
-    db:wait_for("STATS", '"clock_in_doubt":true')
-    serve()
-    db:must 'PUT Things {"Id":2}'
-    local request = recovery.restore_request("Things", "Back", "AT " .. (os.time() + 1) * 1000)
-    assert.matches("InvalidRestoreTime.*NODE CONFIRM CLOCK", db:ask("%s", request))
-    db:restore("Things", "Latest")
-    db:must "NODE CONFIRM CLOCK"
-    db:restore("Things", "Before", "AT " .. before)
-    assert.are.same({ 2, 1 }, { #db:rows "Latest", #db:rows "Before" })
-  end)
+  for _, step_s in ipairs { YEAR_S, -YEAR_S } do
+    it(("goes on with the time before a step of %d s after a restart"):format(step_s), function()
+      set_clock(step_s)
+      serve()
+      db:must 'PUT Things {"Id":2}'
+      local during = db:moment "Things"
+      assert.is_true(math.abs(during // 1000 - os.time()) < 3600)
+      db:must 'PUT Things {"Id":3}'
+      set_clock(0)
+      db:wait_for("STATS", '"clock_in_doubt":false')
+      db:restore("Things", "Back", "AT " .. during)
+      assert.are.equal(2, #db:rows "Back")
+    end)
+  end
+
+  for _, restarts in ipairs { false, true } do
+    it("refuses the times before the writes of a slow start" .. (restarts and ", after a restart" or ""), function()
+      local function start(ahead_s)
+        db:stop()
+        set_clock(ahead_s)
+        db = nil
+        serve()
+      end
+      local before = db:moment "Things"
+      start(3600) -- After two hours of downtime, the clock is an hour slow.
+      db:must 'PUT Things {"Id":2}'
+      local request = recovery.restore_request("Things", "Early", "AT " .. before + 5400 * 1000)
+      set_clock(7200)
+      if restarts then serve() end
+      assert.matches("InvalidRestoreTime", db:ask("%s", request))
+      db:must "NODE CONFIRM CLOCK"
+      assert.matches("InvalidRestoreTime", db:ask("%s", request))
+      db:restore("Things", "Before", "AT " .. before)
+      db:restore("Things", "Now", "AT " .. db:moment "Things")
+      assert.are.equal(1, #db:rows "Before")
+      assert.are.equal('{"Id":2}', db:must 'GET Now {"Id":2}')
+    end)
+  end
 
   it("believes a step that has held", function()
     serve(1)

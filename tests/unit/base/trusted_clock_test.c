@@ -8,20 +8,25 @@
 enum { SETTLE_MS = 60000, HOUR_MS = 3600000 };
 
 static struct {
-    int64_t passed_ms, ahead_ms;
+    int64_t passed_ms, ahead_ms, booted_ms;
+    int64_t interrupted_ms; /* after the next reading of the wall clock */
     struct pl_trusted_clock trust;
 } m;
 
 static uint64_t monotonic_ns(void *state)
 {
     (void)state;
-    return (uint64_t)(m.passed_ms + 1) * 1000000;
+    return (uint64_t)(m.passed_ms - m.booted_ms + 1) * 1000000;
 }
 
 static int64_t wall_ms(void *state)
 {
+    int64_t now_ms = NOON_MS + m.passed_ms + m.ahead_ms;
+
     (void)state;
-    return NOON_MS + m.passed_ms + m.ahead_ms;
+    m.passed_ms += m.interrupted_ms;
+    m.interrupted_ms = 0;
+    return now_ms;
 }
 
 static void begin(bool has_nodes, bool has_regions)
@@ -30,19 +35,26 @@ static void begin(bool has_nodes, bool has_regions)
                                                 .settle_ms = SETTLE_MS,
                                                 .has_witness = { has_nodes, has_regions } };
 
-    m.passed_ms = m.ahead_ms = 0;
+    m.passed_ms = m.ahead_ms = m.booted_ms = 0;
     pl_trusted_clock_init(&m.trust, &options);
 }
 
-static void restart(int64_t ahead_ms)
+static void restart_after(int64_t down_ms, bool reboots, int64_t ahead_ms)
 {
     struct pl_clock_suspicion suspicion = pl_trusted_clock_suspicion(&m.trust);
     struct pl_trusted_clock_options options = m.trust.options;
 
     pl_trusted_clock_deinit(&m.trust);
+    m.passed_ms += down_ms;
+    m.booted_ms = reboots ? m.passed_ms : m.booted_ms;
     m.ahead_ms = ahead_ms;
     pl_trusted_clock_init(&m.trust, &options);
     pl_trusted_clock_inherit(&m.trust, suspicion);
+}
+
+static void restart(int64_t ahead_ms)
+{
+    restart_after(0, false, ahead_ms);
 }
 
 /* How far the trusted time is from the true one. */
@@ -64,7 +76,7 @@ static bool says(const char *words)
 {
     char text[PL_CLOCK_EXPLANATION_BYTES];
 
-    return pl_trusted_clock_explain(&m.trust, text) && strstr(text, words) != NULL;
+    return pl_trusted_clock_explain(&m.trust, text) != PL_PAUSES_NOTHING && strstr(text, words) != NULL;
 }
 
 static void agree(enum pl_clock_witness witness)
@@ -119,11 +131,75 @@ static void a_restart_forgets_a_step_only_if_the_clock_was_corrected(void)
     m.ahead_ms = HOUR_MS;
     restart(HOUR_MS);
     restart(HOUR_MS);
-    CHECK(doubts_after(SETTLE_MS - 1) && says("before the start") && !doubts_after(1));
+    CHECK(doubts_after(SETTLE_MS - 1) && says("stepped by +3600 s") && !doubts_after(1));
     m.ahead_ms = 2 * (int64_t)HOUR_MS;
     restart(0);
     CHECK(!doubts_after(0));
     pl_trusted_clock_deinit(&m.trust);
+}
+
+static void the_time_before_a_step_goes_on_after_a_restart(void)
+{
+    for (int64_t step_ms = -HOUR_MS; step_ms <= HOUR_MS; step_ms += 2 * (int64_t)HOUR_MS) {
+        begin(false, false);
+        m.ahead_ms = step_ms;
+        restart_after(30000, false, step_ms);
+        CHECK(doubts_after(0) && error_ms() == 0);
+        restart_after(30000, true, step_ms);
+        CHECK(doubts_after(0) && error_ms() == (step_ms > 0 ? 0 : -60000));
+        restart_after(30000, true, 0);
+        CHECK(!doubts_after(0) && error_ms() == 0);
+        m.ahead_ms = step_ms;
+        restart_after(2 * (int64_t)HOUR_MS, false, 0);
+        CHECK(!doubts_after(0) && error_ms() == 0);
+        pl_trusted_clock_deinit(&m.trust);
+    }
+}
+
+static void a_step_of_unknown_size_is_doubted_after_a_restart(void)
+{
+    begin(false, false);
+    pl_trusted_clock_inherit(&m.trust, (struct pl_clock_suspicion){ .stepped_to_ms = NOON_MS });
+    CHECK(doubts_after(SETTLE_MS - 1) && says("before the start"));
+    CHECK(pl_trusted_clock_suspected_lead(&m.trust).since_ms != 0 && !doubts_after(1));
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static int64_t agreed_ms(void *state)
+{
+    (void)state;
+    return NOON_MS + m.passed_ms;
+}
+
+static void a_member_goes_on_with_the_agreed_time_after_a_restart(void)
+{
+    struct pl_clock machine = { monotonic_ns, wall_ms, &m };
+    struct pl_trusted_clock_options options = { .source = { monotonic_ns, agreed_ms, &m },
+                                                .settle_ms = SETTLE_MS,
+                                                .has_witness[PL_WITNESS_NODES] = true,
+                                                .machine = machine };
+    struct pl_clock_suspicion suspicion;
+
+    pl_trusted_clock_init(&m.trust, &options);
+    m.ahead_ms = HOUR_MS;
+    differ(PL_WITNESS_NODES);
+    suspicion = pl_trusted_clock_suspicion(&m.trust);
+    pl_trusted_clock_deinit(&m.trust);
+    options.source = machine;
+    pl_trusted_clock_init(&m.trust, &options);
+    pl_trusted_clock_inherit(&m.trust, suspicion);
+    CHECK(doubts_after(10 * (int64_t)SETTLE_MS) && error_ms() == 0);
+    pl_trusted_clock_deinit(&m.trust);
+}
+
+static void an_interrupted_reading_is_repeated(void)
+{
+    struct pl_clock_reading reading;
+
+    m.ahead_ms = m.booted_ms = 0;
+    m.interrupted_ms = 50;
+    reading = pl_clock_read(&(struct pl_clock){ monotonic_ns, wall_ms, &m });
+    CHECK(reading.wall_ms - (int64_t)(reading.monotonic_ns / 1000000) == NOON_MS - 1);
 }
 
 static void time_does_not_end_a_disagreement(void)
@@ -214,6 +290,10 @@ int main(void)
     RUN(a_step_is_not_used_until_it_has_held);
     RUN(a_step_ends_when_it_is_undone_or_confirmed);
     RUN(a_restart_forgets_a_step_only_if_the_clock_was_corrected);
+    RUN(the_time_before_a_step_goes_on_after_a_restart);
+    RUN(a_step_of_unknown_size_is_doubted_after_a_restart);
+    RUN(a_member_goes_on_with_the_agreed_time_after_a_restart);
+    RUN(an_interrupted_reading_is_repeated);
     RUN(time_does_not_end_a_disagreement);
     RUN(a_member_takes_the_correction_of_its_first_comparison);
     RUN(recovery_waits_until_the_clock_has_held_since_the_start);

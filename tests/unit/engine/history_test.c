@@ -5,6 +5,7 @@
 #include "engine/execute/prepare_transaction.h"
 #include "engine/shard/backup.h"
 #include "engine/shard/health.h"
+#include "model/pending_gaps.h"
 #include "model/wire.h"
 
 #include "failing_allocation.h"
@@ -524,6 +525,117 @@ static void a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_pass
     pl_trusted_clock_deinit(&server_clock);
 }
 
+static void a_pending_gap_outlasts_the_leader_that_found_it(void)
+{
+    struct pl_pending_gaps pending;
+    uint8_t bytes[PL_GAP_LIST_BYTES_MAX];
+    struct pl_gap_list sent;
+
+    begin(RECOVERABLE);
+    pl_pending_gaps_init(&pending);
+    r.options.pending_gaps = &pending;
+    restart_as_server(3000);
+    pass_seconds(1, 0);
+    CHECK(write_item(1, 1) == 0);
+    r.disk.rename = refuse_rename;
+    pass_seconds(60, -3000);
+    sent = pl_gap_list_decode(pl_bytes(bytes, pl_gap_list_encode(&pending.list, bytes)));
+    pending.list.count = 0;
+    pl_pending_gaps_update(&pending, &sent, r.tables);
+    crash();
+    r.disk.rename = refuse_rename;
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
+    CHECK(table("Things")->history.gap_count == 0);
+    r.disk = pl_disk_system();
+    pass_seconds(1, 0);
+    pl_pending_gaps_update(&pending, &sent, r.tables);
+    CHECK(pending.list.count == 0 && begin_restore("Copy", 0, BEGIN_MS + 2500) == PL_ERESTORETIME);
+    finish();
+    pl_pending_gaps_deinit(&pending);
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static void pending_gaps_of_too_many_histories_count_for_all(void)
+{
+    struct pl_pending_gaps pending;
+    struct pl_history_gap gap;
+
+    begin(RECOVERABLE);
+    pl_pending_gaps_init(&pending);
+    for (uint32_t i = 0; i < PL_GAP_LIST_MAX; i++)
+        pl_pending_gaps_add(&pending, (struct pl_pending_gap){ 1000 + i, { BEGIN_MS + 5, BEGIN_MS + 9 } });
+    pl_pending_gaps_add(&pending,
+                        (struct pl_pending_gap){ table("Things")->history.id, { BEGIN_MS, BEGIN_MS + 7 } });
+    pl_pending_gaps_update(&pending, &(struct pl_gap_list){ 0 }, r.tables);
+    CHECK(pending.list.count == PL_GAP_LIST_MAX);
+    CHECK(pl_pending_gap_of(&pending.list.each[PL_GAP_LIST_MAX - 1], table("Things"), &gap));
+    CHECK(gap.after_ms == BEGIN_MS && gap.before_ms == BEGIN_MS + 9);
+    finish();
+    pl_pending_gaps_deinit(&pending);
+}
+
+static void a_step_back_of_some_milliseconds_leaves_a_gap(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(0);
+    pass_seconds(400, 0);
+    CHECK(write_item(1, 1) == 0);
+    r.wall_ms -= 6;
+    CHECK(write_item(2, 1) == 0);
+    pass_seconds(10, 0);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 400007) == PL_ERESTORETIME);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + 399000) == 0);
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
+static void the_correction_of_a_slow_start_leaves_a_gap_until_the_true_time_of_its_writes(void)
+{
+    static const int64_t errors_ms[] = { 3000, 20000, HOUR_MS, 365 * PL_DAY_MS };
+
+    for (size_t i = 0; i < sizeof errors_ms / sizeof *errors_ms; i++) {
+        int64_t written_ms;
+
+        begin(RECOVERABLE);
+        CHECK(write_item(1, 1) == 0);
+        dump(&dumps[0]);
+        wait_for(60000);
+        CHECK(write_item(1, 2) == 0);
+        wait_for(60000);
+        restart_as_server(-errors_ms[i]);
+        pass_seconds(10, 0);
+        CHECK(write_item(2, 1) == 0);
+        written_ms = r.wall_ms + errors_ms[i];
+        pass_seconds(10, errors_ms[i]);
+        CHECK_MSG(begin_restore("Copy", 0, written_ms - 1) == PL_ERESTORETIME, "error %zu", i);
+        pass_seconds(400, 0);
+        dump(&dumps[1]);
+        CHECK_MSG(begin_restore("Copy", 0, written_ms - 1) == PL_ERESTORETIME, "error %zu", i);
+        CHECK(restores_to(0, BEGIN_MS + 30000, &dumps[0]) && restores_to(0, r.wall_ms - 1, &dumps[1]));
+        finish();
+        pl_trusted_clock_deinit(&server_clock);
+    }
+}
+
+static void a_step_forward_of_a_clock_that_has_held_refuses_only_the_times_of_doubt(void)
+{
+    begin(RECOVERABLE);
+    restart_as_server(0);
+    pass_seconds(400, 0);
+    CHECK(write_item(1, 1) == 0);
+    dump(&dumps[0]);
+    pass_seconds(1, 0);
+    pass_seconds(10, HOUR_MS);
+    CHECK(restores_to(0, r.wall_ms - 5000, &dumps[0]));
+    CHECK(write_item(2, 1) == 0);
+    CHECK(begin_restore("Copy", 0, r.wall_ms - 5000) == PL_ERESTORETIME);
+    pass_seconds(400, 0);
+    CHECK(begin_restore("Copy", 0, BEGIN_MS + HOUR_MS) == PL_ERESTORETIME);
+    CHECK(restores_to(0, BEGIN_MS + 400010, &dumps[0]));
+    finish();
+    pl_trusted_clock_deinit(&server_clock);
+}
+
 static void a_step_that_was_believed_leaves_a_gap_when_it_is_undone(void)
 {
     begin(RECOVERABLE);
@@ -950,6 +1062,11 @@ int main(void)
     RUN(a_correction_soon_after_a_start_leaves_a_gap_from_that_start);
     RUN(a_start_that_regions_dispute_refuses_only_the_times_that_may_lack_writes);
     RUN(a_gap_that_cannot_be_stored_yet_is_refused_after_its_times_have_passed);
+    RUN(a_pending_gap_outlasts_the_leader_that_found_it);
+    RUN(pending_gaps_of_too_many_histories_count_for_all);
+    RUN(a_step_back_of_some_milliseconds_leaves_a_gap);
+    RUN(the_correction_of_a_slow_start_leaves_a_gap_until_the_true_time_of_its_writes);
+    RUN(a_step_forward_of_a_clock_that_has_held_refuses_only_the_times_of_doubt);
     RUN(a_step_that_was_believed_leaves_a_gap_when_it_is_undone);
     RUN(a_step_back_by_mistake_leaves_no_gap_when_it_is_undone);
     RUN(the_correction_of_a_clock_that_was_behind_keeps_older_gaps);

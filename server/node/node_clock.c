@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: MIT */
+#include "node/node_clock.h"
+
+#include "model/global.h"
+#include "node/internal.h"
+
+static bool is_compared(const struct pl_node *node)
+{
+    return node->cluster.clock.wall_ms != NULL;
+}
+
+void pl_node_init_clock(struct pl_node *node)
+{
+    struct pl_trusted_clock_options options = {
+        .source = is_compared(node) ? node->cluster.clock : node->options.clock,
+        .settle_ms = node->options.clock_settle_ms,
+        .has_short_runs = !node->options.threads,
+        .has_witness = { [PL_WITNESS_NODES] = is_compared(node),
+                         [PL_WITNESS_REGIONS] = node->options.settings.regions != NULL },
+        .logger = node->options.logger,
+        .machine = is_compared(node) ? node->options.clock : (struct pl_clock){ 0 },
+    };
+
+    pl_trusted_clock_init(&node->trust, &options);
+    node->options.clock = pl_trusted_clock_view(&node->trust);
+    pl_pending_gaps_init(&node->pending_gaps);
+}
+
+int64_t pl_node_wall_ms(const struct pl_node *node)
+{
+    return pl_clock_wall_ms(&node->options.clock);
+}
+
+struct pl_trusted_clock *pl_node_trust(struct pl_node *node)
+{
+    return &node->trust;
+}
+
+/* The regions compare their clocks on one node, but the tables of all nodes have the result. */
+enum pl_clock_pause pl_node_explain_clock(struct pl_node *node, char out[PL_CLOCK_EXPLANATION_BYTES])
+{
+    enum pl_clock_pause pause = pl_trusted_clock_explain(&node->trust, out);
+    struct pl_tables *tables = node->options.settings.regions != NULL ? pl_node_tables(node) : NULL;
+
+    for (uint32_t i = 0; tables != NULL && i < tables->count && pause != PL_PAUSES_EXPIRY; i++) {
+        const struct pl_table *table = tables->tables[i];
+
+        if (table->expiry_id == 0 || table->global == NULL || !table->global->pauses_expiry)
+            continue;
+        snprintf(
+            out, PL_CLOCK_EXPLANATION_BYTES,
+            "expiry in global tables is paused: the clocks of the regions differ. Correct the clock that "
+            "is wrong, which REGION LIST shows");
+        pause = PL_PAUSES_EXPIRY;
+    }
+    pl_tables_unref(tables);
+    return pause;
+}
+
+/* ---- pending gaps ------------------------------------------------------------------------------------- */
+
+struct pl_gap_list pl_node_pending_gaps(struct pl_node *node)
+{
+    return pl_pending_gaps_list(&node->pending_gaps);
+}
+
+void pl_node_hear_gaps(struct pl_node *node, const struct pl_gap_list *gaps)
+{
+    struct pl_tables *tables;
+
+    if (gaps->count == 0 && pl_node_pending_gaps(node).count == 0)
+        return;
+    tables = pl_node_tables(node);
+    pl_pending_gaps_update(&node->pending_gaps, gaps, tables);
+    pl_tables_unref(tables);
+}
+
+/* ---- DIR/clock ---------------------------------------------------------------------------------------- */
+
+/* Only a server stores doubt, and a program that embeds the engine could never clear the file. */
+void pl_node_read_clock_file(struct pl_node *node)
+{
+    bool has_witness = is_compared(node) || node->options.settings.regions != NULL;
+
+    if (!node->options.threads || (node->options.clock_settle_ms == 0 && !has_witness))
+        return;
+    node->clock_file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
+    pl_trusted_clock_inherit(&node->trust, node->clock_file.suspicion);
+    pl_pending_gaps_update(&node->pending_gaps, &node->clock_file.gaps, NULL);
+}
+
+/* After a failure the next tick tries again. */
+void pl_node_write_clock_file(struct pl_node *node)
+{
+    struct pl_clock_file next = { pl_trusted_clock_suspicion(&node->trust), pl_node_pending_gaps(node) };
+
+    (void)pl_clock_file_update(&node->disk, pl_datadir_path(node->dir), &next, &node->clock_file);
+}
+
+void pl_node_tick_clock(struct pl_node *node)
+{
+    pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
+    pl_node_write_clock_file(node);
+}
