@@ -50,8 +50,10 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 {
     int rc = read_clock != NULL ? read_clock(clock, out) : (int)syscall(SYS_clock_gettime, clock, out);
     int64_t ahead_ms = clock == CLOCK_REALTIME && around != NULL ? atomic_load(&around->clock_ahead_ms) : 0;
+    int64_t ns = out->tv_nsec + (ahead_ms % 1000 + 1000) * 1000000;
 
-    out->tv_sec += ahead_ms / 1000;
+    out->tv_sec += ahead_ms / 1000 - 1 + ns / 1000000000;
+    out->tv_nsec = ns % 1000000000;
     return rc;
 }
 

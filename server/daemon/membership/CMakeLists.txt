@@ -1,4 +1,5 @@
 add_library(pl_daemon_membership STATIC
+  clock_call.c
   clocks.c
   cluster.c
   command.c

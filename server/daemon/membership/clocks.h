@@ -14,19 +14,32 @@
  * The *agreed time* is the median, when most clocks are near it. It is carried on by the monotonic clock, so a jump of this
  * machine's wall clock shows at once, and not only with the next comparison.
  *
- * Histories need more than that, because a restore shows an error of milliseconds. So with three clocks or more, of which a single
- * wrong one cannot be the median, this machine's is used only within half a second of it. A reading is too low by the time that it
- * has travelled, so the agreed time follows a higher median at once, and a lower one only if that lasts. Two clocks that were as close
- * keep their time until both have stepped.
+ * Histories need more than that, because a restore shows an error of milliseconds. So the nodes ask each other for the time
+ * (clock_call.h). A clock was read between the question and the answer, which gives a span for it that no delay makes wrong. The
+ * median lies between the median of the lower ends and that of the upper ends, and this machine's clock is used only if it does too.
+ * Of two clocks the earlier one counts, because a restore lacks no write whose time is too early. But two clocks that were within half
+ * a second keep their time until both have stepped.
+ *
+ * Older releases do not answer. Then only statuses count, and this machine's clock is used within half a second of their median. Such
+ * a reading is too low by the time that it has travelled, so the agreed time follows a lower median only if that lasts.
  */
+
+/** Of a node's wall clock minus the monotonic clock here. */
+struct pl_clock_span {
+    uint16_t node;
+    int64_t low_ms, high_ms;
+    uint64_t measured_ms; /* monotonic */
+};
+
 struct pl_clocks {
     struct pl_clock machine;
     uint64_t began_ms;
-    _Atomic int64_t agreed_offset_ms; /* from the monotonic clock */
-    atomic_bool is_precise;           /* it comes from three clocks or more, or from two that were close */
-    uint64_t lower_since_ms;          /* since then all medians were below it; 0: the last was not */
-    int agreeing;                     /* clocks that were near the median at the last comparison */
-    unsigned confirmations;           /* of an operator, as far as they were acted on */
+    _Atomic int64_t agreed_offset_ms;         /* from the monotonic clock */
+    _Atomic int64_t tolerance_ms;             /* this machine's clock is used while it is so near that */
+    uint64_t lower_since_ms;                  /* since then all medians were below it; 0: the last was not */
+    int agreeing;                             /* clocks that were near the median at the last comparison */
+    unsigned confirmations;                   /* of an operator, as far as they were acted on */
+    struct pl_clock_span spans[PL_PEERS_MAX]; /* kept while their nodes are missing; `node` 0: unused */
 };
 
 enum { PL_CLOCKS_WAIT_MS = 10000 }; /* after a start, for the clocks of members without a vote */
@@ -45,6 +58,9 @@ uint64_t pl_clocks_now_ms(const struct pl_clocks *clocks);
 
 /** The node's clock shows this now. */
 void pl_clocks_note(const struct pl_clocks *clocks, struct pl_roster_node *node, int64_t wall_ms);
+
+/** The node's clock has shown this since `asked_ms`, which is monotonic. */
+void pl_clocks_measure(struct pl_clocks *clocks, uint16_t node, int64_t wall_ms, uint64_t asked_ms);
 
 /** Read this machine's clock, judge it, and renew the agreed time if there is one. One thread at a time. */
 enum pl_clock_verdict pl_clocks_compare(struct pl_clocks *clocks, struct pl_roster *roster);

@@ -2,6 +2,7 @@
 #include "daemon/membership/cluster.h"
 
 #include "base/text.h"
+#include "daemon/membership/clock_call.h"
 #include "daemon/membership/discovery.h"
 #include "daemon/membership/gate.h"
 #include "daemon/membership/reach.h"
@@ -171,7 +172,8 @@ static void posted(void *state, uint16_t from, const struct pl_frame *frame)
     } else if (frame->kind == PL_FRAME_CHARGES) {
         pl_node_hear_charges(cluster->node, frame->payload);
     } else if (frame->kind == PL_FRAME_ROLL_CALL) {
-        if (!pl_digest_service_hear(&cluster->neighbours.digests, cluster->node, peers_of(cluster), from,
+        if (!pl_clock_call_hear(&cluster->neighbours, from, frame->payload) &&
+            !pl_digest_service_hear(&cluster->neighbours.digests, cluster->node, peers_of(cluster), from,
                                     frame->payload) &&
             pl_neighbours_hear_roll_call(&cluster->neighbours, from, frame->payload))
             tick_soon(cluster);

@@ -2,6 +2,7 @@
 #include "daemon/membership/neighbours.h"
 
 #include "base/text.h"
+#include "daemon/membership/clock_call.h"
 #include "daemon/membership/command.h"
 #include "daemon/membership/compare.h"
 #include "daemon/membership/gate.h"
@@ -716,6 +717,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pthread_mutex_unlock(&neighbours->lock);
 
     send_status(neighbours, &roster, reports, report_count);
+    pl_clock_call_ask(neighbours, &roster);
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);
     if (!atomic_load(&neighbours->is_admitted)) {
         if (pl_roll_call_admit(&neighbours->admission, &roster, reports, report_count, links, count))

@@ -29,7 +29,9 @@ enum pl_roll_call_kind {
     PL_ROLL_CALL_DIGEST,
     PL_ROLL_CALL_LINK_QUESTION, /* this and the next: see reach.h */
     PL_ROLL_CALL_LINK_ANSWER,
-    PL_ROLL_CALL_DISK_HANGS, /* follows each status while that is so: see disk_watch.h */
+    PL_ROLL_CALL_DISK_HANGS,     /* follows each status while that is so: see disk_watch.h */
+    PL_ROLL_CALL_CLOCK_QUESTION, /* this and the next: see clock_call.h */
+    PL_ROLL_CALL_CLOCK_ANSWER,
 };
 
 /** Ask the nodes that have answered no question since `since_ms`. A question may be lost, like any frame. Any thread. */

@@ -1,7 +1,8 @@
---- A ring whose clocks were all ahead.
+--- Restores of a ring whose clocks were ahead.
 local cluster = require "cluster"
 local recovery = require "recovery"
 local ring = require "ring"
+local server = require "server"
 local surroundings = require "surroundings"
 
 it("refuses a restore that would omit the writes of a further group, also after their times have passed", function()
@@ -87,6 +88,69 @@ it("refuses a restore that would omit the writes of a further group before the g
     local said = nodes.n1:shell("-c", recovery.restore_request("Things", "First", "AT " .. earliest_ms))
     return said:find "^OK" or said:find "TableAlreadyExists", said
   end)
+
+  --- The number of pending gaps in the node's directory. See server/node/clock_file.h.
+  ---@param name string
+  local function count_pending(name)
+    local file <close> = io.open(("%s/%s/clock"):format(folder, name), "rb")
+    return file and file:read "a":byte(43) or 0
+  end
+  ---@param name string
+  local function wait_for_refusal(name)
+    cluster.wait_until("the restore is still refused", function()
+      local said, code = nodes[name]:shell("-c", request)
+      assert.are_not.equal(0, code)
+      return said:find "a clock was wrong", said
+    end)
+  end
+  cluster.wait_until("both nodes have the gap", function() return count_pending "n1" * count_pending "n2" > 0 end)
+  for _, name in ipairs(names) do cluster.kill(name) end
+  for i = 1, 3 do surroundings.set_clock(("%s/n%d.clock"):format(folder, i), 1200) end
+  for _, name in ipairs(names) do ring.start(name) end
+  wait_for_refusal "n1"
+  ring.start "n3"
+  cluster.wait_until("the gap is stored", function()
+    return count_pending "n1" + count_pending "n2" + count_pending "n3" == 0
+  end)
+  wait_for_refusal "n3"
+end)
+
+it("restores the writes of a group whose leader's clock is a fraction of a second ahead", function()
+  local folder, nodes = ring.open("--voters", "3", "--partitions", "2")
+  finally(ring.close)
+  for i = 1, 3 do surroundings.set_clock(("%s/n%d.clock"):format(folder, i), 0) end
+  ring.start_in_zones(3)
+  ring.wait_for_balance("n1", 3)
+  ring.must("n1", "RING GROUPS 2")
+  cluster.wait_until("it has two groups", function()
+    local now = cluster.ask("n1", "RING")
+    return now.balanced and #now.groups == 2, now.step
+  end)
+  ring.must("n1", 'CREATE Things {"partition_key":"Id:N","recovery_days":1}')
+  local id, place = 0, nil
+  cluster.wait_until("a key is in the further group", function()
+    id = id + 1
+    place = cluster.ask("n1", ('RING WHERE Things {"Id":%d}'):format(id))
+    return place.group == "g1" and nodes[place.leader]
+  end)
+
+  surroundings.set_clock(("%s/%s.clock"):format(folder, place.leader), 0.45)
+  for round = 1, 3 do
+    local name = "Back" .. round
+    ring.must("n1", ('PUT Things {"Id":%d,"N":%d}'):format(id, round))
+    local after_ms = tonumber((server.execute "sleep 0.01; date +%s%3N"))
+    cluster.wait_until("the restore begins", function()
+      local said = nodes.n1:shell("-c", recovery.restore_request("Things", name, "AT " .. after_ms))
+      assert.is_nil(said:find "InvalidRestoreTime", said)
+      return said:find "^OK" or said:find "TableAlreadyExists", said
+    end)
+    local said, code
+    cluster.wait_until("it is complete", function()
+      said, code = nodes.n1:shell("-c", ('GET %s {"Id":%d} CONSISTENT'):format(name, id))
+      return code == 0, said
+    end)
+    assert.matches('"N":' .. round, said)
+  end
 end)
 
 it("refuses a restore that would omit the writes after a restore to a time in the future", function()

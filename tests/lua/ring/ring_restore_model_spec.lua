@@ -10,8 +10,8 @@ local trio = require "trio"
 
 local RESTORES = tonumber(os.getenv "PL_RESTORES") or 10
 local ROUNDS, NODES, KEYS, PARTITIONS, GROUPS = 1 + RESTORES // 10, 3, 12, 4, 2
--- On a busy machine, a delayed message can hide a step of one second. So only the campaign makes those.
-local SMALL_STEPS_S = { os.getenv "PL_RESTORES" and 1 or 3, 3, 9 }
+-- On a busy machine, a delayed message can hide a step of a second or less. So only the campaign makes those.
+local SMALL_STEPS_S = os.getenv "PL_RESTORES" and { 0.2, 0.4, 1, 3, 9 } or { 3, 3, 9 }
 local LARGE_STEPS_S = { 12, 60, 7200, 86400, 365 * 86400 }
 local folder, nodes, client
 local versions -- by key: { value, from_ms, until_ms }, in their order. A deletion has no value
@@ -24,7 +24,7 @@ local function note(format, ...) events[#events + 1] = now_ms() .. " " .. format
 
 local function set_clock(name, ahead_s)
   surroundings.set_clock(("%s/%s.clock"):format(folder, name), ahead_s)
-  note("the clock of %s is %d s ahead", name, ahead_s)
+  note("the clock of %s is %s s ahead", name, ahead_s)
 end
 
 --- Repeat a request until no failover interrupts it.

@@ -12,8 +12,8 @@ end
 
 --- Move the wall clock. The file must exist before the server starts, and may be changed while it runs.
 ---@param path string
----@param ahead_s integer
-function surroundings.set_clock(path, ahead_s) write(path, 0, ("i8"):pack(ahead_s * 1000)) end
+---@param ahead_s number
+function surroundings.set_clock(path, ahead_s) write(path, 0, ("i8"):pack(math.floor(ahead_s * 1000 + 0.5))) end
 
 ---@param path string
 ---@param ms integer how much longer each sync takes

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The clocks of a cluster of two, which have no median. */
+/* The clocks of a cluster of two, which have no median, and clocks that are measured by round trips. */
 #include "daemon/membership/clocks.h"
 
 #include "test.h"
@@ -56,8 +56,83 @@ static void a_small_step_is_followed_only_when_both_have_made_it(void)
     }
 }
 
+/* The node's answer takes `back_ms` of the round trip. */
+static void measure(uint16_t node, int64_t its_ahead_ms, int64_t trip_ms, int64_t back_ms)
+{
+    int64_t its_ms = NOON_MS + passed_ms - back_ms + its_ahead_ms;
+
+    pl_clocks_note(&clocks, pl_roster_find_or_add(&roster, node), its_ms);
+    pl_clocks_measure(&clocks, node, its_ms, (uint64_t)(passed_ms - trip_ms));
+    pl_clocks_compare(&clocks, &roster);
+}
+
+static int64_t error_ms(void)
+{
+    struct pl_clock clock = pl_clocks_corrected(&clocks);
+
+    return pl_clock_wall_ms(&clock) - NOON_MS - passed_ms;
+}
+
+static void of_two_measured_clocks_the_earlier_one_counts_unless_it_has_stepped_far(void)
+{
+    boot();
+    passed_ms = 60000;
+    measure(2, 300, 0, 0);
+    CHECK(error_ms() == 0);
+    measure(2, -3000, 0, 0);
+    CHECK(error_ms() == 0);
+    measure(2, -300, 0, 0);
+    CHECK(error_ms() == -300);
+}
+
+static void measure_both(int64_t trip_ms, int64_t back_ms)
+{
+    passed_ms += 250;
+    measure(2, 0, trip_ms, back_ms);
+    measure(3, 0, trip_ms, back_ms);
+}
+
+static void boot_as_third(int64_t own_ahead_ms)
+{
+    struct pl_members members = { .voters = { 1, 2, 3 }, .voter_count = 3 };
+
+    boot();
+    passed_ms = 60000;
+    ahead_ms = own_ahead_ms;
+    pl_roster_set_standing(&roster, &(struct pl_node_standing){ .members = members, .whole = true });
+    pl_clocks_init(&clocks, clocks.machine);
+}
+
+static void a_third_node_replaces_a_clock_that_is_a_little_wrong(void)
+{
+    for (int64_t error = -300; error <= 300; error += 40) {
+        boot_as_third(error);
+        measure_both(2, 1);
+        CHECK(error_ms() == -1);
+        ahead_ms = 0;
+        measure_both(2, 1);
+        ahead_ms = error;
+        for (int round = 0; round < 20; round++) {
+            CHECK(error_ms() == 0);
+            measure_both(900, round * 45);
+        }
+    }
+}
+
+static void delays_do_not_move_a_right_clock(void)
+{
+    boot_as_third(0);
+    for (int round = 0; round < 100; round++) {
+        measure_both(8000, round < 50 ? 8000 : 0);
+        CHECK(round == 0 || error_ms() == 0);
+    }
+}
+
 int main(void)
 {
     RUN(a_small_step_is_followed_only_when_both_have_made_it);
+    RUN(of_two_measured_clocks_the_earlier_one_counts_unless_it_has_stepped_far);
+    RUN(a_third_node_replaces_a_clock_that_is_a_little_wrong);
+    RUN(delays_do_not_move_a_right_clock);
     return test_summary();
 }

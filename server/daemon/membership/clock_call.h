@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+#ifndef PL_DAEMON_MEMBERSHIP_CLOCK_CALL_H
+#define PL_DAEMON_MEMBERSHIP_CLOCK_CALL_H
+
+#include "daemon/membership/neighbours.h"
+
+/**
+ * Two kinds of roll call (roll_call.h), by which nodes measure each other's clocks (clocks.h) and spread pending gaps
+ * (model/pending_gaps.h). The peers thread answers at once, because each delay makes the measurement less exact.
+ *
+ *     CLOCK_QUESTION   the monotonic time at the asking node in ms, u64 ▸ its pending gaps
+ *     CLOCK_ANSWER     that time u64 ▸ the wall clock of the answering machine in ms, u64
+ */
+
+/** After each status. */
+void pl_clock_call_ask(struct pl_neighbours *neighbours, const struct pl_roster *roster);
+
+/** On the peers thread. False: the payload is of another kind, or malformed. */
+bool pl_clock_call_hear(struct pl_neighbours *neighbours, uint16_t from, struct pl_bytes payload);
+
+#endif
