@@ -55,6 +55,8 @@ struct pl_host;
     X(groups_led, GAUGE, SUM, CLUSTER, "1 if the node leads the group.")                                     \
     X(term, GAUGE, META, CLUSTER, "Current Raft term.")                                                      \
     X(elections, COUNTER, META, CLUSTER, "Increase of the term since the replica was opened.")               \
+    X(log_entries, COUNTER, SUM, CLUSTER, "Log entries that the node has appended as a leader.")             \
+    X(raft_messages, COUNTER, SUM, CLUSTER, "Raft messages that the replica has sent.")                      \
     X(applied_entry, GAUGE, META, CLUSTER, "Last log entry that is visible to reads.")                       \
     X(lag_entries, GAUGE, SUM, CLUSTER, "Log entries that are received but not applied.")                    \
     X(lag_ms, GAUGE, LARGEST, CLUSTER, "Time that the oldest of those entries has waited.")                  \

@@ -52,6 +52,7 @@ struct pl_driver {
     bool hands_over;        /* others may still take the lead: see pl_shard_leave() */
     struct pl_buf request;  /* scratch */
     uint64_t applied_entry; /* as last published */
+    uint64_t sent_messages; /* since the last round */
     pthread_t thread;
 
     pthread_mutex_t lock;      /* of everything below */
@@ -69,6 +70,8 @@ struct pl_driver {
     uint64_t follower_sync_ms;   /* how long the last sync took that ended before this node was elected */
     struct pl_shard_stats stats; /* with threads: as of the last turn */
     struct pl_lag lag;           /* a member's */
+    uint64_t log_entries;        /* see struct pl_driver_times */
+    uint64_t raft_messages;      /* likewise */
     uint64_t paced_ns;           /* until the last round */
     uint64_t paced_since_ns;     /* 0: writes were not paced in that round */
 };
@@ -204,6 +207,8 @@ static void send_messages(struct pl_driver *driver)
 {
     struct pl_group_message *first = driver->member ? pl_shard_take_messages(driver->shard) : NULL;
 
+    for (const struct pl_group_message *message = first; message != NULL; message = message->next)
+        driver->sent_messages++;
     if (first != NULL)
         driver->callbacks.messages(driver->callbacks.state, first);
 }
@@ -288,6 +293,18 @@ static bool work_waits(const struct pl_driver *driver)
 }
 
 /* Under the lock. */
+static void publish_stats(struct pl_driver *driver)
+{
+    struct pl_shard_stats stats = pl_shard_stats(driver->shard);
+
+    if (stats.leads && stats.term == driver->stats.term)
+        driver->log_entries += stats.last_entry - driver->stats.last_entry;
+    driver->raft_messages += driver->sent_messages;
+    driver->sent_messages = 0;
+    driver->stats = stats;
+}
+
+/* Under the lock. */
 static void measure_pacing(struct pl_driver *driver, bool is_paced)
 {
     uint64_t now = is_paced || driver->paced_since_ns != 0 ? now_ns() : 0;
@@ -329,7 +346,7 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
     bool timed_out = false;
 
     pthread_mutex_lock(&driver->lock);
-    driver->stats = pl_shard_stats(driver->shard);
+    publish_stats(driver);
     measure_pacing(driver, is_paced);
     if (driver->member)
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
@@ -744,7 +761,9 @@ struct pl_driver_times pl_driver_times(struct pl_driver *driver)
     times = (struct pl_driver_times){ .syncs = driver->sync.task_count,
                                       .sync_ns = driver->sync.busy_ns,
                                       .checkpoint_ns = driver->checkpointer.busy_ns,
-                                      .paced_ns = driver->paced_ns };
+                                      .paced_ns = driver->paced_ns,
+                                      .log_entries = driver->log_entries,
+                                      .raft_messages = driver->raft_messages };
     pthread_mutex_unlock(&driver->lock);
     return times;
 }

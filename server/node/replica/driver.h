@@ -81,7 +81,9 @@ struct pl_shard_stats pl_driver_stats(struct pl_driver *driver);
 /** What its threads have done since the start; zeroes without threads. Any thread. */
 struct pl_driver_times {
     uint64_t syncs, sync_ns, checkpoint_ns;
-    uint64_t paced_ns; /* in which pl_shard_is_paced() was true */
+    uint64_t paced_ns;      /* in which pl_shard_is_paced() was true */
+    uint64_t log_entries;   /* appended as a leader */
+    uint64_t raft_messages; /* sent */
 };
 struct pl_driver_times pl_driver_times(struct pl_driver *driver);
 /** How long the oldest entry of the cluster's log has waited here to be applied. 0: none waits. Any thread. */
