@@ -39,6 +39,7 @@ pl_consensus_mutant(no_quorum_check consensus)
 pl_consensus_mutant(lease_after_handover consensus)
 pl_consensus_mutant(answers_bring_messages consensus)
 pl_consensus_mutant(committed_members_count consensus)
+pl_consensus_mutant(held_entries_count consensus)
 
 # Another engine as a control, where it is installed. Older versions lose entries, and a library of the same name has no
 # raft_step().

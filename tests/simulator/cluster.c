@@ -271,6 +271,7 @@ static void start(struct cluster *cluster, struct node *node)
         if (pl_consensus_restore(node->core, at(disk, i)->term,
                                  at(disk, i)->has_members ? &at(disk, i)->members : NULL) != 0)
             abort();
+    pl_consensus_set_lazy(node->core, cluster->seed % 3 != 0);
     node->up = true;
     node->paused_until_ms = 0;
 }

@@ -653,6 +653,12 @@ bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node, s
     return handle(c, now_ns, &event, NULL, step);
 }
 
+void pl_consensus_set_lazy(struct pl_consensus *c, bool is_lazy)
+{
+    (void)c;
+    (void)is_lazy;
+}
+
 void pl_consensus_trim(struct pl_consensus *c, uint64_t index)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT, .time = c->raft.now };

@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "engine/records/change.h"
 #include "engine/records/history.h"
+#include "engine/shard/applier.h"
 #include "engine/shard/catalog_state.h"
 #include "engine/shard/catalog_sync.h"
 #include "engine/shard/checkpoint.h"
@@ -18,6 +19,7 @@
 enum {
     BATCH_BYTES_MAX = 4 << 20,
     BATCH_OPERATIONS_MAX = 4096,
+    SMALL_BATCH_BYTES = 32 << 10,
     UNCOMMITTED_BYTES_MAX = 64 << 20,
     MARK_AFTER_MS = 1000,
     PREPARE_RETRY_MS = 1000,
@@ -32,6 +34,7 @@ struct pl_pipeline {
     struct pl_batch *spare;
     uint64_t batch_number; /* the last one given out */
     uint64_t applied_batch;
+    uint64_t crowded_entry; /* this leader's last entry, if that was crowded; else 0 */
     struct pl_operation_queue finished;
     uint64_t synced_ns; /* when the journal was last completely durable */
     uint64_t active_ns; /* when a tick last found the shard at work */
@@ -275,13 +278,39 @@ static bool close_entry(struct pl_shard *shard)
 
     batch->term = pl_shard_lead_term(shard);
     if (batch->change_count > 0) {
+        bool is_crowded = batch->operation_count > 1 && batch->size_bytes < SMALL_BATCH_BYTES &&
+                          !pl_group_is_alone(shard->group);
+
+        /* With one group, the clients of a follower wait until it has applied their writes. */
+        pl_group_set_lazy(shard->group, is_crowded && shard->is_spread);
         batch->entry = pl_group_close(shard->group, pl_shard_now_ns(shard));
         if (batch->entry == 0)
             return false;
+        shard->pipeline->crowded_entry = is_crowded ? batch->entry : 0;
     }
     /* One that only syncs the journal waits for no entry: what is the last one now may be cut. */
     batch->after = pl_batch_is_empty(batch) ? 0 : pl_group_last(shard->group);
     return true;
+}
+
+bool pl_shard_is_crowded(const struct pl_shard *shard)
+{
+    return shard->pipeline->crowded_entry != 0;
+}
+
+/* Without memory to apply the entry, the wait would have no end. */
+bool pl_shard_awaits_commit(const struct pl_shard *shard)
+{
+    return pl_shard_is_crowded(shard) && shard->pipeline->crowded_entry > pl_shard_applied(shard)->entry &&
+           !pl_shard_is_stuck(shard);
+}
+
+static bool should_gather(const struct pl_shard *shard)
+{
+    const struct pl_batch *batch = shard->pipeline->gathering;
+
+    return pl_shard_awaits_commit(shard) && batch->change_count > 0 &&
+           batch->size_bytes < SMALL_BATCH_BYTES && !batch->must_sync;
 }
 
 void pl_shard_seal(struct pl_shard *shard)
@@ -290,7 +319,7 @@ void pl_shard_seal(struct pl_shard *shard)
     struct pl_batch *fresh;
     uint64_t end;
 
-    if (pipeline->in_flight != NULL || pl_shard_has_failed(shard) ||
+    if (pipeline->in_flight != NULL || pl_shard_has_failed(shard) || should_gather(shard) ||
         (pl_batch_is_empty(pipeline->gathering) && !pipeline->gathering->must_sync &&
          !pl_group_wants_sync(shard->group)))
         return;
@@ -497,6 +526,7 @@ void pl_shard_lose_batches(struct pl_shard *shard)
 
     pl_inflight_clear(shard->inflight);
     drop_gathering(shard);
+    pipeline->crowded_entry = 0;
     lose_batch(shard, pipeline->in_flight);
     for (struct pl_batch *batch = pipeline->durable; batch != NULL; batch = batch->next)
         lose_batch(shard, batch);

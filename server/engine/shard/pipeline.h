@@ -12,6 +12,11 @@
  *
  * While one batch is in flight on the sync worker, the next one gathers. An operation waits in its batch until that
  * is applied, so no client learns of a write that is not durable.
+ *
+ * In a cluster, an entry costs syncs and messages on every member, however few writes it has. An entry is *crowded* if it is small
+ * and has several operations, which shows that many clients write a little each. After such an entry a small batch gathers until
+ * that entry is applied, and in a ring with several groups one follower gets it late (pl_consensus_set_lazy()). The entries of a
+ * lone client and large entries are not delayed.
  */
 struct pl_pipeline;
 
@@ -42,8 +47,14 @@ void pl_shard_finish(struct pl_shard *shard, struct pl_operation *op);
 /** The operation has its reply, which must wait until everything that it may have read is applied. */
 void pl_shard_finish_when_durable(struct pl_shard *shard, struct pl_operation *op);
 
-/** Send the gathering batch to the disk, unless another one is in flight. */
+/** Send the gathering batch to the disk, unless another one is in flight, or it is small and pl_shard_awaits_commit(). */
 void pl_shard_seal(struct pl_shard *shard);
+
+/** True if this leader's last entry was crowded. */
+bool pl_shard_is_crowded(const struct pl_shard *shard);
+
+/** True if that entry is also not applied yet, so that new writes cannot leave at once. */
+bool pl_shard_awaits_commit(const struct pl_shard *shard);
 
 /** Like pl_shard_seal(), but also for an empty batch, and with a sync in every sync mode. */
 void pl_shard_force_sync(struct pl_shard *shard);

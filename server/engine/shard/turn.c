@@ -127,7 +127,9 @@ bool pl_shard_turn(struct pl_shard *shard)
     uint64_t began_ns = shard->member ? pl_shard_now_ns(shard) : 0;
     bool more;
 
-    pl_shard_seal(shard);
+    if (!pl_shard_is_crowded(
+            shard)) /* else the queued writes join the batch, or they would wait for another commit */
+        pl_shard_seal(shard);
     pl_shard_watch_growth(shard);
     if (shard->member) {
         pl_shard_rebalance(shard);

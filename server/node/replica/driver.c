@@ -21,6 +21,7 @@ enum {
     INLINE_STUCK_TURNS_MAX = 3,
     LEAVE_MS_MAX = 1000, /* to hand over the lead */
     LEAVE_STEP_MS = 2,
+    DEFERRED_MAX = 64, /* operations that wait for the shard's thread without waking it */
 };
 
 /* A worker does one task at a time for the shard, and says when it is done. */
@@ -52,12 +53,14 @@ struct pl_driver {
     bool hands_over;        /* others may still take the lead: see pl_shard_leave() */
     struct pl_buf request;  /* scratch */
     uint64_t applied_entry; /* as last published */
+    uint64_t ticked_ms;     /* when the last tick was */
     uint64_t sent_messages; /* since the last round */
     pthread_t thread;
 
     pthread_mutex_t lock;      /* of everything below */
     struct pl_sleeper sleeper; /* the shard's thread */
     struct pl_operation_queue inbox;
+    uint32_t deferrable; /* this many more operations may wait for a commit, which wakes the shard anyway */
     struct pl_driver_job *jobs_first, *jobs_last;
     struct pl_group_message *messages, **messages_end; /* of other members */
     struct commit commit;
@@ -288,8 +291,15 @@ static bool has_busy_worker(const struct pl_driver *driver)
 /* Under the lock. */
 static bool work_waits(const struct pl_driver *driver)
 {
-    return driver->inbox.first != NULL || driver->jobs_first != NULL || driver->sync.done ||
-           driver->checkpointer.done || driver->preparer.done;
+    return (driver->inbox.first != NULL && driver->deferrable == 0) || driver->jobs_first != NULL ||
+           driver->sync.done || driver->checkpointer.done || driver->preparer.done;
+}
+
+/* Under the lock. */
+static void count_deferred(struct pl_driver *driver, const struct pl_operation *op)
+{
+    for (; op != NULL && driver->deferrable > 0; op = op->next)
+        driver->deferrable--;
 }
 
 /* Under the lock. */
@@ -322,6 +332,17 @@ static uint32_t tick_ms(const struct pl_driver *driver)
     return pl_shard_is_idle(driver->shard) ? REST_TICK_MS : TICK_MS;
 }
 
+/* A commit may need the entries that the next tick sends to the lazy follower, so other events must not put that tick off. */
+static uint64_t sleep_ms(const struct pl_driver *driver)
+{
+    uint64_t passed_ms;
+
+    if (!pl_shard_awaits_commit(driver->shard))
+        return tick_ms(driver);
+    passed_ms = now_ms() - driver->ticked_ms;
+    return passed_ms < MEMBER_TICK_MS ? MEMBER_TICK_MS - passed_ms : 0;
+}
+
 /* Under the lock. A member that stops may have to wait for others, and one that does not for its own workers alone. */
 static bool may_sleep(const struct pl_driver *driver)
 {
@@ -342,7 +363,7 @@ struct inbox {
 static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
 {
     bool is_paced = pl_shard_is_paced(driver->shard);
-    struct timespec until = pl_deadline_in((is_paced ? PACED_TICK_MS : tick_ms(driver)) * PL_MS_NS);
+    struct timespec until = pl_deadline_in((is_paced ? PACED_TICK_MS : sleep_ms(driver)) * PL_MS_NS);
     bool timed_out = false;
 
     pthread_mutex_lock(&driver->lock);
@@ -351,8 +372,11 @@ static void take_inbox(struct pl_driver *driver, bool sleep, struct inbox *out)
     if (driver->member)
         pl_lag_note(&driver->lag, driver->stats.last_entry, driver->stats.applied_entry, now_ms());
     driver->has_left = !driver->hands_over;
+    driver->deferrable = pl_shard_awaits_commit(driver->shard) ? DEFERRED_MAX : 0;
+    count_deferred(driver, driver->inbox.first);
     while (sleep && !timed_out && may_sleep(driver))
         timed_out = !pl_sleeper_sleep(&driver->sleeper, &driver->lock, &until);
+    driver->deferrable = 0;
     if (driver->stop)
         pl_shard_stop_background_work(driver->shard);
     pl_shard_submit(driver->shard, pl_operation_queue_take_all(&driver->inbox));
@@ -441,13 +465,13 @@ static bool turn(struct pl_driver *driver, struct pl_driver_job *jobs)
 }
 
 /* Timed work follows the clock, however busy the shard is. */
-static void tick(struct pl_driver *driver, uint64_t *last_ms)
+static void tick(struct pl_driver *driver)
 {
     uint64_t now = now_ms();
 
-    if (now - *last_ms < (driver->member ? MEMBER_TICK_MS : TICK_MS))
+    if (now - driver->ticked_ms < (driver->member ? MEMBER_TICK_MS : TICK_MS))
         return;
-    *last_ms = now;
+    driver->ticked_ms = now;
     pl_shard_tick(driver->shard);
 }
 
@@ -478,14 +502,13 @@ static bool disk_hangs(const struct pl_driver *driver)
 static void *drive(void *arg)
 {
     struct pl_driver *driver = arg;
-    uint64_t last_ms = 0;
     struct inbox inbox;
     bool more = false;
 
     while (must_go_on(driver)) {
         take_inbox(driver, !more, &inbox);
         receive(driver, &inbox);
-        tick(driver, &last_ms);
+        tick(driver);
         if (inbox.leaves)
             driver->hands_over = pl_shard_leave(driver->shard);
         else if (disk_hangs(driver))
@@ -702,7 +725,11 @@ void pl_driver_submit(struct pl_driver *driver, struct pl_operation *first, stru
     }
     pthread_mutex_lock(&driver->lock);
     pl_operation_queue_append(&driver->inbox, first, last);
-    pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
+    count_deferred(driver, first);
+    if (driver->deferrable > 0)
+        pthread_mutex_unlock(&driver->lock);
+    else
+        pl_sleeper_unlock_and_wake(&driver->sleeper, &driver->lock);
 }
 
 void pl_driver_receive(struct pl_driver *driver, struct pl_group_message *message)

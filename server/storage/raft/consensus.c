@@ -24,6 +24,7 @@
  */
 
 enum { HEARTBEAT_MS = 50, ELECTION_MS = 300, ENTRIES_IN_FLIGHT = 1024, SLOW_HANDOVER_TIMEOUTS = 10 };
+enum { LAZY_MS = 10 };
 
 #define MS UINT64_C(1000000)
 
@@ -145,6 +146,7 @@ static void send_append(struct pl_consensus *c, struct peer *peer)
     struct pl_consensus_message *message;
     const struct pl_configuration *configuration;
 
+    peer->is_held = false;
     if (peer->sent < c->log.base_index) {
         send_copy(c, peer->node);
         return;
@@ -160,7 +162,38 @@ static void send_append(struct pl_consensus *c, struct peer *peer)
         message->has_members = true;
         message->members = configuration->members;
     }
+    if (message->last > peer->sent)
+        peer->sent_ns = c->now_ns;
     peer->sent = message->last;
+}
+
+/* A commit needs only one of two followers. Changes of members and handovers wait for nobody. */
+static bool may_hold(const struct pl_consensus *c, const struct peer *peer)
+{
+    const struct peer *prompt = c->is_lazy ? find_peer(c, c->prompt) : NULL;
+    const struct pl_configuration *now = pl_consensus_newest(c);
+
+    if (prompt == NULL || prompt == peer || prompt->probing || prompt->counted == 0)
+        return false;
+    return c->peer_count == 2 && now->members.voter_count == 3 && now->members.old_voter_count == 0 &&
+           now->index <= c->commit && c->successor == 0 && peer->sent_ns != 0 &&
+           c->now_ns - peer->sent_ns < LAZY_MS * MS;
+}
+
+static void offer_entries(struct pl_consensus *c, struct peer *peer)
+{
+    bool has_entries = end_of_message(c, peer) > peer->sent;
+
+    peer->is_held = has_entries && may_hold(c, peer);
+    if (has_entries && !peer->is_held)
+        send_append(c, peer);
+}
+
+static void offer_held_entries(struct pl_consensus *c)
+{
+    for (uint32_t i = 0; i < c->peer_count; i++)
+        if (c->peers[i].is_held)
+            offer_entries(c, &c->peers[i]);
 }
 
 static void send_to_all(struct pl_consensus *c)
@@ -270,8 +303,7 @@ static bool append_own(struct pl_consensus *c, const struct pl_members *about)
         learn_peers(c);
     }
     for (uint32_t i = 0; i < c->peer_count; i++)
-        if (!c->peers[i].probing && end_of_message(c, &c->peers[i]) > c->peers[i].sent)
-            send_append(c, &c->peers[i]);
+        offer_entries(c, &c->peers[i]);
     return true;
 }
 
@@ -324,7 +356,7 @@ void pl_consensus_lead(struct pl_consensus *c)
     c->leader = c->options.node;
     c->due_ns = c->now_ns + c->heartbeat_ns;
     c->obstructs = false; /* who leads brings its log to the others */
-    c->successor = 0;
+    c->successor = c->prompt = 0;
     c->gave = false;
     c->backoff_ns = 0;
     c->peer_count = 0;
@@ -532,6 +564,8 @@ static void receive_append_reply(struct pl_consensus *c, const struct pl_consens
     } else if (message->stored > peer->counted) {
         peer->counted = message->stored;
         progress = true;
+        if (peer->counted > stored_by(c, c->prompt))
+            c->prompt = peer->node;
     }
     if (message->stored > peer->matched) {
         peer->matched = message->stored;
@@ -544,10 +578,10 @@ static void receive_append_reply(struct pl_consensus *c, const struct pl_consens
     if (!progress)
         return;
     advance_commit(c);
-    if (c->role == PL_CONSENSUS_LEADER && end_of_message(c, peer) > peer->sent)
-        send_append(c, peer);
-    if (c->role == PL_CONSENSUS_LEADER)
-        tell_successor(c);
+    if (c->role != PL_CONSENSUS_LEADER)
+        return;
+    offer_entries(c, peer);
+    tell_successor(c);
 }
 
 static uint64_t clock_of(const struct pl_consensus *c, uint16_t node)
@@ -599,8 +633,10 @@ static void go_on_leading(struct pl_consensus *c)
             return;
         }
     }
-    if (c->now_ns < c->due_ns)
+    if (c->now_ns < c->due_ns) {
+        offer_held_entries(c);
         return;
+    }
     c->due_ns = c->now_ns + c->heartbeat_ns;
     send_to_all(c);
     complete_change(c);
@@ -676,8 +712,10 @@ void pl_consensus_shortened(struct pl_consensus *c, uint16_t node, uint64_t last
 {
     struct peer *peer = find_peer(c, node);
 
-    if (peer != NULL && peer->sent > last && last >= peer->matched)
+    if (peer != NULL && peer->sent > last && last >= peer->matched) {
         peer->sent = last;
+        peer->sent_ns = 0;
+    }
 }
 
 void pl_consensus_vote_stored(struct pl_consensus *c, uint64_t now_ns, uint64_t term,
@@ -728,6 +766,7 @@ bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node, s
         return false;
     c->successor = node;
     c->successor_ns = now_ns;
+    offer_held_entries(c);
     tell_successor(c);
     return true;
 }
@@ -784,6 +823,11 @@ int pl_consensus_restore(struct pl_consensus *c, uint64_t term, const struct pl_
     pl_outline_extend(&c->log, c->log.last + 1, term, about);
     c->stored = c->log.last;
     return 0;
+}
+
+void pl_consensus_set_lazy(struct pl_consensus *c, bool is_lazy)
+{
+    c->is_lazy = is_lazy;
 }
 
 void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant)
@@ -858,6 +902,16 @@ uint16_t pl_consensus_forgetful(const struct pl_consensus *c)
         if (c->peers[i].forgot_ns != 0 && c->now_ns - c->peers[i].forgot_ns < c->election_ns)
             return c->peers[i].node;
     return 0;
+}
+
+uint64_t pl_consensus_due_ns(const struct pl_consensus *c)
+{
+    if (c->role != PL_CONSENSUS_LEADER)
+        return c->leader == 0 ? 0 : c->due_ns;
+    for (uint32_t i = 0; i < c->peer_count; i++)
+        if (c->peers[i].is_held)
+            return 0;
+    return c->successor != 0 ? 0 : c->due_ns;
 }
 
 uint64_t pl_consensus_commit(const struct pl_consensus *c)

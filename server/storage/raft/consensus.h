@@ -110,7 +110,7 @@ int pl_consensus_restore(struct pl_consensus *c, uint64_t term, const struct pl_
 
 /* Events. Each fills `step` from scratch. */
 
-/** At least every 10 ms or so. Messages that wait are received first. */
+/** Every 10 ms or so, but see pl_consensus_due_ns(). Messages that wait are received first. */
 void pl_consensus_tick(struct pl_consensus *c, uint64_t now_ns, struct pl_consensus_step *step);
 void pl_consensus_receive(struct pl_consensus *c, uint64_t now_ns, const struct pl_consensus_message *message,
                           struct pl_consensus_step *step);
@@ -138,6 +138,12 @@ bool pl_consensus_change(struct pl_consensus *c, uint64_t now_ns, const struct p
 /** Hand the lead over to a voter. False: this node does not lead, or `node` is no voter. */
 bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node,
                        struct pl_consensus_step *step);
+
+/**
+ * While this is set in a group of three voters, only the follower that answers first gets each entry at once. The other gets
+ * them at the first entry or tick after 10 ms, and so syncs less often. If it answers first then, the two swap.
+ */
+void pl_consensus_set_lazy(struct pl_consensus *c, bool is_lazy);
 
 /** This node could not do a leader's work, so it lets the others stand first. It must stand at last: its log may be the newest. */
 void pl_consensus_set_reluctant(struct pl_consensus *c, bool reluctant);
@@ -178,6 +184,8 @@ uint16_t pl_consensus_leader(const struct pl_consensus *c); /* 0: not known */
  * now. It gets no entries from this leader.
  */
 uint16_t pl_consensus_forgetful(const struct pl_consensus *c);
+/** When a leader's next heartbeat is due, or another node's next election. 0: something else needs the usual ticks. */
+uint64_t pl_consensus_due_ns(const struct pl_consensus *c);
 uint64_t pl_consensus_commit(const struct pl_consensus *c);
 uint64_t pl_consensus_last(const struct pl_consensus *c);
 /** The term of an entry from the base on. */

@@ -23,6 +23,8 @@ struct peer {
     uint64_t matched_ns; /* when `matched` has grown last */
     uint64_t forgot_ns;  /* when it has last said that it lacks what is matched; 0: never */
     uint64_t heard_ns;   /* when it has last answered; or since when it is a member */
+    uint64_t sent_ns;    /* when entries were last sent to it; 0: the next ones must not wait */
+    bool is_held;        /* entries wait for it: see pl_consensus_set_lazy() */
 };
 
 struct pl_consensus {
@@ -63,7 +65,9 @@ struct pl_consensus {
     uint32_t peer_count;
     uint16_t successor; /* the lead is being handed over to it; 0: no */
     uint64_t successor_ns;
-    bool gave; /* it was told to stand */
+    bool gave;       /* it was told to stand */
+    bool is_lazy;    /* see pl_consensus_set_lazy() */
+    uint16_t prompt; /* the follower that was last ahead of the other; 0: none yet */
 };
 
 /* ---- consensus.c ---- */

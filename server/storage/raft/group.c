@@ -693,6 +693,11 @@ void pl_group_learn_commit(struct pl_group *group, uint64_t index)
     pl_consensus_learn_commit(group->consensus, index);
 }
 
+void pl_group_set_lazy(struct pl_group *group, bool is_lazy)
+{
+    pl_consensus_set_lazy(group->consensus, is_lazy);
+}
+
 void pl_group_set_reluctant(struct pl_group *group, bool reluctant)
 {
     pl_consensus_set_reluctant(group->consensus, reluctant);

@@ -166,6 +166,9 @@ bool pl_group_adopt(struct pl_group *group, uint64_t now_ns, uint16_t leader, ui
 void pl_group_resume_copying(struct pl_group *group);
 void pl_group_end_copying(struct pl_group *group);
 
+/** See pl_consensus_set_lazy(). */
+void pl_group_set_lazy(struct pl_group *group, bool is_lazy);
+
 /** See pl_consensus_set_reluctant(). */
 void pl_group_set_reluctant(struct pl_group *group, bool reluctant);
 

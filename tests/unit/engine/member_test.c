@@ -392,6 +392,56 @@ static void only_the_leader_does_what_nobody_asks_for(void)
     end(&r);
 }
 
+/* Returns how many entries the puts have added to the log, while no follower answers. */
+static uint64_t entries_for(struct rig *r, struct pl_operation *ops, int count, int digits)
+{
+    static char item[50 << 10];
+    static int key;
+    uint64_t before = pl_shard_stats(r->shard).last_entry;
+
+    for (int i = 0; i < count; i++) {
+        snprintf(item, sizeof item, "{\"P\":\"%d\",\"V\":\"%0*d\"}", key++, digits, 0);
+        prepare_put(r, &ops[i], item);
+        pl_shard_submit(r->shard, &ops[i]);
+    }
+    run_until_idle(r);
+    return pl_shard_stats(r->shard).last_entry - before;
+}
+
+static void small_writes_gather_until_a_crowded_entry_is_applied(void)
+{
+    const int small = 1, large = 40 << 10;
+    struct pl_operation ops[11];
+    uint64_t last;
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    create_things(&r);
+    CHECK(entries_for(&r, &ops[0], 1, small) == 1);
+    CHECK(entries_for(&r, &ops[1], 2, small) == 1); /* nothing waits for a lone write */
+    CHECK(entries_for(&r, &ops[3], 1, small) == 0);
+    CHECK(entries_for(&r, &ops[4], 1, small) == 0);
+    last = pl_shard_stats(r.shard).last_entry;
+    CHECK(follow(&r) && drop_finished(&r) == 3);
+    run_until_idle(&r);
+    CHECK(pl_shard_stats(r.shard).last_entry == last + 1);
+    CHECK(entries_for(&r, &ops[5], 1, small) == 0);
+    CHECK(entries_for(&r, &ops[6], 1, large) == 1); /* a large batch does not wait */
+    CHECK(entries_for(&r, &ops[7], 2, small) == 1); /* and nothing waits for it */
+    CHECK(entries_for(&r, &ops[9], 2, small) == 0);
+    for (int i = 0; i < 3; i++) {
+        follow(&r);
+        run_until_idle(&r);
+    }
+    CHECK(drop_finished(&r) == 8);
+    for (int i = 0; i < 11; i++) {
+        CHECK(ops[i].reply.rc == 0);
+        pl_operation_deinit(&ops[i]);
+    }
+    end(&r);
+}
+
 static void a_write_whose_place_another_entry_has_taken_did_not_happen(void)
 {
     struct pl_consensus_message append = { .kind = PL_CONSENSUS_APPEND };
@@ -934,6 +984,7 @@ int main(void)
     RUN(a_reply_without_an_entry_waits_for_a_lease);
     RUN(a_write_whose_entry_was_cut_may_still_happen);
     RUN(only_the_leader_does_what_nobody_asks_for);
+    RUN(small_writes_gather_until_a_crowded_entry_is_applied);
     RUN(a_write_whose_place_another_entry_has_taken_did_not_happen);
     RUN(a_follower_is_not_current_until_its_new_leader_has_committed);
     RUN(after_three_seconds_without_news_a_write_may_have_happened);

@@ -536,6 +536,133 @@ static void a_follower_without_memory_answers_for_nothing(void)
     pl_consensus_free(c);
 }
 
+/* ---- the lazy follower -------------------------------------------------------------------------------- */
+
+/* A lazy leader with ticks every 10 ms. Disks and links take no time, but a stalled follower answers nothing. */
+struct trio {
+    struct pl_consensus *c;
+    uint64_t now_ms;
+    uint16_t stalled;
+    uint32_t appends[4]; /* messages with entries, by node */
+};
+
+static void answer_appends(struct trio *trio, const struct pl_consensus_step *step)
+{
+    struct pl_consensus_message waiting[16];
+    struct pl_consensus_step next;
+    uint32_t count = step->message_count;
+
+    memcpy(waiting, step->messages, count * sizeof waiting[0]);
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_consensus_message reply = waiting[i];
+
+        trio->appends[reply.to] += reply.last > reply.index;
+        if (reply.kind != PL_CONSENSUS_APPEND || reply.to == trio->stalled)
+            continue;
+        reply.kind = PL_CONSENSUS_APPEND_REPLY;
+        reply.from = reply.to;
+        reply.to = 1;
+        reply.stored = reply.last;
+        reply.granted = true;
+        pl_consensus_receive(trio->c, trio->now_ms * MS, &reply, &next);
+        CHECK(count + next.message_count <= 16);
+        memcpy(waiting + count, next.messages, next.message_count * sizeof waiting[0]);
+        count += next.message_count;
+    }
+}
+
+static void pass_one_ms(struct trio *trio)
+{
+    struct pl_consensus_step step;
+
+    if (++trio->now_ms % 10 != 0)
+        return;
+    pl_consensus_tick(trio->c, trio->now_ms * MS, &step);
+    answer_appends(trio, &step);
+}
+
+/* Returns how many milliseconds the commit took. */
+static uint64_t commit_one(struct trio *trio)
+{
+    struct pl_consensus_step step;
+    uint64_t began_ms = trio->now_ms, index = pl_consensus_append(trio->c, began_ms * MS, &step);
+
+    answer_appends(trio, &step);
+    pl_consensus_stored(trio->c, began_ms * MS, index, pl_consensus_term(trio->c), &step);
+    while (pl_consensus_commit(trio->c) < index && trio->now_ms < began_ms + 100)
+        pass_one_ms(trio);
+    return trio->now_ms - began_ms;
+}
+
+/* One entry each millisecond, none of which waits. */
+static void commit_many(struct trio *trio, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        pass_one_ms(trio);
+        CHECK(commit_one(trio) == 0);
+    }
+}
+
+/* Node 2 answers first. */
+static struct trio open_trio(uint64_t now_ms)
+{
+    struct trio trio = { .c = open_at(0, 0, 3), .now_ms = now_ms };
+    struct pl_consensus_step step;
+
+    elect(trio.c, now_ms * MS, &step);
+    answer_appends(&trio, &step);
+    pl_consensus_set_lazy(trio.c, true);
+    return trio;
+}
+
+static void the_slower_follower_gets_entries_every_10_ms(void)
+{
+    struct trio trio = open_trio(700);
+
+    commit_many(&trio, 200);
+    CHECK_MSG(trio.appends[2] == 201 && trio.appends[3] == 21, "%u, %u", trio.appends[2], trio.appends[3]);
+    pl_consensus_set_lazy(trio.c, false);
+    commit_many(&trio, 100);
+    CHECK(trio.appends[2] == 301 && trio.appends[3] >= 121);
+    pl_consensus_free(trio.c);
+}
+
+static void a_stalled_follower_delays_one_commit_by_at_most_20_ms(void)
+{
+    uint64_t longest_ms = 0;
+
+    for (uint32_t phase = 0; phase < 10 * 60; phase++) {
+        struct trio trio = open_trio(700 + phase % 10);
+
+        commit_many(&trio, 1 + phase / 10);
+        for (trio.stalled = 2; trio.stalled <= 3; trio.stalled++) {
+            uint64_t delay_ms = commit_one(&trio);
+
+            longest_ms = delay_ms > longest_ms ? delay_ms : longest_ms;
+            commit_many(&trio, 60);
+        }
+        pl_consensus_free(trio.c);
+    }
+    CHECK_MSG(longest_ms >= 10 && longest_ms <= 20, "%llu ms", (unsigned long long)longest_ms);
+}
+
+static void a_handover_and_a_change_of_members_reach_the_lazy_follower_at_once(void)
+{
+    struct pl_members same = { .voters = { 1, 2, 3 }, .voter_count = 3 };
+    struct trio trio = open_trio(700);
+    struct pl_consensus_step step;
+
+    commit_many(&trio, 3);
+    CHECK(trio.appends[3] == 1 && pl_consensus_due_ns(trio.c) == 0);
+    CHECK(pl_consensus_change(trio.c, trio.now_ms * MS, &same, &step) && step.message_count == 2);
+    answer_appends(&trio, &step);
+    commit_many(&trio, 3);
+    CHECK(trio.appends[3] == 2 && pl_consensus_give(trio.c, trio.now_ms * MS, 3, &step));
+    CHECK(step.message_count == 1 && step.messages[0].to == 3 &&
+          step.messages[0].last == pl_consensus_last(trio.c));
+    pl_consensus_free(trio.c);
+}
+
 int main(void)
 {
     RUN(a_node_without_a_vote_gives_up_a_silent_leader);
@@ -557,6 +684,9 @@ int main(void)
     RUN(a_leader_takes_over_what_a_member_knows_to_be_committed);
     RUN(what_is_committed_elsewhere_counts_as_soon_as_the_log_has_it);
     RUN(a_candidate_whose_state_is_dropped_does_not_win);
+    RUN(the_slower_follower_gets_entries_every_10_ms);
+    RUN(a_stalled_follower_delays_one_commit_by_at_most_20_ms);
+    RUN(a_handover_and_a_change_of_members_reach_the_lazy_follower_at_once);
     RUN(opening_needs_memory);
     RUN(a_leader_without_memory_appends_nothing);
     RUN(a_winner_without_memory_does_not_lead);
