@@ -1,4 +1,4 @@
-// A memory cap for one program, as a container has: a control group that lasts until this program exits.
+// A memory cap or a CPU quota for one program, as a container has: a control group that lasts until this program exits.
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
@@ -16,15 +16,17 @@ const read = (path) => readFileSync(path, "latin1");
 
 /**
  * In version 2, a group with processes cannot limit its children, so the parent is the nearest group that does.
+ * @param {"memory" | "cpu"} controller
  * @returns {[1 | 2, string]}
  */
-function findParent() {
-  const membership = read("/proc/self/cgroup"), own = /^\d+:memory:(.*)$/m.exec(membership)?.[1];
-  if (own !== undefined) return [1, `${MOUNT}/memory${own}`];
+function findParent(controller) {
+  const membership = read("/proc/self/cgroup");
+  const own = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, "m").exec(membership)?.[1];
+  if (own !== undefined) return [1, `${MOUNT}/${controller}${own}`];
   for (let group = MOUNT + (/^0::(.*)$/m.exec(membership)?.[1] ?? ""); group.startsWith(MOUNT); group = dirname(group)) {
-    if (/\bmemory\b/.test(read(`${group}/cgroup.subtree_control`))) return [2, group];
+    if (read(`${group}/cgroup.subtree_control`).split(/\s/).includes(controller)) return [2, group];
   }
-  throw new Error("no control group has the memory controller");
+  throw new Error(`no control group has the ${controller} controller`);
 }
 
 /** A process that was just killed keeps its group for a moment. @param {string} group */
@@ -42,7 +44,7 @@ function remove(group) {
  * @returns {Cap}
  */
 export function createCap(bytes) {
-  const [version, parent] = findParent(), group = `${parent}/perilune-bench-${process.pid}`;
+  const [version, parent] = findParent("memory"), group = `${parent}/perilune-bench-${process.pid}`;
   mkdirSync(group);
   process.on("exit", () => remove(group));
   // Version 1 counts and limits socket buffers apart from other memory. The files for swap exist only if the kernel counts it.
@@ -61,4 +63,19 @@ export function createCap(bytes) {
       return { all: number("usage_in_bytes") + sockets, sockets };
     },
   };
+}
+
+/**
+ * Gives a running process `quotaUs` of CPU time in every `periodUs`. Throws if this user cannot create a control group.
+ * @param {number} pid
+ * @param {number} quotaUs
+ * @param {number} periodUs
+ */
+export function limitCpu(pid, quotaUs, periodUs) {
+  const [version, parent] = findParent("cpu"), group = `${parent}/perilune-bench-${process.pid}-${pid}`;
+  mkdirSync(group);
+  process.on("exit", () => remove(group));
+  const limits = version === 1 ? { cfs_period_us: periodUs, cfs_quota_us: quotaUs } : { max: `${quotaUs} ${periodUs}` };
+  for (const [name, limit] of Object.entries(limits)) writeFileSync(`${group}/cpu.${name}`, String(limit));
+  writeFileSync(`${group}/cgroup.procs`, String(pid));
 }

@@ -32,7 +32,7 @@ export async function measurePairs(pairs, measure) {
  * The CPU time of a process, in clock ticks. Its name must not contain a space.
  * @param {number} pid
  */
-function ticks(pid) {
+export function ticks(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(" ");
   return Number(fields[13]) + Number(fields[14]);
 }

@@ -1,0 +1,135 @@
+// Are more nodes faster for clients with one request in flight? docs/internals/benchmarks.md has the method.
+//
+//   node bench/scaling.mjs [cpu] [quotas] [idle] [--beside PROGRAM] [--quick] [DIRECTORY]
+import { dirname } from "node:path";
+import { parseArgs } from "node:util";
+import { limitCpu } from "./cgroup.mjs";
+import { cpuSeconds, Nodes, pause, PROGRAM, run, until } from "./nodes.mjs";
+import { measurePairs, ticks, untilIdle } from "./pairs.mjs";
+import { median } from "./server.mjs";
+
+/** @typedef {{ size: number, clients: number, program: string }} Setup */
+/** @typedef {Record<string, number>} Results of one run, by the titles of their rows */
+/** @typedef {(nodes: Nodes, clients: number) => Promise<Results>} Measure */
+
+const { values: { beside, quick }, positionals } =
+  parseArgs({ options: { beside: { type: "string" }, quick: { type: "boolean" } }, allowPositionals: true });
+const [KEYS, SECONDS, PAIRS] = quick ? [1000, 0.5, 1] : [20000, 4, 5];
+const [QUOTA_US, PERIOD_US, TICK_US] = [1200, 10000, 10000];
+const COUNTERS = ["log_entries", "syncs", "raft_messages"];
+
+/** @type {Record<string, { measure: Measure, rings: number[][] }>} a ring is its numbers of nodes and clients */
+const PARTS = {
+  cpu: { measure: measureCpu, rings: [[6, 64], [6, 128]] },
+  quotas: { measure: measureUnderQuotas, rings: [[6, 128], [12, 256]] },
+  idle: { measure: measureIdle, rings: [[quick ? 6 : 12, 0]] },
+};
+const directory = `${positionals.find((word) => !(word in PARTS)) ?? "build/bench"}/scaling`;
+process.setMaxListeners(0); // each server and each quota adds one
+
+class NoQuotas extends Error {}
+
+/** @param {number[]} numbers */
+const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
+/** @param {Nodes} nodes */
+const serversOf = (nodes) => [...nodes.running.values()];
+
+/**
+ * @param {Nodes} nodes
+ * @param {...(string | number)} options of the load generator
+ * @returns {Promise<{ per_second: number, requests: number }>}
+ */
+async function load(nodes, ...options) {
+  const ports = serversOf(nodes).flatMap(({ line }) => ["--port", line]);
+  const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", KEYS, ...ports, ...options].map(String));
+  const result = JSON.parse(stdout);
+  if (result.empty > 0) throw new Error(`items are missing: ${stdout}`);
+  return result;
+}
+
+/** @param {Nodes} nodes @param {string} operation @param {number} clients @param {number} warmup in seconds */
+const runClients = (nodes, operation, clients, warmup) =>
+  load(nodes, "--operation", operation, "--connections", clients, "--seconds", SECONDS, "--warmup", warmup);
+
+/** @param {Setup} setup @param {Measure} measure */
+async function runRing({ size, clients, program }, measure) {
+  const nodes = new Nodes(directory, ["--ring", "--log-level", "error"]);
+  try {
+    for (let i = 0; i < size; i++) await nodes.start(`n${i + 1}`, { program, options: ["--name", `n${i + 1}`, "--zone", "abc"[i % 3]] });
+    await until(`${size} nodes are balanced`, async () => {
+      const ring = await nodes.ask("n1", "RING");
+      return ring.balanced && ring.nodes.length === size && ring.voters.length >= 3 && ring.groups.length >= size / 3;
+    });
+    await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
+    await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
+    await load(nodes, "--load", "--operation", "put", "--pipeline", 16);
+    await Promise.all(serversOf(nodes).map(untilIdle));
+    return await measure(nodes, clients);
+  } finally {
+    await nodes.remove();
+  }
+}
+
+/** The sums over all nodes. NaN for a counter that an older build lacks. @param {Nodes} nodes */
+async function readCounters(nodes) {
+  const stats = await Promise.all([...nodes.running.keys()].map((name) => nodes.ask(name, "STATS")));
+  return COUNTERS.map((counter) => sum(stats.map((each) => each[counter])));
+}
+
+/** @type {Measure} */
+async function measureCpu(nodes, clients) {
+  const servers = serversOf(nodes), counters = await readCounters(nodes), before = servers.map(({ pid }) => ticks(pid));
+  // A run by time does not count the replies that come while it ends.
+  const puts = (await runClients(nodes, "put", clients, 0)).requests + clients;
+  const used = servers.map(({ pid }, i) => TICK_US * (ticks(pid) - before[i]) / puts);
+  const counts = (await readCounters(nodes)).map((count, i) => [`${COUNTERS[i]} for a put`, (count - counters[i]) / puts]);
+  return { "µs for a put, busiest node": Math.max(...used), "µs for a put, all nodes": sum(used), ...Object.fromEntries(counts) };
+}
+
+/** @type {Measure} */
+async function measureUnderQuotas(nodes, clients) {
+  try {
+    for (const { pid } of serversOf(nodes)) limitCpu(pid, QUOTA_US, PERIOD_US);
+  } catch (error) {
+    throw new NoQuotas(String(error));
+  }
+  const gets = await runClients(nodes, "get", clients, SECONDS / 4), puts = await runClients(nodes, "put", clients, SECONDS / 4);
+  return { "puts a second": puts.per_second, "eventual gets a second": gets.per_second };
+}
+
+/** @type {Measure} */
+async function measureIdle(nodes) {
+  const used = () => sum(serversOf(nodes).map(({ pid }) => cpuSeconds(pid))) / nodes.running.size;
+  await pause(1500 * SECONDS); // until the checkpoint of the items is over
+  const before = used();
+  await pause(1000 * SECONDS);
+  return { "% of a core, average node": 100 * (used() - before) / SECONDS };
+}
+
+/** @param {number} number */
+const format = (number) => Number.isNaN(number) ? "unknown" : number.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+
+/** @param {Setup} setup @param {Measure} measure */
+async function compare(setup, measure) {
+  const setups = [setup, beside ? { ...setup, program: beside } : { ...setup, size: 3, clients: 64 }];
+  /** @type {Results[][]} */
+  const results = [[], []];
+  await measurePairs(PAIRS, async (which) => results[which].push(await runRing(setups[which], measure)));
+  console.log(`\n| | ${setup.size} nodes, ${setup.clients} clients | ${beside ?? "one group of three"} | median ratio |\n|---|---|---|---|`);
+  for (const title of Object.keys(results[0][0])) {
+    const [ours, theirs] = results.map((runs) => runs.map((each) => each[title]));
+    const cells = [ours, theirs, ours.map((value, pair) => value / theirs[pair])].map((values) => format(median(values)));
+    console.log(`| ${title} | ${cells.join(" | ")} |`);
+  }
+}
+
+const chosen = positionals.filter((word) => word in PARTS);
+for (const part of chosen.length > 0 ? chosen : Object.keys(PARTS)) {
+  const { measure, rings } = PARTS[part];
+  try {
+    for (const [size, clients] of rings.slice(0, quick ? 1 : 2)) await compare({ size, clients, program: PROGRAM }, measure);
+  } catch (error) {
+    if (!(error instanceof NoQuotas)) throw error;
+    console.log(`\nskipped ${part}: ${error.message}`);
+  }
+}
