@@ -67,6 +67,7 @@ int pl_contact_dial(struct pl_peer_node *node, enum pl_link_use use, uint32_t or
         return contact->link.dial_errno;
     if (use == PL_LINK_REQUESTS) {
         contact->quiet = true; /* the links that are kept report a lost node */
+        contact->callee = node->status.hello.node;
     } else {
         contact->node = node;
         node->dialled[use] = contact;

@@ -45,6 +45,7 @@ struct pl_contact {
     struct pl_peer_node *node;     /* whom it dials, or who has come; NULL: nobody knows yet */
     enum pl_link_use use;
     uint32_t origin; /* of a link for requests that was dialled here */
+    uint16_t callee; /* likewise: the number of the node that was dialled */
     bool greeted;    /* the other side has said HELLO */
     bool settled;    /* both have, and each may send messages */
     bool quiet;      /* its end is nothing to log */
@@ -219,7 +220,7 @@ void pl_seeds_clear(struct pl_peers *peers);
 
 /* --- request_link.c --- */
 
-/** Nothing when the node is not connected, or there is no memory. */
+/** Nothing when the node is not connected, an earlier dial is still awaited, or there is no memory. */
 void pl_request_link_want(struct pl_peers *peers, uint16_t number, uint32_t origin);
 /** As pl_peer_node_judge(). */
 int pl_request_link_judge(const struct pl_contact *contact, struct pl_reason *why);

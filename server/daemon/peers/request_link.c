@@ -9,6 +9,8 @@
  *          accept ──┘
  */
 
+enum { DIAL_PAUSE_MS_MAX = 1200 };
+
 static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t number)
 {
     struct pl_peer_node *node = pl_peer_node_find(peers, number);
@@ -16,11 +18,26 @@ static struct pl_peer_node *find_connected(struct pl_peers *peers, uint16_t numb
     return node != NULL && node->links[PL_LINK_CONSENSUS] != NULL ? node : NULL;
 }
 
+/* More handshakes only slow down a starved node. So while earlier ones wait, the pause between two dials doubles. */
+static bool must_pause(const struct pl_peers *peers, uint16_t number, uint32_t origin)
+{
+    uint64_t first_ms = UINT64_MAX, last_ms = 0, paused_ms;
+
+    for (const struct pl_contact *contact = peers->contacts; contact != NULL; contact = contact->next) {
+        if (contact->callee != number || contact->origin != origin || contact->link.link.closing)
+            continue;
+        first_ms = contact->began_ms < first_ms ? contact->began_ms : first_ms;
+        last_ms = contact->began_ms > last_ms ? contact->began_ms : last_ms;
+    }
+    paused_ms = uv_now(&peers->uv) - last_ms;
+    return last_ms > first_ms && paused_ms < last_ms - first_ms && paused_ms < DIAL_PAUSE_MS_MAX;
+}
+
 void pl_request_link_want(struct pl_peers *peers, uint16_t number, uint32_t origin)
 {
     struct pl_peer_node *node = find_connected(peers, number);
 
-    if (node == NULL)
+    if (node == NULL || must_pause(peers, number, origin))
         return;
     if (node->is_guess)
         pl_lookup_start(&node->lookup, &node->status.address);

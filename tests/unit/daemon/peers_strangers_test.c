@@ -438,12 +438,48 @@ static void an_address_that_is_of_no_use_is_told_once(void)
     stage_close(&stage);
 }
 
+/* Node 2 is connected, but never answers a dial. */
+static void dials_for_requests_pause_while_earlier_handshakes_wait(void)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    socklen_t len = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), fd, first[2], dials = 0, asked = 0;
+    struct stranger stranger;
+    struct stage stage;
+
+    CHECK(bind(listener, (struct sockaddr *)&address, len) == 0 && listen(listener, 128) == 0);
+    CHECK(getsockname(listener, (struct sockaddr *)&address, &len) == 0);
+    snprintf(told_address, sizeof told_address, "127.0.0.1:%u", ntohs(address.sin_port));
+    stage_open(&stage);
+    stranger = introduced(&stage, 2, PL_LINK_CONSENSUS);
+    told_address[0] = '\0';
+    for (; dials < 2; asked++) { /* one of them may be for another use */
+        CHECK(asked < 3000);
+        pl_peers_dial_for_requests(stage.peers, 2, 1);
+        usleep(5000);
+        dials += (first[dials] = accept(listener, NULL, NULL)) >= 0;
+    }
+    for (int i = 0; i < 50; i++) {
+        pl_peers_dial_for_requests(stage.peers, 2, 1);
+        usleep(5000);
+    }
+    for (; (fd = accept(listener, NULL, NULL)) >= 0; dials++)
+        close(fd);
+    CHECK_MSG(dials < asked + 25, "%d", dials);
+    close(first[0]);
+    close(first[1]);
+    leave(&stranger);
+    stage_close(&stage);
+    close(listener);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
     RUN(frames_out_of_turn_end_the_link_with_a_sentence);
     RUN(a_node_speaks_for_itself_alone);
     RUN(bytes_that_are_no_peers_are_dropped_with_their_connection);
+    RUN(dials_for_requests_pause_while_earlier_handshakes_wait);
     RUN(who_is_silent_is_given_up);
     RUN(only_so_many_nodes_fit_at_a_time);
     RUN(silent_strangers_keep_nobody_away_for_long);
