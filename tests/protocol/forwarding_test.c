@@ -315,6 +315,20 @@ static void a_leader_that_is_silent_is_given_up_whether_another_leads_or_not(voi
     }
 }
 
+/* The link is closed whether the question is answered late or never, so a slow machine changes nothing. */
+static void a_replaced_leader_that_was_silent_is_asked_for_a_sign_of_life(void)
+{
+    struct scene s;
+
+    begin(&s, PUT(1) "\n");
+    asked(s.leader, PUT(1));
+    usleep(400000);
+    elect(&s.m, 3);
+    CHECK(hear_frame(s.leader, 0).kind == PL_FRAME_OPEN);
+    hear(s.client, UNSURE);
+    end(&s);
+}
+
 static void what_a_stopping_leader_has_not_answered_goes_to_the_next(void)
 {
     struct scene s;
@@ -657,6 +671,7 @@ int main(void)
     RUN(a_transaction_that_was_lost_and_finds_no_leader_is_unknown_too);
     RUN(of_two_lost_transactions_only_the_last_is_repeated_and_its_failure_proves_nothing);
     RUN(a_leader_that_is_silent_is_given_up_whether_another_leads_or_not);
+    RUN(a_replaced_leader_that_was_silent_is_asked_for_a_sign_of_life);
     RUN(what_a_stopping_leader_has_not_answered_goes_to_the_next);
     RUN(a_request_is_not_repeated_behind_a_later_write);
     RUN(a_read_behind_one_that_is_repeated_is_repeated_too);

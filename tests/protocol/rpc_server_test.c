@@ -117,6 +117,23 @@ static void a_link_opens_only_when_this_node_judges_in_its_term(void)
     member_close(&m);
 }
 
+/* The reply to a later request shows that the sign of life was no periodic one. */
+static void a_former_leader_answers_another_open_with_a_sign_of_life(void)
+{
+    struct member m;
+    int fd;
+
+    member_open(&m, SELF);
+    fd = be_follower(&m, 1);
+    elect(&m, 3);
+    say_open(fd, 1, 1);
+    ask(fd, 1, PUT(1));
+    CHECK(hear_frame(fd, 0).kind == PL_FRAME_ALIVE);
+    hear_reply(fd, 1, PL_OUTCOME_REFUSED, "");
+    close(fd);
+    member_close(&m);
+}
+
 static void what_cannot_be_done_here_is_refused_and_not_forwarded_again(void)
 {
     struct member m;
@@ -469,6 +486,7 @@ int main(void)
     RUN(a_reply_says_what_was_done_and_how_far_the_log_is_committed);
     RUN(a_leader_without_a_port_for_http_answers_calls);
     RUN(a_link_opens_only_when_this_node_judges_in_its_term);
+    RUN(a_former_leader_answers_another_open_with_a_sign_of_life);
     RUN(what_cannot_be_done_here_is_refused_and_not_forwarded_again);
     RUN(a_batch_of_statements_that_is_partly_written_is_answered_and_not_refused);
     RUN(a_new_link_of_a_thread_ends_its_old_one_and_no_other);

@@ -13,6 +13,8 @@ enum {
     OPEN_PAUSE_MS = 5,
     SILENCE_MS = 5000, /* the other end says something every second */
     REPLACED_MS = 700, /* a leader that has handed over answers at once, one that is cut off never */
+    UNANSWERED_MS = 300,
+    PROBE_MS = 100,
     SLOTS_MIN = 64,
 };
 
@@ -77,7 +79,8 @@ static void fill_slot(struct pl_node_link *link, struct pl_forward *forward)
     struct pl_node_link_slot *slot = &link->slots[link->free_slot - 1];
 
     link->free_slot = slot->next_free;
-    link->open++;
+    if (link->open++ == 0)
+        link->busy_ms = now_ms(link);
     slot->forward = forward;
 }
 
@@ -189,6 +192,22 @@ static bool lasts(uint64_t *since_ms, bool is_so, uint64_t now, uint32_t ms)
     return is_so && now - *since_ms >= ms;
 }
 
+/*
+ * A replaced leader that has long said nothing may be paused, or only wait for a slow disk. It is sent another OPEN, which a
+ * running node answers at once.
+ */
+static bool fails_probe(struct pl_node_link *link, uint64_t now)
+{
+    if (link->replaced_ms == 0) {
+        link->probed_ms = 0;
+    } else if (link->probed_ms == 0 && link->open > 0 && now - link->busy_ms >= UNANSWERED_MS &&
+               now - link->link.heard_ms >= UNANSWERED_MS) {
+        link->probed_ms = now;
+        ask_to_open(link);
+    }
+    return link->link.heard_ms < link->probed_ms && now - link->probed_ms >= PROBE_MS;
+}
+
 /* An old leader may still know what became of its requests, so it is waited for, but not for long once there is a new one. */
 static void close_when_outdated(struct pl_node_link *link, struct pl_leader leader, bool current)
 {
@@ -196,7 +215,7 @@ static void close_when_outdated(struct pl_node_link *link, struct pl_leader lead
     bool deposed = lasts(&link->deposed_ms, !current, now, options_of(link)->wait_ms);
     bool replaced = lasts(&link->replaced_ms, !current && leader.node != 0, now, REPLACED_MS);
 
-    if (deposed || replaced || (link->is_nearby && !current) ||
+    if (deposed || replaced || fails_probe(link, now) || (link->is_nearby && !current) ||
         (link->open == 0 && leader.term != link->leader.term))
         break_off(link, "it does not lead any more, and does not answer");
     else if (now - link->link.heard_ms > SILENCE_MS)
