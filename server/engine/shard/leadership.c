@@ -332,6 +332,13 @@ bool pl_shard_is_elected(const struct pl_shard *shard)
     return pl_group_lead_term(shard->group) != 0;
 }
 
+uint64_t pl_shard_group_due_in_ms(const struct pl_shard *shard)
+{
+    uint64_t due_ns = pl_consensus_due_ns(pl_group_consensus(shard->group)), now_ns = pl_shard_now_ns(shard);
+
+    return due_ns > now_ns ? (due_ns - now_ns + PL_MS_NS - 1) / PL_MS_NS : 0;
+}
+
 uint64_t pl_shard_election_timeout_ms(const struct pl_shard *shard)
 {
     return shard->options.settings.election_timeout_ms;

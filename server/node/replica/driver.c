@@ -3,6 +3,7 @@
 
 #include "base/deadline.h"
 #include "base/sleeper.h"
+#include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "node/replica/lag.h"
 
@@ -15,6 +16,8 @@ enum {
     REST_TICK_MS = 250,  /* while nothing does */
     MEMBER_TICK_MS = 10, /* in a cluster, where others wait for signs of life */
     HEARD_TICK_MS = 30,  /* an idle member that has just heard another has no timer about to run out */
+    QUIET_TICK_MS = 80,  /* the longest sleep of a quiet member. A follower's heartbeat comes sooner */
+    QUIET_AFTER_MS = 1000,
     PACED_TICK_MS = 1,
     STUCK_MS_MAX = 5000, /* a durable write waits so long for memory */
     SYNC_TIMEOUTS = 5,   /* a leader hands over when a sync takes this many election time-outs */
@@ -54,6 +57,7 @@ struct pl_driver {
     struct pl_buf request;  /* scratch */
     uint64_t applied_entry; /* as last published */
     uint64_t ticked_ms;     /* when the last tick was */
+    uint64_t grown_ms;      /* when a member's log last changed */
     uint64_t sent_messages; /* since the last round */
     pthread_t thread;
 
@@ -309,6 +313,8 @@ static void publish_stats(struct pl_driver *driver)
 
     if (stats.leads && stats.term == driver->stats.term)
         driver->log_entries += stats.last_entry - driver->stats.last_entry;
+    if (stats.last_entry != driver->stats.last_entry)
+        driver->grown_ms = now_ms();
     driver->raft_messages += driver->sent_messages;
     driver->sent_messages = 0;
     driver->stats = stats;
@@ -324,8 +330,19 @@ static void measure_pacing(struct pl_driver *driver, bool is_paced)
     driver->paced_since_ns = is_paced ? now : 0;
 }
 
-static uint32_t tick_ms(const struct pl_driver *driver)
+static bool is_quiet(const struct pl_driver *driver)
 {
+    return driver->stats.whole && pl_shard_is_idle(driver->shard) &&
+           now_ms() - driver->grown_ms >= QUIET_AFTER_MS && !pl_shard_has_waiting(driver->shard) &&
+           !pl_shard_has_background_work(driver->shard);
+}
+
+static uint64_t tick_ms(const struct pl_driver *driver)
+{
+    uint64_t due_ms = driver->member && is_quiet(driver) ? pl_shard_group_due_in_ms(driver->shard) : 0;
+
+    if (due_ms > MEMBER_TICK_MS)
+        return due_ms < QUIET_TICK_MS ? due_ms : QUIET_TICK_MS;
     if (driver->member)
         return driver->has_heard && driver->stats.whole && pl_shard_is_idle(driver->shard) ? HEARD_TICK_MS
                                                                                            : MEMBER_TICK_MS;
