@@ -1,5 +1,6 @@
 add_library(pl_storage_raft STATIC
   consensus.c
+  consensus_status.c
   election.c
   entries.c
   entry.c

@@ -874,65 +874,7 @@ void pl_consensus_trim(struct pl_consensus *c, uint64_t index)
         pl_outline_trim(&c->log, index);
 }
 
-/* ---- what is so now --------------------------------------------------------------------------------- */
-
-enum pl_consensus_role pl_consensus_role(const struct pl_consensus *c)
-{
-    return c->role;
-}
-
-uint64_t pl_consensus_term(const struct pl_consensus *c)
-{
-    return c->term;
-}
-
-uint16_t pl_consensus_vote(const struct pl_consensus *c)
-{
-    return c->vote;
-}
-
-uint16_t pl_consensus_leader(const struct pl_consensus *c)
-{
-    return c->leader;
-}
-
-uint16_t pl_consensus_forgetful(const struct pl_consensus *c)
-{
-    for (uint32_t i = 0; i < c->peer_count && c->role == PL_CONSENSUS_LEADER; i++)
-        if (c->peers[i].forgot_ns != 0 && c->now_ns - c->peers[i].forgot_ns < c->election_ns)
-            return c->peers[i].node;
-    return 0;
-}
-
-uint64_t pl_consensus_due_ns(const struct pl_consensus *c)
-{
-    if (c->role != PL_CONSENSUS_LEADER)
-        return c->leader == 0 ? 0 : c->due_ns;
-    for (uint32_t i = 0; i < c->peer_count; i++)
-        if (c->peers[i].is_held)
-            return 0;
-    return c->successor != 0 ? 0 : c->due_ns;
-}
-
-uint64_t pl_consensus_commit(const struct pl_consensus *c)
-{
-    return c->commit;
-}
-
-uint64_t pl_consensus_last(const struct pl_consensus *c)
-{
-    return c->log.last;
-}
-
-uint64_t pl_consensus_term_of(const struct pl_consensus *c, uint64_t index)
-{
-    return pl_outline_term(&c->log, index);
-}
-
-const struct pl_members *pl_consensus_members(const struct pl_consensus *c, uint64_t index)
-{
-    return &pl_outline_configuration(&c->log, index)->members;
-}
+/* ---- the lease -------------------------------------------------------------------------------------- */
 
 uint64_t pl_consensus_lease_ns(const struct pl_consensus *c)
 {

@@ -8,8 +8,9 @@
 /**
  * What the files of consensus share, and nobody else sees:
  *
- *     consensus.c  the log of a leader and of its followers, leases, events
- *     election.c   who may stand, who gets a vote, who has won
+ *     consensus.c         the log of a leader and of its followers, leases, events
+ *     election.c          who may stand, who gets a vote, who has won
+ *     consensus_status.c  what callers may ask about the present state
  */
 
 /* What a leader knows of another member. */
