@@ -9,7 +9,7 @@ import { showValue } from "../lib/grid.js";
 import { samples } from "../lib/metrics.js";
 import { refreshing } from "../lib/refreshing.js";
 import { address, remember } from "../lib/route.js";
-import { empty, load } from "../lib/states.js";
+import { empty, load, problem } from "../lib/states.js";
 import { showPlots } from "./plots.js";
 import { nodeCard, ringCard } from "./ring.js";
 
@@ -23,15 +23,22 @@ const CLOCK_DIFFERENCE_MS = 10_000;
 /** @param {string} text @param {AbortSignal} signal */
 const ask = async (text, signal) => (await line(text, { signal })).result;
 
-/** The server words the verdict, as it does for `perilune node list`. @param {AbortSignal} signal */
+/** The last line of `perilune node list`. The server words the verdict for both. @param {Record<string, any>[]} nodes @param {string} writes */
+function verdictOf(nodes, writes) {
+  const present = nodes.filter((node) => node.state !== "gone"), zones = new Set(present.map((node) => node.zone || ""));
+  const namesZones = nodes[0]?.votes_in && zones.size > 1 && !zones.has("");
+  return `${plural(present.length, "node")}${namesZones ? ` in ${zones.size} zones` : ""}: ${writes}.`;
+}
+
+/** @param {AbortSignal} signal */
 function showCluster(signal) {
-  const read = () => Promise.all([ask("HEALTH", signal), ask("RING LEADERS", signal)]);
+  // The verdict matters most when the ring cannot be read.
+  const read = () => Promise.all([ask("HEALTH", signal), ask("RING LEADERS", signal).catch((error) => ({ failure: error.message }))]);
   return refreshing(signal, POLL_MS, read, ([{ nodes, writes, safe }, ring]) => {
     const isLed = (ring.groups ?? [ring]).every((/** @type {any} */ group) => group.leader);
-    const present = nodes.filter((/** @type {any} */ node) => node.state !== "gone");
     return [
-      h("p", { class: `notice verdict ${safe ? "good" : isLed ? "warn" : "bad"}` }, `${plural(present.length, "node")}: ${writes}.`),
-      nodeCard(nodes, ring), ringCard(ring),
+      h("p", { class: `notice verdict ${safe ? "good" : isLed ? "warn" : "bad"}` }, verdictOf(nodes, writes)),
+      nodeCard(nodes, ring), ring.failure === undefined ? ringCard(ring) : card("Ring", null, problem(ring.failure)),
     ];
   }).element;
 }

@@ -22,9 +22,10 @@ const COLOURED_CHARACTERS = 50_000;
 
 /** The forms of the console ask for the name before they destroy something, and so does the workbench. @param {string} text */
 async function confirmed(text) {
-  const [, dropped, purged] = /^(?:#\S+\s+)?(?:DROP\s+(\S+)|DEADLETTERS\s+\S+\/(\S+)\s+PURGE\b)/.exec(text) ?? [];
+  const [, table, purged, replica] = /^(?:#\S+\s+)?(?:DROP\s+(\S+)|DEADLETTERS\s+\S+\/(\S+)\s+PURGE\b|REGION\s+REMOVE\s+(\S+)\s+\S+\s.*\bDROP\b)/.exec(text) ?? [];
+  const dropped = table ?? replica;
   if (!dropped && !purged) return true;
-  const warning = dropped ? "This deletes the table and all its items." : "This deletes dead letters without running them again.";
+  const warning = dropped ? `This deletes the table and all its items${replica ? " in that region" : ""}.` : "This deletes dead letters without running them again.";
   return confirmByName({ title: text, warning, name: dropped ?? purged, action: dropped ? "Drop" : "Purge", submit() {} });
 }
 

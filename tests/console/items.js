@@ -15,7 +15,8 @@ const ALL_TYPES = `"Big":${DIGITS},"Tiny":-0.${DIGITS},"Bytes":{"$binary":"AP8iX
 
 const addressOf = (table, key) => `#/items/${table}?${new URLSearchParams({ item: JSON.stringify(key) })}`;
 const valueOf = (page, name) => page.getByLabel(`Value of ${name}`, { exact: true });
-const closed = (page) => page.getByRole("dialog").waitFor({ state: "detached" });
+/** A dialog is hidden at once, but removed only when the view has reacted. */
+const closed = (page) => eventually(() => page.locator("dialog").count(), 0);
 
 /** The words of a command, as a shell would pass them. */
 const wordsOf = (command) => execFileSync("bash", ["-c", `aws() { printf '%s\\0' "$@"; }; ${command}`], { encoding: "utf8" }).split("\0").slice(0, -1);
@@ -216,6 +217,7 @@ suite("items", () => {
     await page.keyboard.press("Control+Enter");
     await page.getByText("Nothing was written. The editor handles up to 31 levels").waitFor();
     await page.getByText("Cancel", { exact: true }).click();
+    await closed(page);
     for (const Id of ["wide", "deep"]) await run(server, `DEL Things {"Id":"${Id}"}`);
 
     // As a value, an object whose only name begins with $ would be a tag.
@@ -245,7 +247,7 @@ suite("items", () => {
     await page.getByRole("dialog", { name: "Copy the request" }).waitFor({ state: "detached" });
     assert.equal(await valueOf(page, "A").inputValue(), "unsaved");
     await answerOnLeaving(page, "accept", back);
-    await page.getByRole("heading", { name: "Things" }).waitFor({ state: "detached" });
+    await page.getByRole("textbox", { name: "Line protocol" }).waitFor(); // the address that was declined last
     assert.equal(await stored("edited"), 'OK {"A":"a","Id":"edited"}');
 
     // Without edits nothing asks, or the test would fail at its end.
@@ -299,6 +301,7 @@ suite("items", () => {
     await dialog.getByText("does not notice a new one").waitFor();
     await press(dialog, "Close");
     await press(page, "Cancel");
+    await closed(page);
 
     await visit(page, `#/items/Orders?${new URLSearchParams({ index: "ByState", where: '[{"name":"State","test":"=","values":["open"]}]',
       filter: '[{"name":"User","test":"begins","values":["u2"]}]' })}`);

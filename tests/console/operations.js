@@ -63,9 +63,9 @@ const backupsOf = async (server, table, id) => (await resultOf(server, `RECOVERY
 async function assertSameVerdict(page, server, id) {
   const env = { ...process.env, PERILUNE_ACCESS_KEYS: id && `${id}:${secretOf(id)}` };
   await eventually(async () => {
-    const said = execFileSync(BINARY, ["node", "list", "--json", "--connect", server.line, ...(id ? ["--user", id] : [])], { env });
-    const shown = await page.locator(".verdict").textContent(), { writes } = JSON.parse(said);
-    return shown.endsWith(`: ${writes}.`) || `${shown} is not ${writes}`;
+    const said = execFileSync(BINARY, ["node", "list", "--connect", server.line, ...(id ? ["--user", id] : [])], { env, encoding: "utf8" });
+    const shown = await page.locator(".verdict").textContent();
+    return said.includes(`\n  ${shown}\n`) || `${shown} is not in ${said}`;
   }, true);
 }
 
@@ -295,6 +295,14 @@ for (const [what, start] of Object.entries({ "one server": (flags) => startNode(
     await page.getByText("n3 is missing", { exact: true }).waitFor();
     await assertSameVerdict(page, at.server, "root");
     await inspect(page, "health-ring");
+
+    const refuse = (line) => page.route("**/lines", (route) =>
+      (route.request().postData() === line ? route.fulfill({ body: `ERR ServiceUnavailable ${line} is refused\n` }) : route.fallback()));
+    await refuse("RING LEADERS");
+    await page.getByText("RING LEADERS is refused").waitFor();
+    assert.ok(await page.locator(".verdict").isVisible());
+    await refuse("HEALTH");
+    await page.locator(".verdict").waitFor({ state: "hidden" });
   });
 });
 

@@ -27,9 +27,11 @@ suite("the workbench", () => {
     await press(page, "Next page");
     await eventually(() => cellsOf(page, "Rows"), [["a", "3", HOSTILE, DIGITS]]);
 
-    await runInWorkbench(page, "DROP Books");
-    await page.getByLabel("Type Books to confirm").press("Escape");
-    await page.getByText("This request was not sent").waitFor();
+    for (const drop of ["DROP Books", "REGION REMOVE Books eu FORCE DROP"]) {
+      await runInWorkbench(page, drop);
+      await page.getByLabel("Type Books to confirm").press("Escape");
+      await page.locator(".reply", { hasText: drop }).getByText("This request was not sent").waitFor();
+    }
 
     await page.locator(".CodeMirror").evaluate((element) => (element.CodeMirror.setValue(""), element.CodeMirror.focus()));
     for (const [typed, completed] of [["sc", "SCAN"], [" bo", "Books"], [" FIL", "FILTER"], [" Wei", "Weight"]]) {
