@@ -44,6 +44,7 @@ struct pl_node {
     struct pl_clock_file clock_file; /* as it is in the data directory */
     struct pl_disk disk;
     struct pl_datadir *dir;
+    char instance[16 + 1 + 16 + 1]; /* see pl_node_instance() */
     struct pl_script_log *script_log;
     struct pl_script_settings *script_settings; /* of all the node's scripts, on any thread; NULL: none */
     uint32_t partition_count;

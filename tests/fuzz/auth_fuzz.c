@@ -20,6 +20,13 @@ const struct pl_datadir_facts *__wrap_pl_node_facts(const struct pl_node *node)
     return &facts;
 }
 
+__typeof__(pl_node_instance) __wrap_pl_node_instance;
+const char *__wrap_pl_node_instance(const struct pl_node *node)
+{
+    (void)node;
+    return "0-0";
+}
+
 static uint64_t next_random(void *state)
 {
     return *(uint64_t *)state += UINT64_C(0x9E3779B97F4A7C15);

@@ -560,6 +560,12 @@ void pl_node_database_id(const struct pl_node *node, char out[PL_NODE_DATABASE_I
     out[PL_NODE_DATABASE_ID_LEN] = '\0';
 }
 
+const char *pl_node_instance(const struct pl_node *node)
+{
+    (void)node;
+    return "";
+}
+
 struct pl_trusted_clock *pl_node_trust(struct pl_node *node)
 {
     (void)node;

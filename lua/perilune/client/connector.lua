@@ -1,5 +1,6 @@
 --- Provides connections to one database. It stays with a node until that fails, and then takes the next one.
 -- It refuses a node of another database than the first that it reached: an address can lead elsewhere after a restart.
+-- It also refuses a copy of a single server.
 local Connection = require "perilune.client.connection"
 local failure = require "perilune.client.failure"
 local handshake = require "perilune.client.handshake"
@@ -15,6 +16,8 @@ local values = require "perilune.values"
 ---@class perilune.connector.shared
 ---@field current integer  the node to try first
 ---@field identity string  the database that was last seen there, whose pool is worth a try
+---@field instance? string that database's, if it is a single server
+---@field led_there table<string, boolean> the addresses that have led to that server
 ---@field login string     tells keys apart in the names of pools, which nginx may log
 
 ---@class perilune.connector
@@ -37,6 +40,7 @@ function Connector.new(settings)
   shared_by_target[target] = shared_by_target[target] or {
     current = 1,
     identity = "",
+    led_there = {},
     login = settings.user and values.hex(values.hmac_sha256(settings.secret, settings.user)) or "",
   }
   return setmetatable({
@@ -57,10 +61,24 @@ function Connector:pool_key(address, identity)
     .. (tls and " tls " .. (tls.name or "") or "")
 end
 
+---A new instance is a restart only at an address that has led to the server before.
+---@param address perilune.address
+---@param identity string
+---@param instance string?
+---@return boolean
+function Connector:accept_instance(address, identity, instance)
+  local shared = self.shared
+  if identity ~= shared.identity then shared.instance, shared.led_there = nil, {} end
+  if not instance then return true end
+  if instance ~= (shared.instance or instance) and not shared.led_there[address.text] then return false end
+  shared.instance, shared.led_there[address.text] = instance, true
+  return true
+end
+
 ---@param connection perilune.connection
 ---@return perilune.failure? problem
 function Connector:greet(connection)
-  local identity, problem = handshake.hello(connection)
+  local identity, problem, instance = handshake.hello(connection)
   if not identity then return problem end
   if identity == "" then
     return failure.new("ServiceUnavailable", "%s is a cache that has not reached a Perilune origin",
@@ -69,6 +87,10 @@ function Connector:greet(connection)
   if identity ~= (self.identity or identity) then
     return failure.new("WrongDatabaseException", "%s serves another database (%s) than this client's (%s)",
       connection.address.text, identity, self.identity)
+  end
+  if not self:accept_instance(connection.address, identity, instance) then
+    return failure.new("WrongDatabaseException", "%s serves another copy of the database than this client has used",
+      connection.address.text)
   end
   self.identity, self.shared.identity = identity, identity
   return self.settings.user and handshake.authenticate(connection, self.settings.user, self.settings.secret)

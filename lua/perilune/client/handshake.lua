@@ -10,6 +10,7 @@ local handshake = {}
 ---@param member? string the member of the reply's object to return
 ---@return string? value
 ---@return perilune.failure? problem
+---@return table? object the whole of it
 local function ask(connection, line, member)
   local answer, problem = nil, connection:send(line .. "\n") ---@type perilune.reply?, perilune.failure?
   if not problem then answer, problem = connection:reply() end
@@ -18,7 +19,7 @@ local function ask(connection, line, member)
   if answer.kind == "ERR" and code then return nil, failure.new(code, "%s: %s", connection.address.text, message) end
   local object = member and failure.catch(decode.report, answer.text)
   local value = not member and "" or object and object[member]
-  if answer.kind == "OK" and type(value) == "string" then return value end
+  if answer.kind == "OK" and type(value) == "string" then return value, nil, object end
   return nil, connection:malformed("expected an answer to " .. line:match "^%u+")
 end
 
@@ -26,8 +27,10 @@ end
 ---@param connection perilune.connection
 ---@return string? identity
 ---@return perilune.failure? problem
+---@return string? instance of a single server. It differs in a copy of the server, and after a restart
 function handshake.hello(connection)
-  return ask(connection, "HELLO 2", "database")
+  local identity, problem, object = ask(connection, "HELLO 2", "database")
+  return identity, problem, object and type(object.instance) == "string" and object.instance or nil
 end
 
 ---@param connection perilune.connection

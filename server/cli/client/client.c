@@ -370,13 +370,13 @@ int pl_shell_client_receive(struct pl_shell_client *client, struct pl_reply_line
 
 /* --- the greeting --- */
 
-static void note_database(struct pl_shell_client *client, struct pl_bytes json)
+static void note_id(struct pl_bytes json, const char *member, char out[PL_SHELL_DATABASE_ID_MAX])
 {
     struct pl_arena arena = { 0 };
-    struct pl_bytes id = pl_json_member_find(json, "database", &arena);
+    struct pl_bytes id = pl_json_member_find(json, member, &arena);
 
     if (id.len > 2) /* in quotes */
-        snprintf(client->database, sizeof client->database, "%.*s", (int)id.len - 2, id.data + 1);
+        snprintf(out, PL_SHELL_DATABASE_ID_MAX, "%.*s", (int)id.len - 2, id.data + 1);
     pl_arena_deinit(&arena);
 }
 
@@ -393,7 +393,8 @@ int pl_shell_client_greet(struct pl_shell_client *client, uint32_t timeout_ms, s
         return rc;
     client->timeout_ms = PL_SHELL_SILENCE_MS;
     if (line.kind == PL_REPLY_OK) {
-        note_database(client, line.text);
+        note_id(line.text, "database", client->database);
+        note_id(line.text, "instance", client->instance);
     } else if (pl_reply_line_has_code(&line, PL_EINVALID)) {
         client->needs_pings = true; /* it knows only version 1 */
     } else {

@@ -31,6 +31,7 @@ struct pl_shell_client {
     bool is_tailing; /* when gives_up() turns true, an empty line is sent to end the TAIL */
     struct pl_address address;
     char database[PL_SHELL_DATABASE_ID_MAX]; /* the server's identity; empty: it has not reported one */
+    char instance[PL_SHELL_DATABASE_ID_MAX]; /* of a single server: see pl_node_instance() */
     uint32_t timeout_ms;                     /* 0: none, for a server in this process */
     uint32_t silent_ms;                      /* time spent waiting since the last sign of life */
     uint32_t stalled_ms; /* time spent waiting without progress while gives_up() was true */

@@ -18,18 +18,26 @@ int pl_connector_load(struct pl_connector *connector, const struct pl_connect_op
     return rc;
 }
 
+static bool differ(const char *known, const char *reported)
+{
+    return known[0] != '\0' && reported[0] != '\0' && strcmp(known, reported) != 0;
+}
+
 static int check_database(const struct pl_connector *connector, const struct pl_shell_client *client,
                           struct pl_reason *why)
 {
     char text[PL_ADDRESS_TEXT_MAX];
 
-    if (connector->database[0] == '\0' || client->database[0] == '\0' ||
-        strcmp(connector->database, client->database) == 0)
-        return 0;
     pl_address_format(&client->address, text);
-    return pl_reason_set(why, PL_EMISMATCH,
-                         "%s serves another database (%s) than this command began with (%s)", text,
-                         client->database, connector->database);
+    if (differ(connector->database, client->database))
+        return pl_reason_set(why, PL_EMISMATCH,
+                             "%s serves another database (%s) than this command began with (%s)", text,
+                             client->database, connector->database);
+    if (differ(connector->instance, client->instance) &&
+        !pl_address_equal(&client->address, &connector->instance_address))
+        return pl_reason_set(why, PL_EMISMATCH,
+                             "%s serves another copy of the database than this command began with", text);
+    return 0;
 }
 
 static int greet(const struct pl_connector *connector, const struct pl_address *address, uint32_t timeout_ms,
@@ -66,6 +74,10 @@ int pl_connector_connect_to(struct pl_connector *connector, const struct pl_addr
         return rc;
     if (connector->database[0] == '\0')
         memcpy(connector->database, client->database, sizeof connector->database);
+    if (client->instance[0] != '\0') {
+        memcpy(connector->instance, client->instance, sizeof connector->instance);
+        connector->instance_address = client->address;
+    }
     return authenticate(connector, client, why);
 }
 

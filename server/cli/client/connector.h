@@ -9,7 +9,7 @@
 /**
  * Makes the connections of one command, to a server or to the nodes of a cluster. It remembers the identity of the
  * first database that it reaches, and refuses any other: an address can lead elsewhere after a restart, or on the
- * far side of a tunnel.
+ * far side of a tunnel. It also refuses a copy of a single server. Only at the same address can that be a restart.
  */
 struct pl_connector {
     struct pl_address_list nodes; /* for pl_connector_connect(), which needs at least one */
@@ -20,7 +20,8 @@ struct pl_connector {
 
     /* The rest begins as zeroes. */
     uint32_t current; /* the node to try first */
-    char database[PL_SHELL_DATABASE_ID_MAX];
+    char database[PL_SHELL_DATABASE_ID_MAX], instance[PL_SHELL_DATABASE_ID_MAX];
+    struct pl_address instance_address; /* where that was last seen */
 };
 
 /** Set `user`, and load its secret and the authorities for TLS. Call pl_connector_deinit() after a failure too. */

@@ -299,10 +299,13 @@ static bool keep_head(struct pl_api_call *call)
 /* This tells a cache which database has answered, and that the node knows what a fill is. */
 static void write_database(struct pl_exchange *x)
 {
+    const char *instance = pl_node_instance(loop_of(x)->options.node);
     char id[PL_NODE_DATABASE_ID_LEN + 1];
 
     pl_node_database_id(loop_of(x)->options.node, id);
     pl_buf_append_format(&x->more, "X-Perilune-Database: %s\r\n", id);
+    if (instance[0] != '\0')
+        pl_buf_append_format(&x->more, "X-Perilune-Instance: %s\r\n", instance);
 }
 
 static void run(struct pl_exchange *x, struct pl_bytes target, struct pl_bytes body)
@@ -352,13 +355,15 @@ static bool is_from_cache(const struct pl_http_head *head)
 static bool refuses_other_database(struct pl_exchange *x)
 {
     static const struct pl_reason is_other = { "the request is for another database" };
-    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database"));
+    struct pl_bytes wanted = find_field(&x->head, pl_str("x-perilune-database")), instance;
     char id[PL_NODE_DATABASE_ID_LEN + 1];
 
     if (wanted.len == 0 || loop_of(x)->options.node == NULL)
         return false;
     pl_node_database_id(loop_of(x)->options.node, id);
-    if (pl_bytes_equal(wanted, pl_str(id)))
+    instance = find_field(&x->head, pl_str("x-perilune-instance"));
+    if (pl_bytes_equal(wanted, pl_str(id)) &&
+        (instance.len == 0 || pl_bytes_equal(instance, pl_str(pl_node_instance(loop_of(x)->options.node)))))
         return false;
     write_database(x);
     fail(x, PL_ECLOSED, &is_other);

@@ -298,7 +298,9 @@ static int answer_hello(struct pl_line_control *control)
     const struct pl_datadir_facts *facts = pl_node_facts(loop->options.node);
     struct pl_bytes database = pl_bytes(facts->node != 0 ? facts->cluster : facts->id, PL_DATADIR_ID_BYTES);
 
-    if (pl_line_write_hello(control->out, control->line, database) == 2 && control->connection != NULL)
+    if (pl_line_write_hello(control->out, control->line, database, pl_node_instance(loop->options.node)) ==
+            2 &&
+        control->connection != NULL)
         control->connection->heartbeat_ms = uv_now(&loop->uv);
     return 0;
 }

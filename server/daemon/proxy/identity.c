@@ -25,23 +25,37 @@ static bool was_replaced(const struct pl_identity *identity, struct pl_identity_
     return false;
 }
 
+static bool is_same_server(const struct pl_identity *identity, const struct pl_identity_address *at,
+                           struct pl_bytes instance)
+{
+    struct pl_bytes known = pl_str(identity->instance);
+    struct pl_bytes directory = pl_bytes(known.data, strcspn(known.data, "-"));
+
+    return known.len == 0 || instance.len == 0 || pl_bytes_equal(instance, known) ||
+           (at->has_led_to_origin && pl_bytes_has_prefix(instance, directory));
+}
+
 static void accept_reply(struct pl_identity *identity, struct pl_identity_address *at, struct pl_bytes id,
-                         uint64_t now_ms)
+                         struct pl_bytes instance, uint64_t now_ms)
 {
     snprintf(identity->id, sizeof identity->id, "%.*s", (int)id.len, id.data);
+    if (instance.len > 0)
+        snprintf(identity->instance, sizeof identity->instance, "%.*s", (int)instance.len, instance.data);
     identity->heard_ms = now_ms;
     *at = (struct pl_identity_address){ .was_tried = true, .has_led_to_origin = true };
 }
 
 enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_t address, struct pl_bytes id,
-                                           uint64_t now_ms)
+                                           struct pl_bytes instance, uint64_t now_ms)
 {
     struct pl_identity_address *at = &identity->addresses[address];
     bool is_listed = address != PL_IDENTITY_UNLISTED, is_new = at->differs_since_ms == 0;
 
     id = pl_bytes_shortened(id, PL_IDENTITY_BYTES - 1);
-    if (identity->id[0] == '\0' || pl_bytes_equal(id, pl_str(identity->id))) {
-        accept_reply(identity, at, id, now_ms);
+    instance = pl_bytes_shortened(instance, PL_IDENTITY_BYTES - 1);
+    if (identity->id[0] == '\0' ||
+        (pl_bytes_equal(id, pl_str(identity->id)) && is_same_server(identity, at, instance))) {
+        accept_reply(identity, at, id, instance, now_ms);
         return PL_IDENTITY_SAME;
     }
     if (is_listed && !at->was_tried)
@@ -52,6 +66,7 @@ enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_
         return is_new ? PL_IDENTITY_NEWLY_OTHER : PL_IDENTITY_STILL_OTHER;
     for (int i = 0; i <= PL_IDENTITY_UNLISTED; i++)
         identity->addresses[i] = (struct pl_identity_address){ .was_tried = true };
-    accept_reply(identity, at, id, now_ms);
+    identity->instance[0] = '\0';
+    accept_reply(identity, at, id, instance, now_ms);
     return PL_IDENTITY_REPLACED;
 }

@@ -14,6 +14,9 @@
  *     it has, and the origin is still heard it is not used
  *     it has, and the origin stays silent   the database was replaced, and the new one becomes the origin
  *
+ * A copy of a single server has the same ID, but another *instance* (pl_node_instance()), and counts as another database. A restart
+ * changes the instance too. It is believed only of the same directory, at an address that has led to the origin.
+ *
  * This has no lock and no clock. Times are monotonic, and above 0.
  */
 enum {
@@ -25,9 +28,10 @@ enum {
 
 /** Set `address_count`, and zero the rest. */
 struct pl_identity {
-    uint32_t address_count;     /* of both flags */
-    char id[PL_IDENTITY_BYTES]; /* as in the reply to HELLO. Empty: no reply has named it yet */
-    uint64_t heard_ms;          /* the origin's last reply, at any address. The caller may advance it */
+    uint32_t address_count;           /* of both flags */
+    char id[PL_IDENTITY_BYTES];       /* as in the reply to HELLO. Empty: no reply has named it yet */
+    char instance[PL_IDENTITY_BYTES]; /* empty: a cluster, or an older release */
+    uint64_t heard_ms;                /* the origin's last reply, at any address. The caller may advance it */
     struct pl_identity_address {
         bool was_tried;
         bool has_led_to_origin;
@@ -43,8 +47,8 @@ enum pl_identity_verdict {
     PL_IDENTITY_MISCONFIGURED,
 };
 
-/** `address` has answered with the identity `id`, which is not empty. */
+/** `address` has answered with the identity `id`, which is not empty. `instance` may be. */
 enum pl_identity_verdict pl_identity_check(struct pl_identity *identity, uint32_t address, struct pl_bytes id,
-                                           uint64_t now_ms);
+                                           struct pl_bytes instance, uint64_t now_ms);
 
 #endif

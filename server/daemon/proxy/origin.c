@@ -625,7 +625,7 @@ static void write_call(struct connection *c, const struct pl_origin_call *call)
     struct pl_origin *origin = c->origin;
     struct pl_buf *out = pl_link_out(&c->link);
     struct pl_clock clock = pl_clock_system();
-    char target[96], id[PL_PROXY_DATABASE_ID_MAX] = "";
+    char target[96];
 
     snprintf(target, sizeof target, "DynamoDB%s_20120810.%s", call->call->streams ? "Streams" : "",
              call->call->name);
@@ -633,9 +633,7 @@ static void write_call(struct connection *c, const struct pl_origin_call *call)
     pl_sigv4_write_call(&origin->signer, origin->urls->hosts[c->url], target, call->body,
                         pl_clock_wall_ms(&clock), out);
     if (!call->is_fill && !c->has_identified && origin->thread->proxy->identity.address_count > 1)
-        pl_proxy_database_id(origin->thread->proxy, id);
-    if (id[0] != '\0')
-        pl_buf_append_format(out, "X-Perilune-Database: %s\r\n", id);
+        pl_proxy_name_database(origin->thread->proxy, out);
     pl_buf_append_format(out, "Content-Length: %zu\r\nX-Perilune-Cache: 1\r\n%s\r\n", call->body.len,
                          call->is_fill ? "X-Perilune-Fill: 1\r\n" : "");
     pl_buf_append_bytes(out, call->body);

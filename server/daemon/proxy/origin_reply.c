@@ -60,8 +60,8 @@ bool pl_origin_check_database(const struct pl_origin_exchange *x, struct pl_reas
     const char *id = x->response->database_id;
     struct pl_reason other;
 
-    if (id[0] == '\0' ||
-        pl_proxy_check_database(x->proxy, x->url, x->proxy->urls->hosts[x->url], pl_str(id), &other))
+    if (id[0] == '\0' || pl_proxy_check_database(x->proxy, x->url, x->proxy->urls->hosts[x->url], pl_str(id),
+                                                 pl_str(x->response->instance), &other))
         return true;
     explain(x, other.text, why);
     return false;

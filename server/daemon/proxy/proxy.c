@@ -44,6 +44,16 @@ void pl_proxy_database_id(struct pl_proxy *proxy, char id[PL_PROXY_DATABASE_ID_M
     pthread_mutex_unlock(&proxy->lock);
 }
 
+void pl_proxy_name_database(struct pl_proxy *proxy, struct pl_buf *out)
+{
+    pthread_mutex_lock(&proxy->lock);
+    if (proxy->identity.id[0] != '\0')
+        pl_buf_append_format(out, "X-Perilune-Database: %s\r\n", proxy->identity.id);
+    if (proxy->identity.instance[0] != '\0')
+        pl_buf_append_format(out, "X-Perilune-Instance: %s\r\n", proxy->identity.instance);
+    pthread_mutex_unlock(&proxy->lock);
+}
+
 static void forget_database(struct pl_proxy *proxy)
 {
     proxy->replacements++;
@@ -52,26 +62,35 @@ static void forget_database(struct pl_proxy *proxy)
 }
 
 bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const char *name, struct pl_bytes id,
-                             struct pl_reason *why)
+                             struct pl_bytes instance, struct pl_reason *why)
 {
     char known[PL_IDENTITY_BYTES];
     enum pl_identity_verdict verdict;
+    bool is_copy;
 
     pthread_mutex_lock(&proxy->lock);
     memcpy(known, proxy->identity.id, sizeof known);
-    verdict = pl_identity_check(&proxy->identity, address, id, pl_proxy_now_ns() / 1000000);
+    is_copy = pl_bytes_equal(id, pl_str(known));
+    verdict = pl_identity_check(&proxy->identity, address, id, instance, pl_proxy_now_ns() / 1000000);
     if (verdict == PL_IDENTITY_MISCONFIGURED && proxy->failure == 0)
-        proxy->failure = pl_reason_set(&proxy->failure_reason, PL_ECONFIG,
-                                       "%s is the database %.*s, and another address is %s: --origin and "
-                                       "--origin-line must name one database",
-                                       name, (int)id.len, id.data, known);
+        proxy->failure =
+            pl_reason_set(&proxy->failure_reason, PL_ECONFIG,
+                          "%s is the database %.*s, and another address is %s: --origin and "
+                          "--origin-line must name one database",
+                          name, (int)id.len, id.data, is_copy ? "a copy of it, or its original" : known);
     if (verdict == PL_IDENTITY_REPLACED)
         forget_database(proxy); /* under the lock, so that no other thread uses the new one before */
     pthread_mutex_unlock(&proxy->lock);
     if (verdict == PL_IDENTITY_SAME)
         return true;
-    pl_reason_set(why, 0, "it is another database (%.*s) than the cache has used (%s)", (int)id.len, id.data,
-                  known);
+    if (is_copy) {
+        proxy->wants_probe =
+            true; /* the origin may have restarted, which only an address that has led there can show */
+        pl_reason_set(why, 0, "it is another copy of the database than the cache has used");
+    } else {
+        pl_reason_set(why, 0, "it is another database (%.*s) than the cache has used (%s)", (int)id.len,
+                      id.data, known);
+    }
     if (verdict == PL_IDENTITY_REPLACED)
         pl_log(proxy->options.logger, PL_LOG_WARN, "the origin was replaced", "%s: %s", name, why->text);
     if (verdict == PL_IDENTITY_NEWLY_OTHER)
@@ -128,13 +147,14 @@ static uint32_t number_of(const struct pl_proxy *proxy, const struct pl_address 
     return PL_IDENTITY_UNLISTED;
 }
 
-static bool accepts(void *state, const struct pl_address *address, struct pl_bytes id, struct pl_reason *why)
+static bool accepts(void *state, const struct pl_address *address, struct pl_bytes id,
+                    struct pl_bytes instance, struct pl_reason *why)
 {
     struct pl_proxy *proxy = ((struct pl_proxy_dialer *)state)->proxy;
     char name[PL_ADDRESS_TEXT_MAX];
 
     pl_address_format(address, name);
-    return pl_proxy_check_database(proxy, number_of(proxy, address), name, id, why);
+    return pl_proxy_check_database(proxy, number_of(proxy, address), name, id, instance, why);
 }
 
 static void left(void *state, const struct pl_address *address)

@@ -105,12 +105,15 @@ static inline bool pl_proxy_is_watching(const struct pl_proxy *proxy)
 /** The origin's id, as in its reply to HELLO. Empty: no reply has named it yet. */
 void pl_proxy_database_id(struct pl_proxy *proxy, char id[PL_PROXY_DATABASE_ID_MAX]);
 
+/** Append the fields of an HTTP request that no other database runs. Nothing while the origin has no id. */
+void pl_proxy_name_database(struct pl_proxy *proxy, struct pl_buf *out);
+
 /**
  * `address` (identity.h), which is called `name`, has answered with the identity `id`. False, with a message: it must not be
  * used. If the database was replaced, the cache forgets its entries and tables.
  */
 bool pl_proxy_check_database(struct pl_proxy *proxy, uint32_t address, const char *name, struct pl_bytes id,
-                             struct pl_reason *why);
+                             struct pl_bytes instance, struct pl_reason *why);
 
 /** A connection to `address` has ended. Whatever answers there later is no mistake at the start. */
 void pl_proxy_note_attempt(struct pl_proxy *proxy, uint32_t address);

@@ -60,6 +60,8 @@ static int on_field(llhttp_t *parser)
         r->is_from_cache = true;
     } else if (pl_http_word_equal(name, pl_str("x-perilune-database"))) {
         snprintf(r->database_id, sizeof r->database_id, "%.*s", (int)value.len, value.data);
+    } else if (pl_http_word_equal(name, pl_str("x-perilune-instance"))) {
+        snprintf(r->instance, sizeof r->instance, "%.*s", (int)value.len, value.data);
     }
     pl_buf_clear(&r->name);
     pl_buf_clear(&r->value);

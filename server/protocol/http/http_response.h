@@ -17,6 +17,7 @@ struct pl_http_response {
     uint32_t idle_s;      /* for which the server keeps the connection, by its Keep-Alive field; 0: unknown */
     bool is_from_cache;   /* it has X-Perilune-Cache */
     char database_id[64]; /* X-Perilune-Database; empty: none */
+    char instance[64];    /* X-Perilune-Instance; empty: none */
 
     /* Private. */
     llhttp_t parser;

@@ -99,8 +99,12 @@ void pl_line_write_reply(struct pl_buf *out, struct pl_bytes tag, const struct p
 /* A row, or the end, of a reply that is no operation's: `json` is an object on one line. */
 void pl_line_write_row_of(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes json);
 void pl_line_write_end_of(struct pl_buf *out, struct pl_bytes tag, struct pl_bytes json);
-/** `database` is its identity, in binary. Returns the protocol version that was agreed on, or 0 after an ERR. */
-int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database);
+/**
+ * `database` is its identity, in binary. `instance` may be empty. It is left out of a HELLO without a version, whose reply is the
+ * same after a restart. Returns the protocol version that was agreed on, or 0 after an ERR.
+ */
+int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database,
+                        const char *instance);
 void pl_line_write_help(struct pl_buf *out, const struct pl_line *line);
 void pl_line_write_tables(struct pl_buf *out, struct pl_bytes tag, const struct pl_tables *tables);
 

@@ -329,7 +329,7 @@ static void become_ready(struct pl_line_client *c)
 static void greet(struct pl_line_client *c)
 {
     c->phase = GREETING;
-    pl_buf_append_bytes(pl_link_out(&c->link), pl_str(c->options.accepts != NULL ? "HELLO\n" : "PING\n"));
+    pl_buf_append_bytes(pl_link_out(&c->link), pl_str(c->options.accepts != NULL ? "HELLO 1\n" : "PING\n"));
 }
 
 static int quote(struct pl_bytes line, const char *what, struct pl_reason *why)
@@ -366,7 +366,7 @@ static int hear_greeting(struct pl_line_client *c, struct pl_bytes line, struct 
     if (reply.kind != PL_REPLY_OK)
         return quote(line, "it answers", why);
     if (c->options.accepts != NULL && id.len > 0 &&
-        !c->options.accepts(c->options.state, address_of(c), id, why))
+        !c->options.accepts(c->options.state, address_of(c), id, text_after(&reply, "\"instance\":\""), why))
         return PL_ECLOSED;
     if (c->options.replacements != NULL)
         c->replacements = *c->options.replacements;

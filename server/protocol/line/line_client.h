@@ -46,7 +46,8 @@ struct pl_line_client_options {
      * NULL, or each connection asks for the database's identity before it carries a request. False, with a message: the
      * connection is refused. It is not called for a server that reports none.
      */
-    bool (*accepts)(void *state, const struct pl_address *address, struct pl_bytes id, struct pl_reason *why);
+    bool (*accepts)(void *state, const struct pl_address *address, struct pl_bytes id,
+                    struct pl_bytes instance, struct pl_reason *why);
     /** NULL, or a counter that other threads raise when `accepts` must be asked again. That ends the connection. */
     const atomic_uint *replacements;
     /** Optional: a connection to `address`, or an attempt at one, has ended. */

@@ -370,7 +370,8 @@ void pl_line_write_end_of(struct pl_buf *out, struct pl_bytes tag, struct pl_byt
     end(out);
 }
 
-int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database)
+int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct pl_bytes database,
+                        const char *instance)
 {
     struct pl_reason why = { .text = "this server speaks version 1 of the protocol: HELLO 1" };
     int protocol = pl_bytes_equal(line->word, pl_str("2")) ? 2 : 1;
@@ -384,6 +385,8 @@ int pl_line_write_hello(struct pl_buf *out, const struct pl_line *line, struct p
                          PL_VERSION, protocol);
     for (size_t i = 0; i < database.len; i++)
         pl_buf_append_format(&json, "%02x", (uint8_t)database.data[i]);
+    if (instance[0] != '\0' && line->word.len > 0)
+        pl_buf_append_format(&json, "\",\"instance\":\"%s", instance);
     pl_buf_append_bytes(&json, pl_str("\"}"));
     pl_line_write_ok(out, line->tag, pl_buf_view(&json));
     out->failed |= json.failed;

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: MIT
 // A cache in front of Perilune behaves like its origin, also when that fails or is replaced.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
 import { makeTable } from "../lib/check.js";
 import { until } from "../lib/keys.js";
 import { openLine } from "../lib/line.js";
-import { startCache, startNode } from "../lib/server.js";
+import { BINARY, run, startCache, startNode } from "../lib/server.js";
 import { call, startDoor, startRelay } from "./relay.js";
 
 /** @typedef {import("node:test").TestContext} Test */
@@ -28,6 +32,29 @@ async function startOrigin(t, ...flags) {
   const origin = await own(t, startNode(...flags));
   await makeTable(origin.client, "Things");
   return origin;
+}
+
+/**
+ * A server with the table Things, one on a copy of its directory, and a function that restarts the first.
+ * @param {Test} t
+ */
+async function startTwins(t) {
+  const folder = mkdtempSync(join(tmpdir(), "perilune-twins-"));
+  const start = (name) => run(BINARY, ["serve", "--data", join(folder, name), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"]);
+  const first = await start("ours");
+  await makeTable(first.client, "Things");
+  await first.stop();
+  cpSync(join(folder, "ours"), join(folder, "copy"), { recursive: true });
+  const twins = {
+    ours: await start("ours"),
+    copy: await start("copy"),
+    async restart() {
+      await twins.ours.stop();
+      twins.ours = await start("ours");
+    },
+  };
+  t.after(() => Promise.all([twins.ours.stop(), twins.copy.stop()]).finally(() => rmSync(folder, { recursive: true })));
+  return twins;
 }
 
 /** Other addresses for both ports of a server. @param {Test} t @param {{ endpoint: string, line: string }} server */
@@ -125,6 +152,25 @@ describe("a cache in front of Perilune", () => {
     assert.match(await ask(ours, "COUNT Things"), /"count":2/);
   });
 
+  it("sends no write to a copy behind a URL that closes every connection", async (t) => {
+    const { ours, copy } = await startTwins(t), target = { endpoint: ours.endpoint };
+    const relay = await own(t, startRelay(target, { closes: true }));
+    const cache = await own(t, startCache([relay, { endpoint: ours.endpoint }], "--io-threads", "1"));
+    assert.equal((await put(cache, "a")).status, 200);
+    target.endpoint = copy.endpoint;
+    await until(async () => (await put(cache, "b")).status === 200);
+    assert.match(await ask(copy, "COUNT Things"), /"count":0/);
+  });
+
+  it("does not start with a server and its copy", async (t) => {
+    const { ours, copy } = await startTwins(t);
+    const flags = ["--origin", `${ours.endpoint},${copy.endpoint}`, "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"];
+    const env = { ...process.env, AWS_ACCESS_KEY_ID: "AKIDEXAMPLE", AWS_SECRET_ACCESS_KEY: "secret" };
+    const { status, stderr } = spawnSync(BINARY, ["cache", ...flags], { env, encoding: "utf8", timeout: 60_000 });
+    assert.match(stderr, /a copy of it, or its original/);
+    assert.equal(status, 78);
+  });
+
   it("repeats a read whose connection breaks together with that of the check of identity", async (t) => {
     const origin = await startOrigin(t), relay = await own(t, startRelay(origin));
     const cache = await own(t, startCache({ endpoint: relay.endpoint, line: origin.line }, "--io-threads", "1"));
@@ -155,6 +201,26 @@ describe("a cache in front of Perilune", () => {
       assert.equal((await put(cache, "b")).status, 200);
       assert.equal(await ask(restored, 'GET Things {"p":"b"}'), 'OK {"p":"b"}');
       assert.match(cache.said.join(""), /the origin was replaced/);
+    });
+
+    it(`never uses a copy that starts later, and goes on after a restart, ${how}`, async (t) => {
+      const [twins, closed] = await Promise.all([startTwins(t), startClosed(t)]);
+      const first = await startDoors(t, twins.ours), second = await startDoors(t, closed);
+      const cache = await own(t, startCache([first, second].map(named)));
+      await warm(cache, "a");
+      first.leadTo(closed); // the cache now tries all addresses, so the second one has failed once
+      await until(async () => (await get(cache, "missed")).status === 503);
+      if (watches) await until(async () => /^ERR ServiceUnavailable/.test(await ask(cache, "TABLES")));
+      second.leadTo(twins.copy);
+      await until(async () => (await put(cache, "b")).status === 200 || /another copy of the database/.test(cache.said.join("")));
+      assert.notEqual((await put(cache, "b")).status, 200);
+      assert.match(await ask(cache, 'PUT Things {"p":"b"}'), /^ERR/);
+      await twins.restart();
+      first.leadTo(twins.ours);
+      await until(async () => (await put(cache, "b")).status === 200);
+      if (watches) await until(async () => (await ask(cache, 'PUT Things {"p":"b"}')) === "OK");
+      assert.match(await ask(twins.copy, "COUNT Things"), /"count":0/);
+      assert.doesNotMatch(cache.said.join(""), /the origin was replaced/);
     });
 
     it(`never uses an address that turns out to be another database, ${how}`, async (t) => {

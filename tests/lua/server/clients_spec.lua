@@ -1,5 +1,7 @@
 --- The shell and the transfer commands, when a server is silent, slow, a follower, or another database.
+local check = require "client.check"
 local cluster = require "cluster"
+local perilune = require "perilune"
 local polling = require "polling"
 local server = require "server"
 local stand_in = require "stand_in"
@@ -73,6 +75,26 @@ describe("a client", function()
     ]]):format(at.server.address, other.server.address, at.server.pid))
     at:kill()
     for _, name in ipairs { "shell", "tail", "import" } do job_says(name, 1, "serves another database") end
+    assert.are.equal("", other:items "Notes")
+  end)
+
+  it("does not go on to a copy of its server #direct", function()
+    other = workbench.open()
+    at:stop()
+    at:run(("cp -r data %s/copy"):format(other.folder))
+    at:serve "data"
+    other:serve "copy"
+    local db <close> = assert(perilune.connect { at.server.address, other.server.address, timeout_ms = 120000,
+      silence_ms = 120000 })
+    at:run(JOBS .. ([[
+      job shell perilune shell --connect %s,%s < <(echo PING; await . gone; echo 'PUT Notes {"Id":0}')
+      await OK shell
+      kill -KILL %d; while perilune shell $AT -c PING; do sleep 0.1; done; echo yes >gone; wait
+    ]]):format(at.server.address, other.server.address, at.server.pid))
+    at:kill()
+    job_says("shell", 1, "serves another copy of the database")
+    check.fails("WrongDatabaseException", "another copy of the database", db:get("Notes", { Id = 1 }))
+    check.fails("WrongDatabaseException", "another copy of the database", db:put("Notes", { Id = 1 }))
     assert.are.equal("", other:items "Notes")
   end)
 

@@ -9,7 +9,12 @@ static struct pl_identity identity;
 
 static enum pl_identity_verdict answers(uint32_t address, const char *id, uint64_t now_ms)
 {
-    return pl_identity_check(&identity, address, pl_str(id), now_ms);
+    return pl_identity_check(&identity, address, pl_str(id), pl_str(""), now_ms);
+}
+
+static enum pl_identity_verdict runs(uint32_t address, const char *instance, uint64_t now_ms)
+{
+    return pl_identity_check(&identity, address, pl_str("old"), pl_str(instance), now_ms);
 }
 
 static void start(uint32_t address_count)
@@ -86,6 +91,29 @@ static void a_sole_address_is_believed_at_once(void)
     CHECK(answers(A, "new", 3) == PL_IDENTITY_SAME);
 }
 
+static void a_copy_is_another_database(void)
+{
+    start(3);
+    CHECK(runs(A, "d1-s1", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(LINE, "d1-s1", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d2-s2", 3) == PL_IDENTITY_MISCONFIGURED);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(B, "d2-s2", 10) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(B, "d1-s3", LATER_MS) == PL_IDENTITY_STILL_OTHER); /* a cloned machine */
+    CHECK(runs(A, "d2-s2", LATER_MS) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(A, "d2-s2", 2 * LATER_MS) == PL_IDENTITY_REPLACED);
+}
+
+static void a_restart_is_believed_at_once_where_the_origin_was(void)
+{
+    start(2);
+    identity.addresses[B].was_tried = true;
+    CHECK(runs(A, "d1-s1", 2) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d1-s2", 3) == PL_IDENTITY_NEWLY_OTHER);
+    CHECK(runs(A, "d1-s2", 4) == PL_IDENTITY_SAME);
+    CHECK(runs(B, "d1-s2", 5) == PL_IDENTITY_SAME);
+}
+
 int main(void)
 {
     RUN(two_databases_at_the_start_are_a_mistake);
@@ -95,5 +123,7 @@ int main(void)
     RUN(a_late_reply_only_delays_the_replacement);
     RUN(an_idle_cache_keeps_an_origin_that_answers);
     RUN(a_sole_address_is_believed_at_once);
+    RUN(a_copy_is_another_database);
+    RUN(a_restart_is_believed_at_once_where_the_origin_was);
     return test_summary();
 }
