@@ -124,7 +124,7 @@ export const FAULTS = {
     renameSync(copy, world.data(node));
     world.launch(node);
     node.mayEnd = true;
-    await world.awaitExit(node, undefined, "old copy");
+    await world.awaitExit(node, 78, "old copy");
     await replace(scene, node);
   }],
   // The next fault meets the move.

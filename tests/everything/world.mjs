@@ -4,7 +4,7 @@ import { appendFileSync, constants, cpSync, mkdirSync, readdirSync, rmSync, writ
 import { freePort, PROGRAM } from "../../bench/nodes.mjs";
 import { launch } from "../../bench/server.mjs";
 import { surround } from "../disturbed/surrounded.mjs";
-import { eventually, Finding, insist, pick } from "./checks.mjs";
+import { eventually, expect, Finding, insist, pick } from "./checks.mjs";
 import { Clients, SECRET, USER } from "./clients.mjs";
 
 /**
@@ -123,10 +123,10 @@ export class World {
     else await this.awaitExit(machine, 0, "exits");
   }
 
-  /** @param {Machine} machine @param {number | undefined} code @param {string} check */
+  /** @param {Machine} machine @param {number} code @param {string} check */
   async awaitExit(machine, code, check) {
     await eventually(check, async () => machine.process && `${machine.name} still runs`);
-    if (code !== undefined && machine.exitCode !== code) throw new Finding(check, `${machine.name} has ended with ${machine.exitCode}, not ${code}`);
+    expect(check, machine.exitCode === code, `${machine.name} has ended with ${machine.exitCode}, not ${code}`);
   }
 
   /** @param {Machine} machine */
