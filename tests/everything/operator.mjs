@@ -33,9 +33,13 @@ export class Operator {
     return (await insist(() => this.clients.ask(at, `RING WHERE Probes ${JSON.stringify(key)}`))).value;
   }
 
-  /** @param {Machine} [at] */
-  async ring(at) {
-    return (await insist(() => this.clients.ask(at ?? this.world.anyNode(), "RING"))).value;
+  /** A node that is joining knows no groups yet. @param {Machine} [at] */
+  ring(at) {
+    return insist(async () => {
+      const { value } = await this.clients.ask(at ?? this.world.anyNode(), "RING");
+      if (!value.groups) throw new Failure("Joining", `RING says ${JSON.stringify(value)}`);
+      return value;
+    });
   }
 
   /** Each kind of request, with all partitions where it can. @param {Machine} at @returns {(() => Promise<unknown>)[]} */

@@ -1,4 +1,4 @@
-// The processes: a ring of four or five nodes, a server in a second region, a cache of the ring, and the links between them.
+// The processes: a ring, a server in a second region, a cache of the ring, and the links between them.
 import { execFileSync } from "node:child_process";
 import { appendFileSync, constants, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { freePort, PROGRAM } from "../../bench/nodes.mjs";
@@ -20,7 +20,9 @@ import { Clients, SECRET, USER } from "./clients.mjs";
  * @property {number | null} [exitCode] of its last process
  */
 
-export const FEWEST_NODES = 4, MOST_NODES = 5;
+const HAS_DEFAULT_GROUPS = process.env.PL_GROUPS === "default";
+const FEWEST_NODES = HAS_DEFAULT_GROUPS ? 6 : 4; // so that there are several groups
+export const MOST_NODES = FEWEST_NODES + 1;
 export const PARTITIONS = 16;
 const LINK_STATES = { up: 0, reset: 1, "loses sent": 2, "loses received": 4, silent: 6 }; // see cuts.c
 const address = (/** @type {number} */ port) => `127.0.0.1:${port}`;
@@ -80,7 +82,7 @@ export class World {
       return [...serve, "--region", "eu-west-1", "--regions", places.map((to) => `us-east-1=${address(to.line)}`).join()];
     return [...serve, "--regions", `eu-west-1=${address(this.eu.line)}`, "--ring", "--name", machine.name,
       "--peer", address(machine.peer), "--join", this.nodes.map(({ peer }) => address(peer)).join(), "--cluster-secret", `${folder}/secret`,
-      "--scrub-every-s", "120", ...process.env.PL_GROUPS === "default" ? [] : ["--groups", "1"]];
+      "--scrub-every-s", "120", ...HAS_DEFAULT_GROUPS ? [] : ["--groups", "1"]];
   }
 
   /** @param {Machine} machine */
