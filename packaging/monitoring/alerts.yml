@@ -106,7 +106,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "Expiry and trimming are paused on {{ $labels.instance }}, because its clock is in doubt"
+          summary: "Expiry is paused on {{ $labels.instance }}, because a clock is in doubt"
           description: STATS says why, in clock_problem. Correct the clock that is wrong, or send NODE CONFIRM CLOCK.
 
       - alert: PeriluneCertificateExpires

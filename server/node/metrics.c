@@ -2,6 +2,7 @@
 #include "node/metrics.h"
 
 #include "node/internal.h"
+#include "node/node_clock.h"
 
 #include <math.h>
 
@@ -118,10 +119,11 @@ static void read_ring(struct pl_node *node, uint32_t replica_count, double *valu
 struct pl_metric_values pl_metrics_of_node(struct pl_node *node, struct pl_host *const *hosts,
                                            uint32_t replica_count)
 {
+    char problem[PL_CLOCK_EXPLANATION_BYTES];
     struct pl_metric_values values = { {
         [PL_METRIC_NODE_uptime_ms] =
             (double)(pl_clock_monotonic_ns(&node->options.clock) - node->opened_ns) / 1e6,
-        [PL_METRIC_NODE_clock_in_doubt] = pl_trusted_clock_is_in_doubt(&node->trust),
+        [PL_METRIC_NODE_clock_in_doubt] = pl_node_explain_clock(node, problem) == PL_PAUSES_EXPIRY,
         [PL_METRIC_NODE_partitions] = node->partition_count,
         [PL_METRIC_NODE_memory_budget_bytes] = (double)node->options.settings.memory_bytes,
     } };

@@ -43,6 +43,15 @@ describe("a region whose clock is ahead", function()
     assert.is_true(has("us", 1) and has("eu", 1))
   end)
 
+  it("makes the other region report that its expiry is paused", function()
+    local paused = '"clock_in_doubt":true.*"clock_problem":"expiry in global tables is paused'
+    local function is_paused() return regions.ask("us", "STATS"):find(paused) end
+    regions.set_clock("eu", 7200)
+    cluster.wait_until("STATS shows the pause", is_paused)
+    regions.set_clock("eu", 0)
+    regions.wait_for("us", "STATS", '"clock_in_doubt":false')
+  end)
+
   it("remembers a disagreement over a restart with --clock-settle-s 0", function()
     regions.set_clock("eu", 7200)
     regions.wait_for("eu", "STATS", "the last comparison with other regions disagreed")
@@ -115,4 +124,17 @@ describe("a region whose clock is ahead", function()
     regions.wait_for("us", "DESCRIBE Things", "ResourceNotFoundException")
     assert.is_true(has("eu", 1))
   end)
+end)
+
+it("reports paused expiry in a region whose clock agrees with most others", function()
+  regions.open { us = { "--partitions", "1" }, eu = { "--partitions", "1" }, ap = { "--partitions", "1" } }
+  finally(regions.close)
+  for _, name in ipairs { "us", "eu", "ap" } do regions.set_clock(name, 0) end
+  regions.start()
+  regions.ask("us", 'CREATE Things {"partition_key":"Id:N","ttl":"Until"}')
+  regions.wait_for("us", "REGION ADD Things eu", "OK")
+  regions.wait_for("eu", "DESCRIBE Things", '"global":{"state":"active"')
+  regions.set_clock("eu", 7200)
+  regions.wait_for("us", "STATS", "expiry in global tables is paused: the clocks of the regions differ")
+  assert.matches('"clock_in_doubt":true', (regions.ask("us", "STATS")))
 end)
