@@ -580,8 +580,9 @@ static bool can_follow(struct pl_group *group, const struct pl_consensus_message
 }
 
 /*
- * Entries that do not fit on the disk still show that the leader is alive. They get no reply, so that a leader
- * whose followers can store nothing steps down instead of keeping its clients waiting.
+ * Entries that cannot be stored still show that the leader is alive. The reply of a full follower makes the leader refuse puts,
+ * and lets it go on serving reads. After other failures there is no reply, so that a leader whose followers can store nothing
+ * steps down instead of keeping its clients waiting.
  */
 static void receive_as_heartbeat(struct pl_group *group, uint64_t now_ns,
                                  const struct pl_consensus_message *head)
@@ -595,7 +596,8 @@ static void receive_as_heartbeat(struct pl_group *group, uint64_t now_ns,
     heartbeat.consensus.entry_term = head->index_term;
     heartbeat.consensus.has_members = false;
     pl_consensus_receive(group->consensus, now_ns, &heartbeat.consensus, &step);
-    step.message_count = 0;
+    if (!group->full)
+        step.message_count = 0;
     carry_out(group, &step, &heartbeat, false);
 }
 

@@ -89,12 +89,13 @@ static void an_unhealthy_leader_waits_for_a_slow_successor_and_does_not_compete_
     end(&r);
 }
 
-static void a_follower_keeps_its_leader_while_entries_do_not_fit(void)
+static void a_follower_keeps_and_answers_its_leader_while_entries_do_not_fit(void)
 {
     struct pl_consensus_message append = {
         .kind = PL_CONSENSUS_APPEND, .term = 1, .last = 20000, .entry_term = 1
     };
     struct pl_buf entry = { 0 }, entries = { 0 };
+    struct pl_group_message *reply;
     struct fault_disk fault;
     struct rig r;
 
@@ -107,6 +108,11 @@ static void a_follower_keeps_its_leader_while_entries_do_not_fit(void)
         pass_ms(&r, 250);
         CHECK(pl_shard_stats(r.shard).leader == 2 && pl_shard_stats(r.shard).last_entry == 0);
     }
+    pl_group_message_free(sent(&r, PL_CONSENSUS_APPEND_REPLY));
+    say(&r, 2, append, pl_buf_view(&entries));
+    reply = sent(&r, PL_CONSENSUS_APPEND_REPLY);
+    CHECK(reply != NULL && reply->full && reply->consensus.granted && reply->consensus.stored == 0);
+    pl_group_message_free(reply);
     pl_buf_deinit(&entry);
     pl_buf_deinit(&entries);
     run_until_idle(&r);
@@ -289,7 +295,7 @@ int main(void)
 {
     RUN(a_leader_without_a_next_segment_hands_over_to_a_healthy_voter_and_recovers);
     RUN(an_unhealthy_leader_waits_for_a_slow_successor_and_does_not_compete_with_it);
-    RUN(a_follower_keeps_its_leader_while_entries_do_not_fit);
+    RUN(a_follower_keeps_and_answers_its_leader_while_entries_do_not_fit);
     RUN(the_election_timeout_is_a_setting);
     RUN(a_message_that_was_queued_counts_as_old);
     RUN(an_isolated_node_serves_no_state_before_its_own_write);
