@@ -307,24 +307,38 @@ bool pl_shard_give_lead(struct pl_shard *shard, uint16_t node)
     return begun;
 }
 
+static bool may_inherit(const struct pl_shard *shard, uint16_t voter)
+{
+    return voter != shard->options.member_id && !pl_group_is_stopping(shard->group, voter);
+}
+
 /* Who does not take it in time is passed over: it may be down. */
 bool pl_shard_leave(struct pl_shard *shard)
 {
     struct pl_leadership *leadership = shard->leadership;
     struct pl_members members;
+    bool has_heir = false;
     uint16_t heir;
 
     if (!shard->member || pl_group_lead_term(shard->group) == 0)
         return false;
     members = pl_shard_members(shard);
-    if (members.voter_count < 2)
+    for (uint32_t i = 0; i < members.voter_count; i++)
+        has_heir = has_heir || may_inherit(shard, members.voters[i]);
+    if (members.voter_count < 2 || !has_heir)
         return false;
     heir = members.voters[leadership->heir % members.voter_count];
-    if (heir == shard->options.member_id || pl_group_give(shard->group, pl_shard_now_ns(shard), heir))
+    if (!may_inherit(shard, heir) || pl_group_give(shard->group, pl_shard_now_ns(shard), heir))
         leadership->heir++;
     if (leadership->leads)
         pl_shard_heed_group(shard); /* the lease is over */
     return true;
+}
+
+bool pl_shard_leave_for_good(struct pl_shard *shard)
+{
+    pl_group_set_stopping(shard->group);
+    return pl_shard_leave(shard);
 }
 
 bool pl_shard_is_elected(const struct pl_shard *shard)

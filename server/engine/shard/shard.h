@@ -232,10 +232,12 @@ bool pl_shard_change_members(struct pl_shard *shard, const struct pl_members *to
 bool pl_shard_give_lead(struct pl_shard *shard, uint16_t node);
 
 /**
- * Before this node ends, or when it cannot evaluate writes: hand the lead to whoever takes it. Call it after each turn for as long as it returns true. False: this
+ * When this node cannot evaluate writes: hand the lead to whoever takes it. Call it after each turn for as long as it returns true. False: this
  * node does not lead, or nobody else may.
  */
 bool pl_shard_leave(struct pl_shard *shard);
+/** The same when this node ends. The lead is then no longer handed to it. */
+bool pl_shard_leave_for_good(struct pl_shard *shard);
 
 /** True from winning an election until losing the lead, even before this node evaluates writes. */
 bool pl_shard_is_elected(const struct pl_shard *shard);

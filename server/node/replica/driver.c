@@ -527,7 +527,7 @@ static void *drive(void *arg)
         receive(driver, &inbox);
         tick(driver);
         if (inbox.leaves)
-            driver->hands_over = pl_shard_leave(driver->shard);
+            driver->hands_over = pl_shard_leave_for_good(driver->shard);
         else if (disk_hangs(driver))
             pl_shard_leave(driver->shard);
         if (driver->member)

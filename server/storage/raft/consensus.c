@@ -771,6 +771,12 @@ bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node, s
     return true;
 }
 
+void pl_consensus_withdraw(struct pl_consensus *c, uint16_t node)
+{
+    if (c->successor == node && !c->gave)
+        c->successor = 0;
+}
+
 /* ---- opening and closing ---------------------------------------------------------------------------- */
 
 static uint64_t or_default(uint64_t value, uint64_t fallback)

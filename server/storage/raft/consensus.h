@@ -138,6 +138,8 @@ bool pl_consensus_change(struct pl_consensus *c, uint64_t now_ns, const struct p
 /** Hand the lead over to a voter. False: this node does not lead, or `node` is no voter. */
 bool pl_consensus_give(struct pl_consensus *c, uint64_t now_ns, uint16_t node,
                        struct pl_consensus_step *step);
+/** End a handover to `node`, unless it has been told to stand already. */
+void pl_consensus_withdraw(struct pl_consensus *c, uint16_t node);
 
 /**
  * While this is set in a group of three voters, only the follower that answers first gets each entry at once. The other gets

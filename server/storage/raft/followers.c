@@ -80,6 +80,14 @@ void pl_followers_forget(struct pl_followers *followers, uint16_t node)
             followers->each[i] = (struct pl_follower){ 0 };
 }
 
+bool pl_followers_stops(const struct pl_followers *followers, uint16_t node)
+{
+    for (uint32_t i = 0; i < PL_CONSENSUS_PEERS_MAX; i++)
+        if (followers->each[i].report.node == node)
+            return followers->each[i].report.stops;
+    return false;
+}
+
 static uint64_t greatest_lag(const struct pl_followers *followers, uint64_t now_ns, uint64_t end)
 {
     uint64_t greatest = 0;
@@ -118,7 +126,7 @@ uint16_t pl_followers_find_healthy(const struct pl_followers *followers, uint64_
         const struct pl_follower_report *report = &followers->each[i].report;
 
         if (is_active_voter(&followers->each[i], now_ns) && !report->full && !report->unhealthy &&
-            report->stored >= position)
+            !report->stops && report->stored >= position)
             return report->node;
     }
     return 0;
@@ -136,7 +144,7 @@ struct pl_followers_room pl_followers_room(const struct pl_followers *followers,
             continue;
         room.without += report->full;
         room.with += !report->full;
-        if (!report->full && reached(report) >= furthest) {
+        if (!report->full && !report->stops && reached(report) >= furthest) {
             furthest = reached(report);
             room.successor = report->node;
         }

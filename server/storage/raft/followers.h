@@ -23,6 +23,7 @@ struct pl_follower_report {
     bool votes;
     bool copying; /* it applies nothing, and would begin anew if the log ran away from it */
     bool full, unhealthy;
+    bool stops;               /* its node is shutting down, so it must not get the lead */
     uint64_t stored;          /* the position up to which it has the log on disk */
     uint64_t unapplied_bytes; /* of that */
 };
@@ -42,6 +43,9 @@ void pl_followers_hear(struct pl_followers *followers, uint64_t now_ns,
 
 /** Its link is gone: it is not waited for until it is heard again. */
 void pl_followers_forget(struct pl_followers *followers, uint16_t node);
+
+/** True if the last report of this node says that it stops. */
+bool pl_followers_stops(const struct pl_followers *followers, uint16_t node);
 
 /** Move the limit. Every 10 ms or so. */
 void pl_followers_tick(struct pl_followers *followers, uint64_t now_ns, uint64_t end);

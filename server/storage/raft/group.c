@@ -16,6 +16,8 @@ enum {
     TERM_OF_ONE_NODE = 1,
 };
 
+enum { REPORT_UNHEALTHY = 1, REPORT_STOPS = 2 }; /* see struct pl_group_message */
+
 int pl_group_new(const struct pl_group_options *options, struct pl_group **out)
 {
     struct pl_group *group = calloc(1, sizeof *group);
@@ -262,6 +264,16 @@ void pl_group_set_unhealthy(struct pl_group *group, bool unhealthy)
     group->unhealthy = unhealthy;
 }
 
+void pl_group_set_stopping(struct pl_group *group)
+{
+    group->stops = true;
+}
+
+bool pl_group_is_stopping(const struct pl_group *group, uint16_t node)
+{
+    return pl_followers_stops(&group->followers, node);
+}
+
 static bool carries_report(const struct pl_consensus_message *head)
 {
     return head->kind == PL_CONSENSUS_APPEND_REPLY && head->granted;
@@ -273,7 +285,7 @@ static void add_report(const struct pl_group *group, struct pl_group_message *me
     uint64_t applied = pl_group_position(group, group->applied);
 
     message->consensus.last = stored > applied ? stored - applied : 0;
-    message->consensus.entry_term = group->unhealthy;
+    message->consensus.entry_term = group->stops ? REPORT_STOPS : group->unhealthy ? REPORT_UNHEALTHY : 0;
     message->full = group->full;
 }
 
@@ -289,7 +301,8 @@ static void take_report(struct pl_group *group, uint64_t now_ns, const struct pl
     struct pl_follower_report report = { .node = head->from,
                                          .copying = head->copying,
                                          .full = message->full,
-                                         .unhealthy = head->entry_term == 1,
+                                         .unhealthy = head->entry_term == REPORT_UNHEALTHY,
+                                         .stops = head->entry_term == REPORT_STOPS,
                                          .stored = pl_group_position(group, head->stored),
                                          .unapplied_bytes = head->last };
 
@@ -610,6 +623,10 @@ int pl_group_receive(struct pl_group *group, uint64_t now_ns, const struct pl_gr
 
     if (rc != 0 || group->consensus == NULL || !can_follow(group, head))
         return rc;
+    if (group->stops && head->kind == PL_CONSENSUS_STAND)
+        return 0;
+    if (carries_report(head) && head->entry_term == REPORT_STOPS)
+        pl_consensus_withdraw(group->consensus, head->from);
     if (!make_room(group, head->kind == PL_CONSENSUS_APPEND ? head->last - head->index : 0, room)) {
         receive_as_heartbeat(group, now_ns, head);
         return 0;
@@ -650,7 +667,7 @@ bool pl_group_give(struct pl_group *group, uint64_t now_ns, uint16_t node)
     struct pl_consensus_step step;
     bool begun;
 
-    if (group->consensus == NULL || !make_room(group, 0, 0))
+    if (group->consensus == NULL || pl_group_is_stopping(group, node) || !make_room(group, 0, 0))
         return false;
     begun = pl_consensus_give(group->consensus, now_ns, node, &step);
     carry_out(group, &step, NULL, false);

@@ -75,7 +75,7 @@ int pl_group_append(struct pl_group *group, uint16_t partition, uint64_t index, 
 /**
  * What travels between members. Free with pl_group_message_free(). Consensus does not use `last` of an APPEND_REPLY that is
  * granted: there it says how many bytes of the log its sender has stored and not yet applied. Likewise `entry_term` is 1 there if
- * the sender is unhealthy. Older releases send 0 and ignore it, whereas they would reject a new flag.
+ * the sender is unhealthy, and 2 if it stops. Older releases send 0 and ignore it, whereas they would reject a new flag.
  */
 struct pl_group_message {
     struct pl_group_message *next;
@@ -109,6 +109,11 @@ void pl_group_set_full(struct pl_group *group, bool full);
 
 /** An unhealthy node still stores entries and votes, but hands the lead to a healthy voter whenever there is one. */
 void pl_group_set_unhealthy(struct pl_group *group, bool unhealthy);
+
+/** This node is shutting down. It still stores entries and votes, but the lead is no longer handed to it. */
+void pl_group_set_stopping(struct pl_group *group);
+/** A leader's: that member has said so. */
+bool pl_group_is_stopping(const struct pl_group *group, uint16_t node);
 
 /** PL_ECORRUPT or PL_EIO if an entry for a follower could not be read from the journal since the last call, else 0. */
 int pl_group_take_read_error(struct pl_group *group, struct pl_reason *why);

@@ -64,7 +64,7 @@ struct pl_group {
 
     struct pl_followers followers; /* while this node leads */
     uint64_t applied;              /* as the shard has last said */
-    bool full, unhealthy;          /* likewise */
+    bool full, unhealthy, stops;   /* likewise */
 
     int read_error; /* see pl_group_take_read_error() */
     struct pl_reason read_why;

@@ -89,6 +89,60 @@ static void an_unhealthy_leader_waits_for_a_slow_successor_and_does_not_compete_
     end(&r);
 }
 
+static bool was_sent(struct rig *r, enum pl_consensus_kind kind)
+{
+    struct pl_group_message *message = sent(r, kind);
+    bool was = message != NULL;
+
+    pl_group_message_free(message);
+    return was;
+}
+
+static void a_node_that_stops_says_so_and_does_not_take_the_lead(void)
+{
+    struct pl_consensus_message append = { .kind = PL_CONSENSUS_APPEND, .term = 1 };
+    struct pl_group_message *reply;
+    struct rig r;
+
+    begin_one_of_three(&r);
+    CHECK(!pl_shard_leave_for_good(r.shard));
+    say(&r, 2, append, pl_str(""));
+    reply = sent(&r, PL_CONSENSUS_APPEND_REPLY);
+    CHECK(reply != NULL && reply->consensus.granted && reply->consensus.entry_term == 2);
+    pl_group_message_free(reply);
+    say(&r, 2, (struct pl_consensus_message){ .kind = PL_CONSENSUS_STAND, .term = 1 }, pl_str(""));
+    CHECK(!was_sent(&r, PL_CONSENSUS_VOTE) && pl_shard_stats(r.shard).term == 1);
+    end(&r);
+}
+
+static void the_lead_is_not_handed_to_a_node_that_stops(void)
+{
+    struct pl_consensus_message stops = { .kind = PL_CONSENSUS_APPEND_REPLY,
+                                          .term = 1,
+                                          .index = 1,
+                                          .stored = 2,
+                                          .entry_term = 2,
+                                          .granted = true };
+    struct pl_members members;
+    struct rig r;
+
+    begin_one_of_three(&r);
+    elect(&r);
+    members = pl_shard_members(r.shard);
+    CHECK(pl_shard_change_members(r.shard, &members)); /* the handover waits for this entry */
+    CHECK(pl_shard_give_lead(r.shard, 2));
+    say(&r, 2, stops, pl_str(""));
+    CHECK(!was_sent(&r, PL_CONSENSUS_STAND) && !pl_shard_give_lead(r.shard, 2));
+    for (int i = 0; i < 3; i++)
+        CHECK(pl_shard_leave(r.shard) && !was_sent(&r, PL_CONSENSUS_STAND));
+    say(&r, 3, stops, pl_str(""));
+    CHECK(!pl_shard_leave(r.shard));
+    stops.entry_term = 0; /* it was restarted */
+    say(&r, 2, stops, pl_str(""));
+    CHECK(pl_shard_give_lead(r.shard, 2) && was_sent(&r, PL_CONSENSUS_STAND));
+    end(&r);
+}
+
 static void a_follower_keeps_and_answers_its_leader_while_entries_do_not_fit(void)
 {
     struct pl_consensus_message append = {
@@ -295,6 +349,8 @@ int main(void)
 {
     RUN(a_leader_without_a_next_segment_hands_over_to_a_healthy_voter_and_recovers);
     RUN(an_unhealthy_leader_waits_for_a_slow_successor_and_does_not_compete_with_it);
+    RUN(a_node_that_stops_says_so_and_does_not_take_the_lead);
+    RUN(the_lead_is_not_handed_to_a_node_that_stops);
     RUN(a_follower_keeps_and_answers_its_leader_while_entries_do_not_fit);
     RUN(the_election_timeout_is_a_setting);
     RUN(a_message_that_was_queued_counts_as_old);
