@@ -329,6 +329,35 @@ static void a_replaced_leader_that_was_silent_is_asked_for_a_sign_of_life(void)
     end(&s);
 }
 
+/* True if the write is still open after twice the usual time. */
+static bool gives_more_time(void)
+{
+    struct pl_buf wait = { 0 };
+    struct scene s;
+    int rounds = 0;
+
+    pl_frame_append(&wait, &(struct pl_frame){ .kind = PL_FRAME_ALIVE, .payload = pl_str("wait") });
+    begin(&s, PUT(1) "\n");
+    asked(s.leader, PUT(1));
+    elect(&s.m, 3);
+    while (rounds < 14 && hear_frame(s.leader, 0).kind == PL_FRAME_OPEN &&
+           send(s.leader, wait.data, wait.len, MSG_NOSIGNAL) > 0 && is_silent(s.client))
+        rounds++;
+    hear(s.client, UNSURE); /* once it stops asking */
+    pl_buf_deinit(&wait);
+    end(&s);
+    return rounds == 14;
+}
+
+/* A slow machine can delay the test's answers, so one success is enough. */
+static void a_replaced_leader_that_asks_for_more_time_gets_it(void)
+{
+    uint64_t began_ns = uv_hrtime();
+
+    while (!gives_more_time())
+        CHECK((uv_hrtime() - began_ns) / 1000000 < 2 * (uint64_t)PATIENCE_MS);
+}
+
 static void what_a_stopping_leader_has_not_answered_goes_to_the_next(void)
 {
     struct scene s;
@@ -672,6 +701,7 @@ int main(void)
     RUN(of_two_lost_transactions_only_the_last_is_repeated_and_its_failure_proves_nothing);
     RUN(a_leader_that_is_silent_is_given_up_whether_another_leads_or_not);
     RUN(a_replaced_leader_that_was_silent_is_asked_for_a_sign_of_life);
+    RUN(a_replaced_leader_that_asks_for_more_time_gets_it);
     RUN(what_a_stopping_leader_has_not_answered_goes_to_the_next);
     RUN(a_request_is_not_repeated_behind_a_later_write);
     RUN(a_read_behind_one_that_is_repeated_is_repeated_too);

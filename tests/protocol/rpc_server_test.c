@@ -134,6 +134,37 @@ static void a_former_leader_answers_another_open_with_a_sign_of_life(void)
     member_close(&m);
 }
 
+/* The refusal of a later request marks the end of the answer. */
+static bool asks_for_time(int fd)
+{
+    struct pl_frame frame;
+    bool asks = false;
+
+    say_open(fd, 1, 1);
+    ask(fd, 1, PUT(1));
+    while ((frame = hear_frame(fd, 0)).kind == PL_FRAME_ALIVE)
+        asks = asks || frame.payload.len > 0;
+    return asks;
+}
+
+static void a_former_leader_asks_for_time_only_while_it_can_follow_the_new_one(void)
+{
+    struct member m;
+    int fd;
+
+    member_open(&m, SELF);
+    fd = be_follower(&m, 1);
+    elect(&m, 0);
+    CHECK(!asks_for_time(fd));
+    elect(&m, 3);
+    CHECK(asks_for_time(fd));
+    m.shard.disk_hangs = true;
+    elect(&m, 3);
+    CHECK(!asks_for_time(fd));
+    close(fd);
+    member_close(&m);
+}
+
 static void what_cannot_be_done_here_is_refused_and_not_forwarded_again(void)
 {
     struct member m;
@@ -487,6 +518,7 @@ int main(void)
     RUN(a_leader_without_a_port_for_http_answers_calls);
     RUN(a_link_opens_only_when_this_node_judges_in_its_term);
     RUN(a_former_leader_answers_another_open_with_a_sign_of_life);
+    RUN(a_former_leader_asks_for_time_only_while_it_can_follow_the_new_one);
     RUN(what_cannot_be_done_here_is_refused_and_not_forwarded_again);
     RUN(a_batch_of_statements_that_is_partly_written_is_answered_and_not_refused);
     RUN(a_new_link_of_a_thread_ends_its_old_one_and_no_other);

@@ -208,6 +208,16 @@ static bool fails_probe(struct pl_node_link *link, uint64_t now)
     return link->link.heard_ms < link->probed_ms && now - link->probed_ms >= PROBE_MS;
 }
 
+/* With slow disks, a leader that has handed over needs longer for its answers. Each time it says so, it gets more time. */
+static void offer_more_time(struct pl_node_link *link, uint64_t now)
+{
+    if (link->replaced_ms != 0 && link->open > 0 && now - link->replaced_ms >= PROBE_MS &&
+        now >= link->due_ms) {
+        ask_to_open(link);
+        link->due_ms = now + PROBE_MS;
+    }
+}
+
 /* An old leader may still know what became of its requests, so it is waited for, but not for long once there is a new one. */
 static void close_when_outdated(struct pl_node_link *link, struct pl_leader leader, bool current)
 {
@@ -220,6 +230,8 @@ static void close_when_outdated(struct pl_node_link *link, struct pl_leader lead
         break_off(link, "it does not lead any more, and does not answer");
     else if (now - link->link.heard_ms > SILENCE_MS)
         break_off(link, "it is silent");
+    else
+        offer_more_time(link, now);
 }
 
 uint16_t pl_node_link_nearby(const struct pl_node_link *link, bool *is_current)
@@ -341,6 +353,8 @@ static void received(struct pl_peer_link *peer, const struct pl_frame *frame)
         close_with(link, pl_forward_refused);
     else if (frame->kind != PL_FRAME_ALIVE)
         rc = pl_reason_set(&why, PL_ESYNTAX, "it sends a frame of kind %d out of turn", frame->kind);
+    else if (frame->payload.len > 0 && link->replaced_ms != 0)
+        link->replaced_ms = now_ms(link);
     if (rc != 0)
         break_off(link, why.text);
 }

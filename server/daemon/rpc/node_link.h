@@ -29,7 +29,7 @@ struct pl_node_link {
     struct pl_buf frames; /* of this turn */
     uint64_t due_ms;      /* of the next dial, or the next OPEN */
     uint64_t deposed_ms;  /* since when `leader` is not known to lead; 0: it is */
-    uint64_t replaced_ms; /* since when another is */
+    uint64_t replaced_ms; /* since when another is, or since `leader` last asked for more time */
     uint64_t busy_ms;     /* since when requests are open */
     uint64_t probed_ms;   /* when the replaced leader was asked for a sign of life; 0: it was not */
 

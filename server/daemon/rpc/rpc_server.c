@@ -324,9 +324,9 @@ static void received(struct pl_peer_link *link, const struct pl_frame *frame)
     int rc;
 
     c->loop->touched = true;
+    /* The other node asks whether its requests are worth waiting for. */
     if (frame->kind == PL_FRAME_OPEN && c->open.term != 0)
-        say(c, PL_FRAME_ALIVE,
-            pl_str("")); /* the other node asks whether its requests are worth waiting for */
+        say(c, PL_FRAME_ALIVE, pl_str(pl_role_is_following(c->port->role) ? "wait" : ""));
     if (is_stopping(c))
         return;
     if (frame->kind == PL_FRAME_REQUEST && c->open.term != 0)

@@ -260,6 +260,7 @@ struct pl_shard_role {
     uint64_t behind_ms; /* since a follower last had all that was committed; UINT64_MAX: not yet */
     bool whole;         /* false: its state is still copied */
     bool corrupt;       /* its health is PL_SHARD_CORRUPT */
+    bool disk_hangs;    /* only its driver knows, and sets this */
 };
 struct pl_shard_role pl_shard_role(const struct pl_shard *shard);
 

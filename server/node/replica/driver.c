@@ -176,11 +176,20 @@ static uint64_t now_ms(void)
     return now_ns() / 1000000;
 }
 
+/* If a node won its election with a slow disk, the other disks are no faster, and handing over would never end. */
+static bool disk_hangs(const struct pl_driver *driver)
+{
+    return driver->member && driver->sync.busy &&
+           now_ms() - driver->sync_ms >=
+               SYNC_TIMEOUTS * pl_shard_election_timeout_ms(driver->shard) + 2 * driver->follower_sync_ms;
+}
+
 static void publish_role(struct pl_driver *driver)
 {
     struct pl_shard_role role = pl_shard_role(driver->shard);
 
     driver->applied_entry = role.applied_entry;
+    role.disk_hangs = disk_hangs(driver);
     driver->callbacks.role(driver->callbacks.state, &role);
 }
 
@@ -506,14 +515,6 @@ static bool note_stuck(struct pl_driver *driver)
         hand_out(driver);
     }
     return true;
-}
-
-/* If a node won its election with a slow disk, the other disks are no faster, and handing over would never end. */
-static bool disk_hangs(const struct pl_driver *driver)
-{
-    return driver->member && driver->sync.busy &&
-           now_ms() - driver->sync_ms >=
-               SYNC_TIMEOUTS * pl_shard_election_timeout_ms(driver->shard) + 2 * driver->follower_sync_ms;
 }
 
 static void *drive(void *arg)

@@ -32,6 +32,7 @@ void pl_role_publish(struct pl_role *role, const struct pl_shard_role *now)
         atomic_store(&role->isolated, false);
     atomic_store(&role->whole, now->whole);
     atomic_store(&role->corrupt, now->corrupt);
+    atomic_store(&role->disk_hangs, now->disk_hangs);
     if (now->leader != 0) /* an election neither causes a lag nor ends one */
         atomic_store(&role->lags, now->behind_ms > BEHIND_MS_MAX);
     changed = update(&role->applied_entry, now->applied_entry) || changed;
@@ -138,6 +139,12 @@ bool pl_role_knows_tables(const struct pl_role *role)
 bool pl_role_is_corrupt(const struct pl_role *role)
 {
     return atomic_load(&role->corrupt);
+}
+
+bool pl_role_is_following(const struct pl_role *role)
+{
+    return (uint16_t)atomic_load(&role->leader) != 0 && pl_role_lead_term(role) == 0 &&
+           !atomic_load(&role->disk_hangs);
 }
 
 bool pl_role_has_own_writes(const struct pl_role *role)

@@ -17,7 +17,7 @@ struct pl_role {
     atomic_uint_fast64_t
         acknowledged_entry; /* the watermark: the newest whose writes clients of this node were told of */
     atomic_uint_fast64_t tables_entry; /* the same, for changes of tables */
-    atomic_bool whole, lags, corrupt, isolated;
+    atomic_bool whole, lags, corrupt, isolated, disk_hangs;
     /* Only in a ring. */
     atomic_bool is_ring, retired;
     atomic_uint_fast64_t crossings;    /* those of the routing table that the watermark covers */
@@ -90,6 +90,9 @@ bool pl_role_knows_tables(const struct pl_role *role);
 
 /** True once this node has found its store or journal damaged. */
 bool pl_role_is_corrupt(const struct pl_role *role);
+
+/** True if this node follows a leader and stores its entries, so that it will learn what became of its own open writes. */
+bool pl_role_is_following(const struct pl_role *role);
 
 /** True if this node has applied every write that it has acknowledged since it started. */
 bool pl_role_has_own_writes(const struct pl_role *role);
