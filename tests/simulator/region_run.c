@@ -548,6 +548,7 @@ static void open_region(struct run *run, uint32_t place, uint16_t nodes, const c
     machines_open(machines, path, 0);
     for (uint16_t i = 1; i <= nodes; i++) {
         region->ring.nodes[i].groups = nodes > RING_VOTERS && i <= 2;
+        region->ring.nodes[i].has_set_groups = true;
         region_node_begin(&region->nodes[i]);
     }
 }
