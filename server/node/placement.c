@@ -279,11 +279,15 @@ void pl_node_ring_metadata(struct pl_node *node, struct pl_ring *out)
 int pl_node_adopt_ring(struct pl_node *node, const struct pl_ring *ring, struct pl_reason *why)
 {
     struct pl_placement *placement = node->placement;
-    bool has_data = pl_role_applied(&node->role) > 0;
+    struct pl_host *host = pl_host_hold(node);
+    struct pl_members members = { 0 };
     int rc;
 
+    if (host != NULL)
+        members = pl_driver_stats(host->replica->driver).members;
+    pl_host_release(host);
     pthread_mutex_lock(&placement->local_lock);
-    rc = pl_ring_local_adopt(&placement->local, node->dir, ring, has_data, why);
+    rc = pl_ring_local_adopt(&placement->local, node->dir, ring, &members, why);
     update_routing(placement);
     pthread_mutex_unlock(&placement->local_lock);
     return rc;

@@ -72,25 +72,36 @@ int pl_ring_local_load(const struct pl_datadir *dir, struct pl_ring_local *out, 
     return 0;
 }
 
+/* A newcomer may have copied the state before its addition was committed, and that may never happen. */
+static bool was_member_before_ring(uint16_t self, const struct pl_members *members,
+                                   const struct pl_ring *ring)
+{
+    for (uint32_t i = 0; i < ring->old_id_count && members->voter_count > 0; i++)
+        if (ring->old_ids[i] == self)
+            return true;
+    return pl_members_has(members, self) || pl_members_has_removed(members, self);
+}
+
 /* Numbers are drawn at random, so another node may have this one's. */
 static bool is_excluded(const struct pl_ring_local *local, const struct pl_datadir_facts *self,
-                        const struct pl_ring *ring, bool has_data)
+                        const struct pl_ring *ring, const struct pl_members *members)
 {
     const struct pl_ring_node *listed = pl_ring_find_node(ring, self->node);
 
     if (listed != NULL)
         return memcmp(listed->directory, self->id, sizeof self->id) != 0;
-    return local->ring.version == 0 ? has_data : pl_ring_find_node(&local->ring, self->node) != NULL;
+    return local->ring.version == 0 ? was_member_before_ring(self->node, members, ring)
+                                    : pl_ring_find_node(&local->ring, self->node) != NULL;
 }
 
 int pl_ring_local_adopt(struct pl_ring_local *local, struct pl_datadir *dir, const struct pl_ring *ring,
-                        bool has_data, struct pl_reason *why)
+                        const struct pl_members *members, struct pl_reason *why)
 {
     int rc;
 
     if (ring->version <= local->ring.version)
         return 0;
-    if (is_excluded(local, pl_datadir_facts(dir), ring, has_data))
+    if (is_excluded(local, pl_datadir_facts(dir), ring, members))
         return PL_ENOTFOUND;
     rc = pl_datadir_add_features(dir, PL_FEATURE_RING, why);
     if (rc == 0)

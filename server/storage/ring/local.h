@@ -26,11 +26,11 @@ struct pl_ring_local {
 int pl_ring_local_load(const struct pl_datadir *dir, struct pl_ring_local *out, struct pl_reason *why);
 
 /**
- * Store a committed version, unless it is no newer. `has_data` says that the node's replica of the meta group has applied
- * an entry. PL_ENOTFOUND: the node was a member, and this version lacks it. After any failure nothing has changed.
+ * Store a committed version, unless it is no newer. `members` are those that the node's replica of the meta group has applied,
+ * or zeroes. PL_ENOTFOUND: the node was a member, and this version lacks it. After any failure nothing has changed.
  */
 int pl_ring_local_adopt(struct pl_ring_local *local, struct pl_datadir *dir, const struct pl_ring *ring,
-                        bool has_data, struct pl_reason *why);
+                        const struct pl_members *members, struct pl_reason *why);
 
 /** A node's part in one group. Its files may be opened only if `held` is `wanted`. */
 struct pl_ring_holding {

@@ -155,6 +155,8 @@ static bool holds(struct pl_datadir *dir, uint16_t held, uint16_t wanted)
            all[0].held == held && all[0].wanted == wanted;
 }
 
+static const struct pl_members with_it = { .voters = { 1, 2 }, .voter_count = 2 }, unknown;
+
 /* Of node 2, which `ring` lists with a replica. */
 static struct pl_datadir *open_node(const char *name)
 {
@@ -175,10 +177,10 @@ static void a_node_remembers_the_newest_version_and_whose_files_it_has(void)
     struct pl_datadir *dir = open_node("remembers");
 
     meta->replicas[0].id = 9;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == 0);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == 0);
     CHECK((pl_datadir_features(dir) & PL_FEATURE_RING) != 0);
     ring.version--;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == 0);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == 0);
     CHECK(load(dir, NULL) == 0 && local.ring.version == 7);
     CHECK(holds(dir, 2, 9));
     CHECK(pl_ring_local_hold(&local, dir, PL_META_GROUP, 9, NULL) == 0 && load(dir, NULL) == 0 &&
@@ -191,13 +193,13 @@ static void a_node_finds_out_that_it_was_removed(void)
     struct pl_datadir *dir = open_node("removed");
 
     ring.nodes[1].directory[0] ^= 1;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, false, NULL) == PL_ENOTFOUND);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &unknown, NULL) == PL_ENOTFOUND);
     ring.nodes[1].directory[0] ^= 1;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, false, NULL) == 0);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &unknown, NULL) == 0);
     ring.version++;
     ring.node_count = 1;
     meta->replicas[0].node = 1;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, false, NULL) == PL_ENOTFOUND && local.ring.version == 7);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &unknown, NULL) == PL_ENOTFOUND && local.ring.version == 7);
     pl_datadir_close(dir);
 }
 
@@ -208,8 +210,23 @@ static void a_member_that_the_first_version_lacks_keeps_its_data(void)
 
     ring.node_count = 1;
     meta->replicas[0].node = 1;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == PL_ENOTFOUND);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == PL_ENOTFOUND);
     CHECK(holds(dir, 2, 2) && pl_datadir_features(dir) == 0);
+    pl_datadir_close(dir);
+}
+
+static void a_newcomer_whose_addition_was_never_committed_is_not_removed(void)
+{
+    struct pl_members before = { .voters = { 1 }, .voter_count = 1 };
+    struct pl_datadir *dir = open_node("new");
+
+    ring.node_count = 1;
+    meta->replicas[0].node = 1;
+    ring.old_id_count = 1;
+    ring.old_ids[0] = 2; /* it was added, and removed again */
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &before, NULL) == PL_ENOTFOUND);
+    ring.old_id_count = 0;
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &before, NULL) == 0);
     pl_datadir_close(dir);
 }
 
@@ -219,14 +236,14 @@ static void files_of_a_removed_group_are_listed_until_they_are_deleted(void)
     struct pl_ring_holding all[2 * PL_RING_HELD_MAX];
 
     add_group();
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == 0 &&
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == 0 &&
           pl_ring_local_holdings(&local, dir, all) == 2);
     CHECK(all[1].group == 5 && all[1].held == 0 && all[1].wanted == 4 && all[1].founds);
     CHECK(pl_ring_local_hold(&local, dir, 5, 4, NULL) == 0);
     ring.version++;
     ring.group_count = 1;
     ring.move_count = 0;
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == 0 && load(dir, NULL) == 0);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == 0 && load(dir, NULL) == 0);
     CHECK(pl_ring_local_holdings(&local, dir, all) == 2 && all[0].group == 5 && all[0].held == 4 &&
           all[0].wanted == 0);
     CHECK(pl_ring_local_hold(&local, dir, 5, 0, NULL) == 0 && load(dir, NULL) == 0 && holds(dir, 2, 2));
@@ -238,7 +255,7 @@ static void a_damaged_copy_is_reported(void)
     struct pl_datadir *dir = open_node("damaged");
     struct pl_reason why;
 
-    CHECK(pl_ring_local_adopt(&local, dir, &ring, true, NULL) == 0);
+    CHECK(pl_ring_local_adopt(&local, dir, &ring, &with_it, NULL) == 0);
     CHECK(truncate(scratch_path(pl_datadir_path(dir), "ring"), 40) == 0);
     CHECK(load(dir, &why) == PL_ECORRUPT && strstr(why.text, "/ring is damaged") != NULL);
     pl_datadir_close(dir);
@@ -255,6 +272,7 @@ int main(void)
     RUN(a_node_remembers_the_newest_version_and_whose_files_it_has);
     RUN(a_node_finds_out_that_it_was_removed);
     RUN(a_member_that_the_first_version_lacks_keeps_its_data);
+    RUN(a_newcomer_whose_addition_was_never_committed_is_not_removed);
     RUN(files_of_a_removed_group_are_listed_until_they_are_deleted);
     RUN(a_damaged_copy_is_reported);
     return test_summary();
