@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/discovery.h"
 
+#include "daemon/membership/gate.h"
 #include "daemon/membership/waiting.h"
 #include "node/node.h"
 
@@ -19,8 +20,9 @@ struct search {
     struct pl_peers *peers;
     struct pl_peer_status others[PL_PEERS_MAX];
     uint32_t count;
-    uint64_t unsettled_ms;   /* when this node last had a reason not to create the cluster */
-    atomic_bool is_expected; /* a member has called this node by its name */
+    uint64_t unsettled_ms;     /* when this node last had a reason not to create the cluster */
+    uint64_t name_deadline_ms; /* see gate.h */
+    atomic_bool is_expected;   /* a member has called this node by its name */
 };
 
 /* ---- who creates the cluster ------------------------------------------------------------------------ */
@@ -126,9 +128,16 @@ static bool may_find_better(const struct search *search, const struct pl_peer_st
 static int poll_addresses(void *state, uint64_t elapsed_ms, struct pl_reason *why)
 {
     struct search *search = state;
+    const char *name = search->self->name;
     const struct pl_peer_status *member;
+    int rc;
 
     search->count = pl_peers_list(search->peers, search->others);
+    rc = pl_gate_limit_wait_for_name(&search->name_deadline_ms,
+                                     pl_gate_is_name_refused(name, search->others, search->count), name,
+                                     elapsed_ms, why);
+    if (rc != 0)
+        return rc;
     member = find_member(search);
     if (member != NULL)
         return elapsed_ms < SETTLE_MS && may_find_better(search, member) ? PL_WAITING : 0;

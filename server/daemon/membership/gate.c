@@ -2,10 +2,12 @@
 #include "daemon/membership/gate.h"
 
 #include "base/text.h"
+#include "daemon/membership/health.h"
 
 enum {
-    REMOVAL_MS = 2000, /* for the replies that are on their way to a node that was removed */
-    ABSENT_MS = 5000,  /* then a node that the ring does not list is dialled no more */
+    NAME_IN_USE_MS = 10000, /* longer than the links of a dead machine last, and the next attempt to dial */
+    REMOVAL_MS = 2000,      /* for the replies that are on their way to a node that was removed */
+    ABSENT_MS = 5000,       /* then a node that the ring does not list is dialled no more */
 };
 
 const char *pl_gate_find_unsupported(const struct pl_hello *hello, uint32_t features)
@@ -111,14 +113,22 @@ void pl_gate_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello
 
 /* ---- the tick --------------------------------------------------------------------------------------- */
 
+/* The trouble may also be this node's own refusal of one that had its name. */
+static bool is_refusal(const struct pl_reason *trouble, const char *beginning)
+{
+    struct pl_reason expected;
+
+    pl_reason_set(&expected, 0, "it refuses this node: %s", beginning);
+    return strncmp(trouble->text, expected.text, strlen(expected.text)) == 0;
+}
+
 void pl_gate_note_refusal(struct pl_roster *roster, const struct pl_reason *trouble)
 {
     struct pl_reason sentence;
 
     for (enum pl_exclusion i = PL_EXCLUDED_REMOVED; i < PL_EXCLUSIONS; i++) {
         pl_exclusion_explain(i, roster->each[0].name, &sentence);
-        /* Without words before it, it is this node's own, to one that had its name. */
-        if (strstr(trouble->text, sentence.text) != NULL && strcmp(trouble->text, sentence.text) != 0)
+        if (is_refusal(trouble, sentence.text))
             roster->exclusion = i;
     }
 }
@@ -162,6 +172,41 @@ void pl_gate_drop_excluded(struct pl_neighbours *neighbours, const struct pl_ros
                  ((exclusion == PL_EXCLUDED_FORGETFUL || too_old) && link->connected))
             (void)pl_peers_forget(neighbours->peers, link->hello.node);
     }
+}
+
+bool pl_gate_is_name_refused(const char *name, const struct pl_peer_status *links, uint32_t count)
+{
+    struct pl_reason sentence;
+
+    pl_reason_set(&sentence, 0, PL_PEERS_NAME_IN_USE, name);
+    for (const struct pl_peer_status *link = links; link < links + count; link++)
+        if (!link->connected && is_refusal(&link->trouble, sentence.text))
+            return true;
+    return false;
+}
+
+int pl_gate_limit_wait_for_name(uint64_t *deadline_ms, bool is_in_use, const char *name, uint64_t now_ms,
+                                struct pl_reason *why)
+{
+    if (!is_in_use || *deadline_ms == 0)
+        *deadline_ms = is_in_use ? now_ms + NAME_IN_USE_MS : 0;
+    return is_in_use && now_ms >= *deadline_ms ? pl_reason_set(why, PL_ECONFIG, PL_PEERS_NAME_IN_USE, name)
+                                               : 0;
+}
+
+/* A ring lets a namesake connect. Without the ring, a node that has copied data was taken in, and its namesake must go. */
+int pl_gate_check_name(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                       const struct pl_peer_status *links, uint32_t count, struct pl_reason *why)
+{
+    const struct pl_roster_node *self = roster->each;
+    bool is_newcomer = !pl_roster_is_member(roster, self) && roster->standing.applied_entry == 0;
+    bool is_in_use = is_newcomer && pl_gate_is_name_refused(self->name, links, count);
+
+    for (const struct pl_roster_node *node = self + 1; node < self + roster->count && is_newcomer; node++)
+        is_in_use = is_in_use || (pl_health_is_heard(roster, node) && pl_roster_is_member(roster, node) &&
+                                  strcmp(node->name, self->name) == 0);
+    return pl_gate_limit_wait_for_name(&neighbours->name_deadline_ms, is_in_use, self->name, roster->now_ms,
+                                       why);
 }
 
 /* This is not stored as an exclusion, because the node may serve its own cluster again without the flag. */

@@ -16,6 +16,16 @@ void pl_gate_calling(struct pl_neighbours *neighbours, const struct pl_address *
                      struct pl_hello *hello);
 void pl_gate_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello *hello);
 
+/** True if another node refuses this one because its name is in use. */
+bool pl_gate_is_name_refused(const char *name, const struct pl_peer_status *links, uint32_t count);
+
+/**
+ * A newcomer that waited for a running member's name would replace that member at its next restart. So this gives PL_ECONFIG,
+ * with a sentence, once the name has been in use for some seconds. `deadline_ms` is 0 at first.
+ */
+int pl_gate_limit_wait_for_name(uint64_t *deadline_ms, bool is_in_use, const char *name, uint64_t now_ms,
+                                struct pl_reason *why);
+
 /* The rest is for each tick. */
 
 /** Exclude this node if a link's trouble is a refusal that says so. */
@@ -24,6 +34,10 @@ void pl_gate_note_refusal(struct pl_roster *roster, const struct pl_reason *trou
 /** Close the links to nodes that are excluded. */
 void pl_gate_drop_excluded(struct pl_neighbours *neighbours, const struct pl_roster *roster,
                            const struct pl_peer_status *links, uint32_t count);
+
+/** pl_gate_limit_wait_for_name(), for a node that has a directory. */
+int pl_gate_check_name(struct pl_neighbours *neighbours, const struct pl_roster *roster,
+                       const struct pl_peer_status *links, uint32_t count, struct pl_reason *why);
 
 /** PL_ECONFIG, with a sentence: --join leads to another cluster. */
 int pl_gate_check_join(const struct pl_neighbours *neighbours, const struct pl_roster *roster,

@@ -698,6 +698,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     struct pl_replica_report reports[PL_RING_HELD_MAX];
     uint32_t report_count;
     struct pl_roster roster;
+    int rc;
 
     take_ring(neighbours);
     take_testimonies(neighbours);
@@ -741,6 +742,8 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     log_clock(neighbours, &roster, verdict);
     if (neighbours->must_keep || now_ms(neighbours) - neighbours->kept_ms >= KEEP_MS)
         keep(neighbours, &roster);
-    return roster.exclusion != PL_NOT_EXCLUDED ? pl_roster_explain_exclusion(&roster, why)
-                                               : pl_gate_check_join(neighbours, &roster, links, count, why);
+    rc = pl_roster_explain_exclusion(&roster, why);
+    if (rc == 0)
+        rc = pl_gate_check_name(neighbours, &roster, links, count, why);
+    return rc != 0 ? rc : pl_gate_check_join(neighbours, &roster, links, count, why);
 }

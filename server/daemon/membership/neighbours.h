@@ -40,9 +40,10 @@ struct pl_neighbours {
 
     struct pl_buf kept; /* the roster as it was written last */
     uint64_t kept_ms;
-    bool must_keep;      /* nodes have come or gone since */
-    uint64_t removal_ms; /* since when a node that was removed is still connected; 0: none is */
-    char said[512];      /* in the log */
+    bool must_keep;            /* nodes have come or gone since */
+    uint64_t removal_ms;       /* since when a node that was removed is still connected; 0: none is */
+    uint64_t name_deadline_ms; /* see gate.h */
+    char said[512];            /* in the log */
     uint64_t said_ms;
     enum pl_clock_verdict said_verdict;
 };
@@ -73,7 +74,7 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
 int pl_neighbours_check_features(struct pl_neighbours *neighbours, struct pl_peers *peers,
                                  const struct pl_members *members, uint32_t features, struct pl_reason *why);
 
-/** A few times a second. PL_ECONFIG, with a sentence: this node is excluded, or --join leads to another cluster. */
+/** A few times a second. PL_ECONFIG, with a sentence: this node is excluded, its name is in use, or --join leads to another cluster. */
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why);
 
 /** A copy of the roster, with the engine's standing as it is now. Any thread. */

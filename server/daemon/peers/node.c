@@ -213,8 +213,7 @@ static int check_names(const struct pl_peers_events *events, const struct pl_hel
         return 0;
     if (strcmp(hello->name, other->name) == 0 &&
         (events->may_share_name == NULL || !events->may_share_name(events->state, hello->node, other->node)))
-        return pl_reason_set(why, PL_EINUSE, "the name %s is in use: start the node with another --name",
-                             hello->name);
+        return pl_reason_set(why, PL_EINUSE, PL_PEERS_NAME_IN_USE, hello->name);
     if (hello->node != 0 && hello->node == other->node)
         return pl_reason_set(why, PL_EINUSE, "%s and %s both are number %u of the cluster", hello->name,
                              other->name, hello->node);

@@ -89,6 +89,15 @@ describe("a cluster keeps out", function()
     goes_on()
   end)
 
+  it("a node with the name of a running member, which does not wait for that member's restart #long", function()
+    found()
+    local said, code = server.run("serve", "--listen", "127.0.0.1:0", "--http", "off", "--data", folder .. "/twin",
+      "--name", "n1", "--peer", "127.0.0.1:0", "--join", nodes.n1.peer)
+    assert.are.equal(78, code, said)
+    says(said, "the name n1 is in use")
+    goes_on()
+  end)
+
   it("a copy of a directory that is connected already", function()
     found()
     start("n2", { "--join", nodes.n1.peer })

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "daemon/membership/clocks.h"
 #include "daemon/membership/compare.h"
+#include "daemon/membership/gate.h"
 #include "daemon/membership/groups.h"
 #include "daemon/membership/health.h"
 #include "daemon/membership/reach.h"
@@ -553,6 +554,24 @@ static void a_follower_that_has_lost_entries_of_a_further_group_is_excluded(void
     CHECK(pl_roster_judge(roster, 2, 8, 50) == PL_EXCLUDED_FORGETFUL);
 }
 
+static void a_newcomer_does_not_wait_for_the_name_of_a_running_member(void)
+{
+    static struct pl_neighbours neighbours;
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = meet(roster, 2, 0);
+
+    strcpy(roster->each[0].name, "n2");
+    for (int is_member = 1; is_member >= 0; is_member--) {
+        roster->each[0].node = is_member ? 1 : 9;
+        n2->status_ms = roster->now_ms;
+        CHECK(pl_gate_check_name(&neighbours, roster, NULL, 0, NULL) == 0);
+        n2->status_ms = roster->now_ms += 10000;
+        CHECK(pl_gate_check_name(&neighbours, roster, NULL, 0, NULL) == (is_member ? 0 : PL_ECONFIG));
+    }
+    n2->connected = false;
+    CHECK(pl_gate_check_name(&neighbours, roster, NULL, 0, NULL) == 0);
+}
+
 static void the_marks_of_further_groups_outlive_a_restart(void)
 {
     struct pl_roster *roster = ring_roster();
@@ -684,6 +703,7 @@ int main(void)
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
     RUN(a_follower_that_has_lost_entries_of_a_further_group_is_excluded);
+    RUN(a_newcomer_does_not_wait_for_the_name_of_a_running_member);
     RUN(the_marks_of_further_groups_outlive_a_restart);
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     RUN(links_count_only_if_they_have_worked_since_the_question);
