@@ -68,7 +68,7 @@ set_tests_properties(simulator/shards PROPERTIES COST 100)
 # A ring of them, with routers, rosters and the planner.
 add_executable(ring_simulator ring_test.c ring_run.c ring_rest.c ring_truth.c ring_nodes.c ring_server.c ring_clients.c
                               ring_tellers.c ring_calls.c ring_history.c ring_indexes.c ring_schema.c ring_barrier.c
-                              machines.c lossy_disk.c)
+                              ring_copies.c machines.c lossy_disk.c)
 target_include_directories(ring_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(ring_simulator PRIVATE pl_daemon)
 target_link_options(ring_simulator PRIVATE -Wl,--wrap=pl_definition_check_function)
@@ -103,7 +103,8 @@ pl_wrapping_program(shards_late_counts shard_simulator mutant.c PL_MUTANT_LATE_C
 pl_must_fail(shards_late_counts shards_late_counts 1000 1)
 
 # Several such databases, which share a global table.
-add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c machines.c lossy_disk.c)
+add_executable(region_simulator region_test.c region_run.c region_nodes.c region_truth.c ring_nodes.c ring_copies.c machines.c
+                                lossy_disk.c)
 target_include_directories(region_simulator PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(region_simulator PRIVATE pl_daemon)
 add_test(NAME simulator/regions COMMAND region_simulator)

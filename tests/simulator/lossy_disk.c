@@ -249,6 +249,12 @@ void lossy_disk_init(struct lossy_disk *lossy, struct pl_disk below)
     };
 }
 
+void lossy_disk_write_back(struct lossy_disk *lossy)
+{
+    while (lossy->writes != NULL)
+        forget(&lossy->writes);
+}
+
 /* ---- when the power is back ------------------------------------------------------------------------- */
 
 enum loss { LOSE_NOTHING, LOSE_ALL, LOSE_NEWEST, LOSE_SECTORS };

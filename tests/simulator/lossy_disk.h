@@ -33,6 +33,9 @@ static inline bool lossy_disk_is_dead(const struct lossy_disk *lossy)
     return lossy->calls_left == 0;
 }
 
+/** All that was written so far is safe, as if the file system had written it back unasked. */
+void lossy_disk_write_back(struct lossy_disk *lossy);
+
 /** The power was gone, and is back. `random` draws what of the unsynced writes is lost. True: a part of one. */
 bool lossy_disk_revive(struct lossy_disk *lossy, uint64_t *random);
 

@@ -209,6 +209,8 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
         .trust = machine->trust,
         .dir = machine->dir,
         .routing = &machine->routing,
+        .run = machine->run,
+        .is_admitted = machines->needs_admission ? &machine->is_admitted : NULL,
         .member_id = holding->wanted,
         .joins = !holding->founds,
         .keep_log_bytes = machines->keep_log_bytes,
@@ -305,6 +307,7 @@ static void begin_shard(struct replica *replica)
     replica->seen_entry = UINT64_MAX;
     replica->led = false;
     replica->start = ++machines->starts;
+    replica->start_entry = stats.last_entry;
     replica->percent = stats.whole ? 100 : stats.copied_percent;
     machines->resumed += replica->percent > 0 && replica->percent < 100;
     take_tables(replica);
@@ -321,6 +324,8 @@ void machine_start(struct machine *machine)
 
     if (machines->before_start != NULL)
         machines->before_start(machine);
+    machine->run = ++machines->runs;
+    atomic_store(&machine->is_admitted, false);
     for (int i = 0; i < ATTEMPTS && rc != 0 && !machines_failed(machines); i++) {
         struct pl_reason why = { 0 };
 

@@ -36,7 +36,7 @@ struct replica {
     uint64_t seen_entry;
     bool led;
     bool is_woken; /* see `is_lazy` */
-    uint64_t start;
+    uint64_t start, start_entry;
     uint64_t vote_term; /* of the last vote that it has sent; 0: none */
     uint16_t vote, voter;
     uint32_t percent; /* of a copy; 100: it has all of it */
@@ -48,7 +48,9 @@ struct machine {
     uint16_t number; /* of the node; it begins as the place, and is another one after each loss of the disk */
     char path[PATH_MAX];
     struct lossy_disk disk;
-    struct pl_datadir *dir; /* NULL: it is down */
+    struct pl_datadir *dir;  /* NULL: it is down */
+    uint64_t run;            /* differs with each start */
+    atomic_bool is_admitted; /* see `needs_admission` */
     struct pl_ring_local local;
     struct pl_routing_table routing;
     struct replica meta; /* of group 0, which is the only one outside a ring. The others follow it */
@@ -70,6 +72,7 @@ struct machines {
     uint32_t purge_period_ms; /* of tombstones; 0: the default */
     /* For many replicas: one has a turn only when something has happened to it, and only some states are compared. */
     bool is_lazy;
+    bool needs_admission; /* after a start a machine only listens, until its `is_admitted` is set */
     bool
         begins_with_one; /* the folder 0 has a one-node database: what that holds, the cluster must begin with */
     /* Faults. Once healed there are none. */
@@ -100,6 +103,7 @@ struct machines {
     uint64_t segment_bytes;
     uint32_t page_bytes;
 
+    uint64_t runs;
     uint64_t starts;                               /* of replicas */
     uint64_t entries, leads, crashes, checkpoints; /* how many there were */
     uint64_t copies, pages, resumed; /* copies that were completed; those that went on after a start */

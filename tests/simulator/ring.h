@@ -4,7 +4,7 @@
 
 #include "machines.h"
 
-#include "daemon/membership/roster.h"
+#include "daemon/membership/roll_call.h"
 #include "engine/execute/commit.h"
 #include "engine/move/move.h"
 #include "engine/records/progress.h"
@@ -29,6 +29,7 @@
  *     ring_indexes.c   what must be true of global indexes
  *     ring_schema.c    changes of tables
  *     ring_barrier.c   barriers for backups
+ *     ring_copies.c    old copies of a node's directory, and what must be true of their admission
  *     ring_truth.c     what the groups have committed, and what must be true of it
  *     ring_run.c       faults and operators
  *     ring_rest.c      what must be true in the end
@@ -68,7 +69,8 @@ enum ring_note {
     RING_REQUEST,
     RING_REPLY,
     RING_CALL,
-    RING_RESULT
+    RING_RESULT,
+    RING_REFUSAL
 };
 
 /** How often things have happened. X(name, description) */
@@ -131,6 +133,9 @@ enum ring_note {
     X(FULL_DISKS, "writes that a full disk refused")                                                         \
     X(DEATHS, "long absences")                                                                               \
     X(LOST_DISKS, "machines replaced by name")                                                               \
+    X(OLD_COPIES, "old copies that were put back")                                                           \
+    X(REFUSED_COPIES, "of them that were refused")                                                           \
+    X(ADMITTED_COPIES, "of them that no reachable node could tell from the newest")                          \
     X(DRAINS, "drains")                                                                                      \
     X(REMOVED, "removed nodes that noticed it")
 
@@ -166,6 +171,7 @@ struct ring_node {
     uint64_t run, start_entry, start_version, sent, tick_ms;
     uint64_t heard[MACHINES_MAX + 1]; /* the number of each machine's last status */
     struct pl_roster roster;
+    struct pl_roll_call_admission admission;
     struct pl_buf received; /* metadata */
     struct ring_port *ports[RING_GROUPS_MAX];
     struct pl_hot_keys_set hot_keys;
@@ -351,6 +357,18 @@ struct ring_partition {
     bool is_trimmed;      /* past that */
 };
 
+/** One at a time exists. */
+struct ring_copy {
+    struct ring_node *node; /* NULL: there is none */
+    uint16_t number;
+    uint64_t due_ms, put_back_ms; /* 0: it is not put back yet */
+    struct ring_witness {
+        uint64_t run;
+        bool was_unreachable;
+        uint64_t entries[RING_VERSIONS_MAX]; /* that it has seen the node's replicas have, by their ids */
+    } witnesses[MACHINES_MAX + 1];
+};
+
 struct ring {
     struct machines machines;
     struct ring_node nodes[MACHINES_MAX + 1]; /* by their places */
@@ -362,6 +380,7 @@ struct ring {
     uint16_t branch_partitions[RING_BRANCHES];
     struct ring_schema schema;
     struct ring_barrier barrier;
+    struct ring_copy copy;
     uint64_t replace_after_ms, found_ms; /* from then on the operator asks for `ring on` */
     uint32_t think_ms, scribble_bytes;
     uint32_t teller_think_ms, hot_branches;
@@ -373,7 +392,7 @@ struct ring {
     bool is_silent;           /* not even that */
     bool has_backup;          /* a barrier was accepted since then */
     uint32_t handoffs;
-    uint64_t runs, requests;
+    uint64_t requests;
     struct pl_buf old_rpcs[RING_OLD_RPCS];
     /* For so long no RPC between groups arrives, and one client fills the log of a move's source. */
     uint64_t flood_until_ms;
@@ -555,6 +574,18 @@ void ring_barrier_pass_ms(struct ring *ring);
 void ring_barrier_aim(struct ring *ring);
 void ring_barrier_closing(struct replica *replica);
 
+/* ring_copies.c */
+
+void ring_copies_pass_ms(struct ring *ring);
+/** The newest directory returns, and the copy is deleted. */
+void ring_copies_end(struct ring *ring);
+/** `witness` has seen that a replica of node `number` has the log up to `entry`. */
+void ring_copies_note(struct ring_node *witness, uint16_t number, uint16_t replica, uint64_t entry);
+/** `witness` keeps out this run of `node`, which must be an old copy. */
+void ring_copies_refuse(struct ring_node *witness, struct ring_node *node, uint64_t run);
+/** The roll call has admitted the node. False: it was an old copy, and has ended. */
+bool ring_copies_admit(struct ring_node *node);
+
 /* ring_truth.c */
 
 void ring_truth_init(struct ring *ring);
@@ -582,6 +613,7 @@ void ring_check_data(struct ring *ring);
 /* ring_run.c */
 
 /** Adds to `events`. `failure` is empty afterwards, or says what went wrong. */
-void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], char failure[512]);
+void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+              char failure[512]);
 
 #endif

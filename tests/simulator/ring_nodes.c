@@ -7,11 +7,12 @@
 
 enum { TICK_MS = 125, SOON_MS = 10, LINK_MS = 700 }; /* the first and the last are shorter than in a server */
 
-/* What a HELLO says, in front of each status. */
+/* What a HELLO and the frames of a roll call say, in front of each status. */
 struct greeting {
     uint8_t kind;
     uint64_t run, start_entry, start_version, number;
     uint8_t directory[PL_DATADIR_ID_BYTES];
+    uint64_t question_ms, answers_ms[MACHINES_MAX + 1]; /* by places; 0: none */
 };
 
 static uint64_t now_ms(const struct ring_node *node)
@@ -83,13 +84,15 @@ void ring_node_begin(struct ring_node *node)
 
     if (machine->dir == NULL)
         return;
-    node->run = ++ring_of(machine)->runs;
+    node->run = machine->run;
+    node->admission = (struct pl_roll_call_admission){ 0 };
     node->start_entry = machine->meta.shard == NULL ? 0 : pl_shard_stats(machine->meta.shard).last_entry;
     node->start_version = machine->local.ring.version;
     node->tick_ms = 0;
     memset(node->heard, 0, sizeof node->heard);
     memset(node->acknowledged, 0, sizeof node->acknowledged);
     roster->count = 1;
+    roster->exclusion = PL_NOT_EXCLUDED;
     roster->ring.version = roster->ring.node_count = roster->ring.group_count = roster->board.group_count = 0;
     roster->ring.groups[0].replica_count = 0;
     roster->own = (struct pl_ring_status){ .groups = node->groups, .has_set_groups = node->has_set_groups };
@@ -199,7 +202,9 @@ void ring_node_turned(struct replica *replica)
 
 /* ---- what others say ---------------------------------------------------------------------------------- */
 
-static void hear_reports(struct ring_node *node, uint16_t from, struct pl_bytes reports)
+/* `sender` is NULL for a late status. */
+static void hear_reports(struct ring_node *node, uint16_t from, struct pl_roster_node *sender,
+                         struct pl_bytes reports)
 {
     enum pl_board_news urgent = node->roster.standing.leads ? PL_BOARD_FOR_PLANNER : PL_BOARD_FOR_ALL;
     struct pl_fields in = { .rest = reports };
@@ -210,16 +215,39 @@ static void hear_reports(struct ring_node *node, uint16_t from, struct pl_bytes 
         pl_replica_report_decode(&in, &report);
         if (in.failed)
             RING_FAIL(ring_of(node->machine), "a report of node %u cannot be read", from);
+        else if (sender != NULL && !pl_roster_accept_report(&node->roster, sender, &report))
+            return;
         else if (pl_board_hear(&node->roster.board, from, &report, now_ms(node)) >= urgent)
             tick_soon(node);
+        if (sender != NULL && report.group != PL_META_GROUP &&
+            pl_board_find_replica(pl_board_find(&node->roster.board, report.group), report.id) != NULL)
+            ring_copies_note(node, from, report.id, report.health.safe_entry);
     }
+}
+
+static void hear_roll_call(struct ring_node *node, struct pl_roster_node *from, enum pl_roll_call_kind kind,
+                           uint64_t asked_ms)
+{
+    char payload[1 + sizeof asked_ms] = { (char)kind };
+
+    pl_put_le64(payload + 1, asked_ms);
+    if (asked_ms != 0)
+        (void)pl_roll_call_hear(&node->roster, from, pl_bytes(payload, sizeof payload), now_ms(node));
+}
+
+static void hear_marks(struct ring_node *node, const struct pl_roster_node *from,
+                       const struct pl_marks *marks)
+{
+    pl_roster_raise_marks(&node->roster, marks);
+    if (marks->count > 0 && marks->each[0].node == from->replica)
+        ring_copies_note(node, from->node, from->replica, marks->each[0].mark.entry);
 }
 
 /* A link keeps order, and ends with its process. But the board must bear any report, however late. */
 static void hear_status(struct ring_node *node, uint16_t from, struct pl_bytes note)
 {
     struct ring *ring = ring_of(node->machine);
-    const struct ring_node *sender = ring_place_of(ring, from);
+    struct ring_node *sender = ring_place_of(ring, from);
     uint64_t *heard = &node->heard[sender->machine->place];
     struct pl_roster *roster = &node->roster;
     struct pl_roster_node *other;
@@ -234,23 +262,38 @@ static void hear_status(struct ring_node *node, uint16_t from, struct pl_bytes n
         RING_FAIL(ring, "the status of node %u cannot be read", from);
         return;
     }
-    hear_reports(node, from, reports);
-    if (greeting.run != sender->run || greeting.number <= *heard)
+    if (greeting.run != sender->run || greeting.number <= *heard) {
+        if (!ring->machines.needs_admission)
+            hear_reports(node, from, NULL, reports);
         return;
+    }
     *heard = greeting.number;
     if (greeting.start_version <= roster->ring.version &&
-        pl_roster_judge(roster, from, greeting.run, greeting.start_entry) != PL_NOT_EXCLUDED)
-        RING_FAIL(ring, "node %u keeps out node %u, whose disk is sound", node->machine->number, from);
+        pl_roster_judge(roster, from, greeting.run, greeting.start_entry) != PL_NOT_EXCLUDED) {
+        ring_copies_refuse(node, sender, greeting.run);
+        return;
+    }
     other = pl_roster_find_or_add(roster, from);
     if (!other->connected || memcmp(other->directory, greeting.directory, sizeof greeting.directory) != 0 ||
         other->run != greeting.run)
         describe(other, sender);
     memcpy(other->directory, greeting.directory, sizeof greeting.directory);
     other->run = greeting.run;
+    other->start_entry = greeting.start_entry;
+    other->is_forgetful = false;
+    hear_reports(node, from, other, reports);
+    hear_roll_call(node, other, PL_ROLL_CALL_QUESTION, greeting.question_ms);
+    hear_roll_call(node, other, PL_ROLL_CALL_ANSWER, greeting.answers_ms[node->machine->place]);
     other->status_ms = now_ms(node);
     other->status = status;
     if (status.ring.version == 0 || pl_roster_is_ring(roster))
-        pl_roster_raise_marks(roster, &marks);
+        hear_marks(node, other, &marks);
+}
+
+static void hear_refusal(struct ring_node *node, struct pl_bytes run)
+{
+    if (memcmp(run.data, &node->run, sizeof node->run) == 0)
+        node->roster.exclusion = PL_EXCLUDED_FORGETFUL;
 }
 
 static void hear_metadata(struct ring_node *node, struct pl_bytes bytes)
@@ -295,6 +338,8 @@ void ring_node_noted(struct machine *machine, uint16_t from, struct pl_bytes not
 
     if (kind == RING_STATUS)
         hear_status(ring_node_of(machine), from, note);
+    else if (kind == RING_REFUSAL)
+        hear_refusal(ring_node_of(machine), rest);
     else if (kind == RING_METADATA)
         hear_metadata(ring_node_of(machine), rest);
     else if (kind == RING_GROUP_RPC)
@@ -312,6 +357,8 @@ static bool adopt(struct ring_node *node, struct pl_bytes bytes)
 {
     struct machine *machine = node->machine;
     struct ring *ring = ring_of(machine);
+    struct pl_members members =
+        machine->meta.shard == NULL ? (struct pl_members){ 0 } : pl_shard_members(machine->meta.shard);
     struct pl_ring metadata;
     int rc = pl_ring_decode(bytes, &metadata, NULL);
 
@@ -319,8 +366,7 @@ static bool adopt(struct ring_node *node, struct pl_bytes bytes)
         RING_FAIL(ring, "node %u cannot read the metadata", machine->number);
         return false;
     }
-    rc = pl_ring_local_adopt(&machine->local, machine->dir, &metadata,
-                             pl_role_applied(role_in(node, PL_META_GROUP)) > 0, NULL);
+    rc = pl_ring_local_adopt(&machine->local, machine->dir, &metadata, &members, NULL);
     if (rc == PL_ENOTFOUND && !ring->may_leave[machine->number])
         RING_FAIL(ring, "node %u believes that it was removed", machine->number);
     node->is_excluded = rc == PL_ENOTFOUND;
@@ -369,6 +415,8 @@ static struct pl_node_standing standing_of(struct ring_node *node)
     return (struct pl_node_standing){ .replica = machine->meta.shard == NULL ? 0 : machine->meta.id,
                                       .members = pl_routing_table_nodes_of(&machine->routing, &stats.members),
                                       .leader = pl_role_leader(role_in(node, PL_META_GROUP)).node,
+                                      .forgetful =
+                                          pl_routing_table_node_of(&machine->routing, stats.forgetful),
                                       .leads = stats.leads,
                                       .whole = stats.whole,
                                       .full = stats.full,
@@ -379,6 +427,22 @@ static struct pl_node_standing standing_of(struct ring_node *node)
                                       .disk_free_bytes =
                                           machine->disk.full ? 0 : UINT64_C(1) << (30 + machine->number % 3),
                                       .features = pl_datadir_features(machine->dir) };
+}
+
+/* As in pl_node_testimonies(). */
+static void take_testimonies(struct ring_node *node)
+{
+    for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
+        struct pl_testimony testimony = { .group = replica->group };
+        struct pl_shard_stats stats;
+
+        if (replica->shard == NULL)
+            continue;
+        stats = pl_shard_stats(replica->shard);
+        testimony.forgetful = stats.forgetful;
+        memcpy(testimony.receipts, stats.receipts, sizeof stats.receipts);
+        pl_roster_take_testimony(&node->roster, &testimony);
+    }
 }
 
 static void update_roster(struct ring_node *node)
@@ -392,25 +456,62 @@ static void update_roster(struct ring_node *node)
             other->status = (struct pl_status){ 0 };
             other->status_ms = 0;
         }
+    take_testimonies(node);
     pl_roster_set_standing(roster, &standing);
     pl_health_track(roster, now_ms(node));
 }
 
 /* The node's own board hears them too. */
-static void add_reports(struct ring_node *node, struct pl_buf *note)
+static uint32_t make_reports(struct ring_node *node, struct pl_replica_report *reports)
 {
-    for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
-        struct pl_replica_report report;
+    struct pl_replica_report *report = reports;
 
-        if (replica->shard == NULL)
+    for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
+        if (replica->shard == NULL || !pl_roster_is_ring(&node->roster))
             continue;
-        report = pl_shard_report(replica->shard);
-        pl_board_hear(&node->roster.board, node->machine->number, &report, now_ms(node));
-        pl_replica_report_encode(&report, note);
+        *report = pl_shard_report(replica->shard);
+        report->health.run = node->run;
+        report->health.start_entry = replica->start_entry;
+        pl_board_hear(&node->roster.board, node->machine->number, report++, now_ms(node));
     }
+    return (uint32_t)(report - reports);
 }
 
-static void send_status(struct ring_node *node)
+/* A machine that is down refuses a connection, and one behind a cut link says nothing. */
+static bool is_accepted(struct ring_node *node, const struct pl_replica_report *reports,
+                        uint32_t report_count)
+{
+    const struct machines *machines = node->machine->all;
+    struct pl_peer_status links[MACHINES_MAX] = { 0 };
+    uint32_t count = 0;
+
+    for (const struct machine *at = machines->at + 1; at <= machines->at + machines->count; at++) {
+        const struct pl_roster_node *other = pl_roster_find(&node->roster, at->number);
+
+        if (at == node->machine)
+            continue;
+        links[count].hello.node = at->number;
+        links[count].connected = at->dir != NULL && other != NULL && other->connected;
+        pl_reason_set(&links[count++].trouble, 0, "%s", at->dir == NULL ? "Connection refused" : "");
+    }
+    return pl_roll_call_admit(&node->admission, &node->roster, reports, report_count, links, count);
+}
+
+static void add_roll_call(struct ring_node *node, struct greeting *greeting)
+{
+    struct pl_roster *roster = &node->roster;
+
+    if (node->admission.reported_ms != 0 && !atomic_load(&node->machine->is_admitted))
+        greeting->question_ms = roster->now_ms;
+    for (const struct pl_roster_node *to = roster->each + 1; to < roster->each + roster->count; to++)
+        if (pl_roll_call_is_due(roster, to))
+            greeting->answers_ms[ring_place_of(ring_of(node->machine), to->node)->machine->place] =
+                to->question_ms;
+    pl_roll_call_clear(roster);
+}
+
+static void send_status(struct ring_node *node, const struct pl_replica_report *reports,
+                        uint32_t report_count)
 {
     struct machine *machine = node->machine;
     struct greeting greeting = { RING_STATUS, node->run, node->start_entry, node->start_version,
@@ -422,11 +523,13 @@ static void send_status(struct ring_node *node)
 
     memcpy(greeting.directory, pl_datadir_facts(machine->dir)->id, sizeof greeting.directory);
     status.ring.lead_term = leader.node == machine->number ? leader.term : 0;
+    status.takes_roll_calls = true;
+    add_roll_call(node, &greeting);
     pl_roster_marks(&node->roster, &marks);
     pl_buf_append(&note, &greeting, sizeof greeting);
     pl_status_encode(&status, &marks, &note);
-    if (pl_roster_is_ring(&node->roster))
-        add_reports(node, &note);
+    for (uint32_t i = 0; i < report_count; i++)
+        pl_replica_report_encode(&reports[i], &note);
     for (uint16_t i = 1; i <= machine->all->count; i++)
         if (i != machine->place)
             machine_send_note(machine, machine->all->at[i].number, pl_buf_view(&note));
@@ -537,6 +640,10 @@ static void visit_replicas(struct ring_node *node)
 
 void ring_node_pass_ms(struct ring_node *node)
 {
+    struct machine *machine = node->machine;
+    struct pl_replica_report reports[2 * PL_RING_HELD_MAX];
+    uint32_t report_count;
+
     if (now_ms(node) <= node->tick_ms)
         return;
     node->tick_ms = now_ms(node) + TICK_MS;
@@ -545,7 +652,14 @@ void ring_node_pass_ms(struct ring_node *node)
         return;
     }
     update_roster(node);
-    send_status(node);
+    report_count = make_reports(node, reports);
+    if (machine->all->needs_admission && !atomic_load(&machine->is_admitted) &&
+        is_accepted(node, reports, report_count)) {
+        if (!ring_copies_admit(node))
+            return;
+        atomic_store(&machine->is_admitted, true);
+    }
+    send_status(node, reports, report_count);
     if (pl_roster_is_ring(&node->roster)) {
         route_to_groups(node);
         spread_metadata(node);

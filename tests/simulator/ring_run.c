@@ -367,6 +367,8 @@ static void pass_ms(struct run *run)
     }
     if (!machines->healed && !failed(run))
         strike(run);
+    if (machines->needs_admission && !failed(run))
+        ring_copies_pass_ms(&run->ring);
     if (failed(run))
         return;
     if (run->ring.newest.is_paused && machines->now_ms >= run->resume_ms && machines->now_ms % 20 == 0)
@@ -572,7 +574,7 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     ring_truth_init(ring);
     ring_clients_init(ring);
     draw_settings(run);
-    if (chance(run, 16) == 0)
+    if (chance(run, 16) == 0 && !machines->needs_admission)
         draw_calm(run);
     else
         draw_faults(run);
@@ -588,16 +590,24 @@ static void begin(struct run *run, uint64_t seed, const char *folder)
     }
 }
 
-void ring_run(uint64_t seed, const char *folder, uint64_t events[RING_EVENTS], char failure[512])
+static bool has_faults(const struct ring *ring)
+{
+    return ring->machines.now_ms < RUN_MS || ring->machines.now_ms < ring->outage_until_ms ||
+           (ring->copy.node != NULL && ring->copy.put_back_ms != 0);
+}
+
+void ring_run(uint64_t seed, bool has_old_copies, const char *folder, uint64_t events[RING_EVENTS],
+              char failure[512])
 {
     struct run *run = calloc(1, sizeof *run);
 
     if (run == NULL)
         abort();
+    run->ring.machines.needs_admission = has_old_copies;
     begin(run, seed, folder);
-    while ((run->ring.machines.now_ms < RUN_MS || run->ring.machines.now_ms < run->ring.outage_until_ms) &&
-           !failed(run))
+    while (has_faults(&run->ring) && !failed(run))
         pass_ms(run);
+    ring_copies_end(&run->ring);
     heal(run);
     settle(run);
     verify(run);

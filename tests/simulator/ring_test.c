@@ -15,6 +15,7 @@
  * PL_GROUPS=1 all do. Otherwise the seed decides.
  */
 enum { COUNT = 60, ALL_EVENTS_COUNT = 500 };
+enum { OLD_COPY_SEEDS = 4 }; /* one seed of so many runs a second time, with old copies */
 
 static const char *const descriptions[] = {
 #define RING_EVENT_DESCRIPTION(name, description) description,
@@ -36,8 +37,11 @@ int main(int argc, char **argv)
     mallopt(M_MMAP_THRESHOLD, 512 << 10);
     mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
-    while (seed - first < count && failure[0] == '\0')
-        ring_run(seed++, scratch(), events, failure);
+    for (; seed - first < count && failure[0] == '\0'; seed++) {
+        ring_run(seed, false, scratch(), events, failure);
+        if (seed % OLD_COPY_SEEDS == 1 && failure[0] == '\0')
+            ring_run(seed, true, scratch(), events, failure);
+    }
     well = failure[0] == '\0';
     if (!well)
         fprintf(stderr, "seed %llu: %s\n", (unsigned long long)seed - 1, failure);
