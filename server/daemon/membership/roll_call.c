@@ -247,8 +247,9 @@ bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct p
         admission->began_ms = roster->now_ms;
     if (!has_reported_all(roster, reports, report_count))
         admission->reported_ms = 0;
-    else if (admission->reported_ms == 0)
+    else if (admission->reported_ms == 0 || admission->ring_version != roster->ring.version)
         admission->reported_ms = roster->now_ms;
+    admission->ring_version = roster->ring.version;
     for (const struct pl_peer_status *link = links; link < links + link_count; link++)
         if (is_awaited(admission, roster, link))
             return false;

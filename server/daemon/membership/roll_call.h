@@ -62,7 +62,8 @@ bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since
  */
 struct pl_roll_call_admission {
     uint64_t began_ms;
-    uint64_t reported_ms; /* since then its status has had all replicas that it should hold; 0: it has not */
+    uint64_t reported_ms;  /* since then its status has had all replicas that it should hold; 0: it has not */
+    uint64_t ring_version; /* that says which those are */
 };
 
 /**

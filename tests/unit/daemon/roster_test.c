@@ -449,6 +449,9 @@ static void a_node_votes_when_all_that_run_have_accepted_it(void)
 
     /* An answer does not cover the replicas that are opened after the question. */
     roster->now_ms++;
+    roster->ring.version = 4;
+    n2->status.ring.version = 4;
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
     n2->status.ring.version = 6;
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 1));
     roster->ring.version = 6;
