@@ -29,7 +29,7 @@ async function hold({ world, operator, random, nodes }, silent) {
   world.note(`  node wait at ${asked.name}: ${said instanceof Failure ? said.message.trim() : `OK, so ${stopped.name} is killed`}`);
   if (said instanceof Failure) return;
   await operator.stopSafely(stopped, "SIGKILL");
-  await world.start(stopped);
+  world.launch(stopped); // the fault may keep it from answering
 }
 
 /**
@@ -47,6 +47,7 @@ export async function runCampaign({ world, operator, load }, seed, count) {
     const scene = { world, operator, random, nodes: shuffled(world.nodes, random), hold: (silent) => hold(scene, silent),
       say: (text) => world.note(`fault ${number}, ${name}: ${text}`) };
     await FAULTS[name][1](scene);
+    await Promise.all(world.nodes.map((node) => world.awaitAnswer(node)));
     if (settles) await operator.settle(); // otherwise the next fault meets a ring that is still recovering
     if (number % AUDIT_EVERY !== 0 && number < count) continue;
     world.note("audit");

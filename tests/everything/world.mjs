@@ -113,6 +113,11 @@ export class World {
   /** Resolves when it answers. @param {Machine} machine */
   async start(machine) {
     this.launch(machine);
+    await this.awaitAnswer(machine);
+  }
+
+  /** @param {Machine} machine */
+  async awaitAnswer(machine) {
     await insist(() => this.clients.ask(machine, "PING"));
   }
 
