@@ -231,6 +231,9 @@ void pl_node_follow_ring(struct pl_node *node);
 /** What this node's replicas have to report. Returns how many. */
 uint32_t pl_node_reports(struct pl_node *node, struct pl_replica_report out[PL_RING_HELD_MAX]);
 
+/** True if the thread of a group that this node leads has lately used most of a core. Call it regularly. */
+bool pl_node_leads_busy_group(struct pl_node *node);
+
 /** True if a replica could not be opened or deleted lately, or that takes long: the planner should choose another node. Any thread. */
 bool pl_node_cannot_place(struct pl_node *node);
 

@@ -6,7 +6,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
-enum { REPORT_MS = 100 };
+enum { REPORT_MS = 100, BUSY_PERCENT = 70 };
 
 /* ---- roles and tables --------------------------------------------------------------------------------- */
 
@@ -219,6 +219,21 @@ uint32_t pl_node_reports(struct pl_node *node, struct pl_replica_report out[PL_R
         pl_host_release(hosts[i]);
     }
     return count;
+}
+
+bool pl_node_leads_busy_group(struct pl_node *node)
+{
+    struct pl_host *hosts[PL_RING_HELD_MAX];
+    uint32_t count = pl_host_hold_all(node, hosts);
+    bool is_busy = false;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct pl_driver *driver = hosts[i]->replica->driver;
+
+        is_busy = (pl_driver_cpu_percent(driver) > BUSY_PERCENT && pl_driver_stats(driver).leads) || is_busy;
+        pl_host_release(hosts[i]);
+    }
+    return is_busy;
 }
 
 /* ---- the planner -------------------------------------------------------------------------------------- */

@@ -209,6 +209,17 @@ static void print_hot(const cJSON *ring)
              "key.");
 }
 
+static void print_busy(const cJSON *ring)
+{
+    char names[NAMES_BYTES];
+
+    join(pl_json_get(ring, "busy"), ", ", " and ", names);
+    if (names[0] != '\0')
+        printf("A group's thread is more than 70 %% busy on %s, which limits its writes. perilune ring "
+               "groups N adds groups.\n",
+               names);
+}
+
 static void print_spares(const cJSON *ring)
 {
     int spares = count_of(ring, "nodes") - count_of(ring, "holders");
@@ -264,6 +275,7 @@ void pl_ring_draw(const cJSON *ring)
     print_scale(&layout);
     cJSON_ArrayForEach(group, pl_json_get(ring, "groups")) print_group(ring, group, &layout);
     print_hot(ring);
+    print_busy(ring);
     print_spares(ring);
     if (cJSON_HasObjectItem(ring, "problem") && !cJSON_HasObjectItem(ring, "step"))
         printf("It is not safe to stop a node: %s.\n", pl_admin_text(ring, "problem"));

@@ -461,6 +461,7 @@ static void note_own(struct pl_neighbours *neighbours, const struct pl_replica_r
     roster->board_ms = now_ms(neighbours);
     roster->own.catalog_version = pl_node_catalog_version(neighbours->node);
     roster->own.cannot_place = pl_node_cannot_place(neighbours->node) || neighbours->gossip.lacks_ring;
+    roster->own.leads_busy_group = count > 0 && pl_node_leads_busy_group(neighbours->node);
     for (uint32_t i = 0; i < count; i++)
         pl_board_hear(&roster->board, roster->each[0].node, &reports[i], now_ms(neighbours));
 }

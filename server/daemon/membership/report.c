@@ -579,12 +579,18 @@ static bool holds_any(const struct pl_roster *roster, const struct pl_roster_nod
     return pl_ring_count_held(&roster->ring, node->node) > 0;
 }
 
+static bool leads_busy_group(const struct pl_roster *roster, const struct pl_roster_node *node)
+{
+    return node->status.ring.leads_busy_group && pl_health_is_heard(roster, node);
+}
+
 static void add_ring(cJSON *ring, const struct pl_roster *roster, const struct pl_planner_view *view)
 {
     pl_json_add_number(ring, "version", roster->ring.version);
     add_names(ring, "holders", roster, holds_any);
     add_groups(ring, roster);
     add_hot(ring, roster);
+    add_names(ring, "busy", roster, leads_busy_group);
     add_moves(ring, roster);
     pl_json_add_bool(ring, "paused", roster->ring.is_paused);
     if (roster->ring.groups_wanted != 0)

@@ -125,6 +125,7 @@ void pl_roster_set_standing(struct pl_roster *roster, const struct pl_node_stand
                                                  .cannot_place = roster->own.cannot_place,
                                                  .groups = roster->own.groups,
                                                  .has_set_groups = roster->own.has_set_groups,
+                                                 .leads_busy_group = roster->own.leads_busy_group,
                                                  .has_replica = standing->replica != 0,
                                                  .wants_to_join = pl_roster_is_ring(roster) &&
                                                                   !pl_roster_is_member(roster, self),

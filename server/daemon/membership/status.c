@@ -16,7 +16,14 @@ enum {
     HAS_RING = 64,
     TAKES_ROLL_CALLS = 128
 };
-enum { HAS_REPLICA = 1, WANTS_TO_JOIN = 2, CANNOT_PLACE = 4, HAS_SET_GROUPS = 8, MISSES_PARTNER = 16 };
+enum {
+    HAS_REPLICA = 1,
+    WANTS_TO_JOIN = 2,
+    CANNOT_PLACE = 4,
+    HAS_SET_GROUPS = 8,
+    MISSES_PARTNER = 16,
+    LEADS_BUSY_GROUP = 32
+};
 
 static void add_mark(const struct pl_named_mark *of, struct pl_buf *out)
 {
@@ -49,7 +56,7 @@ static void add_ring(const struct pl_ring_status *ring, struct pl_buf *out)
 
     bytes[0] = (ring->has_replica ? HAS_REPLICA : 0) | (ring->wants_to_join ? WANTS_TO_JOIN : 0) |
                (ring->cannot_place ? CANNOT_PLACE : 0) | (ring->has_set_groups ? HAS_SET_GROUPS : 0) |
-               (ring->misses_partner ? MISSES_PARTNER : 0);
+               (ring->misses_partner ? MISSES_PARTNER : 0) | (ring->leads_busy_group ? LEADS_BUSY_GROUP : 0);
     pl_put_le64(bytes + 1, ring->version);
     pl_put_le64(bytes + 9, ring->tables_digest);
     pl_put_le64(bytes + 17, ring->lead_term);
@@ -137,6 +144,7 @@ static bool take_ring(struct pl_bytes rest, struct pl_ring_status *ring, struct 
                                      .disk_bytes = pl_get_le64(rest.data + 33),
                                      .groups = (uint8_t)rest.data[41],
                                      .cannot_place = (rest.data[0] & CANNOT_PLACE) != 0,
+                                     .leads_busy_group = (rest.data[0] & LEADS_BUSY_GROUP) != 0,
                                      .misses_partner = (rest.data[0] & MISSES_PARTNER) != 0,
                                      .has_set_groups = (rest.data[0] & HAS_SET_GROUPS) != 0 };
     *reports = pl_bytes(rest.data + RING_BYTES + len, rest.len - RING_BYTES - len);

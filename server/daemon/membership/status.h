@@ -44,6 +44,7 @@ struct pl_status {
         bool misses_partner; /* see pl_groups_misses_partner() */
         uint8_t groups;      /* as in struct pl_ring_node */
         bool has_set_groups;
+        bool leads_busy_group;     /* see pl_node_leads_busy_group() */
         struct pl_members members; /* nodes, as its replica knows them */
     } ring;
 };

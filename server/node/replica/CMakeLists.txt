@@ -9,5 +9,6 @@ add_library(pl_node_replica STATIC
   role.c
   state_sender.c
   stream_watch.c
+  utilization.c
   watch.c)
 target_link_libraries(pl_node_replica PUBLIC pl_engine_shard pl_node_router pl_node_stream)

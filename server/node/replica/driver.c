@@ -6,6 +6,7 @@
 #include "engine/shard/leadership.h"
 #include "engine/shard/pipeline.h"
 #include "node/replica/lag.h"
+#include "node/replica/utilization.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -77,10 +78,11 @@ struct pl_driver {
     uint64_t follower_sync_ms;   /* how long the last sync took that ended before this node was elected */
     struct pl_shard_stats stats; /* with threads: as of the last turn */
     struct pl_lag lag;           /* a member's */
-    uint64_t log_entries;        /* see struct pl_driver_times */
-    uint64_t raft_messages;      /* likewise */
-    uint64_t paced_ns;           /* until the last round */
-    uint64_t paced_since_ns;     /* 0: writes were not paced in that round */
+    struct pl_utilization utilization; /* of the shard's thread */
+    uint64_t log_entries;              /* see struct pl_driver_times */
+    uint64_t raft_messages;            /* likewise */
+    uint64_t paced_ns;                 /* until the last round */
+    uint64_t paced_since_ns;           /* 0: writes were not paced in that round */
 };
 
 int pl_driver_thread(pthread_t *thread, const char *name, void *(*body)(void *), void *arg)
@@ -794,6 +796,24 @@ struct pl_shard_stats pl_driver_stats(struct pl_driver *driver)
     stats = driver->stats;
     pthread_mutex_unlock(&driver->lock);
     return stats;
+}
+
+uint32_t pl_driver_cpu_percent(struct pl_driver *driver)
+{
+    struct timespec used;
+    clockid_t clock;
+    uint32_t percent;
+
+    if (!driver->threads || pthread_getcpuclockid(driver->thread, &clock) != 0)
+        return 0;
+    pthread_mutex_lock(&driver->lock);
+    percent = clock_gettime(clock, &used) != 0
+                  ? 0
+                  : pl_utilization_sample(&driver->utilization,
+                                          (uint64_t)used.tv_sec * 1000 * PL_MS_NS + (uint64_t)used.tv_nsec,
+                                          now_ns());
+    pthread_mutex_unlock(&driver->lock);
+    return percent;
 }
 
 struct pl_driver_times pl_driver_times(struct pl_driver *driver)

@@ -86,6 +86,8 @@ struct pl_driver_times {
     uint64_t raft_messages; /* sent */
 };
 struct pl_driver_times pl_driver_times(struct pl_driver *driver);
+/** The share of a core that the shard's thread has used lately. Call it regularly, because it takes the samples. Any thread. */
+uint32_t pl_driver_cpu_percent(struct pl_driver *driver);
 /** How long the oldest entry of the cluster's log has waited here to be applied. 0: none waits. Any thread. */
 uint64_t pl_driver_behind_ms(struct pl_driver *driver);
 

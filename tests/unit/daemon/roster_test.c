@@ -414,6 +414,25 @@ static struct pl_roster *ring_roster(void)
     return &roster;
 }
 
+static void the_ring_names_a_leader_that_says_it_is_busy(void)
+{
+    struct pl_roster *n1 = ring_roster(), n2 = roster_of(2, three);
+    struct pl_buf out = { 0 };
+
+    for (int is_busy = 1; is_busy >= 0; is_busy--) {
+        n2.own.leads_busy_group = is_busy;
+        pl_roster_set_standing(&n2,
+                               &(struct pl_node_standing){ .members = three, .features = PL_FEATURE_RING });
+        tell(&n2, n1);
+        pl_roster_find_or_add(n1, 2)->status_ms = BEGAN_MS;
+        pl_buf_clear(&out);
+        pl_report_ring(n1, NULL, &out);
+        pl_buf_append(&out, "", 1);
+        CHECK(strstr(out.data, is_busy ? "\"busy\":[\"n2\"]" : "\"busy\":[]") != NULL);
+    }
+    pl_buf_deinit(&out);
+}
+
 static const struct pl_replica_report own_report = { .id = 11, .group = 1 };
 
 static void hear_answer(struct pl_roster *roster, uint16_t from, uint64_t asked_ms)
@@ -711,6 +730,7 @@ int main(void)
     RUN(a_cut_link_between_two_nodes_that_are_up_is_named);
     RUN(links_count_only_if_they_have_worked_since_the_question);
     RUN(the_list_has_a_problem_whenever_the_verdict_has_one);
+    RUN(the_ring_names_a_leader_that_says_it_is_busy);
     RUN(only_a_replica_that_stands_alone_against_one_opinion_is_an_outlier);
     return test_summary();
 }
