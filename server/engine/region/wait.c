@@ -6,10 +6,11 @@
 
 /*
  *     POSITIONS table {"incarnation":..,"source":..}
- *     {"active":true,"complete":[..],"runs":[..],"sequences":[..],"ends":[..]}
+ *     {"active":true,"complete":[..],"runs":[..],"sequences":[..],"ends":[..],"ttl":"Until"}
  *
  * For each arc of the channels from the region that asks, these are `complete`, and the mark that it refers to (0: unknown).
  * "ends" has the `complete` at which the region that asks has all expiries from here (0: there are none). It may be absent.
+ * So may "ttl", which a table without a module has.
  */
 
 enum { SECONDS_MAX = 15 };
@@ -86,6 +87,8 @@ static void answer_positions(struct pl_flow *flow)
     }
     if (global->state >= PL_GLOBAL_ACTIVE && pl_region_settings_had_ttl(flow))
         put_ends(flow, count);
+    if (flow->table->module.len == 0 && flow->table->ttl_attribute.len > 0)
+        pl_message_put_text(out, "ttl", flow->table->ttl_attribute);
     pl_flow_reply(flow);
 }
 
@@ -236,8 +239,13 @@ bool pl_region_may_lack_expired(struct pl_flow *flow, const struct pl_incarnatio
 {
     const struct pl_region_ends *ends = find_ends(flow, other);
     struct pl_bytes list = ends != NULL ? ends->list : pl_str("");
+    struct pl_bytes ttl = pl_message_text(&pl_flow_call_to(flow, other->region)->reply, "ttl");
     struct pl_arc arc = { 0, pl_regions_arc_count(flow->regions, other) };
 
+    if (ttl.len > 0 && flow->table->module.len == 0 && !pl_bytes_equal(ttl, flow->table->ttl_attribute)) {
+        pl_reason_set(why, 0, "%.*s still has another ttl", PL_SHOWN(other->region));
+        return true;
+    }
     for (uint64_t end; arc.index < arc.count && pl_message_take_number(&list, &end); arc.index++)
         if (complete_of(flow, other, arc) < end) {
             pl_reason_set(why, 0, "%.*s has deleted or expired items, and not all of that has reached %.*s",

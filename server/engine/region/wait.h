@@ -18,7 +18,8 @@ bool pl_region_has_all(struct pl_flow *flow, const struct pl_incarnation *other,
 
 /**
  * In that step: whether `other` may lack items that it has expired early. They are kept here once its tombstones have been pulled,
- * and then listed again (engine/maintenance/purge.h). True, with a message: survey the partitions again, and ask again.
+ * and then listed again (engine/maintenance/purge.h). It may also be about to expire some, by a time to live that
+ * was changed here. True, with a message: survey the partitions again, and ask again.
  */
 bool pl_region_may_lack_expired(struct pl_flow *flow, const struct pl_incarnation *other,
                                 struct pl_reason *why);

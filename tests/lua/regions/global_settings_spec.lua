@@ -82,4 +82,25 @@ describe("the settings of a global table", function()
       end)
     end
   end)
+
+  --- Give both regions a time to live, and switch it off in us.
+  local function switch_ttl_off()
+    regions.set_links("up", "us")
+    alter("us", '{"ttl":"Last"}')
+    wait_for_both({ "Last" }, {})
+    alter("us", '{"ttl":null}')
+  end
+
+  it("have lost the time to live everywhere when a wait succeeds", function()
+    switch_ttl_off()
+    wait_for("us", "REGION WAIT Things", '],"done":true')
+    assert.is_nil(regions.ask("eu", "DESCRIBE Things"):find "Last")
+  end)
+
+  it("have lost it too when the region that switched it off has left", function()
+    switch_ttl_off()
+    regions.ask("us", "DROP Things")
+    wait_for("us", "DESCRIBE Things", "ResourceNotFoundException")
+    assert.is_nil(regions.ask("eu", "DESCRIBE Things"):find "Last")
+  end)
 end)
