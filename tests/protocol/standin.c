@@ -288,6 +288,13 @@ void pl_router_read_after_wait(struct pl_router *router, struct pl_operation *op
     (void)op;
 }
 
+bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)
+{
+    (void)router;
+    (void)op;
+    return false;
+}
+
 void pl_router_renew_tables(struct pl_router *router)
 {
     (void)router;

@@ -239,6 +239,13 @@ static struct ring_served *new_served(struct ring_port *port, enum pl_operation_
     return served;
 }
 
+/* As in pl_leg_get_directly(). */
+static bool is_direct_get(const struct ring_served *served)
+{
+    return served->op.name == PL_OP_GET && served->op.plan.read_set == NULL &&
+           served->from == served->port->node->machine->number;
+}
+
 static void run(struct ring_served *served, bool is_allowed)
 {
     struct ring_port *port = served->port;
@@ -258,7 +265,8 @@ static void run(struct ring_served *served, bool is_allowed)
         port->release_ms = ring->machines.now_ms + ring_chance(ring, ring->long_turn_ms);
     }
     pl_router_renew_tables(port->router);
-    if (pl_router_run(port->router, &served->op))
+    if ((is_direct_get(served) && pl_router_try_get(port->router, &served->op)) ||
+        pl_router_run(port->router, &served->op))
         answer(&served->op);
 }
 

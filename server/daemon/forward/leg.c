@@ -297,6 +297,52 @@ void pl_leg_deinit(struct pl_leg *leg)
     pl_buf_deinit(&leg->reply);
 }
 
+/* ---- direct gets -------------------------------------------------------------------------------------- */
+
+/* What write_request() asks of a replica, and pl_remote_operation_serve() checks there. */
+static bool may_read_here(struct pl_port *port, const struct pl_operation *op, const struct pl_tables *tables)
+{
+    struct pl_role *role = port->role;
+    bool has_watermark = atomic_load(&port->loop->routing->crossings) == atomic_load(&role->crossings);
+    uint64_t digest;
+
+    if (pl_rpc_client_needs_leader(op) ? pl_role_lead_term(role) == 0 : !has_watermark)
+        return false;
+    if (!pl_role_serves_others(role, pl_role_watermark(role)) || pl_port_attach(port) != 0)
+        return false;
+    port->loop->touched = true; /* the end of the turn releases the router's tables and snapshot */
+    pl_router_renew_tables(port->router);
+    digest = pl_wire_tables_digest(tables);
+    return digest != 0 && digest == pl_wire_tables_digest(pl_router_tables(port->router));
+}
+
+bool pl_leg_get_directly(struct pl_loop *loop, struct pl_operation *op)
+{
+    const struct pl_tables *tables = pl_loop_tables(loop);
+    uint8_t epoch[PL_RUN_EPOCH_BYTES];
+    struct pl_route route;
+    struct pl_port *port;
+    uint16_t partition;
+    uint64_t hash;
+    bool is_done;
+
+    if (op->asked.read_seed != 0 || op->plan.table != NULL ||
+        !pl_leg_hash_key(loop, tables, op, false, &hash))
+        return false;
+    partition = pl_key_partition(hash, partition_count(loop));
+    route = pl_routing_table_route(loop->routing, partition, 0);
+    port = pl_port_of(loop, route.group);
+    if (port == NULL || !may_read_here(port, op, tables))
+        return false;
+    pl_put_le32(epoch, route.epoch);
+    op->asked.run = (struct pl_asked_run){ .first = partition, .epochs = pl_bytes(epoch, sizeof epoch) };
+    is_done = pl_router_try_get(port->router, op);
+    op->asked.run = (struct pl_asked_run){ 0 };
+    if (is_done && op->reply.rc == 0)
+        pl_routing_table_learn(loop->routing, partition, route.group, op->reply.epoch);
+    return is_done;
+}
+
 /* ---- replies ------------------------------------------------------------------------------------------ */
 
 /* From then on, this node's reads of the partition go to no replica that is behind this reply. */

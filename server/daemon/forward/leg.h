@@ -43,6 +43,12 @@ bool pl_leg_send(struct pl_leg *leg);
 
 void pl_leg_deinit(struct pl_leg *leg);
 
+/**
+ * Answer a GET from the replica on this node, with all checks of a leg but without an RPC. It sets `plan.table`. False: it needs a
+ * leg, and is unchanged.
+ */
+bool pl_leg_get_directly(struct pl_loop *loop, struct pl_operation *op);
+
 /** As `leg->next`, but past the runs of `group`. Each run of a group without a leader would wait for one. */
 uint32_t pl_leg_next_without(const struct pl_leg *leg, uint16_t group);
 

@@ -275,6 +275,8 @@ bool pl_scatter_run(struct pl_loop *loop, struct pl_operation *op, const struct 
     uint32_t count = has_children ? op->child_count : 1;
     struct scatter *scatter;
 
+    if (op->name == PL_OP_GET && pl_leg_get_directly(loop, op))
+        return true;
     if (pl_ring_walk_takes(op))
         return pl_ring_walk_run(loop, op, client);
     scatter = pl_arena_zalloc(&op->arena, 1, sizeof *scatter + count * sizeof scatter->legs[0]);

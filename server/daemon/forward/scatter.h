@@ -8,6 +8,7 @@
  * Runs an operation in a ring with several groups. Each part goes as an RPC to the group that owns its partition (leg.h), even
  * when that is led here, and the replies are put together as one router would have made them.
  *
+ *     GET                       directly from the replica here, if that may answer it without waiting. Otherwise:
  *     an item, QUERY, RECORDS   to one group
  *     a transaction             to one group, or it is refused
  *     CALL                      to the group of its token. Without one to any group, and first to one that is led here

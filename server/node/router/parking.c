@@ -55,6 +55,18 @@ static void find_cold_ranges(struct pl_parked *parked, struct pl_snapshot *snaps
         add_if_cold(parked, snapshot, (struct pl_store_range){ .key = op->children[i].plan.place.key });
 }
 
+bool pl_parking_is_cold(struct pl_parking *parking, struct pl_snapshot *snapshot,
+                        const struct pl_operation *get)
+{
+    bool is_cold;
+
+    if (!pl_cold_sampler_is_due(&parking->sampler))
+        return false;
+    is_cold = pl_snapshot_is_cold(snapshot, &(struct pl_store_range){ .key = get->plan.place.key });
+    pl_cold_sampler_note(&parking->sampler, 1, is_cold);
+    return is_cold;
+}
+
 /* ---- parking and resuming ---- */
 
 static void append(struct pl_operation_sequence *sequence, struct pl_operation *op)

@@ -25,7 +25,8 @@ struct pl_router {
     struct pl_hot_keys *hot_keys;
     struct pl_operation_queue deferred; /* GETs, prepared */
     struct pl_parking parking;
-    uint32_t generation; /* counts the changes of `replica` */
+    struct pl_buf projected; /* scratch of pl_router_try_get() */
+    uint32_t generation;     /* counts the changes of `replica` */
 };
 
 int pl_router_new(const struct pl_router_options *options, struct pl_router **out)
@@ -72,6 +73,7 @@ void pl_router_free(struct pl_router *router)
     pl_snapshot_close(router->read_context.snapshot);
     pl_read_context_deinit(&router->read_context);
     pl_hot_keys_free(router->hot_keys);
+    pl_buf_deinit(&router->projected);
     free(router);
 }
 
@@ -753,6 +755,52 @@ bool pl_router_run(struct pl_router *router, struct pl_operation *op)
         !is_newest(router, term))
         refuse_without_lead(router, op);
     return complete;
+}
+
+static bool is_cold(struct pl_router *router, const struct pl_operation *op)
+{
+    return router->options.callbacks.fetch != NULL &&
+           pl_parking_is_cold(&router->parking, router->read_context.snapshot, op);
+}
+
+static int get_at_once(struct pl_router *router, struct pl_operation *op)
+{
+    uint64_t term = begin_to_read(router);
+    int rc = router->replica.state == NULL ? PL_ENOTLEADER : prepare(router, op);
+
+    if (rc == 0)
+        rc = take_snapshot(router);
+    if (rc != 0)
+        return rc;
+    return is_cold(router, op) ? PL_EOVERLOAD : read_since(router, op, term);
+}
+
+/* The key may lie in `op->bytes`, which a projection would make grow and move. So the projection gets another buffer. */
+bool pl_router_try_get(struct pl_router *router, struct pl_operation *op)
+{
+    struct pl_plan plan = op->plan;
+    struct pl_buf bytes = op->bytes;
+    int rc;
+
+    PL_ASSERT(op->name == PL_OP_GET && plan.table == NULL);
+    op->bytes = router->projected;
+    pl_buf_clear(&op->bytes);
+    rc = get_at_once(router, op);
+    router->projected = op->bytes;
+    op->bytes = bytes;
+    if (rc == 0 && op->reply.has_item) {
+        op->reply.item.bytes = pl_arena_copy(&op->arena, op->reply.item.bytes);
+        rc = op->reply.item.bytes.data == NULL ? PL_ENOMEM : 0;
+    }
+    if (rc == 0 || rc == PL_ETHROUGHPUT) {
+        op->reply.rc = rc;
+        pl_hot_keys_note(router->hot_keys, op);
+        return true;
+    }
+    pl_table_unref(op->plan.table);
+    op->plan = plan;
+    op->reply = (struct pl_reply){ 0 };
+    return false;
 }
 
 /* The reply to CREATE and ALTER describes the table in its new state. */

@@ -88,6 +88,12 @@ int pl_router_set_replica(struct pl_router *router, const struct pl_router_repli
 bool pl_router_run(struct pl_router *router, struct pl_operation *op);
 
 /**
+ * Answer a routed GET if that takes no waiting. True: it is complete, with its result or PL_ETHROUGHPUT, and the item is its own.
+ * False: it is cold, a lock is in its way, or it has failed otherwise. Then `op` is as it was, and can be run or sent.
+ */
+bool pl_router_try_get(struct pl_router *router, struct pl_operation *op);
+
+/**
  * Call this at the end of the caller's turn. It does the GETs that were deferred, several at a time, so that
  * their memory can be prefetched together. Calls `done` of each.
  */
