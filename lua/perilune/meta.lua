@@ -174,6 +174,7 @@ function perilune.open(options) end
 ---@field tls_ca? string              a file with the authorities to trust instead of the system's; not in nginx
 ---@field tls_name? string            the name that certificates must have; by default each address's host
 ---@field database? string            the identity that the nodes must have; by default that of the first one reached
+---@field route? boolean              in a ring, send requests for an item to an address that holds it
 ---@field timeout_ms? integer         for one request, with all its attempts; 10000 by default
 ---@field silence_ms? integer         how long a node may be silent before the next one is tried; 3000 by default
 ---@field pool_size? integer          in nginx: idle connections for each node and worker; 30 by default

@@ -2,6 +2,7 @@
 --
 --     methods/*, walk     its arguments become a request: a line, and a function that interprets the reply
 --     session             sends the request, and repeats it if that is safe
+--     routes, scout       in a ring, choose a node that holds the item
 --     connector           provides a connection to a node of the right database
 --     connection          reads and writes lines, on a socket of the transport
 local Load = require "perilune.client.load"

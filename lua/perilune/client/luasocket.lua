@@ -1,4 +1,4 @@
---- The transport on LuaSocket. Calls block, so a db object uses one connection at a time, and its pool keeps that one.
+--- The transport on LuaSocket. Calls block, so a db object uses one connection at a time, and keeps one for each node.
 local has_luasocket, socket = pcall(require, "socket")
 if not has_luasocket then
   error("perilune.connect needs LuaSocket (the rock luasocket, or Debian's lua-socket): " .. tostring(socket), 0)
@@ -55,20 +55,19 @@ end
 ---@field idle_ms integer
 ---@field tls? perilune.tls
 ---@field context? userdata LuaSec's, made for the first connection
----@field idle? { socket: perilune.luasocket.socket, key: string, expires_ms: number }
+---@field idle table<string, { socket: perilune.luasocket.socket, expires_ms: number }>
 local Pool = {}
 Pool.__index = Pool
 
 ---A write on a connection that the server has closed would have an unknown outcome, so that is checked first.
 ---@return perilune.socket?
 function Pool:take(key)
-  local idle = self.idle
-  if idle and idle.key == key and luasocket.now_ms() < idle.expires_ms
-    and select(2, idle.socket:receive(0)) == "timeout" then
-    self.idle = nil
-    return idle.socket
-  end
-  self:close()
+  self:close_idle(luasocket.now_ms())
+  local idle = self.idle[key]
+  if not idle then return nil end
+  self.idle[key] = nil
+  if select(2, idle.socket:receive(0)) == "timeout" then return idle.socket end
+  idle.socket.tcp:close()
 end
 
 ---@param tcp table is closed after a failure
@@ -106,17 +105,26 @@ function Pool:open(address, key, timeout_ms)
 end
 
 function Pool:keep(kept, key)
-  self:close()
-  self.idle = { socket = kept, key = key, expires_ms = luasocket.now_ms() + self.idle_ms }
+  if self.idle[key] then self.idle[key].socket.tcp:close() end
+  self.idle[key] = { socket = kept, expires_ms = luasocket.now_ms() + self.idle_ms }
+end
+
+---@param now_ms number those that have expired by then are closed
+function Pool:close_idle(now_ms)
+  for key, idle in pairs(self.idle) do
+    if now_ms >= idle.expires_ms then
+      idle.socket.tcp:close()
+      self.idle[key] = nil
+    end
+  end
 end
 
 function Pool:close()
-  if self.idle then self.idle.socket.tcp:close() end
-  self.idle = nil
+  self:close_idle(math.huge)
 end
 
 function luasocket.new_pool(_, idle_ms, tls)
-  return setmetatable({ idle_ms = idle_ms, tls = tls }, Pool)
+  return setmetatable({ idle_ms = idle_ms, tls = tls, idle = {} }, Pool)
 end
 
 return luasocket

@@ -78,7 +78,7 @@ local RULES = {
   from = text, wait_ms = integer(0, 600000),
 
   user = text, secret = text, database = text, timeout_ms = duration, silence_ms = integer(1500, 600000),
-  tls = flag, tls_ca = text, tls_name = text,
+  tls = flag, tls_ca = text, tls_name = text, route = flag,
   pool_size = integer(1, 1000000), pool_idle_ms = integer(1, 2147483647),
 }
 

@@ -6,6 +6,7 @@
 --
 -- A write that may have been applied, and whose outcome no later attempt has shown, fails with UnknownOutcomeException.
 local Connector = require "perilune.client.connector"
+local Scout = require "perilune.client.scout"
 local failure = require "perilune.client.failure"
 local reply = require "perilune.client.reply"
 local transport = require "perilune.client.transport"
@@ -13,6 +14,8 @@ local transport = require "perilune.client.transport"
 ---@class perilune.request
 ---@field line string
 ---@field writes? boolean
+---@field table_name? string  with `key`, if it concerns one partition key
+---@field key? table          has that attribute. It may be the program's own table, so it is good only during the call
 ---@field has_token? boolean
 ---@field results fun(answer: perilune.reply): perilune.results  for a reply that is not ERR
 ---@field detail? fun(row: string): any  makes the fourth result from a row before ERR
@@ -23,6 +26,7 @@ local transport = require "perilune.client.transport"
 
 ---@class perilune.session
 ---@field connector perilune.connector
+---@field scout? perilune.scout  absent if requests are not routed
 ---@field timeout_ms integer
 ---@field is_closed boolean
 local Session = {}
@@ -48,7 +52,9 @@ local INCONCLUSIVE = {
 ---@return perilune.session
 function Session.new(settings)
   local connector = Connector.new(settings)
-  return setmetatable({ connector = connector, timeout_ms = settings.timeout_ms, is_closed = false }, Session)
+  local scout = settings.route and settings.addresses[2] and Scout.new(connector) or nil
+  return setmetatable({ connector = connector, scout = scout, timeout_ms = settings.timeout_ms, is_closed = false },
+    Session)
 end
 
 -- ---- one attempt ----------------------------------------------------------------------------------------
@@ -88,6 +94,55 @@ local function exchange(connection, requests)
     local says_so = request.outcome[3] == "InternalServerError" and request.outcome[2]:find(IN_DOUBT, 1, true)
     if request.writes and (problem or says_so) then request.is_in_doubt = true end
   end
+end
+
+-- ---- one attempt among several nodes --------------------------------------------------------------------
+
+local function synced()
+  return reply.results(true)
+end
+
+---Sends SYNC and the requests. Reads travel with it, and writes only after it has succeeded.
+---@param connection perilune.connection
+---@param requests perilune.request[]
+---@param has_writes boolean
+---@return string? code of its failure
+local function exchange_after_sync(connection, requests, has_writes)
+  local sync = { line = "SYNC", results = synced } ---@type perilune.request
+  local together = { sync }
+  for i, request in ipairs(has_writes and {} or requests) do together[i + 1] = request end
+  exchange(connection, together)
+  local message, code = sync.outcome[2], sync.outcome[3]
+  if not code and has_writes then exchange(connection, requests) end
+  if not code then return nil end
+  for _, request in ipairs(requests) do
+    -- NotLeaderException says that nothing was done, so that even a write is repeated at another node.
+    request.outcome = reply.results(nil, message, not has_writes and BROKEN[code] and code or "NotLeaderException")
+  end
+  return code
+end
+
+---As exchange(), but reads see the writes that this process has made at other nodes.
+---@param scout perilune.scout
+---@param connection perilune.connection
+---@param requests perilune.request[]
+---@param ticket perilune.routes.ticket?
+local function exchange_routed(scout, connection, requests, ticket)
+  local routes, address, has_reads, has_writes = scout.shared.routes, connection.address, false, false
+  for _, request in ipairs(requests) do
+    has_reads, has_writes = has_reads or not request.writes, has_writes or request.writes == true
+  end
+  local writes = has_reads and routes:needs_sync(address, ticket)
+  local code = writes and exchange_after_sync(connection, requests, has_writes)
+  if not writes then
+    exchange(connection, requests)
+  elseif not code then
+    routes:note_sync(address, writes)
+  elseif not (BROKEN[code] or NODE_FAILED[code]) and address.text == scout:home().text then
+    -- The client has moved to a cache or an older node, which has no SYNC. After a move, reads may miss writes.
+    routes:note_sync(address, writes)
+  end
+  if has_writes then routes:note_write(address, ticket) end
 end
 
 -- ---- attempts until the deadline ------------------------------------------------------------------------
@@ -135,35 +190,44 @@ local function give_up(requests, problem)
 end
 
 ---@param requests perilune.request[] no more than a window, unless their replies are known to be small
+---@param ticket? perilune.routes.ticket for the first attempt
 ---@return boolean are_settled
-function Session:deliver(requests)
+function Session:deliver(requests, ticket)
   local deadline_ms, pause_ms = transport.now_ms() + self.timeout_ms + (requests[1].wait_ms or 0), 0
   while true do
-    local connection, problem = self.connector:open(deadline_ms)
+    local connection = ticket and ticket.address and self.scout:open(ticket.address, deadline_ms)
+    local problem
+    if not connection then connection, problem = self.connector:open(deadline_ms) end
     if not connection then
       give_up(requests, problem)
       return false
     end
-    exchange(connection, requests)
+    if self.scout then exchange_routed(self.scout, connection, requests, ticket) else exchange(connection, requests) end
     local rest, is_repeatable = unsettled_rest(requests)
     if not rest[1] then
       self.connector:release(connection)
       return true
     end
     self.connector:abandon(connection)
+    if self.scout then self.scout:avoid(connection.address) end
     if not is_repeatable or transport.now_ms() + pause_ms + PAUSE_MS_STEP >= deadline_ms then
       give_up(rest)
       return false
     end
     if pause_ms > 0 then transport.sleep(pause_ms) end
-    requests, pause_ms = rest, math.min(2 * pause_ms + PAUSE_MS_STEP, PAUSE_MS_MAX)
+    requests, ticket, pause_ms = rest, nil, math.min(2 * pause_ms + PAUSE_MS_STEP, PAUSE_MS_MAX)
   end
 end
 
 ---@param request perilune.request
 ---@return perilune.results
 function Session:run(request)
-  self:deliver { request }
+  local scout = request.key and self.scout
+  if not scout then
+    self:deliver { request }
+  elseif self:deliver({ request }, scout:find(request)) then
+    scout:look_around(request.table_name)
+  end
   return request.outcome
 end
 

@@ -14,6 +14,7 @@ local settings = {}
 ---@field secret? string
 ---@field database? string
 ---@field tls? perilune.tls
+---@field route boolean
 ---@field timeout_ms integer
 ---@field silence_ms integer
 ---@field pool_size integer
@@ -21,7 +22,8 @@ local settings = {}
 
 local DEFAULT_PORT = 7890
 local DEFAULTS = { timeout_ms = 10000, silence_ms = 3000, pool_size = 30, pool_idle_ms = 60000 }
-local check = options.accepting "user secret database timeout_ms silence_ms pool_size pool_idle_ms tls tls_ca tls_name"
+local check =
+  options.accepting "user secret database timeout_ms silence_ms pool_size pool_idle_ms tls tls_ca tls_name route"
 
 ---@param text any
 ---@return perilune.address
@@ -48,6 +50,13 @@ local function read_tls(checked)
   return (checked.tls or ca or name) and { ca = ca, name = name } or nil
 end
 
+---The workers of nginx are one program, whose reads should see its writes. But each knows only its own.
+---@return boolean
+local function has_several_workers()
+  local worker = package.loaded.ngx and package.loaded.ngx.worker
+  return worker ~= nil and worker.count() > 1
+end
+
 ---@param given any
 ---@return perilune.settings
 function settings.read(given)
@@ -61,6 +70,7 @@ function settings.read(given)
   if checked.user and not checked.user:find "^[!-~\128-\255]+$" then failure.misuse "user: expected one word" end
   for name, default in pairs(DEFAULTS) do checked[name] = checked[name] or default end
   checked.addresses, checked.tls = addresses, read_tls(checked)
+  if checked.route == nil then checked.route = not has_several_workers() end
   return checked
 end
 

@@ -14,6 +14,8 @@ local walk = {}
 
 ---@class perilune.walk
 ---@field line string     the request without LIMIT and AFTER
+---@field table_name? string  of a query of a table by its key attributes
+---@field key? table          a copy of those
 ---@field options table
 ---@field after? string   the key after which the next page starts, as JSON
 ---@field left number     how many more results are wanted
@@ -87,7 +89,12 @@ end
 ---@param purpose perilune.walk.purpose
 ---@return perilune.walk
 function walk.query(source, where, given, purpose)
-  return new("QUERY", source, where, given, purpose)
+  local query = new("QUERY", source, where, given, purpose)
+  if type(where) == "table" and type(where.where) ~= "string" and not source:find("/", 1, true) then
+    query.table_name, query.key = source, {}
+    for name, value in next, where do query.key[name] = value end
+  end
+  return query
 end
 
 ---@param purpose perilune.walk.purpose
@@ -110,6 +117,8 @@ function Walk:request()
   return {
     line = self.line .. clauses.optional("LIMIT", limit < math.huge and ("%d"):format(limit))
       .. clauses.optional("AFTER", self.after),
+    table_name = self.table_name,
+    key = self.key,
     results = function(answer)
       local summary = reply.summary(answer, self.options.capacity)
       failure.expect(#answer.rows == (self.options.select == "COUNT" and 0 or summary.count), "as many rows as counted")

@@ -1,28 +1,12 @@
 --- SHA-256 (FIPS 180-4) and HMAC (RFC 2104). Lua 5.1 has no bit operators, so words are handled by arithmetic.
+local xor = require "perilune.portable.xor"
+
 local sha256 = {}
 
 local WORD, BLOCK_BYTES = 2 ^ 32, 64
 local floor = math.floor
 
 -- ---- words of 32 bits -----------------------------------------------------------------------------------
-
-local NIBBLE_XOR = { [0] = 0 } -- by 16 * a + b
-for index = 1, 255 do
-  local a, b = floor(index / 16), index % 16
-  NIBBLE_XOR[index] = 2 * NIBBLE_XOR[16 * floor(a / 2) + floor(b / 2)] + (a + b) % 2
-end
-
-local function xor_by_nibbles(a, b)
-  local result, weight = 0, 1
-  for _ = 1, 8 do
-    result = result + weight * NIBBLE_XOR[a % 16 * 16 + b % 16]
-    a, b, weight = floor(a / 16), floor(b / 16), weight * 16
-  end
-  return result
-end
-
-local bit = package.loaded.bit -- LuaJIT's
-local xor = bit and function(a, b) return bit.bxor(a, b) % WORD end or xor_by_nibbles
 
 local function both(a, b)
   return (a + b - xor(a, b)) / 2

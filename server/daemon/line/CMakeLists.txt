@@ -9,6 +9,7 @@ add_library(pl_daemon_line STATIC
   reload.c
   request.c
   status.c
+  sync.c
   tail.c
   watch.c
   watch_reply.c)

@@ -6,6 +6,7 @@
 #include "daemon/forward/scatter.h"
 #include "daemon/line/reload.h"
 #include "daemon/line/status.h"
+#include "daemon/line/sync.h"
 #include "daemon/line/watch.h"
 #include "daemon/region/region_driver.h"
 #include "engine/execute/prepare.h"
@@ -347,6 +348,7 @@ static const struct pl_line_handler handlers[PL_VERB_TOTAL] = {
     [PL_VERB_CHECK].run = run_check,
     [PL_VERB_WATCH].run = pl_watch_run,
     [PL_VERB_INVALIDATE].run = run_invalidate,
+    [PL_VERB_SYNC].run = pl_line_sync_run,
     [PL_VERB_HEALTH].run = pl_line_status_run_health,
     [PL_VERB_METRICS].run = pl_line_status_run_metrics,
 

@@ -326,6 +326,12 @@ const struct pl_verb pl_verbs[PL_VERB_TOTAL] = {
         .summary = "show the access key in use, and its permissions",
         .example = "WHOAMI",
     },
+    [PL_VERB_SYNC] = {
+        .word = "SYNC", .kind = PL_VERB_ADMIN, .flags = PL_VERB_ANY_KEY | PL_VERB_STAYS_ON_NODE,
+        .grammar = "SYNC",
+        .summary = "make this node's later reads see all writes that other nodes have acknowledged",
+        .example = "SYNC",
+    },
 };
 
 const struct pl_verb *pl_verb_find(struct pl_bytes word)

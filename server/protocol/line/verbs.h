@@ -49,6 +49,7 @@ enum pl_verb_name {
     PL_VERB_HEALTH,
     PL_VERB_METRICS,
     PL_VERB_WHOAMI,
+    PL_VERB_SYNC,
     PL_VERB_TOTAL
 };
 

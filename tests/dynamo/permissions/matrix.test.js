@@ -126,7 +126,7 @@ const LINES = [
   ["CHECK", [SERVER]],
   ["BACKUP", ["read *"]],
   ["BACKUP Mine", [R]],
-  ...["PING", "HELLO", "HELP", "AUTH root", "ORDER ALL", "WHOAMI"].map((line) => [line, []]),
+  ...["PING", "HELLO", "HELP", "AUTH root", "ORDER ALL", "WHOAMI", "SYNC"].map((line) => [line, []]),
   ["QUIT", [], { lasts: true }],
 ];
 

@@ -5,6 +5,7 @@ local markdown = require "markdown"
 local mock = require "client.mock"
 local polling = require "polling"
 local rig = require "client.rig"
+local ring = require "ring"
 local server = require "server"
 local socket = require "socket"
 
@@ -118,6 +119,23 @@ describe("the client in nginx #long", function()
     ]]):format(served.address, rig.USER, rig.SECRET, rig.is_cached))
     assert.are.equal("20\nMissingAuthenticationTokenException\nUnrecognizedClientException\n",
       (nginx.request "/-/test"))
+  end)
+
+  it("routes the requests of light threads that share a db in a ring #direct", function()
+    local _, nodes = ring.open()
+    finally(ring.close)
+    ring.start_in_zones(4)
+    ring.wait_for_balance("n1", 4)
+    ring.must("n1", require("client.routed").CREATE)
+    ring.must("n1", "RING PAUSE")
+    local nginx <close> = start_nginx(nodes.n1.address, ([[
+      local routed, addresses, names, threads = require "client.routed", { %q, %q, %q, %q }, {}, {}
+      for i, address in ipairs(addresses) do names[address] = "n" .. i end
+      local db = routed.connect(addresses, names)
+      for i = 1, 4 do threads[i] = ngx.thread.spawn(routed.read_own_writes, db, i .. "thread", 7) end
+      for i = 1, 4 do ngx.print(select(2, ngx.thread.wait(threads[i]))) end
+    ]]):format(nodes.n1.address, nodes.n2.address, nodes.n3.address, nodes.n4.address))
+    assert.are.equal("okokokok", (nginx.request "/-/test"))
   end)
 
   it("lets a module make the db, and has nginx's null", function()

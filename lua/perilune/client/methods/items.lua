@@ -19,6 +19,15 @@ local function head(verb, table_name, item)
   return verb .. " " .. syntax.table(table_name) .. " " .. encode.item(item)
 end
 
+---@param request perilune.request
+---@param table_name string
+---@param key table or the item
+---@return perilune.request
+local function for_item(request, table_name, key)
+  request.table_name, request.key = table_name, key
+  return request
+end
+
 ---@param start string the request up to its condition
 ---@param given table checked options
 ---@param placeholders? perilune.placeholders if `start` has some of its own
@@ -40,12 +49,12 @@ end
 
 function items.put(table_name, item, given)
   given = write_options(given)
-  return write(head("PUT", table_name, item), given)
+  return for_item(write(head("PUT", table_name, item), given), table_name, item)
 end
 
 function items.delete(table_name, key, given)
   given = write_options(given)
-  return write(head("DEL", table_name, key), given)
+  return for_item(write(head("DEL", table_name, key), given), table_name, key)
 end
 
 function items.update(table_name, key, expression, given)
@@ -59,13 +68,15 @@ function items.update(table_name, key, expression, given)
   else
     expression = expression and syntax.update(expression)
   end
-  return write(start .. (expression and " " .. expression or ""), given, placeholders)
+  return for_item(write(start .. (expression and " " .. expression or ""), given, placeholders), table_name, key)
 end
 
 function items.get(table_name, key, given)
   given = read_options(given)
   return {
     line = head("GET", table_name, key) .. clauses.reading(given),
+    table_name = table_name,
+    key = key,
     results = function(answer) return reply.results(reply.single(answer, given.capacity)) end,
   }
 end
