@@ -77,16 +77,17 @@ void pl_node_hear_gaps(struct pl_node *node, const struct pl_gap_list *gaps)
 
 /* ---- DIR/clock ---------------------------------------------------------------------------------------- */
 
-/* Only a server stores doubt, and a program that embeds the engine could never clear the file. */
+/* Only a server inherits doubt, because a program that embeds the engine could never end it. The gaps hold for backups and programs too. */
 void pl_node_read_clock_file(struct pl_node *node)
 {
     bool has_witness = is_compared(node) || node->options.settings.regions != NULL;
+    struct pl_clock_file file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
 
+    pl_pending_gaps_update(&node->pending_gaps, &file.gaps, NULL);
     if (!node->options.threads || (node->options.clock_settle_ms == 0 && !has_witness))
         return;
-    node->clock_file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
-    pl_trusted_clock_inherit(&node->trust, node->clock_file.suspicion);
-    pl_pending_gaps_update(&node->pending_gaps, &node->clock_file.gaps, NULL);
+    node->clock_file = file;
+    pl_trusted_clock_inherit(&node->trust, file.suspicion);
 }
 
 /* After a failure the next tick tries again. */

@@ -83,6 +83,8 @@ static int parse_contents(const cJSON *json, struct pl_backup_manifest *out)
         !pl_manifest_count(json, "partitions", &out->partition_count) ||
         __builtin_popcountll(out->partition_count) != 1 || out->partition_count > PL_DATADIR_PARTITIONS_MAX)
         return PL_ECORRUPT;
+    if (!pl_manifest_count(json, "gap_after_ms", &out->gap_after_ms) || out->gap_after_ms > out->at_ms)
+        out->gap_after_ms = out->at_ms;
     out->rebuilds_indexes = cJSON_IsTrue(pl_json_get(json, "rebuilds_indexes"));
     out->is_mixed = cJSON_IsTrue(pl_json_get(json, "mixed"));
     return parse_tables(pl_json_get(json, "tables"), out);

@@ -11,6 +11,7 @@
 /** What engine/shard/backup.h writes. */
 struct pl_backup_manifest {
     uint64_t format, at_ms, partition_count;
+    uint64_t gap_after_ms; /* up to which its histories can be restored; at most `at_ms` */
     uint32_t features;
     bool rebuilds_indexes, is_mixed; /* see struct pl_backup_plan */
     bool needs_modules;              /* a table is defined by a Lua module */

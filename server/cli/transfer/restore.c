@@ -45,14 +45,15 @@ static int put_record(struct restore *restore, struct pl_txn *txn, struct pl_byt
 static int put_records(struct restore *restore, struct pl_store *store, struct pl_bytes records)
 {
     struct pl_clock clock = pl_clock_system();
-    int64_t now_ms = pl_clock_wall_ms(&clock);
+    int64_t now_ms = pl_clock_wall_ms(&clock), made_ms = (int64_t)restore->reader.manifest.at_ms;
     struct pl_bytes key, value;
     struct pl_txn *txn;
     int rc = pl_txn_begin(store, &txn);
 
     if (rc != 0)
         return rc;
-    restore->catalog.gap = (struct pl_history_gap){ (int64_t)restore->reader.manifest.at_ms, now_ms };
+    restore->catalog.gap = (struct pl_history_gap){ (int64_t)restore->reader.manifest.gap_after_ms,
+                                                    now_ms > made_ms ? now_ms : made_ms };
     while (rc == 0 && pl_state_transfer_take_record(&records, &key, &value) == 1)
         if (!pl_catalog_is_of_cluster(key))
             rc = put_record(restore, txn, key, value, now_ms);

@@ -7,6 +7,7 @@
 #include "engine/records/transit.h"
 #include "engine/script/pack.h"
 #include "engine/shard/backup_overlay.h"
+#include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/modules.h"
 #include "engine/shard/ring.h"
@@ -56,6 +57,7 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
                           struct pl_table *const *tables, uint32_t count, uint32_t features,
                           struct pl_buf *out)
 {
+    int64_t gap_after_ms = pl_shard_unstored_gaps_begin_ms(shard);
     int rc = 0;
 
     pl_buf_append_format(out, "{\"format\":%d,\"version\":\"%s\",\"at_ms\":%lld,\"partitions\":%u,",
@@ -66,6 +68,8 @@ static int write_manifest(const struct pl_backup *backup, struct pl_shard *shard
         pl_features_write_json(features, out);
         pl_buf_append_byte(out, ',');
     }
+    if ((features & PL_FEATURE_RECOVERY) != 0 && gap_after_ms != INT64_MAX)
+        pl_buf_append_format(out, "\"gap_after_ms\":%lld,", (long long)gap_after_ms);
     if (backup->rebuilds_indexes)
         pl_buf_append_bytes(out, pl_str("\"rebuilds_indexes\":true,"));
     if (backup->is_mixed)

@@ -13,7 +13,8 @@
  *                 "tables":[{"id":1,"items":4,"has_module":true,"definition":{..}}]}
  *
  * If a reader needs features, the format is 4 and the manifest lists them: "features":["procedures"]. A ring may add
- * "rebuilds_indexes":true and "mixed":true, which readers need not know: see struct pl_backup_plan.
+ * "rebuilds_indexes":true and "mixed":true, which readers need not know: see struct pl_backup_plan. With "gap_after_ms", the
+ * histories may have gaps after that time that are not stored yet, so the gap of a restored copy begins there.
  */
 struct pl_backup;
 

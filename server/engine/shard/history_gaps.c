@@ -496,6 +496,18 @@ static bool is_in_unstored_gap(struct pl_shard *shard, const struct pl_table *ta
             find_gap(shard, table, lead.since_ms, out) && contains(*out, at_ms));
 }
 
+int64_t pl_shard_unstored_gaps_begin_ms(struct pl_shard *shard)
+{
+    struct pl_gap_list pending = pl_pending_gaps_list(shard->options.pending_gaps);
+    int64_t lead_ms = pl_trusted_clock_suspected_lead(shard->options.trust).since_ms;
+    int64_t begin_ms = lead_ms != 0 ? lead_ms : INT64_MAX;
+
+    for (uint32_t i = 0; i < pending.count; i++)
+        if (pending.each[i].gap.after_ms < begin_ms)
+            begin_ms = pending.each[i].gap.after_ms;
+    return begin_ms;
+}
+
 /* Zeroes: the time is in none. */
 static struct pl_history_gap find_unstored_gap(struct pl_shard *shard, uint32_t history_id, int64_t at_ms)
 {

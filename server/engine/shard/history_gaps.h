@@ -70,6 +70,9 @@ void pl_shard_watch_history_gaps(struct pl_shard *shard, uint64_t now_ns);
 /** This database is an old copy. The next ticks give all its histories the gap, and keep trying for a minute. */
 void pl_shard_report_lost_history(struct pl_shard *shard, struct pl_history_gap gap);
 
+/** The time after which histories may have gaps that the catalog lacks. INT64_MAX: none is known. */
+int64_t pl_shard_unstored_gaps_begin_ms(struct pl_shard *shard);
+
 /** The leader has received the body of that RPC. */
 void pl_shard_take_history_gap(struct pl_shard *shard, struct pl_bytes body);
 

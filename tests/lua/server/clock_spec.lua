@@ -164,6 +164,39 @@ describe("a server with a wrong clock", function()
     end)
   end
 
+  for _, is_online in ipairs { true, false } do
+    it(("passes a gap that it cannot store on to an %s backup"):format(is_online and "online" or "offline"), function()
+      local function start(ahead_s)
+        db:stop()
+        set_clock(ahead_s)
+        db = nil
+        serve()
+      end
+      local function run(words)
+        local said, code = server.execute(("cd %s && env %s %s %s")
+          :format(folder, surroundings.environment(folder .. "/clock"), server.quote(server.program), words))
+        assert.are.equal(0, code, said)
+      end
+      local before = db:moment "Things"
+      db:must 'PUT Things {"Id":3}'
+      start(3600)
+      db:must 'PUT Things {"Id":2}' -- by the clock of the next start, this is in the future
+      server.execute(("mkdir %s/data/format.new"):format(folder)) -- so no feature can be enabled
+      start(60)
+      server.execute(("timeout 60 sh -c 'until test -s %s/data/clock; do sleep 0.1; done'"):format(folder))
+      start(7200)
+      if is_online then run("backup saved --connect " .. db.node.address) end
+      db:stop()
+      if not is_online then run "backup saved --data data" end
+      run "restore saved copy"
+      db = recovery.serve(folder, "copy")
+      assert.matches("InvalidRestoreTime",
+        db:ask("%s", recovery.restore_request("Things", "Within", "AT " .. before + 120 * 1000)))
+      db:restore("Things", "Before", "AT " .. before)
+      assert.are.equal(1, #db:rows "Before")
+    end)
+  end
+
   it("believes a step that has held", function()
     serve(1)
     set_clock(7200)
