@@ -4,6 +4,7 @@ add_library(pl_daemon_proxy STATIC
   fetch.c
   health.c
   identity.c
+  leaders.c
   line_origin.c
   line_read.c
   line_request.c

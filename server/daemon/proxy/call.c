@@ -192,6 +192,15 @@ static void passed(struct pl_origin_call *sent, const struct pl_origin_answer *r
         answer(run);
 }
 
+/* Only these calls have an operation. */
+static uint32_t leader_of(struct run *run)
+{
+    bool is_parsed = run->effect == PL_DYNAMO_ITEM_READ || run->effect == PL_DYNAMO_PAGE_READ ||
+                     (run->effect == PL_DYNAMO_ITEM_WRITE && !run->has_mistake);
+
+    return is_parsed ? pl_proxy_leader_of(run->thread, &request_of(run)->op) : 0;
+}
+
 /* A read of items goes as a fill, or a follower could answer it without a write that the cache has acknowledged. */
 static void pass(struct run *run, bool is_write)
 {
@@ -203,6 +212,7 @@ static void pass(struct run *run, bool is_write)
                                          .body = run->call->asked.body,
                                          .is_write = is_write,
                                          .is_fill = !is_write && run->effect != PL_DYNAMO_OTHER_READ,
+                                         .leader = leader_of(run),
                                          .done = passed };
     rc = pl_origin_send(run->thread->origin, &run->sent);
     if (rc == 0)
@@ -316,9 +326,11 @@ static void fill_page(struct run *run)
     struct pl_cache_value failure;
     int rc;
 
-    run->sent = (struct pl_origin_call){
-        .call = request_of(run)->call, .body = run->call->asked.body, .is_fill = true, .done = page_came
-    };
+    run->sent = (struct pl_origin_call){ .call = request_of(run)->call,
+                                         .body = run->call->asked.body,
+                                         .is_fill = true,
+                                         .leader = leader_of(run),
+                                         .done = page_came };
     rc = pl_origin_send(run->thread->origin, &run->sent);
     if (rc == 0)
         return;

@@ -23,6 +23,7 @@ struct pl_fetch {
     struct pl_buf body, keys;
     struct pl_arena arena;
     bool is_batch;
+    uint32_t leader; /* of a single item */
     uint32_t count;
     struct wanted wanted[];
 };
@@ -65,6 +66,9 @@ void pl_fetch_add(struct pl_fetch *fetch, struct pl_item key, struct pl_cache_fi
         write_attribute(&fetch->body, ',', key, schema->sort[0].name);
     pl_buf_append_byte(&fetch->body, '}');
     pl_key_schema_append(schema, key, &fetch->keys, &pk_len, NULL);
+    if (!fetch->is_batch && !fetch->keys.failed)
+        fetch->leader =
+            pl_proxy_leader_of_key(&fetch->thread->proxy->leaders, pl_bytes(fetch->keys.data, pk_len));
     fetch->wanted[fetch->count++] = (struct wanted){ .key_at = at,
                                                      .key_len = fetch->keys.len - at,
                                                      .fill = fill,
@@ -166,6 +170,7 @@ void pl_fetch_send(struct pl_fetch *fetch)
         (struct pl_origin_call){ .call = fetch->is_batch ? &pl_dynamo_batch_get_item : &pl_dynamo_get_item,
                                  .body = pl_buf_view(body),
                                  .is_fill = true,
+                                 .leader = fetch->leader,
                                  .done = answered };
     rc = body->failed || fetch->keys.failed ? PL_ENOMEM : pl_origin_send(fetch->thread->origin, &fetch->call);
     if (rc != 0)

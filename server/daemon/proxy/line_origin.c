@@ -9,15 +9,17 @@
 /* Of all threads together. */
 enum { WAITING_MAX = 10000, WAITING_BYTES_MAX = 64 << 20 };
 
-enum { SHARED = 0, KEPT_BYTES_MAX = 64 * 1024, REFUSING_MS = 2000 };
+enum { SHARED = 0, KEPT_BYTES_MAX = 64 * 1024, REFUSING_MS = 2000, UNUSED_MS = 1000 };
 
 struct lane {
     struct pl_proxy_dialer dialer;
     struct pl_proxy_thread *thread;
     struct pl_line_client *client; /* NULL: not opened yet */
     uint32_t client_count;         /* that have requests here */
-    enum pl_line_order order;      /* as the origin has last confirmed it, or will */
-    uint64_t refusing_since_ms;    /* 0: its last reply was no refusal */
+    uint32_t request_count;
+    uint64_t used_ms;
+    enum pl_line_order order;   /* as the origin has last confirmed it, or will */
+    uint64_t refusing_since_ms; /* 0: its last reply was no refusal */
 };
 
 struct pl_proxy_lines {
@@ -58,26 +60,66 @@ static void lane_closed(struct pl_proxy_dialer *dialer)
     pl_proxy_release(pl_container_of(dialer, struct lane, dialer)->thread);
 }
 
-static int open_lane(struct pl_proxy_thread *thread, struct lane *lane)
+static int open_lane(struct pl_proxy_thread *thread, struct lane *lane, uint32_t address)
 {
     struct pl_line_client_options options;
 
     lane->thread = thread;
     lane->dialer = (struct pl_proxy_dialer){ .proxy = thread->proxy, .closed = lane_closed };
     options = pl_proxy_line_options(&lane->dialer, &thread->loop->uv, &thread->loop->scratch->wire);
+    options.first_address = address;
     options.patience_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
     options.requests_max = 2 * WAITING_MAX; /* each may have an ORDER before it */
     return pl_line_client_open(&options, &lane->client);
 }
 
-static uint32_t choose_lane(const struct pl_proxy_lines *lines, const struct pl_connection *c)
+static void close_lane(struct lane *lane)
 {
-    uint32_t best = SHARED + 1;
+    if (lane->client == NULL)
+        return;
+    lane->thread->holds++;
+    pl_line_client_close(lane->client);
+    lane->client = NULL;
+}
 
-    if (c == NULL)
+/* SHARED: there is none. A lane that has not been used for a while is opened again, at that address. */
+static uint32_t find_lane_to(struct pl_proxy_thread *thread, uint32_t address, bool must_be_free)
+{
+    struct pl_proxy_lines *lines = thread->lines;
+    uint32_t spare = SHARED;
+
+    for (uint32_t i = SHARED + 1; i < lines->lane_count; i++) {
+        const struct lane *lane = &lines->lanes[i];
+
+        if (lane->client == NULL) {
+            spare = i;
+        } else if (pl_line_client_address(lane->client) == address) {
+            if (!must_be_free || lane->client_count == 0)
+                return i;
+        } else if (spare == SHARED && lane->request_count == 0 &&
+                   uv_now(&thread->loop->uv) - lane->used_ms > UNUSED_MS) {
+            spare = i;
+        }
+    }
+    if (spare == SHARED)
         return SHARED;
-    if (c->at_origin.count > 0)
+    close_lane(&lines->lanes[spare]);
+    return open_lane(thread, &lines->lanes[spare], address) == 0 ? spare : SHARED;
+}
+
+static uint32_t choose_lane(const struct pl_origin_request *request)
+{
+    const struct pl_proxy_lines *lines = request->thread->lines;
+    const struct pl_connection *c = request->in_order;
+    uint32_t best = SHARED;
+
+    if (c != NULL && c->at_origin.count > 0)
         return c->at_origin.lane;
+    if (request->leader != 0 && !request->thread->is_closing)
+        best = find_lane_to(request->thread, request->leader - 1, c != NULL);
+    if (best != SHARED || c == NULL)
+        return best;
+    best = SHARED + 1;
     for (uint32_t i = best + 1; i < lines->lane_count && lines->lanes[best].client_count > 0; i++)
         if (lines->lanes[i].client_count < lines->lanes[best].client_count)
             best = i;
@@ -163,6 +205,7 @@ static void answered(void *state, int rc, const struct pl_reason *why, struct pl
     struct pl_origin_reply reply = rc == 0 ? read_reply(lines) : (struct pl_origin_reply){ 0 };
 
     own->waiting--;
+    own->lanes[request->lane].request_count--;
     own->waiting_bytes -= request->size_bytes;
     if (request->in_order != NULL && --request->in_order->at_origin.count == 0)
         own->lanes[request->lane].client_count--;
@@ -195,7 +238,7 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
     struct pl_proxy_thread *thread = request->thread;
     struct pl_connection *c = request->in_order;
     uint32_t timeout_ms = (uint32_t)thread->proxy->options.settings.origin_timeout_ms;
-    uint32_t index = choose_lane(thread->lines, c);
+    uint32_t index = choose_lane(request);
     struct lane *lane = &thread->lines->lanes[index];
     unsigned flags = (c != NULL ? PL_LINE_CLIENT_IN_ORDER : 0) |
                      (request->is_write ? PL_LINE_CLIENT_WRITE : 0) |
@@ -203,7 +246,7 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
     int rc = thread->is_closing ? PL_ECLOSED : has_room(thread) ? pl_buf_status(line) : PL_EOVERLOAD;
 
     if (rc == 0 && lane->client == NULL)
-        rc = open_lane(thread, lane);
+        rc = open_lane(thread, lane, 0);
     /* A client that asks for less order says so whenever it enters a lane, whose connection may be a new one. */
     if (rc == 0 && c != NULL &&
         (lane->order != c->order.scope || (c->order.scope != PL_LINE_ORDER_ALL && lane->client_count == 0)))
@@ -214,6 +257,8 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
         return rc;
     request->size_bytes = line->len;
     request->lane = index;
+    lane->request_count++;
+    lane->used_ms = uv_now(&thread->loop->uv);
     thread->lines->waiting++;
     thread->lines->waiting_bytes += line->len;
     if (c != NULL && c->at_origin.count++ == 0) {
@@ -225,15 +270,8 @@ int pl_proxy_lines_send(struct pl_origin_request *request, const struct pl_buf *
 
 void pl_proxy_lines_close(struct pl_proxy_thread *thread)
 {
-    for (uint32_t i = 0; thread->lines != NULL && i < thread->lines->lane_count; i++) {
-        struct lane *lane = &thread->lines->lanes[i];
-
-        if (lane->client == NULL)
-            continue;
-        thread->holds++;
-        pl_line_client_close(lane->client);
-        lane->client = NULL;
-    }
+    for (uint32_t i = 0; thread->lines != NULL && i < thread->lines->lane_count; i++)
+        close_lane(&thread->lines->lanes[i]);
 }
 
 void pl_proxy_lines_detach(struct pl_proxy_thread *thread)

@@ -10,6 +10,8 @@
  * first, with tags. Each of the others is a *lane*, and carries requests without tags. A client keeps its lane while it has
  * requests there, and shares it only when no lane is free. A read whose connection ends is sent to the next address.
  * A write is never sent twice.
+ *
+ * A request with a leader takes a lane to that address, also with a tag, if one is there or can be spared.
  */
 
 /** A failure of the connection has the form of an ERR too. The views are good during the call. */
@@ -26,6 +28,7 @@ struct pl_origin_request {
     struct pl_connection *in_order; /* the client among whose requests it keeps its place; NULL: none */
     bool is_write;
     bool travels_with_writes; /* a read that is not repeated, since it could see its client's later writes */
+    uint32_t leader;          /* see leaders.h */
     void (*done)(struct pl_origin_request *request, const struct pl_origin_reply *reply);
 
     /* Private. */

@@ -124,7 +124,9 @@ static void begin_fill(struct read *read, struct pl_proxy_thread *thread, struct
     int rc;
 
     read->fill = fill;
-    read->sent = (struct pl_origin_request){ .thread = thread, .done = filled };
+    read->sent = (struct pl_origin_request){ .thread = thread,
+                                             .leader = pl_proxy_leader_of(thread, &read->request->op),
+                                             .done = filled };
     rc = pl_proxy_lines_send(&read->sent, pl_line_request_text(read->request));
     if (rc != 0)
         pl_cache_finish(fill, &(struct pl_cache_value){ .rc = (int16_t)rc });

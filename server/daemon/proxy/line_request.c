@@ -198,6 +198,7 @@ bool pl_line_request_pass(struct pl_request *request)
                   .in_order = needs_lane(request) ? request->owner : NULL,
                   .is_write = is_write(request),
                   .travels_with_writes = needs_lane(request) && request->op.name != PL_OP_GET,
+                  .leader = pl_proxy_leader_of(thread_of(request), &request->op),
                   .done = passed },
         .after_write = { .run = write_is_visible },
         .request = request,

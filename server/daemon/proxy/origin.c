@@ -18,7 +18,8 @@ enum {
     CHECK_AFTER_MS = 500,
     IDENTIFIED_MS = 1000, /* only for a URL that closes each connection after one reply */
     CHECK_TICKS = 10,     /* not a time, so that a pause of this process does not count */
-    IDLE_MS_MAX = 50000,  /* balancers commonly close an idle connection after a minute */
+    SHUN_MS = 1000,
+    IDLE_MS_MAX = 50000, /* balancers commonly close an idle connection after a minute */
     WAITING_MAX = 10000,
     WAITING_BYTES_MAX = 64 << 20,
     REPLY_BYTES_MAX = 64 << 20,
@@ -41,6 +42,7 @@ struct connection {
     bool has_identified; /* it has answered a fill, from the origin's database */
     enum purpose { FOR_CALLS, FOR_CHECK, FOR_SURVEY } purpose; /* a survey takes no slot */
     uint32_t check_ticks;
+    bool needs_flush;            /* its call was written in this turn */
     struct pl_origin_call *call; /* NULL: it is free */
     struct pl_http_response response;
 };
@@ -54,7 +56,9 @@ struct pl_origin {
     uint32_t url;      /* that new connections go to */
     uint32_t failures; /* of URLs, since the last reply */
     uint64_t pause_until_ms;
-    uint64_t heard_ms[PL_ADDRESS_LIST_MAX]; /* the last sign of life of each URL */
+    uint64_t heard_ms[PL_ADDRESS_LIST_MAX];         /* the last sign of life of each URL */
+    uint64_t shunned_until_ms[PL_ADDRESS_LIST_MAX]; /* after a failure, it is not used as a leader's */
+    bool needs_flush;                               /* some connection does */
     uint64_t identified_ms
         [PL_ADDRESS_LIST_MAX]; /* when it ended a connection with a first reply to a fill; or 0 */
     unsigned replacements;     /* the proxy's, as far as this thread has followed it */
@@ -74,6 +78,7 @@ static const char list_one_table[] = "{\"Limit\":1}";
 static void ticked(uv_timer_t *timer);
 static void connect_to_next(struct connection *c, const char *last_failure);
 static void write_call(struct connection *c, const struct pl_origin_call *call);
+static bool send_to_leader(struct pl_origin *origin, struct pl_origin_call *call);
 
 static uint64_t now_ms(const struct pl_origin *origin)
 {
@@ -184,7 +189,8 @@ int pl_origin_send(struct pl_origin *origin, struct pl_origin_call *call)
         return PL_EOVERLOAD;
     call->deadline_ms = now_ms(origin) + timeout_ms(origin);
     call->repeats = 0;
-    enqueue(origin, origin->waiting_end, call);
+    if (call->leader == 0 || !send_to_leader(origin, call))
+        enqueue(origin, origin->waiting_end, call);
     start_ticking(origin);
     return 0;
 }
@@ -216,6 +222,7 @@ static void fail_waiting(struct pl_origin *origin, const struct pl_reason *why)
 /* False: another connection has already given up this URL. */
 static bool leave_url(struct pl_origin *origin, uint32_t url)
 {
+    origin->shunned_until_ms[url] = now_ms(origin) + SHUN_MS;
     if (url != origin->url)
         return false;
     origin->url = (url + 1) % origin->urls->addresses.count;
@@ -299,6 +306,7 @@ static void break_off(struct connection *c, const char *sentence)
         close_connection(c);
         return;
     }
+    origin->shunned_until_ms[c->url] = now_ms(origin) + SHUN_MS;
     origin->identified_ms[c->url] = 0; /* another database may listen there next */
     if (!c->has_answered && !is_established(c)) {
         fail_to_connect(c, sentence);
@@ -639,12 +647,17 @@ static void write_call(struct connection *c, const struct pl_origin_call *call)
     pl_buf_append_bytes(out, call->body);
 }
 
-static void send_call(struct connection *c, struct pl_origin_call *call)
+static void give_call(struct connection *c, struct pl_origin_call *call)
 {
     c->call = call;
     c->sent_ms = now_ms(c->origin);
     pl_http_response_begin(&c->response, REPLY_BYTES_MAX);
     write_call(c, call);
+}
+
+static void send_call(struct connection *c, struct pl_origin_call *call)
+{
+    give_call(c, call);
     flush(&c->link);
 }
 
@@ -698,23 +711,86 @@ static bool send_first(struct connection *c)
     return false;
 }
 
-void pl_origin_flush(struct pl_origin *origin)
+static void follow_other_threads(struct pl_origin *origin)
 {
     uint64_t silence = origin->thread->proxy->last_silence;
-    uint32_t coming = 0;
 
     if (silence != origin->last_silence)
         leave_url(origin, (uint32_t)(silence % PL_ADDRESS_LIST_MAX));
     origin->last_silence = silence;
     follow_replacements(origin);
+}
+
+static bool is_url_of_leader(const struct pl_origin *origin, uint32_t url)
+{
+    const struct pl_proxy *proxy = origin->thread->proxy;
+
+    return proxy->leaders.partition_count != 0 && (proxy->leaders.addresses >> url & 1) != 0 &&
+           origin->urls->addresses.count == proxy->options.settings.origin_line.count &&
+           now_ms(origin) >= origin->shunned_until_ms[url];
+}
+
+/* The connection is flushed at the end of the turn, because a failure must not call `done` yet. */
+static bool send_to_leader(struct pl_origin *origin, struct pl_origin_call *call)
+{
+    uint32_t url = call->leader - 1;
+    bool is_coming = false;
+
+    follow_other_threads(origin);
+    if (!is_url_of_leader(origin, url))
+        return false;
+    for (struct connection *c = origin->connections; c != NULL; c = c->next) {
+        if (c->url != url || c->purpose != FOR_CALLS || c->call != NULL || c->phase == CLOSING)
+            continue;
+        is_coming = true;
+        /* A complete response is still being read by the `done` that makes this call. */
+        if (!is_established(c) || c->response.is_complete || needs_greeting(c, call))
+            continue;
+        give_call(c, call);
+        c->needs_flush = origin->needs_flush = origin->thread->loop->touched = true;
+        return true;
+    }
+    /* The last slot stays free for the URL in use, which the queue depends on. */
+    if (!is_coming && origin->connection_count + 1 < fair_share(origin) &&
+        now_ms(origin) >= origin->pause_until_ms && take_slot(origin))
+        open_connection(origin, url, FOR_CALLS);
+    return false;
+}
+
+static void flush_calls_to_leaders(struct pl_origin *origin)
+{
+    origin->needs_flush = false;
+    for (struct connection *c = origin->connections; c != NULL; c = c->next) {
+        bool needs_flush = c->needs_flush;
+
+        c->needs_flush = false;
+        if (needs_flush && c->phase == OPEN)
+            flush(&c->link);
+    }
+}
+
+/* Calls in the queue also take a leader's free connection, but none that may still fail to connect. */
+static bool serves_queue(const struct connection *c)
+{
+    return c->url == c->origin->url || (is_established(c) && is_url_of_leader(c->origin, c->url));
+}
+
+void pl_origin_flush(struct pl_origin *origin)
+{
+    uint32_t coming = 0;
+
+    follow_other_threads(origin);
+    while (origin->needs_flush)
+        flush_calls_to_leaders(origin);
     for (struct connection *c = origin->connections; c != NULL && origin->waiting != NULL; c = c->next)
         if (c->purpose != FOR_CALLS)
             continue;
         else if (c->phase < OPEN)
             coming += c->url == origin->url;
-        else if (c->phase == OPEN && c->call == NULL && c->url != origin->url)
+        else if (c->phase == OPEN && c->call == NULL && c->url != origin->url &&
+                 !is_url_of_leader(origin, c->url))
             close_connection(c);
-        else if (c->phase == OPEN && c->call == NULL)
+        else if (c->phase == OPEN && c->call == NULL && serves_queue(c))
             coming += !send_first(c);
         else if (c->call == &origin->greeting)
             coming++;

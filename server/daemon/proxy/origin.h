@@ -13,6 +13,9 @@
  * once. A read is sent again if its connection ends before any byte of the reply, or to another URL after status 503. A write
  * that may have left is never sent again.
  *
+ * A call with a leader takes a free connection to the URL that has the same place in --origin as the leader in --origin-line. It
+ * never waits for one: if there is none, it joins the queue, and one is opened for later calls.
+ *
  * With several URLs, one that keeps a call waiting gets a *check*: a ListTables on a connection of its own, beyond the limit. That
  * tells a slow call from a silent node. All threads leave a silent node, and its reads are sent again.
  *
@@ -36,8 +39,9 @@ struct pl_origin_call {
     const struct pl_dynamo_call *call;
     struct pl_bytes body;
     bool is_write;
-    bool is_fill;  /* a Perilune origin reads its newest state */
-    bool is_probe; /* a ListTables of the cache's own, so an error is no client's mistake */
+    bool is_fill;    /* a Perilune origin reads its newest state */
+    bool is_probe;   /* a ListTables of the cache's own, so an error is no client's mistake */
+    uint32_t leader; /* see leaders.h */
     /** `reply` is good during the call. */
     void (*done)(struct pl_origin_call *call, const struct pl_origin_answer *reply);
 

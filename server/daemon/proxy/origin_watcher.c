@@ -19,6 +19,7 @@ enum {
     OVERDUE_MS = 250,  /* an idle group renews a lease before it is this old, unless it is far away */
     SEARCH_MS = 250,   /* between two questions for the leaders */
     MOVE_ON_MS = 2000, /* a seed that does not help for so long may be cut off from the other nodes */
+    REFRESH_MS = 5000, /* with several groups: a partition may move without the end of a lease */
     WATCH_TIMEOUT_MS = 3000,
     SEARCH_TIMEOUT_MS = 10000, /* RING waits for the leader of group 0 */
     REQUESTS_MAX = 1024,
@@ -61,6 +62,8 @@ struct pl_origin_watcher {
     cJSON *nodes; /* the last reply to NODES */
     uint64_t search_ms, move_on_ms;
     bool search_is_failing;
+    bool has_several_groups;
+    bool is_refreshing; /* the search is only for leaders.h: the groups keep their links, which work */
     struct pl_buf line;
     struct pl_link_scratch scratch;
 };
@@ -167,6 +170,8 @@ static void note_failure(struct group *group, struct pl_bytes text)
     if (!group->is_failing && group->link != NULL)
         pl_log(watcher->proxy->options.logger, PL_LOG_WARN, "cannot watch the origin", "g%u: %.*s",
                group->state.id, (int)pl_bytes_shortened(text, 300).len, text.data);
+    if (!group->is_failing)
+        watcher->proxy->leaders.partition_count = 0; /* until the next search */
     group->is_failing = true;
     group->retry_ms = uv_now(&watcher->uv) + RETRY_MS;
 }
@@ -295,6 +300,52 @@ static void list_groups(struct pl_origin_watcher *watcher, const cJSON *ring)
     release_unused(watcher);
 }
 
+/* As in leaders.h. A leader that does not answer WATCH gets no other requests either. */
+static uint8_t find_leader(const struct pl_origin_watcher *watcher, const cJSON *row)
+{
+    const struct pl_address_list *given = &watcher->proxy->options.settings.origin_line;
+    const char *name = pl_json_get_text(row, "group", "g"), *leader = pl_json_get_text(row, "leader", "");
+    const struct group *group = watcher->groups;
+    const cJSON *node = watcher->nodes->child;
+    struct pl_address address;
+    struct pl_reason why;
+
+    while (group != NULL && (name[0] != 'g' || group->state.id != strtoul(name + 1, NULL, 10)))
+        group = group->next;
+    while (node != NULL && strcmp(pl_json_get_text(node, "node", ""), leader) != 0)
+        node = node->next;
+    if (group == NULL || group->is_failing || node == NULL ||
+        pl_address_parse(pl_json_get_text(node, "address", ""), &address, &why) != 0)
+        return 0;
+    for (uint32_t i = 0; i < given->count; i++)
+        if (pl_address_equal(&given->each[i], &address))
+            return (uint8_t)(i + 1);
+    return 0;
+}
+
+static void publish_leaders(struct pl_origin_watcher *watcher, const cJSON *ring)
+{
+    struct pl_proxy_leaders *leaders = &watcher->proxy->leaders;
+    const cJSON *rows = pl_json_get(ring, "groups"), *total = pl_json_get(ring, "partitions"), *row, *number;
+    int count = cJSON_IsNumber(total) ? total->valueint : 0;
+    unsigned addresses = 0;
+
+    watcher->has_several_groups = cJSON_GetArraySize(rows) > 1 && count > 0 &&
+                                  count <= PL_LEASES_PARTITIONS_MAX && (count & (count - 1)) == 0 &&
+                                  watcher->proxy->options.settings.origin_line.count > 1;
+    for (row = watcher->has_several_groups ? rows->child : NULL; row != NULL; row = row->next) {
+        const cJSON *partitions = pl_json_get(row, "partitions");
+        uint8_t leader = find_leader(watcher, row);
+
+        addresses |= leader == 0 ? 0 : 1U << (leader - 1);
+        for (number = partitions == NULL ? NULL : partitions->child; number != NULL; number = number->next)
+            if (number->valueint >= 0 && number->valueint < count)
+                leaders->of[number->valueint] = leader;
+    }
+    leaders->addresses = addresses;
+    leaders->partition_count = addresses == 0 ? 0 : (unsigned)count;
+}
+
 /* NULL after a failure. */
 static cJSON *parse_answer(struct pl_origin_watcher *watcher, int rc, struct pl_bytes text)
 {
@@ -314,8 +365,11 @@ static void ring_answered(void *state, int rc, const struct pl_reason *why, stru
     struct pl_origin_watcher *watcher = state;
     cJSON *ring = parse_answer(watcher, rc, text_of(rc, why, reply));
 
-    if (ring != NULL && watcher->nodes != NULL && !watcher->is_stopping)
-        list_groups(watcher, ring);
+    if (ring != NULL && watcher->nodes != NULL && !watcher->is_stopping) {
+        if (!watcher->is_refreshing)
+            list_groups(watcher, ring);
+        publish_leaders(watcher, ring);
+    }
     cJSON_Delete(ring);
 }
 
@@ -345,8 +399,11 @@ static void search(struct pl_origin_watcher *watcher)
         watcher->move_on_ms = now_ms + MOVE_ON_MS;
         pl_line_client_move_on(watcher->seed->client);
     }
-    if (is_complete || now_ms < watcher->search_ms)
+    if (is_complete && !watcher->has_several_groups)
         return;
+    if (now_ms < watcher->search_ms + (is_complete ? REFRESH_MS : 0))
+        return;
+    watcher->is_refreshing = is_complete;
     watcher->search_ms = now_ms + SEARCH_MS;
     (void)pl_line_client_send(watcher->seed->client, pl_str("NODES"), SEARCH_TIMEOUT_MS, nodes_answered,
                               watcher);

@@ -5,6 +5,7 @@
 #include "daemon/cache/cache.h"
 #include "daemon/loop/loop.h"
 #include "daemon/proxy/identity.h"
+#include "daemon/proxy/leaders.h"
 #include "protocol/line/line_client.h"
 
 /**
@@ -19,6 +20,7 @@
  *     credentials.c     the cache's own access key
  *     health.c          whether the origin answers
  *     identity.c        which database is the origin
+ *     leaders.c         which of its addresses leads a key's partition
  *     origin_watcher.c  the thread that keeps the cache leases
  *
  * The origin evaluates everything. A request that the cache cannot prepare is passed through, and gets the origin's error.
@@ -59,6 +61,7 @@ struct pl_proxy {
     struct pl_tls_keys *origin_tls; /* NULL: the origin's URLs are http://, and its line port is plain too */
     struct pl_credentials *credentials; /* NULL: there are none */
     struct pl_proxy_tables *tables;
+    struct pl_proxy_leaders leaders;
 
     atomic_uint busy_threads;          /* that may still have clients */
     atomic_uint waiting_count;         /* calls in the queues of all threads (origin.h) */

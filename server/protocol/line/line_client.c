@@ -101,6 +101,7 @@ int pl_line_client_open(const struct pl_line_client_options *options, struct pl_
     if (c == NULL)
         return PL_ENOMEM;
     c->options = *options;
+    c->address = options->first_address;
     c->requests_end = &c->requests;
     uv_timer_init(options->loop, &c->timer);
     tick_soon(c);
@@ -668,6 +669,11 @@ static void ticked(uv_timer_t *timer)
         if (c->phase > CONNECTING)
             flush(&c->link);
     }
+}
+
+uint32_t pl_line_client_address(const struct pl_line_client *c)
+{
+    return c->address;
 }
 
 void pl_line_client_move_on(struct pl_line_client *c)

@@ -26,6 +26,7 @@ struct pl_line_client_options {
     uv_loop_t *loop;
     struct pl_link_scratch *scratch;
     const struct pl_address_list *addresses; /* of one database */
+    uint32_t first_address;                  /* the index of the one that is tried first */
     struct pl_tls_keys *tls; /* NULL: plain text. Otherwise chain and host name are verified */
     const char *user;        /* the id of an access key; NULL: no AUTH */
     uint32_t silence_ms;     /* also the limit for each attempt to connect, besides the delay of a proof */
@@ -93,6 +94,9 @@ int pl_line_client_send_as(struct pl_line_client *client, struct pl_bytes line, 
 
 /** Stop reading, or go on. Replies that were read already still arrive. Silence does not count meanwhile, but deadlines do. */
 void pl_line_client_hold(struct pl_line_client *client, bool is_held);
+
+/** The index of the address that it uses, or will try next. */
+uint32_t pl_line_client_address(const struct pl_line_client *client);
 
 /** If there is another address, give up this connection for it. */
 void pl_line_client_move_on(struct pl_line_client *client);
