@@ -2,7 +2,7 @@
 add_executable(load load.c load/histogram.c load/request.c load/reply.c load/grpc.c load/connection.c load/auth.c
   load/timeline.c load/zipf.c)
 target_include_directories(load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS m)
+target_link_libraries(load PRIVATE PkgConfig::NETTLE PkgConfig::TLS PkgConfig::XXHASH m)
 add_executable(disk disk.c)
 add_executable(nothing http/nothing.c)
 add_executable(lmdb_alone embedded/lmdb.c)

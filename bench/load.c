@@ -19,6 +19,7 @@
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 /*
  * A load generator that costs little itself: one thread, requests made beforehand, one look at the
@@ -35,7 +36,7 @@
  * Latency counts from that time, also for a request that had to wait because all connections were full.
  */
 
-enum { PORTS_MAX = 128 };
+enum { PORTS_MAX = 128, PARTITIONS_MAX = 4096, DRAWS_MAX = 1000 };
 
 struct options {
     enum protocol protocol;
@@ -44,6 +45,10 @@ struct options {
     const char *user;          /* the id of an access key; NULL: none */
     SSL_CTX *tls;              /* NULL: plain text */
     uint16_t ports[PORTS_MAX]; /* connections take them in turn */
+    struct holding {
+        const char *flags; /* '1' for each partition that the node at this port holds; NULL: not given */
+        uint32_t partition_count;
+    } holdings[PORTS_MAX];
     uint32_t port_count, connections, pipeline, value_bytes;
     uint64_t keys, requests; /* requests 0: by time */
     uint64_t rate;           /* requests per second; 0: as many as the server answers */
@@ -167,6 +172,32 @@ static uint64_t key_count(const struct options *o)
                                                                                    : o->keys;
 }
 
+/* As the server finds the partition of a key of Bench: see server/model/key.h. */
+static bool holds(const struct holding *holding, uint64_t key)
+{
+    char encoded[1 + KEY_DIGITS + 2] = { 'k', [1 + KEY_DIGITS + 1] = 1 };
+
+    for (int i = KEY_DIGITS; i > 0; i--, key /= 10)
+        encoded[i] = (char)('0' + key % 10);
+    return holding->flags[(XXH3_64bits(encoded, sizeof encoded) >> 32) * holding->partition_count >> 32] ==
+           '1';
+}
+
+static uint64_t draw_key(struct load *l, const struct connection *c)
+{
+    const struct holding *holding =
+        &l->options.holdings[(size_t)(c - l->connections) % l->options.port_count];
+
+    for (int draws = 0; draws < DRAWS_MAX; draws++) {
+        uint64_t key =
+            l->options.zipf ? zipf_rank(&l->zipf, next_random(l)) : next_random(l) % key_count(&l->options);
+
+        if (holding->flags == NULL || holds(holding, key))
+            return key;
+    }
+    die("--holds: hardly any key is in these partitions");
+}
+
 static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
 {
     uint64_t number = l->made++, key, sort = 0;
@@ -179,7 +210,7 @@ static void add_request(struct load *l, struct connection *c, uint64_t made_ns)
     } else if (l->options.load) {
         key = number;
     } else {
-        key = l->options.zipf ? zipf_rank(&l->zipf, next_random(l)) : next_random(l) % key_count(&l->options);
+        key = draw_key(l, c);
     }
     if (l->options.operation == OPERATION_QUERY_FROM)
         sort = RANGE_FIRST + next_random(l) % RANGE_ITEMS;
@@ -449,7 +480,7 @@ static const char usage[] =
     "usage: load --protocol line|resp|grpc|memcached --operation "
     "put|get|query|expire|transact-2|transact-10|put-stream|\n"
     "            put-trigger|put-trigger-keys|get-consistent|call|check-transact|get-transact|query-from\n"
-    "            --port PORT [--port PORT]... [--order-key] [--tls-ca FILE]\n"
+    "            (--port PORT [--holds FLAGS])... [--order-key] [--tls-ca FILE]\n"
     "            [--host 127.0.0.1] [--connections 64] [--pipeline 1] [--keys 1000000] [--value-bytes 256]\n"
     "            [--seconds 10] [--warmup 1] | [--requests N] | [--load]\n"
     "            [--rate PER_SECOND] [--zipf] [--writes PERCENT] [--window SECONDS]\n"
@@ -458,6 +489,8 @@ static const char usage[] =
     "--protocol grpc is for etcd, with --operation put or get-consistent. memcached has put and get.\n"
     "--rate sends at fixed times, and counts latency from them. --zipf skews the keys as YCSB does.\n"
     "--writes mixes puts into --operation get, or inserts into query-from. --window adds results over time.\n"
+    "--holds has 0 or 1 for each partition. The port before it gets only keys of Bench that are in those "
+    "with 1.\n"
     "--order-key sends ORDER KEY on each connection: pipelines need that on a ring of several groups.\n"
     "--load makes every key once: of Bench, with --operation query of BenchRange, 100 to a partition key, "
     "or with\n--operation expire of BenchExpiry, all of whose items have expired (line protocol only).\n";
@@ -523,6 +556,7 @@ static struct options parse_options(int argc, char **argv)
         { "user", required_argument, NULL, 'u' },
         { "tls-ca", required_argument, NULL, 't' },
         { "port", required_argument, NULL, 'p' },
+        { "holds", required_argument, NULL, 'H' },
         { "connections", required_argument, NULL, 'c' },
         { "pipeline", required_argument, NULL, 'n' },
         { "keys", required_argument, NULL, 'k' },
@@ -571,6 +605,12 @@ static struct options parse_options(int argc, char **argv)
             if (o.port_count == PORTS_MAX)
                 die("--port: at most %d of them", PORTS_MAX);
             o.ports[o.port_count++] = (uint16_t)number_option("port", optarg, 1, 65535);
+            break;
+        case 'H':
+            if (o.port_count == 0 || optarg[0] == '\0' || strlen(optarg) > PARTITIONS_MAX ||
+                optarg[strspn(optarg, "01")] != '\0')
+                die("--holds: expected 0 or 1 for each partition, after a --port");
+            o.holdings[o.port_count - 1] = (struct holding){ optarg, (uint32_t)strlen(optarg) };
             break;
         case 'c':
             o.connections = (uint32_t)number_option("connections", optarg, 1, 60000);

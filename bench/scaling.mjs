@@ -34,22 +34,35 @@ const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 /** @param {Nodes} nodes */
 const serversOf = (nodes) => [...nodes.running.values()];
 
+/** The load generator's options for clients that connect to any node. @param {Nodes} nodes */
+const anyPorts = (nodes) => serversOf(nodes).flatMap(({ line }) => ["--port", line]);
+
+/** The same for clients that know the groups: each node is asked only for the keys that it holds. @param {Nodes} nodes */
+async function routedPorts(nodes) {
+  /** @type {{ partitions: number, groups: { leader: string, followers: string[], partitions: number[] }[] }} */
+  const ring = await nodes.ask("n1", "RING LEADERS");
+  return [...nodes.running].flatMap(([name, { line }]) => {
+    const held = ring.groups.flatMap((group) => [group.leader, ...group.followers].includes(name) ? group.partitions : []);
+    const flags = Array.from({ length: ring.partitions }, (_, partition) => Number(held.includes(partition))).join("");
+    return held.length > 0 ? ["--port", line, "--holds", flags] : [];
+  });
+}
+
 /**
- * @param {Nodes} nodes
+ * @param {(string | number)[]} ports
  * @param {...(string | number)} options of the load generator
  * @returns {Promise<{ per_second: number, requests: number }>}
  */
-async function load(nodes, ...options) {
-  const ports = serversOf(nodes).flatMap(({ line }) => ["--port", line]);
+async function load(ports, ...options) {
   const { stdout } = await run(`${dirname(PROGRAM)}/bench/load`, ["--protocol", "line", "--keys", KEYS, ...ports, ...options].map(String));
   const result = JSON.parse(stdout);
   if (result.empty > 0) throw new Error(`items are missing: ${stdout}`);
   return result;
 }
 
-/** @param {Nodes} nodes @param {string} operation @param {number} clients @param {number} warmup in seconds */
-const runClients = (nodes, operation, clients, warmup) =>
-  load(nodes, "--operation", operation, "--connections", clients, "--seconds", SECONDS, "--warmup", warmup);
+/** @param {(string | number)[]} ports @param {string} operation @param {number} clients @param {number} warmup in seconds */
+const runClients = (ports, operation, clients, warmup) =>
+  load(ports, "--operation", operation, "--connections", clients, "--seconds", SECONDS, "--warmup", warmup);
 
 /** @param {Setup} setup @param {Measure} measure */
 async function runRing({ size, clients, program }, measure) {
@@ -62,7 +75,7 @@ async function runRing({ size, clients, program }, measure) {
     });
     await nodes.ask("n1", "RING PAUSE"); // no partition may move during a run
     await nodes.ask("n1", 'CREATE Bench {"partition_key":"K:S"}');
-    await load(nodes, "--load", "--operation", "put", "--pipeline", 16);
+    await load(anyPorts(nodes), "--load", "--operation", "put", "--pipeline", 16);
     await Promise.all(serversOf(nodes).map(untilIdle));
     return await measure(nodes, clients);
   } finally {
@@ -80,7 +93,7 @@ async function readCounters(nodes) {
 async function measureCpu(nodes, clients) {
   const servers = serversOf(nodes), counters = await readCounters(nodes), before = servers.map(({ pid }) => ticks(pid));
   // A run by time does not count the replies that come while it ends.
-  const puts = (await runClients(nodes, "put", clients, 0)).requests + clients;
+  const puts = (await runClients(anyPorts(nodes), "put", clients, 0)).requests + clients;
   const used = servers.map(({ pid }, i) => TICK_US * (ticks(pid) - before[i]) / puts);
   const counts = (await readCounters(nodes)).map((count, i) => [`${COUNTERS[i]} for a put`, (count - counters[i]) / puts]);
   return { "µs for a put, busiest node": Math.max(...used), "µs for a put, all nodes": sum(used), ...Object.fromEntries(counts) };
@@ -88,13 +101,19 @@ async function measureCpu(nodes, clients) {
 
 /** @type {Measure} */
 async function measureUnderQuotas(nodes, clients) {
+  const any = anyPorts(nodes), routed = await routedPorts(nodes);
   try {
     for (const { pid } of serversOf(nodes)) limitCpu(pid, QUOTA_US, PERIOD_US);
   } catch (error) {
     throw new NoQuotas(String(error));
   }
-  const gets = await runClients(nodes, "get", clients, SECONDS / 4), puts = await runClients(nodes, "put", clients, SECONDS / 4);
-  return { "puts a second": puts.per_second, "eventual gets a second": gets.per_second };
+  /** @param {(string | number)[]} ports @param {string} operation */
+  const rate = async (ports, operation) => (await runClients(ports, operation, clients, SECONDS / 4)).per_second;
+  return {
+    "eventual gets a second": await rate(any, "get"),
+    "eventual gets a second, from clients that know the groups": await rate(routed, "get"),
+    "puts a second": await rate(any, "put"),
+  };
 }
 
 /** @type {Measure} */
