@@ -10,6 +10,7 @@ add_library(pl_daemon_proxy STATIC
   line_request.c
   origin.c
   origin_reply.c
+  origin_slots.c
   origin_watcher.c
   proxy.c
   reads.c

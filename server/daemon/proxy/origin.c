@@ -3,6 +3,7 @@
 
 #include "daemon/proxy/credentials.h"
 #include "daemon/proxy/health.h"
+#include "daemon/proxy/origin_internal.h"
 #include "daemon/proxy/origin_reply.h"
 #include "daemon/proxy/urls.h"
 #include "protocol/http/http_response.h"
@@ -23,54 +24,6 @@ enum {
     WAITING_MAX = 10000,
     WAITING_BYTES_MAX = 64 << 20,
     REPLY_BYTES_MAX = 64 << 20,
-};
-
-struct connection {
-    struct pl_origin *origin;
-    struct connection *next, **link_to;
-    enum { RESOLVING, CONNECTING, OPEN, CLOSING } phase;
-    uint32_t url;
-    uv_getaddrinfo_t lookup;
-    struct addrinfo *found, *untried;
-    uv_connect_t connect;
-    struct pl_link link;
-    bool has_link;
-    struct pl_tls *tls;
-    uint64_t deadline_ms; /* for connecting; once it has answered, for staying idle */
-    uint64_t sent_ms;     /* of its call; before the first one, when it was opened */
-    bool has_answered;
-    bool has_identified; /* it has answered a fill, from the origin's database */
-    enum purpose { FOR_CALLS, FOR_CHECK, FOR_SURVEY } purpose; /* a survey takes no slot */
-    uint32_t check_ticks;
-    bool needs_flush;            /* its call was written in this turn */
-    struct pl_origin_call *call; /* NULL: it is free */
-    struct pl_http_response response;
-};
-
-struct pl_origin {
-    struct pl_proxy_thread *thread;
-    const struct pl_origin_urls *urls;
-    uv_timer_t timer;
-    struct connection *connections;
-    uint32_t connection_count;
-    uint32_t url;      /* that new connections go to */
-    uint32_t failures; /* of URLs, since the last reply */
-    uint64_t pause_until_ms;
-    uint64_t heard_ms[PL_ADDRESS_LIST_MAX];         /* the last sign of life of each URL */
-    uint64_t shunned_until_ms[PL_ADDRESS_LIST_MAX]; /* after a failure, it is not used as a leader's */
-    bool needs_flush;                               /* some connection does */
-    uint64_t identified_ms
-        [PL_ADDRESS_LIST_MAX]; /* when it ended a connection with a first reply to a fill; or 0 */
-    unsigned replacements;     /* the proxy's, as far as this thread has followed it */
-    struct pl_origin_call
-        greeting;          /* the fill that other calls wait for. Without `call`: none is under way */
-    uint64_t last_silence; /* the proxy's, as far as this thread has followed it */
-    struct pl_origin_call *waiting, **waiting_end;
-    uint32_t waiting_count;
-    struct pl_sigv4_signer signer;
-    uint64_t key_version;
-    struct pl_arena scratch;
-    bool is_closing;
 };
 
 static const char list_one_table[] = "{\"Limit\":1}";
@@ -104,41 +57,6 @@ int pl_origin_open(struct pl_proxy_thread *thread, struct pl_origin **out)
     uv_timer_init(&thread->loop->uv, &origin->timer);
     *out = origin;
     return 0;
-}
-
-/* --- the limit of connections: each thread may have one, and the others go to the threads that need them --- */
-
-static uint64_t fair_share(const struct pl_origin *origin)
-{
-    const struct pl_proxy_options *options = &origin->thread->proxy->options;
-
-    return options->settings.origin_connections / options->loop_count;
-}
-
-static bool take_slot(struct pl_origin *origin)
-{
-    struct pl_proxy *proxy = origin->thread->proxy;
-
-    if (origin->connection_count > 0 && --proxy->spare_connections < 0) {
-        proxy->spare_connections++;
-        if (origin->connection_count < fair_share(origin))
-            proxy->starved_until_ms = now_ms(origin) + 2 * TICK_MS;
-        return false;
-    }
-    origin->connection_count++;
-    return true;
-}
-
-static void return_slot(struct pl_origin *origin)
-{
-    if (--origin->connection_count > 0)
-        origin->thread->proxy->spare_connections++;
-}
-
-static bool owes_slot(const struct pl_origin *origin)
-{
-    return origin->connection_count > fair_share(origin) &&
-           now_ms(origin) < origin->thread->proxy->starved_until_ms;
 }
 
 /* --- the queue --- */
@@ -377,7 +295,7 @@ static void conclude(struct connection *c)
     c->deadline_ms = now_ms(origin) + idle_ms(&c->response);
     origin->failures = 0;
     origin->thread->loop->touched = true;
-    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || owes_slot(origin) ||
+    if (!c->response.keep_alive || pl_link_unsent(&c->link) > 0 || pl_origin_owes_slot(origin) ||
         verdict == PL_ORIGIN_OTHER_DATABASE)
         close_connection(c);
     if (is_unavailable || verdict != PL_ORIGIN_USABLE)
@@ -479,7 +397,7 @@ static void free_connection(struct connection *c)
     if (c->next != NULL)
         c->next->link_to = c->link_to;
     if (c->purpose != FOR_SURVEY)
-        return_slot(c->origin);
+        pl_origin_return_slot(c->origin);
     pl_proxy_note_attempt(c->origin->thread->proxy, c->url);
     pl_proxy_release(c->origin->thread);
     uv_freeaddrinfo(c->found);
@@ -599,7 +517,7 @@ static bool open_connection(struct pl_origin *origin, uint32_t url, enum purpose
         uv_getaddrinfo(&origin->thread->loop->uv, &c->lookup, resolved, address->host, port, &hints) != 0) {
         free(c);
         if (purpose != FOR_SURVEY)
-            return_slot(origin);
+            pl_origin_return_slot(origin);
         return false;
     }
     c->origin = origin;
@@ -751,8 +669,8 @@ static bool send_to_leader(struct pl_origin *origin, struct pl_origin_call *call
         return true;
     }
     /* The last slot stays free for the URL in use, which the queue depends on. */
-    if (!is_coming && origin->connection_count + 1 < fair_share(origin) &&
-        now_ms(origin) >= origin->pause_until_ms && take_slot(origin))
+    if (!is_coming && origin->connection_count + 1 < pl_origin_fair_share(origin) &&
+        now_ms(origin) >= origin->pause_until_ms && pl_origin_take_slot(origin))
         open_connection(origin, url, FOR_CALLS);
     return false;
 }
@@ -794,8 +712,8 @@ void pl_origin_flush(struct pl_origin *origin)
             coming += !send_first(c);
         else if (c->call == &origin->greeting)
             coming++;
-    while (coming < origin->waiting_count && now_ms(origin) >= origin->pause_until_ms && take_slot(origin) &&
-           open_connection(origin, origin->url, FOR_CALLS))
+    while (coming < origin->waiting_count && now_ms(origin) >= origin->pause_until_ms &&
+           pl_origin_take_slot(origin) && open_connection(origin, origin->url, FOR_CALLS))
         coming++;
 }
 
@@ -874,7 +792,7 @@ static void check_connection(struct connection *c, uint64_t now)
         else if (now >= c->deadline_ms)
             break_off(c, "it does not answer");
     } else if (c->call == NULL) {
-        if (now >= c->deadline_ms || owes_slot(origin))
+        if (now >= c->deadline_ms || pl_origin_owes_slot(origin))
             close_connection(c);
     } else if (now >= c->call->deadline_ms) {
         explain(c, "there was no reply in time", &why);
