@@ -89,6 +89,7 @@ void pl_pending_gaps_init(struct pl_pending_gaps *pending)
 {
     pthread_mutex_init(&pending->lock, NULL);
     pending->list = (struct pl_gap_list){ 0 };
+    pending->spell = (struct pl_slow_spell){ 0 };
 }
 
 void pl_pending_gaps_deinit(struct pl_pending_gaps *pending)
@@ -137,4 +138,46 @@ void pl_pending_gaps_update(struct pl_pending_gaps *pending, const struct pl_gap
     add_unstored(&kept, more, tables);
     pending->list = kept;
     pthread_mutex_unlock(&pending->lock);
+}
+
+void pl_pending_gaps_add_spell(struct pl_pending_gaps *pending, struct pl_slow_spell added)
+{
+    if (pending == NULL)
+        return;
+    pthread_mutex_lock(&pending->lock);
+    if (pending->spell.until_ms != 0 && pending->spell.after_ms < added.after_ms)
+        added.after_ms = pending->spell.after_ms;
+    added.lag_ms += pending->spell.lag_ms;
+    if (added.lag_ms > PL_LAG_MS_UNKNOWN)
+        added.lag_ms = PL_LAG_MS_UNKNOWN;
+    pending->spell = added;
+    pthread_mutex_unlock(&pending->lock);
+}
+
+struct pl_slow_spell pl_pending_gaps_spell(struct pl_pending_gaps *pending, int64_t now_ms)
+{
+    struct pl_slow_spell spell = { 0 };
+
+    if (pending != NULL) {
+        pthread_mutex_lock(&pending->lock);
+        if (now_ms >= pending->spell.until_ms)
+            pending->spell = spell;
+        spell = pending->spell;
+        pthread_mutex_unlock(&pending->lock);
+    }
+    return spell;
+}
+
+void pl_pending_gaps_inherit_spell(struct pl_pending_gaps *pending, struct pl_slow_spell spell,
+                                   int64_t now_ms)
+{
+    struct pl_history_gap gap = { spell.after_ms, now_ms };
+
+    if (spell.until_ms == 0 || (uint64_t)(spell.after_ms | spell.until_ms | spell.lag_ms) >> TIME_BITS != 0)
+        return;
+    if (spell.until_ms + spell.lag_ms < now_ms)
+        gap.before_ms = spell.until_ms + spell.lag_ms;
+    if (gap.after_ms + 1 < gap.before_ms)
+        pl_pending_gaps_add(pending, (struct pl_pending_gap){ .gap = gap });
+    pl_pending_gaps_add_spell(pending, spell);
 }

@@ -5,7 +5,12 @@
 
 #include <stdlib.h>
 
-enum { STEP_AT = PL_WITNESSES + 8, GAPS_AT = STEP_AT + 4 * 8, FILE_BYTES = GAPS_AT + PL_GAP_LIST_BYTES_MAX };
+enum {
+    STEP_AT = PL_WITNESSES + 8,
+    GAPS_AT = STEP_AT + 4 * 8,
+    SPELL_AT = GAPS_AT + PL_GAP_LIST_BYTES_MAX,
+    FILE_BYTES = SPELL_AT + 3 * 8,
+};
 
 struct encoded {
     uint8_t bytes[FILE_BYTES];
@@ -24,6 +29,9 @@ static struct encoded encode(const struct pl_clock_file *content)
     pl_put_le64(out.bytes + STEP_AT + 16, (uint64_t)suspicion->step.at_ms);
     pl_put_le64(out.bytes + STEP_AT + 24, (uint64_t)suspicion->step.since_ms);
     pl_gap_list_encode(&content->gaps, out.bytes + GAPS_AT);
+    pl_put_le64(out.bytes + SPELL_AT, (uint64_t)content->spell.after_ms);
+    pl_put_le64(out.bytes + SPELL_AT + 8, (uint64_t)content->spell.until_ms);
+    pl_put_le64(out.bytes + SPELL_AT + 16, (uint64_t)content->spell.lag_ms);
     return out;
 }
 
@@ -36,6 +44,9 @@ static struct pl_clock_file decode(const uint8_t bytes[FILE_BYTES])
                                  .at_ms = (int64_t)pl_get_le64(bytes + STEP_AT + 16),
                                  .since_ms = (int64_t)pl_get_le64(bytes + STEP_AT + 24) } },
         .gaps = pl_gap_list_decode(pl_bytes(bytes + GAPS_AT, PL_GAP_LIST_BYTES_MAX)),
+        .spell = { .after_ms = (int64_t)pl_get_le64(bytes + SPELL_AT),
+                   .until_ms = (int64_t)pl_get_le64(bytes + SPELL_AT + 8),
+                   .lag_ms = (int64_t)pl_get_le64(bytes + SPELL_AT + 16) },
     };
 
     for (int witness = 0; witness < PL_WITNESSES; witness++)

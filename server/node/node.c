@@ -196,9 +196,11 @@ void pl_node_close(struct pl_node *node)
 {
     if (node == NULL)
         return;
+    if (!node->options.threads) /* it has no ticks that forget the gaps which are stored */
+        pl_node_hear_gaps(node, &(struct pl_gap_list){ 0 });
     pl_placement_stop(node->placement);
     pl_host_close(node->host);
-    if (node->options.threads && node->dir != NULL)
+    if (node->dir != NULL)
         pl_node_write_clock_file(node);
     pl_placement_free(node->placement);
     pl_script_log_free(node->script_log);

@@ -84,17 +84,30 @@ void pl_node_read_clock_file(struct pl_node *node)
     struct pl_clock_file file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
 
     pl_pending_gaps_update(&node->pending_gaps, &file.gaps, NULL);
-    if (!node->options.threads || (node->options.clock_settle_ms == 0 && !has_witness))
-        return;
-    node->clock_file = file;
-    pl_trusted_clock_inherit(&node->trust, file.suspicion);
+    if (file.spell.until_ms != 0 || !node->options.threads)
+        node->clock_file = file;
+    if (node->options.threads && (node->options.clock_settle_ms != 0 || has_witness)) {
+        node->clock_file = file;
+        pl_trusted_clock_inherit(&node->trust, file.suspicion);
+    }
+    if (file.spell.until_ms != 0)
+        pl_pending_gaps_inherit_spell(&node->pending_gaps, file.spell, pl_node_wall_ms(node));
 }
 
-/* After a failure the next tick tries again. */
+/* After a failure the next tick tries again. A program leaves a server's doubt as it is. */
 void pl_node_write_clock_file(struct pl_node *node)
 {
-    struct pl_clock_file next = { pl_trusted_clock_suspicion(&node->trust), pl_node_pending_gaps(node) };
+    struct pl_clock_file next = { .gaps = pl_node_pending_gaps(node),
+                                  .spell =
+                                      pl_pending_gaps_spell(&node->pending_gaps, pl_node_wall_ms(node)) };
 
+    if (node->options.threads)
+        next.suspicion = pl_trusted_clock_suspicion(&node->trust);
+    else if (!node->options.read_only && (next.spell.until_ms != node->clock_file.spell.until_ms ||
+                                          next.gaps.count != node->clock_file.gaps.count))
+        next.suspicion = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir)).suspicion;
+    else
+        return;
     (void)pl_clock_file_update(&node->disk, pl_datadir_path(node->dir), &next, &node->clock_file);
 }
 

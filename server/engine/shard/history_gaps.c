@@ -27,7 +27,8 @@ enum {
     LOST_REPEAT_MS = 60000,
     WARN_AGAIN_MS = 60000,
     ASK_AGAIN_MS = 200,
-    ANSWER_MS = 4000, /* longer than it takes to notice that a group has no leader */
+    MEMBER_LAG_MS = 1000, /* the agreed time of a cluster may wander by less, though its clocks are right */
+    ANSWER_MS = 4000,     /* longer than it takes to notice that a group has no leader */
 };
 
 /* The table keeps its version, because no request in flight is affected. It may be freed. */
@@ -250,6 +251,44 @@ static int64_t track_error_ms(struct pl_shard *shard, int64_t step_ms, int64_t s
     return watch->settles_ns != 0 ? (int64_t)((now_ns - watch->unsettled_ns) / PL_MS_NS) : 0;
 }
 
+/* Call this like notice_lag(). A step back that is in doubt needs no spell, because writes do not follow it. */
+static void notice_slow_spell(struct pl_shard *shard, int64_t step_ms, int64_t now_ms)
+{
+    const struct pl_gap_watch *watch = &shard->gap_watch;
+    const struct pl_history_clock *clock = &shard->evaluator.history;
+    int64_t slack_ms = shard->member ? MEMBER_LAG_MS : pl_trusted_clock_noise_ms(shard->options.trust);
+    int64_t newest_ms = clock->last_ms > now_ms ? clock->last_ms : now_ms, floor_ms = 0;
+    struct pl_slow_spell spell = { .until_ms = newest_ms + PL_CLOCK_SETTLE_MS };
+    bool is_new = watch->ticked_ns == 0 || clock->loaded_ns > watch->ticked_ns, has_history = false;
+    const struct pl_table *table;
+
+    if (!pl_shard_leads(shard) || (is_new ? clock->last_ms - now_ms : -step_ms) <= slack_ms)
+        return;
+    for (uint32_t i = 0; (table = pl_tables_stored_at(pl_shard_catalog(shard)->tables, i)) != NULL; i++) {
+        has_history = has_history || table->recovery_days != 0;
+        floor_ms = table->history.floor_ms > floor_ms ? table->history.floor_ms : floor_ms;
+    }
+    /* A restore to a future time puts the history ahead of a right clock too. */
+    if (!has_history ||
+        (is_new && clock->last_ms <= floor_ms && floor_ms <= now_ms + PL_HISTORY_AHEAD_MS_MAX))
+        return;
+    if (is_new) {
+        spell.after_ms = clock->last_ms - 1;
+        spell.lag_ms = PL_LAG_MS_UNKNOWN;
+    } else {
+        int64_t stepped_ms = watch->ticked_ms + step_ms;
+
+        spell.after_ms = (watch->lag.last_ms > stepped_ms ? watch->lag.last_ms : stepped_ms) - 1;
+        spell.lag_ms = -step_ms;
+    }
+    pl_pending_gaps_add_spell(shard->options.pending_gaps, spell);
+}
+
+static struct pl_slow_spell slow_spell(const struct pl_shard *shard)
+{
+    return pl_pending_gaps_spell(shard->options.pending_gaps, pl_clock_wall_ms(&shard->options.clock));
+}
+
 /* Call this with each tick, before the watch notes it. True if the step has corrected a clock that was behind. */
 static bool notice_lag(struct pl_shard *shard, int64_t step_ms, bool doubts_rise, struct pl_clock_reading now)
 {
@@ -263,12 +302,15 @@ static bool notice_lag(struct pl_shard *shard, int64_t step_ms, bool doubts_rise
     bool has_risen = step_ms > slack_ms && !watch->is_set_back && was_unverified;
     /* The steps of a follower, such as its first comparison, say nothing about the times that its leader has given. */
     bool has_led = clock->first_ms != 0 || (pl_shard_leads(shard) && clock->loaded_ns <= watch->ticked_ns);
+    struct pl_slow_spell spell = slow_spell(shard);
 
     if (is_first) {
         int64_t since_ms = pl_trusted_clock_inherited_since_ms(shard->options.trust);
 
         lag->since_ms = since_ms == 0 ? newest_ms : (is_behind ? clock->last_ms : since_ms) - 1;
     }
+    if (spell.until_ms != 0 && spell.after_ms < lag->since_ms) /* it may have begun before the start */
+        lag->since_ms = spell.after_ms;
     if (is_first || step_ms < -slack_ms || doubts_rise || is_behind)
         lag->verified_ns = now.monotonic_ns + PL_CLOCK_SETTLE_MS * PL_MS_NS;
     if (clock->first_ms != 0 && clock->first_ms <= lag->since_ms && now.monotonic_ns < lag->verified_ns)
@@ -307,11 +349,15 @@ static bool notice_steps(struct pl_shard *shard, int64_t doubted_ms, struct pl_c
                           : now_ms - watch->ticked_ms - (int64_t)((now_ns - watch->ticked_ns) / PL_MS_NS);
     bool believes_steps = pl_trusted_clock_believes_steps(shard->options.trust);
     int64_t error_ms = believes_steps ? 0 : track_error_ms(shard, step_ms, slack_ms, now_ns);
-    bool has_lagged = !believes_steps && notice_lag(shard, step_ms, doubted_ms > 0, now);
+    bool has_lagged = false;
     /* A jump ends what was suspect, but the history may be ahead of the new time too. */
     bool is_behind = (clock->was_raised || step_ms > PL_CLOCK_STEP_MS) && clock->last_ms > now_ms + slack_ms;
     bool is_inherited = is_behind && shard->member && clock->loaded_ns > watch->ticked_ns;
 
+    if (!believes_steps && doubted_ms >= 0)
+        notice_slow_spell(shard, step_ms, now_ms);
+    if (!believes_steps)
+        has_lagged = notice_lag(shard, step_ms, doubted_ms > 0, now);
     if ((now_ms > watch->suspect.before_ms + REPEAT_MS && !watch->is_unstored) || step_ms > PL_CLOCK_STEP_MS)
         watch->suspect = (struct pl_history_gap){ 0 };
     watch->ticked_ns = now_ns;
@@ -501,7 +547,10 @@ int64_t pl_shard_unstored_gaps_begin_ms(struct pl_shard *shard)
     struct pl_gap_list pending = pl_pending_gaps_list(shard->options.pending_gaps);
     int64_t lead_ms = pl_trusted_clock_suspected_lead(shard->options.trust).since_ms;
     int64_t begin_ms = lead_ms != 0 ? lead_ms : INT64_MAX;
+    struct pl_slow_spell spell = slow_spell(shard);
 
+    if (spell.until_ms != 0 && spell.after_ms < begin_ms)
+        begin_ms = spell.after_ms;
     for (uint32_t i = 0; i < pending.count; i++)
         if (pending.each[i].gap.after_ms < begin_ms)
             begin_ms = pending.each[i].gap.after_ms;

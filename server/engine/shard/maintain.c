@@ -8,6 +8,7 @@
 #include "engine/shard/cross_group.h"
 #include "engine/shard/features.h"
 #include "engine/shard/health.h"
+#include "engine/shard/history_gaps.h"
 #include "engine/shard/internal.h"
 #include "engine/shard/leadership.h"
 #include "engine/shard/modules.h"
@@ -145,4 +146,5 @@ void pl_shard_stop_background_work(struct pl_shard *shard)
     pl_maintenance_stop(shard->maintenance);
     pl_shard_end_schema_waits(shard, true);
     pl_shard_stop_cross_group(shard);
+    pl_shard_watch_history_gaps(shard, pl_shard_now_ns(shard)); /* a step may be newer than the last tick */
 }

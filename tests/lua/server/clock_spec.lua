@@ -164,6 +164,86 @@ describe("a server with a wrong clock", function()
     end)
   end
 
+  describe("that it has seen to be slow", function()
+    ---@return integer ms
+    local function true_time() return tonumber((server.execute "date +%s%3N")) end
+
+    ---@param at integer ms
+    local function assert_refused(at)
+      assert.matches("InvalidRestoreTime", db:ask("%s", recovery.restore_request("Things", "Wrong", "AT " .. at)))
+    end
+
+    ---@param ahead_s integer
+    local function start(ahead_s)
+      db:stop()
+      set_clock(ahead_s)
+      db = nil
+      serve()
+    end
+
+    --- A restore to a time makes the server look at its clock, so it can measure the next step.
+    local function show_clock() assert_refused(1000) end
+
+    before_each(show_clock)
+
+    --- Delete the item, once the server has noted the slow clock.
+    ---@return integer ms a true time at which the item was still there
+    local function delete()
+      local wait = "timeout 60 sh -c 'until test -s %s/data/clock; do sleep 0.1; done'"
+      local _, code = server.execute(wait:format(folder))
+      local at = true_time()
+      db:must 'DEL Things {"Id":1}'
+      assert.are.equal(0, code)
+      return at
+    end
+
+    for _, cause in ipairs { "step", "start" } do
+      for _, ending in ipairs { "a stop", "a kill", "two restarts", "a restart" } do
+        it(("refuses the true times of its writes after a %s and %s"):format(cause, ending), function()
+          local before, error_s = db:moment "Things", cause == "step" and -9 or -3600
+          db:moment "Things"
+          db:must 'PUT Things {"Id":2}'
+          if cause == "step" then set_clock(error_s) else start(error_s) end
+          local at = delete()
+          if ending == "a kill" then db.node:kill() end
+          if ending:find "restart" then start(error_s) end
+          if ending == "a restart" then
+            show_clock()
+            set_clock(0)
+            db:must "NODE CONFIRM CLOCK"
+          else
+            start(0)
+          end
+          assert_refused(at)
+          db:must 'PUT Things {"Id":3}'
+          db:restore("Things", "Now", "AT " .. db:moment "Things")
+          assert.are.equal(2, #db:rows "Now")
+          if cause == "start" then db:restore("Things", "Before", "AT " .. before) end
+        end)
+      end
+    end
+
+    it("notes a step just before a stop", function()
+      set_clock(-9)
+      local at = true_time()
+      db:must 'DEL Things {"Id":1}'
+      start(0)
+      assert_refused(at)
+    end)
+
+    it("refuses no later times once the clock has held", function()
+      set_clock(-9)
+      delete()
+      start(3600)
+      local at = db:moment "Things"
+      db:must 'PUT Things {"Id":3}'
+      start(3600)
+      db:restore("Things", "Then", "AT " .. at)
+      db:restore("Things", "Stopped", "AT " .. at - 600 * 1000)
+      assert.are.same({ 0, 0 }, { #db:rows "Then", #db:rows "Stopped" })
+    end)
+  end)
+
   for _, is_online in ipairs { true, false } do
     it(("passes a gap that it cannot store on to an %s backup"):format(is_online and "online" or "offline"), function()
       local function start(ahead_s)
