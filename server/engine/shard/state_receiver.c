@@ -265,7 +265,8 @@ int pl_shard_take_copy(struct pl_shard *shard, uint16_t from, struct pl_bytes by
 
     if (!pl_state_transfer_read_answer(bytes, &answer))
         return pl_reason_set(why, PL_EINVALID, "node %u answers with what is no part of a copy", from);
-    if (!shard->member || pl_shard_has_failed(shard))
+    /* Before its admission a node has asked for nothing, so this answers a request of an earlier run. */
+    if (!shard->member || !pl_shard_is_admitted(shard) || pl_shard_has_failed(shard))
         return 0;
     if (answer.partition_count != shard->partition_count)
         return pl_reason_set(why, PL_EINVALID, "node %u has %u partitions, and this one has %u", from,
