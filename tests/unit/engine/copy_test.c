@@ -9,6 +9,32 @@ enum { ITEMS = 200, TURNS = 1000 };
 
 /* ---- messages --------------------------------------------------------------------------------------- */
 
+/* A restarted node may get the answer to a request of its earlier run. */
+static void a_node_takes_no_part_of_a_copy_before_it_is_admitted(void)
+{
+    static atomic_bool is_admitted = true;
+    struct pl_buf answer = { 0 };
+    struct pair pair;
+
+    begin_pair(&pair, 5);
+    pair.newcomer.options.is_admitted = &is_admitted;
+    open_newcomer(&pair);
+    add_newcomer(&pair);
+    for (int i = 0; i < 10 && answer.len == 0; i++) {
+        turn_node(&pair.leader);
+        turn_node(&pair.newcomer);
+        carry_messages(&pair, &pair.leader, &pair.newcomer);
+        answer_request(&pair, &answer);
+    }
+    for (int admits = 0; admits < 2; admits++) {
+        atomic_store(&is_admitted, admits);
+        CHECK(pl_shard_take_copy(pair.newcomer.shard, 1, pl_buf_view(&answer), NULL) == 0);
+        CHECK((pl_shard_stats(pair.newcomer.shard).last_entry > 0) == admits);
+    }
+    pl_buf_deinit(&answer);
+    end_pair(&pair);
+}
+
 static void bytes_that_are_no_part_of_a_copy_are_refused(void)
 {
     struct pl_buf answer = { 0 };
@@ -403,6 +429,7 @@ static void a_directory_with_data_is_not_taken_for_a_newcomers(void)
 
 int main(void)
 {
+    RUN(a_node_takes_no_part_of_a_copy_before_it_is_admitted);
     RUN(bytes_that_are_no_part_of_a_copy_are_refused);
     RUN(a_page_leaves_nothing_else_in_its_place);
     RUN(a_newcomer_gets_everything_while_writes_go_on);
