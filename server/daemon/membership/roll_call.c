@@ -214,6 +214,15 @@ static bool has_accepted(const struct pl_roster *roster, uint16_t number, uint64
            pl_roll_call_has_answered(node, reported_ms);
 }
 
+/* A node with this one's name is its replacement, which it refuses, and which therefore never answers. */
+static bool is_namesake(const struct pl_roster *roster, const struct pl_peer_status *link)
+{
+    struct pl_reason sentence;
+
+    pl_reason_set(&sentence, 0, PL_PEERS_NAME_IN_USE, roster->each[0].name);
+    return strcmp(link->trouble.text, sentence.text) == 0;
+}
+
 /* A node that finds this one forgetful closes the link without a word. It gives the reason only when it is dialled again. */
 static bool is_awaited(const struct pl_roll_call_admission *admission, const struct pl_roster *roster,
                        const struct pl_peer_status *link)
@@ -221,7 +230,8 @@ static bool is_awaited(const struct pl_roll_call_admission *admission, const str
     uint64_t waited_ms = roster->now_ms - admission->began_ms;
 
     if (!link->connected && !link->was_cut)
-        return waited_ms < DIAL_MS && (link->trouble.text[0] == '\0' || link->was_refused);
+        return waited_ms < DIAL_MS &&
+               (link->trouble.text[0] == '\0' || (link->was_refused && !is_namesake(roster, link)));
     return waited_ms < ANSWER_MS && link->hello.node != 0 &&
            !has_accepted(roster, link->hello.node, admission->reported_ms);
 }
