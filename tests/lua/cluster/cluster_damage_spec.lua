@@ -78,6 +78,7 @@ describe("a node with damaged files", function()
   local function lose_write(name)
     local function store(text)
       cluster.must(('PUT Things {"P":"a","V":"%s"}'):format(text))
+      cluster.wait_until_safe(name) -- until it is admitted, it stores nothing and forwards its reads
       cluster.wait_until(name .. " has the item", function()
         return nodes[name]:shell("-c", 'GET Things {"P":"a"}'):find(text)
       end)
@@ -88,6 +89,7 @@ describe("a node with damaged files", function()
     local record = bytes:sub(places[1], (select(2, bytes:find("outdated", places[1], true))))
     cluster.start(name)
     places = store "precious"
+    assert.is_not_nil(places[1])
     local file = assert(io.open(("%s/%s/data/0.mdb"):format(folder, name), "r+b"))
     for _, place in ipairs(places) do
       file:seek("set", place - 1)
