@@ -131,8 +131,8 @@ describe("a cluster keeps out", function()
       server.execute(("cp -r %s/n2 %s/old"):format(folder, folder))
       start "n2"
       for _ = 1, 5 do goes_on() end
-      cluster.wait_for_items("n2", puts)
-      local applied = cluster.row("n2", "n2").applied
+      -- A node that is behind forwards its reads, so only its position shows what it has.
+      local applied = cluster.row("n1", "n1").applied
       for _, at in ipairs { "n1", "n3" } do
         cluster.wait_until(at .. " knows", function() return (cluster.row(at, "n2").applied or 0) >= applied end)
       end
