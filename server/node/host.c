@@ -187,6 +187,7 @@ static struct pl_shard_options shard_options(struct pl_node *node, uint16_t memb
                                         .routing = &node->routing,
                                         .run = node->cluster.run,
                                         .is_admitted = node->cluster.is_admitted,
+                                        .vote_check = node->cluster.vote_check,
                                         .member_id = member_id,
                                         .joins = facts->joined || member_id != facts->node };
 

@@ -73,8 +73,9 @@ struct pl_node_cluster {
     struct pl_clock
         clock; /* corrected by the others, see pl_node_trust(); zeroes: that of the node's options */
     const atomic_bool *any_node_may_stop; /* the roster's verdict, for the metrics; NULL: there is none */
-    uint64_t run;                         /* this and the next: see struct pl_shard_options */
+    uint64_t run;                         /* this and the next two: see struct pl_shard_options */
     const atomic_bool *is_admitted;
+    struct pl_vote_check vote_check;
     struct pl_node_roster roster;
     struct pl_feature_check feature_check;
 
@@ -205,11 +206,12 @@ struct pl_node_standing {
 };
 struct pl_node_standing pl_node_standing(struct pl_node *node);
 
-/** What a replica here has seen of the other members as their leader. They are given by their ids in the group. */
+/** A replica's log, and what it has seen of the other members as their leader. They are given by their ids in the group. */
 struct pl_testimony {
     uint16_t group;
     uint16_t forgetful; /* see pl_consensus_forgetful() */
     struct pl_receipt receipts[PL_CONSENSUS_PEERS_MAX];
+    struct pl_log_status log;
 };
 /** One for each replica. Returns how many. Any thread. */
 uint32_t pl_node_testimonies(struct pl_node *node, struct pl_testimony out[PL_RING_HELD_MAX]);

@@ -188,6 +188,14 @@ static bool is_founder(const struct machine *machine)
     return machine->number == 0;
 }
 
+/* Replicas are opened before the check is set. */
+static bool allows_vote(void *state, uint16_t group, struct pl_log_end end)
+{
+    const struct pl_vote_check *check = &((struct machine *)state)->vote_check;
+
+    return check->allows == NULL || check->allows(check->state, group, end);
+}
+
 /* Small segments, stores and checkpoints, so that all of them turn over within seconds. */
 static int open_shard(struct replica *replica, const struct pl_ring_holding *holding, struct pl_reason *why)
 {
@@ -211,6 +219,7 @@ static int open_shard(struct replica *replica, const struct pl_ring_holding *hol
         .routing = &machine->routing,
         .run = machine->run,
         .is_admitted = machines->needs_admission ? &machine->is_admitted : NULL,
+        .vote_check = { .allows = machines->needs_admission ? allows_vote : NULL, .state = machine },
         .member_id = holding->wanted,
         .joins = !holding->founds,
         .keep_log_bytes = machines->keep_log_bytes,

@@ -48,9 +48,10 @@ struct machine {
     uint16_t number; /* of the node; it begins as the place, and is another one after each loss of the disk */
     char path[PATH_MAX];
     struct lossy_disk disk;
-    struct pl_datadir *dir;  /* NULL: it is down */
-    uint64_t run;            /* differs with each start */
-    atomic_bool is_admitted; /* see `needs_admission` */
+    struct pl_datadir *dir;          /* NULL: it is down */
+    uint64_t run;                    /* differs with each start */
+    atomic_bool is_admitted;         /* see `needs_admission` */
+    struct pl_vote_check vote_check; /* used with `needs_admission` */
     struct pl_ring_local local;
     struct pl_routing_table routing;
     struct replica meta; /* of group 0, which is the only one outside a ring. The others follow it */

@@ -172,6 +172,9 @@ struct ring_node {
     uint64_t heard[MACHINES_MAX + 1]; /* the number of each machine's last status */
     struct pl_roster roster;
     struct pl_roll_call_admission admission;
+    struct pl_vote_guard guard;
+    uint32_t testimony_count; /* as of the last tick */
+    struct pl_testimony testimonies[2 * PL_RING_HELD_MAX];
     struct pl_buf received; /* metadata */
     struct ring_port *ports[RING_GROUPS_MAX];
     struct pl_hot_keys_set hot_keys;

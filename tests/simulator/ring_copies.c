@@ -172,6 +172,10 @@ void ring_copies_refuse(struct ring_node *witness, struct ring_node *node, uint6
                   witness->machine->number, node->machine->number);
         return;
     }
+    if (witness == node) {
+        node->roster.exclusion = PL_EXCLUDED_FORGETFUL;
+        return;
+    }
     pl_buf_append_byte(&note, RING_REFUSAL);
     pl_buf_append(&note, &run, sizeof run);
     machine_send_note(witness->machine, node->machine->number, pl_buf_view(&note));

@@ -13,6 +13,7 @@ struct greeting {
     uint64_t run, start_entry, start_version, number;
     uint8_t directory[PL_DATADIR_ID_BYTES];
     uint64_t question_ms, answers_ms[MACHINES_MAX + 1]; /* by places; 0: none */
+    uint16_t logs_len; /* of what each answer has after its time. Those bytes follow the greeting */
 };
 
 static uint64_t now_ms(const struct ring_node *node)
@@ -77,6 +78,11 @@ static void describe(struct pl_roster_node *to, const struct ring_node *node)
     to->connected = to->named = true;
 }
 
+static bool allows_vote(void *guard, uint16_t group, struct pl_log_end end)
+{
+    return pl_vote_guard_allows(guard, group, end);
+}
+
 void ring_node_begin(struct ring_node *node)
 {
     struct machine *machine = node->machine;
@@ -86,6 +92,8 @@ void ring_node_begin(struct ring_node *node)
         return;
     node->run = machine->run;
     node->admission = (struct pl_roll_call_admission){ 0 };
+    node->guard.until_ms = node->guard.count = 0;
+    machine->vote_check = (struct pl_vote_check){ .allows = allows_vote, .state = &node->guard };
     node->start_entry = machine->meta.shard == NULL ? 0 : pl_shard_stats(machine->meta.shard).last_entry;
     node->start_version = machine->local.ring.version;
     node->tick_ms = 0;
@@ -226,13 +234,17 @@ static void hear_reports(struct ring_node *node, uint16_t from, struct pl_roster
 }
 
 static void hear_roll_call(struct ring_node *node, struct pl_roster_node *from, enum pl_roll_call_kind kind,
-                           uint64_t asked_ms)
+                           uint64_t asked_ms, struct pl_bytes logs)
 {
-    char payload[1 + sizeof asked_ms] = { (char)kind };
+    struct pl_buf payload = { 0 };
 
-    pl_put_le64(payload + 1, asked_ms);
-    if (asked_ms != 0)
-        (void)pl_roll_call_hear(&node->roster, from, pl_bytes(payload, sizeof payload), now_ms(node));
+    if (asked_ms == 0)
+        return;
+    pl_fields_put(&payload, kind, 1);
+    pl_fields_put(&payload, asked_ms, 8);
+    pl_buf_append_bytes(&payload, logs);
+    (void)pl_roll_call_hear(&node->roster, &node->guard, from, pl_buf_view(&payload), now_ms(node));
+    pl_buf_deinit(&payload);
 }
 
 static void hear_marks(struct ring_node *node, const struct pl_roster_node *from,
@@ -254,11 +266,12 @@ static void hear_status(struct ring_node *node, uint16_t from, struct pl_bytes n
     struct greeting greeting;
     struct pl_status status;
     struct pl_marks marks;
-    struct pl_bytes reports;
+    struct pl_bytes logs, reports;
 
     memcpy(&greeting, note.data, sizeof greeting);
-    if (!pl_status_decode(pl_bytes(note.data + sizeof greeting, note.len - sizeof greeting), &status, &marks,
-                          &reports)) {
+    logs = pl_bytes(note.data + sizeof greeting, greeting.logs_len);
+    if (!pl_status_decode(pl_bytes(logs.data + logs.len, note.len - sizeof greeting - logs.len), &status,
+                          &marks, &reports)) {
         RING_FAIL(ring, "the status of node %u cannot be read", from);
         return;
     }
@@ -282,8 +295,8 @@ static void hear_status(struct ring_node *node, uint16_t from, struct pl_bytes n
     other->start_entry = greeting.start_entry;
     other->is_forgetful = false;
     hear_reports(node, from, other, reports);
-    hear_roll_call(node, other, PL_ROLL_CALL_QUESTION, greeting.question_ms);
-    hear_roll_call(node, other, PL_ROLL_CALL_ANSWER, greeting.answers_ms[node->machine->place]);
+    hear_roll_call(node, other, PL_ROLL_CALL_QUESTION, greeting.question_ms, pl_bytes(NULL, 0));
+    hear_roll_call(node, other, PL_ROLL_CALL_ANSWER, greeting.answers_ms[node->machine->place], logs);
     other->status_ms = now_ms(node);
     other->status = status;
     if (status.ring.version == 0 || pl_roster_is_ring(roster))
@@ -432,6 +445,7 @@ static struct pl_node_standing standing_of(struct ring_node *node)
 /* As in pl_node_testimonies(). */
 static void take_testimonies(struct ring_node *node)
 {
+    node->testimony_count = 0;
     for (struct replica *replica = &node->machine->meta; replica != NULL; replica = replica->next) {
         struct pl_testimony testimony = { .group = replica->group };
         struct pl_shard_stats stats;
@@ -441,7 +455,9 @@ static void take_testimonies(struct ring_node *node)
         stats = pl_shard_stats(replica->shard);
         testimony.forgetful = stats.forgetful;
         memcpy(testimony.receipts, stats.receipts, sizeof stats.receipts);
+        testimony.log = stats.log;
         pl_roster_take_testimony(&node->roster, &testimony);
+        node->testimonies[node->testimony_count++] = testimony;
     }
 }
 
@@ -520,13 +536,16 @@ static void send_status(struct ring_node *node, const struct pl_replica_report *
     struct pl_leader leader = pl_role_leader(role_in(node, PL_META_GROUP));
     struct pl_buf note = { 0 };
     struct pl_marks marks;
+    char logs[2 * PL_RING_HELD_MAX * PL_VOTE_GUARD_LOG_BYTES];
 
+    greeting.logs_len = (uint16_t)pl_vote_guard_encode(node->testimonies, node->testimony_count, logs);
     memcpy(greeting.directory, pl_datadir_facts(machine->dir)->id, sizeof greeting.directory);
     status.ring.lead_term = leader.node == machine->number ? leader.term : 0;
     status.takes_roll_calls = true;
     add_roll_call(node, &greeting);
     pl_roster_marks(&node->roster, &marks);
     pl_buf_append(&note, &greeting, sizeof greeting);
+    pl_buf_append(&note, logs, greeting.logs_len);
     pl_status_encode(&status, &marks, &note);
     for (uint32_t i = 0; i < report_count; i++)
         pl_replica_report_encode(&reports[i], &note);
@@ -655,10 +674,16 @@ void ring_node_pass_ms(struct ring_node *node)
     report_count = make_reports(node, reports);
     if (machine->all->needs_admission && !atomic_load(&machine->is_admitted) &&
         is_accepted(node, reports, report_count)) {
+        if (pl_vote_guard_finds_old_copy(&node->guard, node->testimonies, node->testimony_count)) {
+            ring_copies_refuse(node, node, node->run);
+            return;
+        }
         if (!ring_copies_admit(node))
             return;
         atomic_store(&machine->is_admitted, true);
     }
+    if (atomic_load(&machine->is_admitted))
+        (void)pl_vote_guard_track(&node->guard, &node->roster, node->testimonies, node->testimony_count);
     send_status(node, reports, report_count);
     if (pl_roster_is_ring(&node->roster)) {
         route_to_groups(node);

@@ -19,5 +19,6 @@ add_library(pl_daemon_membership STATIC
   roll_call.c
   roster.c
   status.c
+  vote_guard.c
   waiting.c)
 target_link_libraries(pl_daemon_membership PUBLIC pl_node pl_daemon_peers)

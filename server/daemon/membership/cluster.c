@@ -12,8 +12,9 @@
 #include <sys/utsname.h>
 
 enum { GROUPS_MAX = 16, CORES_FOR_A_GROUP = 8 };
-enum { QUIET_WAIT_MS = 5000 }; /* a shorter wait for the voters is not reported */
-enum { JOIN_WAIT_MS = 5000 };  /* for an address of --join that neither answers nor refuses */
+enum { QUIET_WAIT_MS = 5000 };     /* a shorter wait for the voters is not reported */
+enum { JOIN_WAIT_MS = 5000 };      /* for an address of --join that neither answers nor refuses */
+enum { ADMISSION_WAIT_MS = 1000 }; /* then a silent node delays only the vote, and no longer the start */
 
 struct pl_cluster {
     struct pl_cluster_options options;
@@ -391,8 +392,11 @@ static int choose_identity(struct pl_cluster *cluster, struct pl_reason *why)
 
     if (settings->node_name != NULL)
         cluster->member.name = pl_str(settings->node_name);
-    if (facts.node != 0)
+    if (facts.node != 0) {
+        /* No member can be calling a port that the system has yet to choose. */
+        cluster->neighbours.admission.listen_ms = settings->peer.port == 0 ? 0 : PL_DISCOVERY_REDIAL_MS;
         return 0;
+    }
     choose_name(cluster);
     cluster->member.found = settings->found;
     cluster->member.joins = settings->join.count > 0;
@@ -514,6 +518,25 @@ static int poll_voters(void *state, uint64_t elapsed_ms, struct pl_reason *why)
     return PL_WAITING;
 }
 
+/*
+ * Whoever restarts nodes one by one goes on when this one is ready, so it should have its vote by then. A failure ends the wait,
+ * and the next tick reports it.
+ */
+static int poll_admission(void *state, uint64_t elapsed_ms, struct pl_reason *why)
+{
+    struct pl_neighbours *neighbours = &((struct pl_cluster *)state)->neighbours;
+    struct pl_roster roster;
+
+    if (pl_neighbours_tick(neighbours, why) != 0)
+        return 0;
+    pl_neighbours_look(neighbours, &roster);
+    if (atomic_load(&neighbours->is_admitted))
+        return 0;
+    return elapsed_ms < ADMISSION_WAIT_MS || pl_roll_call_is_listening(&neighbours->admission, &roster)
+               ? PL_WAITING
+               : 0;
+}
+
 int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const struct pl_address *clients,
                        struct pl_reason *why)
 {
@@ -544,7 +567,9 @@ int pl_cluster_connect(struct pl_cluster *cluster, struct pl_node *node, const s
     pl_neighbours_dial(&cluster->neighbours, peers);
     if (cluster->options.settings.join.count > 0 && !is_given(&cluster->discovery.listen))
         rc = pl_waiting_run(poll_join, cluster, cluster->options.out, why);
-    return rc != 0 ? rc : pl_waiting_run(poll_voters, cluster, cluster->options.out, why);
+    if (rc == 0)
+        rc = pl_waiting_run(poll_voters, cluster, cluster->options.out, why);
+    return rc != 0 ? rc : pl_waiting_run(poll_admission, cluster, cluster->options.out, why);
 }
 
 void pl_cluster_dial_for_requests(struct pl_cluster *cluster, uint16_t node, uint32_t origin)

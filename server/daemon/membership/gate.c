@@ -53,6 +53,7 @@ int pl_gate_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello
     node = exclusion == PL_NOT_EXCLUDED ? pl_roster_find_or_add(&neighbours->roster, hello->node) : NULL;
     if (node != NULL) {
         pl_text_fill(node->name, sizeof node->name, hello->name);
+        node->is_new_link = true;
         pl_clocks_note(&neighbours->clocks, node, hello->wall_ms);
         pl_clocks_compare(&neighbours->clocks, &neighbours->roster);
     }
@@ -90,7 +91,7 @@ void pl_gate_calling(struct pl_neighbours *neighbours, const struct pl_address *
     pthread_mutex_unlock(&neighbours->lock);
 }
 
-static bool is_only_member(const struct pl_roster *roster)
+bool pl_gate_is_only_member(const struct pl_roster *roster)
 {
     return roster->standing.members.voter_count + roster->standing.members.learner_count == 1 &&
            pl_roster_votes(roster, roster->each) && roster->ring.node_count <= 1;
@@ -105,7 +106,7 @@ void pl_gate_met_foreign(struct pl_neighbours *neighbours, const struct pl_hello
     struct pl_roster *roster = &neighbours->roster;
 
     pthread_mutex_lock(&neighbours->lock);
-    if (is_only_member(roster) && !roster->has_adopted_data &&
+    if (pl_gate_is_only_member(roster) && !roster->has_adopted_data &&
         strcmp(hello->callee, roster->each[0].name) == 0)
         roster->exclusion = PL_EXCLUDED_DUPLICATE;
     pthread_mutex_unlock(&neighbours->lock);
@@ -215,7 +216,7 @@ int pl_gate_check_join(const struct pl_neighbours *neighbours, const struct pl_r
 {
     char address[PL_ADDRESS_TEXT_MAX];
 
-    if (neighbours->options->settings.join.count == 0 || !is_only_member(roster))
+    if (neighbours->options->settings.join.count == 0 || !pl_gate_is_only_member(roster))
         return 0;
     for (const struct pl_peer_status *link = links; link < links + count; link++) {
         if (link->connected || strstr(link->trouble.text, PL_PEERS_FOREIGN) == NULL)

@@ -9,6 +9,9 @@
 /** The word for one of `features` that the node lacks; NULL: it supports them all. */
 const char *pl_gate_find_unsupported(const struct pl_hello *hello, uint32_t features);
 
+/** True if this node is the whole cluster. */
+bool pl_gate_is_only_member(const struct pl_roster *roster);
+
 /** On the peers thread: see the events of these names in peers.h. */
 int pl_gate_admit(struct pl_neighbours *neighbours, const struct pl_hello *hello, struct pl_reason *why);
 bool pl_gate_may_share_name(struct pl_neighbours *neighbours, uint16_t node, uint16_t other);

@@ -122,6 +122,19 @@ static uint16_t find_reload_target(void *state)
     return target;
 }
 
+static bool allows_vote(void *state, uint16_t group, struct pl_log_end end)
+{
+    struct pl_neighbours *neighbours = state;
+    bool allows;
+
+    if (!atomic_load(&neighbours->is_guarded))
+        return true;
+    pthread_mutex_lock(&neighbours->lock);
+    allows = pl_vote_guard_allows(&neighbours->guard, group, end);
+    pthread_mutex_unlock(&neighbours->lock);
+    return allows;
+}
+
 /* ---- features --------------------------------------------------------------------------------------- */
 
 /* A member that is down blocks the feature too, because it may come back with an older release. */
@@ -172,6 +185,7 @@ void pl_neighbours_init(struct pl_neighbours *neighbours, const struct pl_cluste
     member->clock = pl_clocks_corrected(&neighbours->clocks);
     member->run = neighbours->roster.each[0].run = pl_random_next(&random);
     member->is_admitted = &neighbours->is_admitted;
+    member->vote_check = (struct pl_vote_check){ .allows = allows_vote, .state = neighbours };
     member->any_node_may_stop = &neighbours->any_node_may_stop;
     member->roster = (struct pl_node_roster){ .nodes = show_nodes,
                                               .ring = show_ring,
@@ -242,8 +256,8 @@ int pl_neighbours_open(struct pl_neighbours *neighbours, struct pl_node *node, s
     pl_board_follow(&roster->board, &ring, now_ms(neighbours));
     pl_roster_parse(roster, pl_buf_view(&neighbours->kept));
     pl_roster_set_ring(roster, &ring);
-    /* It has met nobody who could know it. */
-    atomic_store(&neighbours->is_admitted, roster->count == 1 && roster->exclusion == PL_NOT_EXCLUDED);
+    atomic_store(&neighbours->is_admitted, roster->count == 1 && roster->exclusion == PL_NOT_EXCLUDED &&
+                                               neighbours->admission.listen_ms == 0);
     roster->own.groups = (uint8_t)pl_cluster_count_groups(settings);
     roster->own.has_set_groups = settings->groups != NULL;
     return pl_roster_explain_exclusion(roster, why);
@@ -327,6 +341,9 @@ static void take_testimonies(struct pl_neighbours *neighbours)
     pthread_mutex_lock(&neighbours->lock);
     for (uint32_t i = 0; i < count; i++)
         pl_roster_take_testimony(&neighbours->roster, &testimonies[i]);
+    if (atomic_load(&neighbours->is_guarded))
+        atomic_store(&neighbours->is_guarded,
+                     pl_vote_guard_track(&neighbours->guard, &neighbours->roster, testimonies, count));
     pthread_mutex_unlock(&neighbours->lock);
 }
 
@@ -387,7 +404,9 @@ bool pl_neighbours_hear(struct pl_neighbours *neighbours, uint16_t from, struct 
     if (node != NULL) {
         has_news =
             hear_reports(neighbours, node, reports) || status.ring.lead_term != node->status.ring.lead_term;
-        has_news = has_news || (node->status_ms == 0 && !atomic_load(&neighbours->is_admitted));
+        /* A node that has just started waits for this one's status. */
+        has_news = has_news || node->is_new_link;
+        node->is_new_link = false;
         node->status = status;
         node->status_ms = now_ms(neighbours);
         pl_clocks_note(&neighbours->clocks, node, status.wall_ms);
@@ -409,8 +428,9 @@ bool pl_neighbours_hear_roll_call(struct pl_neighbours *neighbours, uint16_t fro
     if (node != NULL) {
         uint64_t answered_ms = node->answered_ms;
 
-        has_news = pl_roll_call_hear(&neighbours->roster, node, payload, now_ms(neighbours)) ||
-                   (node->answered_ms != answered_ms && !atomic_load(&neighbours->is_admitted));
+        has_news =
+            pl_roll_call_hear(&neighbours->roster, &neighbours->guard, node, payload, now_ms(neighbours)) ||
+            (node->answered_ms != answered_ms && !atomic_load(&neighbours->is_admitted));
     }
     pthread_mutex_unlock(&neighbours->lock);
     return has_news;
@@ -690,6 +710,23 @@ static void run_without_ring(struct pl_neighbours *neighbours, const struct pl_r
            "--ring counts only on the node that creates the cluster: run perilune ring on");
 }
 
+/* The next tick reports an exclusion. */
+static void end_admission(struct pl_neighbours *neighbours)
+{
+    struct pl_testimony own[PL_RING_HELD_MAX];
+    uint32_t count = pl_node_testimonies(neighbours->node, own);
+
+    pthread_mutex_lock(&neighbours->lock);
+    if (pl_vote_guard_finds_old_copy(&neighbours->guard, own, count)) {
+        neighbours->roster.exclusion = PL_EXCLUDED_FORGETFUL;
+    } else {
+        atomic_store(&neighbours->is_guarded,
+                     pl_vote_guard_track(&neighbours->guard, &neighbours->roster, own, count));
+        atomic_store(&neighbours->is_admitted, true);
+    }
+    pthread_mutex_unlock(&neighbours->lock);
+}
+
 int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
 {
     struct pl_peer_status links[PL_PEERS_MAX];
@@ -723,7 +760,7 @@ int pl_neighbours_tick(struct pl_neighbours *neighbours, struct pl_reason *why)
     pl_roll_call_answer(&roster, neighbours->peers, neighbours->node);
     if (!atomic_load(&neighbours->is_admitted)) {
         if (pl_roll_call_admit(&neighbours->admission, &roster, reports, report_count, links, count))
-            atomic_store(&neighbours->is_admitted, true);
+            end_admission(neighbours);
         else
             pl_roll_call_ask(&roster, neighbours->peers, PL_ROLL_CALL_QUESTION,
                              neighbours->admission.reported_ms);

@@ -31,7 +31,9 @@ struct pl_neighbours {
     struct pl_roster roster;
 
     struct pl_roll_call_admission admission;
-    atomic_bool is_admitted; /* that has ended. Any thread */
+    atomic_bool is_admitted;    /* that has ended. Any thread */
+    struct pl_vote_guard guard; /* under the lock */
+    atomic_bool is_guarded;     /* false: that allows all. Any thread */
 
     struct pl_digest_service digests;
     struct pl_disk_watch disk_watch;

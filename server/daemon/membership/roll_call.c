@@ -80,8 +80,8 @@ static void hear_link_answer(const struct pl_roster *roster, struct pl_link_test
         test->proven_ms = asked_ms;
 }
 
-bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
-                       uint64_t now_ms)
+bool pl_roll_call_hear(struct pl_roster *roster, struct pl_vote_guard *guard, struct pl_roster_node *from,
+                       struct pl_bytes payload, uint64_t now_ms)
 {
     int kind = payload.len == 0 ? -1 : (uint8_t)payload.data[0];
     uint64_t asked_ms;
@@ -94,8 +94,10 @@ bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, st
         return false;
     asked_ms = pl_get_le64(payload.data + 1);
     /* A time in the future is that of a question from before this machine was restarted. */
-    if (kind == PL_ROLL_CALL_ANSWER && asked_ms > from->answered_ms && asked_ms <= now_ms)
+    if (kind == PL_ROLL_CALL_ANSWER && asked_ms > from->answered_ms && asked_ms <= now_ms) {
         from->answered_ms = asked_ms;
+        pl_vote_guard_hear(guard, from->node, pl_bytes(payload.data + TIME_BYTES, payload.len - TIME_BYTES));
+    }
     if (kind == PL_ROLL_CALL_LINK_ANSWER && asked_ms <= now_ms)
         hear_link_answer(roster, &from->links, asked_ms,
                          pl_bytes(payload.data + TIME_BYTES, payload.len - TIME_BYTES));
@@ -152,6 +154,16 @@ bool pl_roll_call_is_due(const struct pl_roster *roster, const struct pl_roster_
            pl_roster_judge(roster, node->node, node->run, node->start_entry) != PL_EXCLUDED_FORGETFUL;
 }
 
+static void answer(struct pl_peers *peers, const struct pl_roster_node *to, struct pl_node *node)
+{
+    char payload[TIME_BYTES + PL_RING_HELD_MAX * PL_VOTE_GUARD_LOG_BYTES] = { PL_ROLL_CALL_ANSWER };
+    struct pl_testimony own[PL_RING_HELD_MAX];
+    size_t len = pl_vote_guard_encode(own, pl_node_testimonies(node, own), payload + TIME_BYTES);
+
+    pl_put_le64(payload + 1, to->question_ms);
+    post(peers, to, pl_bytes(payload, TIME_BYTES + len));
+}
+
 void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers, struct pl_node *node)
 {
     static const char hangs = PL_ROLL_CALL_DISK_HANGS;
@@ -165,7 +177,7 @@ void pl_roll_call_answer(const struct pl_roster *roster, struct pl_peers *peers,
             answer_links(roster, peers, to);
         if (!pl_roll_call_is_due(roster, to))
             continue;
-        post_time(peers, to, PL_ROLL_CALL_ANSWER, to->question_ms);
+        answer(peers, to, node);
         probes = probes || to->wants_probe;
     }
     if (probes)
@@ -249,6 +261,17 @@ static bool is_dialled(const struct pl_roster_node *node, const struct pl_peer_s
     return false;
 }
 
+/* A node with other voters needs one of them anyway. */
+bool pl_roll_call_is_listening(const struct pl_roll_call_admission *admission, const struct pl_roster *roster)
+{
+    if (roster->standing.members.voter_count != 1 || !pl_roster_votes(roster, roster->each))
+        return false;
+    for (const struct pl_roster_node *node = roster->each + 1; node < roster->each + roster->count; node++)
+        if (has_accepted(roster, node->node, admission->reported_ms))
+            return false;
+    return roster->now_ms - admission->began_ms < admission->listen_ms;
+}
+
 bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct pl_roster *roster,
                         const struct pl_replica_report *reports, uint32_t report_count,
                         const struct pl_peer_status *links, uint32_t link_count)
@@ -267,5 +290,5 @@ bool pl_roll_call_admit(struct pl_roll_call_admission *admission, const struct p
         if (node->address[0] != '\0' && !is_dialled(node, links, link_count) &&
             roster->now_ms - admission->began_ms < DIAL_MS)
             return false;
-    return roster->exclusion == PL_NOT_EXCLUDED;
+    return roster->exclusion == PL_NOT_EXCLUDED && !pl_roll_call_is_listening(admission, roster);
 }

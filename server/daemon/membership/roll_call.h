@@ -2,7 +2,7 @@
 #ifndef PL_DAEMON_MEMBERSHIP_ROLL_CALL_H
 #define PL_DAEMON_MEMBERSHIP_ROLL_CALL_H
 
-#include "daemon/membership/roster.h"
+#include "daemon/membership/vote_guard.h"
 
 /**
  * A status may have been sent at any time, so a node that needs current evidence asks all others:
@@ -15,7 +15,8 @@
  * Only nodes whose status has `takes_roll_calls` get these frames, because older releases would end the link. The payload of
  * PL_FRAME_ROLL_CALL is a kind u8, and then:
  *
- *     QUESTION, PROBE, ANSWER   the monotonic time of the question at the asking node, u64
+ *     QUESTION, PROBE           the monotonic time of the question at the asking node, u64
+ *     ANSWER                    that time, and the sender's logs (vote_guard.h)
  *     UNHEARD                   numbers of nodes, u16 each
  *     LINK_QUESTION             such a time, which stays the same when the question is repeated
  *     LINK_ANSWER               that time, and the numbers of the nodes that the sender has not reached since it first came
@@ -42,8 +43,8 @@ void pl_roll_call_ask(const struct pl_roster *roster, struct pl_peers *peers, en
 void pl_roll_call_ask_links(const struct pl_roster *roster, struct pl_peers *peers, uint64_t since_ms);
 
 /** Note a frame of `from`. What is malformed or unknown is ignored. True if the next tick should answer it soon. */
-bool pl_roll_call_hear(struct pl_roster *roster, struct pl_roster_node *from, struct pl_bytes payload,
-                       uint64_t now_ms);
+bool pl_roll_call_hear(struct pl_roster *roster, struct pl_vote_guard *guard, struct pl_roster_node *from,
+                       struct pl_bytes payload, uint64_t now_ms);
 
 /** True if the node has asked, and may have an answer. */
 bool pl_roll_call_is_due(const struct pl_roster *roster, const struct pl_roster_node *node);
@@ -61,10 +62,16 @@ bool pl_roll_call_has_answered(const struct pl_roster_node *node, uint64_t since
  * Zeroes are the state at the start. Times are monotonic.
  */
 struct pl_roll_call_admission {
+    /* Nodes that this directory has never met may be dialling. Unless one accepts it, an only voter waits that long for them. */
+    uint64_t listen_ms;
     uint64_t began_ms;
     uint64_t reported_ms;  /* since then its status has had all replicas that it should hold; 0: it has not */
     uint64_t ring_version; /* that says which those are */
 };
+
+/** True while `listen_ms` delays the admission. */
+bool pl_roll_call_is_listening(const struct pl_roll_call_admission *admission,
+                               const struct pl_roster *roster);
 
 /**
  * Call this after each status, with its reports. True once every other node has accepted this one or cannot be reached. Nodes

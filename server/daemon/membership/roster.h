@@ -25,7 +25,8 @@ struct pl_roster_node {
 
     /* Only since the start. From its HELLO: */
     bool connected;
-    bool named; /* it may replace a member that has its name */
+    bool is_new_link; /* no status has come since */
+    bool named;       /* it may replace a member that has its name */
     uint64_t run, start_entry;
     uint64_t forgetful_run; /* in which a replica of another group lacked entries; 0: none */
     bool is_forgetful;      /* that was shown since its last status began */

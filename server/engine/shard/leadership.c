@@ -228,14 +228,31 @@ static int listen_only(struct pl_shard *shard, const struct pl_consensus_message
     return pl_group_receive(shard->group, pl_shard_now_ns(shard), &heartbeat);
 }
 
+/* A leader whose term is before another node's last entry was deposed, and this node may have forgotten that. */
+static bool is_outdated(const struct pl_shard *shard, const struct pl_consensus_message *message)
+{
+    const struct pl_vote_check *check = &shard->options.vote_check;
+    struct pl_log_end end = { .term = message->term, .index = UINT64_MAX };
+
+    if (check->allows == NULL || message->kind == PL_CONSENSUS_VOTE_REPLY ||
+        message->kind == PL_CONSENSUS_APPEND_REPLY)
+        return false;
+    if (message->kind == PL_CONSENSUS_VOTE)
+        end = (struct pl_log_end){ .term = message->index_term, .index = message->index };
+    return !check->allows(check->state, (uint16_t)shard->options.number, end);
+}
+
 int pl_shard_receive(struct pl_shard *shard, const struct pl_group_message *message)
 {
     int rc = 0;
 
     pl_receipts_hear(&shard->leadership->receipts, pl_group_lead_term(shard->group), &message->consensus);
-    if (!pl_shard_has_failed(shard))
-        rc = pl_shard_is_admitted(shard) ? pl_group_receive(shard->group, pl_shard_now_ns(shard), message)
-                                         : listen_only(shard, &message->consensus);
+    if (pl_shard_has_failed(shard))
+        rc = 0;
+    else if (!pl_shard_is_admitted(shard))
+        rc = listen_only(shard, &message->consensus);
+    else if (!is_outdated(shard, &message->consensus))
+        rc = pl_group_receive(shard->group, pl_shard_now_ns(shard), message);
     if (rc == 0)
         note_commit(shard, &message->consensus);
     if (shard->member)
@@ -247,15 +264,19 @@ struct pl_group_message *pl_shard_take_messages(struct pl_shard *shard)
 {
     struct pl_group_message *first = pl_shard_has_failed(shard) ? NULL : pl_group_take_messages(shard->group);
 
-    while (first != NULL && !pl_shard_is_admitted(shard)) {
-        struct pl_group_message *next = first->next;
+    for (struct pl_group_message **link = &first; *link != NULL;) {
+        struct pl_group_message *message = *link;
+        struct pl_consensus_message *head = &message->consensus;
 
-        pl_group_message_free(first);
-        first = next;
+        if (!pl_shard_is_admitted(shard) || (head->kind == PL_CONSENSUS_VOTE && is_outdated(shard, head))) {
+            *link = message->next;
+            pl_group_message_free(message);
+            continue;
+        }
+        if (head->kind == PL_CONSENSUS_APPEND_REPLY && head->granted)
+            head->index_term = shard->options.run;
+        link = &message->next;
     }
-    for (struct pl_group_message *message = first; message != NULL; message = message->next)
-        if (message->consensus.kind == PL_CONSENSUS_APPEND_REPLY && message->consensus.granted)
-            message->consensus.index_term = shard->options.run;
     return first;
 }
 
@@ -403,6 +424,7 @@ void pl_shard_add_leadership_stats(const struct pl_shard *shard, struct pl_shard
     if (!shard->member)
         return;
     stats->term = pl_consensus_term(consensus);
+    stats->log = pl_consensus_log_status(consensus);
     stats->last_entry = pl_consensus_last(consensus);
     /* The start of a state transfer counts as applied before it is on disk. */
     stats->safe_entry = pl_consensus_promised(consensus) != UINT64_MAX ? 0 : pl_shard_applied(shard)->entry;

@@ -55,6 +55,15 @@ struct pl_feature_check {
     void *state;
 };
 
+/**
+ * False while this node must not help to elect a log that ends there, because it may have forgotten newer entries. Called on the
+ * shard's thread.
+ */
+struct pl_vote_check {
+    bool (*allows)(void *state, uint16_t group, struct pl_log_end end);
+    void *state;
+};
+
 /** For `settings.memory_bytes`. A restart replays up to this much, which takes a few seconds. */
 enum { PL_SHARD_MEMORY_BYTES_DEFAULT = 1 << 30 };
 
@@ -86,6 +95,7 @@ struct pl_shard_options {
     uint64_t run;                           /* differs with each start of the node: see receipts.h */
     /* Until it is set, the shard only listens: it neither stands, votes nor stores entries. NULL: it is set. */
     const atomic_bool *is_admitted;
+    struct pl_vote_check vote_check; /* zeroes: it allows all */
 
     struct pl_feature_check feature_check; /* zeroes: all nodes run this release */
 };
@@ -364,6 +374,7 @@ struct pl_shard_stats {
     uint16_t leader;                    /* of the cluster, as far as this node knows; 0: it does not */
     uint16_t forgetful;                 /* a leader's: see pl_consensus_forgetful() */
     struct pl_receipt receipts[PL_CONSENSUS_PEERS_MAX];
+    struct pl_log_status log;
     uint64_t term;
     uint64_t safe_entry;       /* the log here reaches this entry after any restart */
     uint64_t lease_ns;         /* see pl_group_lease_ns() */

@@ -195,6 +195,24 @@ uint64_t pl_consensus_term_of(const struct pl_consensus *c, uint64_t index);
 /** As of an entry from the base on. */
 const struct pl_members *pl_consensus_members(const struct pl_consensus *c, uint64_t index);
 
+/** Elections compare logs by their last entries. */
+struct pl_log_end {
+    uint64_t term, index;
+};
+
+static inline bool pl_log_end_is_older(struct pl_log_end a, struct pl_log_end b)
+{
+    return a.term < b.term || (a.term == b.term && a.index < b.index);
+}
+
+struct pl_log_status {
+    /* Of a node that cannot stand, its last committed entry. So a candidate with such a log can always be found. */
+    struct pl_log_end end;
+    uint64_t commit;
+    bool is_only_voter;
+};
+struct pl_log_status pl_consensus_log_status(const struct pl_consensus *c);
+
 /**
  * Until when nobody else can lead, on this node's clock; 0: there is no lease, UINT64_MAX: there is nobody else. Strong
  * reads look at the clock after they have read.

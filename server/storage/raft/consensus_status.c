@@ -49,6 +49,18 @@ uint64_t pl_consensus_last(const struct pl_consensus *c)
     return c->log.last;
 }
 
+struct pl_log_status pl_consensus_log_status(const struct pl_consensus *c)
+{
+    const struct pl_members *all = &pl_consensus_newest(c)->members;
+    bool may_stand = !c->copying && pl_consensus_is_voter(all, c->options.node);
+    uint64_t index = may_stand ? c->log.last : c->commit;
+
+    return (struct pl_log_status){ .end = { .term = pl_outline_term(&c->log, index), .index = index },
+                                   .commit = c->commit,
+                                   .is_only_voter =
+                                       may_stand && all->voter_count == 1 && all->old_voter_count == 0 };
+}
+
 uint64_t pl_consensus_term_of(const struct pl_consensus *c, uint64_t index)
 {
     return pl_outline_term(&c->log, index);

@@ -16,6 +16,8 @@
 #define NOON_MS INT64_C(1767268800000)
 #define DAY_MS  INT64_C(86400000)
 
+static struct pl_vote_guard guard;
+
 static const struct pl_members three = { .voters = { 1, 2, 3 }, .voter_count = 3 };
 static const struct pl_members one_of_three = {
     .voters = { 1 }, .voter_count = 1, .learners = { 2, 3 }, .learner_count = 2
@@ -211,7 +213,7 @@ static void every_problem_of_a_voter_makes_the_cluster_unsafe(void)
     roster.standing.leader = 2;
     CHECK(shows(&roster, "n2 has not confirmed that it is the leader"));
     roster.standing.leader = 1;
-    pl_roll_call_hear(&roster, &roster.each[1], pl_bytes(&(char){ PL_ROLL_CALL_DISK_HANGS }, 1), 1);
+    pl_roll_call_hear(&roster, &guard, &roster.each[1], pl_bytes(&(char){ PL_ROLL_CALL_DISK_HANGS }, 1), 1);
     CHECK(has_problem(&roster, "n2 has a disk that hangs"));
     n2->full = true;
     CHECK(has_problem(&roster, "n2 has no room on its disk"));
@@ -441,7 +443,7 @@ static void hear_answer(struct pl_roster *roster, uint16_t from, uint64_t asked_
 
     pl_put_le64(payload + 1, asked_ms);
     for (size_t len = 0; len <= sizeof payload; len++)
-        CHECK(!pl_roll_call_hear(roster, pl_roster_find_or_add(roster, from), pl_bytes(payload, len),
+        CHECK(!pl_roll_call_hear(roster, &guard, pl_roster_find_or_add(roster, from), pl_bytes(payload, len),
                                  roster->now_ms));
 }
 
@@ -499,6 +501,24 @@ static void silent_nodes_delay_a_vote_only_for_a_while(void)
     CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
     roster->exclusion = PL_EXCLUDED_FORGETFUL;
     CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, links, 2));
+}
+
+static void an_only_voter_listens_for_nodes_that_it_has_never_met(void)
+{
+    struct pl_roster *roster = ring_roster();
+    struct pl_roster_node *n2 = pl_roster_find_or_add(roster, 2);
+    struct pl_peer_status no_links[1] = { 0 };
+    struct pl_roll_call_admission admission = { .listen_ms = 2000 };
+
+    roster->standing.members = (struct pl_members){ .voters = { 1, 2, 3 }, .voter_count = 3 };
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
+    roster->standing.members.voter_count = 1;
+    CHECK(!pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
+    n2->status_ms = BEGAN_MS; /* of a release that has accepted it by sending that */
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
+    n2->status_ms = 0;
+    roster->now_ms += 2000;
+    CHECK(pl_roll_call_admit(&admission, roster, &own_report, 1, no_links, 0));
 }
 
 static void a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again(void)
@@ -623,12 +643,12 @@ static void a_cut_link_between_two_nodes_that_are_up_is_named(void)
 
     n2->connected = true;
     n2->status_ms = BEGAN_MS;
-    pl_roll_call_hear(roster, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
+    pl_roll_call_hear(roster, &guard, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
     CHECK(pl_groups_check(roster, NULL, 0, &why) == 0);
     n3->connected = true;
     n3->status_ms = BEGAN_MS;
     n3->up_ms = BEGAN_MS - 5000;
-    pl_roll_call_hear(roster, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
+    pl_roll_call_hear(roster, &guard, n2, pl_bytes(unheard, sizeof unheard), BEGAN_MS);
     CHECK(pl_groups_check(roster, NULL, 0, &why) != 0 && strcmp(why.text, "n2 cannot reach n3") == 0);
     CHECK(pl_groups_check_node(roster, n2, &why) != 0 && pl_groups_check_node(roster, n3, &why) == 0);
     roster->now_ms += 1000;
@@ -642,7 +662,7 @@ static void hear_links(struct pl_roster *roster, struct pl_roster_node *from, ui
 
     pl_put_le64(payload + 1, asked_ms);
     pl_put_le16(payload + 9, unproven);
-    pl_roll_call_hear(roster, from, pl_bytes(payload, sizeof payload), roster->now_ms);
+    pl_roll_call_hear(roster, &guard, from, pl_bytes(payload, sizeof payload), roster->now_ms);
 }
 
 static bool lacks_proof(const struct pl_roster *roster, const char *sentence)
@@ -723,6 +743,7 @@ int main(void)
     RUN(a_single_voter_waits_a_while_for_the_clocks_of_its_followers);
     RUN(a_node_votes_when_all_that_run_have_accepted_it);
     RUN(silent_nodes_delay_a_vote_only_for_a_while);
+    RUN(an_only_voter_listens_for_nodes_that_it_has_never_met);
     RUN(a_node_that_has_closed_the_link_is_awaited_until_it_is_dialled_again);
     RUN(an_answer_from_before_a_restart_of_the_machine_does_not_count);
     RUN(a_copy_that_is_younger_than_the_last_status_gets_no_answer);
