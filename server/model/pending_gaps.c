@@ -90,6 +90,7 @@ void pl_pending_gaps_init(struct pl_pending_gaps *pending)
     pthread_mutex_init(&pending->lock, NULL);
     pending->list = (struct pl_gap_list){ 0 };
     pending->spell = (struct pl_slow_spell){ 0 };
+    pending->added = NULL;
 }
 
 void pl_pending_gaps_deinit(struct pl_pending_gaps *pending)
@@ -118,6 +119,8 @@ void pl_pending_gaps_add(struct pl_pending_gaps *pending, struct pl_pending_gap 
     pthread_mutex_lock(&pending->lock);
     add(&pending->list, added);
     pthread_mutex_unlock(&pending->lock);
+    if (pending->added != NULL)
+        pending->added(pending);
 }
 
 static void add_unstored(struct pl_gap_list *to, const struct pl_gap_list *from,
@@ -152,6 +155,29 @@ void pl_pending_gaps_add_spell(struct pl_pending_gaps *pending, struct pl_slow_s
         added.lag_ms = PL_LAG_MS_UNKNOWN;
     pending->spell = added;
     pthread_mutex_unlock(&pending->lock);
+    if (pending->added != NULL)
+        pending->added(pending);
+}
+
+static bool is_spell(struct pl_slow_spell spell)
+{
+    return spell.until_ms != 0 &&
+           (uint64_t)(spell.after_ms | spell.until_ms | spell.lag_ms) >> TIME_BITS == 0;
+}
+
+void pl_pending_gaps_hear_spell(struct pl_pending_gaps *pending, struct pl_slow_spell told, int64_t now_ms)
+{
+    struct pl_slow_spell *own = &pending->spell;
+
+    if (!is_spell(told) || now_ms >= told.until_ms)
+        return;
+    pthread_mutex_lock(&pending->lock);
+    if (now_ms >= own->until_ms)
+        *own = told;
+    own->after_ms = told.after_ms < own->after_ms ? told.after_ms : own->after_ms;
+    own->until_ms = told.until_ms > own->until_ms ? told.until_ms : own->until_ms;
+    own->lag_ms = told.lag_ms > own->lag_ms ? told.lag_ms : own->lag_ms;
+    pthread_mutex_unlock(&pending->lock);
 }
 
 struct pl_slow_spell pl_pending_gaps_spell(struct pl_pending_gaps *pending, int64_t now_ms)
@@ -173,7 +199,7 @@ void pl_pending_gaps_inherit_spell(struct pl_pending_gaps *pending, struct pl_sl
 {
     struct pl_history_gap gap = { spell.after_ms, now_ms };
 
-    if (spell.until_ms == 0 || (uint64_t)(spell.after_ms | spell.until_ms | spell.lag_ms) >> TIME_BITS != 0)
+    if (!is_spell(spell))
         return;
     if (spell.until_ms + spell.lag_ms < now_ms)
         gap.before_ms = spell.until_ms + spell.lag_ms;

@@ -50,6 +50,8 @@ struct pl_pending_gaps {
     pthread_mutex_t lock;
     struct pl_gap_list list;
     struct pl_slow_spell spell;
+    /* Optional. Called without the lock, after pl_pending_gaps_add() and pl_pending_gaps_add_spell(). */
+    void (*added)(struct pl_pending_gaps *pending);
 };
 
 void pl_pending_gaps_init(struct pl_pending_gaps *pending);
@@ -66,6 +68,9 @@ void pl_pending_gaps_update(struct pl_pending_gaps *pending, const struct pl_gap
 
 /** A spell that has not ended is lengthened. */
 void pl_pending_gaps_add_spell(struct pl_pending_gaps *pending, struct pl_slow_spell added);
+
+/** Another node's spell, which it may tell many times. What is malformed, or has ended by `now_ms`, is ignored. */
+void pl_pending_gaps_hear_spell(struct pl_pending_gaps *pending, struct pl_slow_spell told, int64_t now_ms);
 
 /** The spell, unless it has ended by `now_ms`. */
 struct pl_slow_spell pl_pending_gaps_spell(struct pl_pending_gaps *pending, int64_t now_ms);

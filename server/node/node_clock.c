@@ -75,31 +75,46 @@ void pl_node_hear_gaps(struct pl_node *node, const struct pl_gap_list *gaps)
     pl_tables_unref(tables);
 }
 
+struct pl_slow_spell pl_node_slow_spell(struct pl_node *node)
+{
+    return pl_pending_gaps_spell(&node->pending_gaps, pl_node_wall_ms(node));
+}
+
+void pl_node_hear_slow_spell(struct pl_node *node, struct pl_slow_spell spell)
+{
+    pl_pending_gaps_hear_spell(&node->pending_gaps, spell, pl_node_wall_ms(node));
+}
+
 /* ---- DIR/clock ---------------------------------------------------------------------------------------- */
+
+/* A program has no tick of its own, and may be killed at any time. */
+static void write_at_once(struct pl_pending_gaps *pending)
+{
+    pl_node_write_clock_file(pl_container_of(pending, struct pl_node, pending_gaps));
+}
 
 /* Only a server inherits doubt, because a program that embeds the engine could never end it. The gaps hold for backups and programs too. */
 void pl_node_read_clock_file(struct pl_node *node)
 {
     bool has_witness = is_compared(node) || node->options.settings.regions != NULL;
+    bool inherits = node->options.threads && (node->options.clock_settle_ms != 0 || has_witness);
     struct pl_clock_file file = pl_clock_file_read(&node->disk, pl_datadir_path(node->dir));
 
     pl_pending_gaps_update(&node->pending_gaps, &file.gaps, NULL);
-    if (file.spell.until_ms != 0 || !node->options.threads)
+    if (inherits || file.spell.until_ms != 0 || !node->options.threads)
         node->clock_file = file;
-    if (node->options.threads && (node->options.clock_settle_ms != 0 || has_witness)) {
-        node->clock_file = file;
+    if (inherits)
         pl_trusted_clock_inherit(&node->trust, file.suspicion);
-    }
     if (file.spell.until_ms != 0)
         pl_pending_gaps_inherit_spell(&node->pending_gaps, file.spell, pl_node_wall_ms(node));
+    if (!node->options.threads)
+        node->pending_gaps.added = write_at_once;
 }
 
 /* After a failure the next tick tries again. A program leaves a server's doubt as it is. */
 void pl_node_write_clock_file(struct pl_node *node)
 {
-    struct pl_clock_file next = { .gaps = pl_node_pending_gaps(node),
-                                  .spell =
-                                      pl_pending_gaps_spell(&node->pending_gaps, pl_node_wall_ms(node)) };
+    struct pl_clock_file next = { .gaps = pl_node_pending_gaps(node), .spell = pl_node_slow_spell(node) };
 
     if (node->options.threads)
         next.suspicion = pl_trusted_clock_suspicion(&node->trust);

@@ -19,5 +19,7 @@ enum pl_clock_pause pl_node_explain_clock(struct pl_node *node, char out[PL_CLOC
 /** What to send to other nodes, and what one of them has sent. Any thread. */
 struct pl_gap_list pl_node_pending_gaps(struct pl_node *node);
 void pl_node_hear_gaps(struct pl_node *node, const struct pl_gap_list *gaps);
+struct pl_slow_spell pl_node_slow_spell(struct pl_node *node);
+void pl_node_hear_slow_spell(struct pl_node *node, struct pl_slow_spell spell);
 
 #endif

@@ -223,6 +223,25 @@ describe("a server with a wrong clock", function()
       end
     end
 
+    it("refuses the true times of the writes of a program that was killed", function()
+      db:stop()
+      local program <close> = assert(io.open(folder .. "/program.lua", "w"))
+      program:write(([[
+        local db = assert(require "perilune".open { path = "%s/data" })
+        assert(db:put("Things", { Id = 2 }))
+        require "surroundings".set_clock("%s/clock", -9)
+        os.execute "env -u LD_PRELOAD date +%%s%%3N"
+        assert(db:delete("Things", { Id = 1 }))
+        os.execute "kill -KILL $PPID"
+      ]]):format(folder, folder)):flush()
+      local said = server.execute(('env %s "$PL_LUA" %s/program.lua'):format(surroundings.environment(folder .. "/clock"),
+        folder))
+      set_clock(0)
+      db = nil
+      serve()
+      assert_refused(assert(tonumber(said:match "^%d+"), said))
+    end)
+
     it("notes a step just before a stop", function()
       set_clock(-9)
       local at = true_time()
